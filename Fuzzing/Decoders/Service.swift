@@ -177,8 +177,8 @@ extension Decoder {
     metrics.effectiveMembership = Self.serviceMeta.membership
     return [
       body([
-        Greeting(member: member, peers: []),
-        Greeting(
+        DiscoveryMessage(member: member, peers: []),
+        DiscoveryMessage(
           member: member, peers: ["a:1"], cluster: ClusterID(high: 5, low: 6), backup: 7,
           leader: member, lostMajority: [1, 3], name: "a", addresses: ["a:1"], recipient: member),
       ]),
@@ -186,7 +186,9 @@ extension Decoder {
       body([Survey(cluster: nil, receiver: 2, groups: [0, 7], available: [1, 3])]),
       body([Survey.Response(isReady: true, present: [1], led: [7], applied: [9], atRisk: [7])]),
       body([OperatorCall.Outcome.checked(ProbeResult(failure: "no majority"))]),
-      body([ReplicaReport.Request(registry: ClusterID(high: 5, low: 6), seat: Incarnation(7))]),
+      body([
+        ReplicaReport.Request(registry: ClusterID(high: 5, low: 6), incarnation: Incarnation(7))
+      ]),
       body([ReplicaReport(), ReplicaReport(members: [member], configurations: [[1, 2]])]),
       body([GroupRecovery.Request(group: "a", lost: [2])]),
       body([GroupRecovery.Response.failed(error)]),

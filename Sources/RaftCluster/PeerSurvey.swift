@@ -15,24 +15,27 @@ package struct PeerSurvey: Sendable {
 
   /// Sends the discovery message of an empty server, which has no effect on the receivers.
   package init(of addresses: [String], as member: Member, by caller: any ServiceCaller) async {
-    self.responses = await Greeting(member: member, peers: [])
-      .send(to: Set(addresses).sorted(), by: caller, within: Greeting.timeout)
+    self.responses = await DiscoveryMessage(member: member, peers: [])
+      .send(to: Set(addresses).sorted(), by: caller, within: DiscoveryMessage.timeout)
   }
 
-  private var greetings: [Greeting] { self.responses.compactMap { try? $0.result.get() } }
+  private var discoveryMessages: [DiscoveryMessage] {
+    self.responses.compactMap { try? $0.result.get() }
+  }
 
   /// Whether any server belongs to a cluster.
-  package var hasCluster: Bool { self.greetings.contains { $0.cluster != nil } }
+  package var hasCluster: Bool { self.discoveryMessages.contains { $0.cluster != nil } }
 
-  /// Whether a server does not know greetings.
+  /// Whether a server does not know discovery messages.
   package var isUnsupported: Bool {
     self.responses.contains { if case .failure(.unsupported) = $0.result { true } else { false } }
   }
 
   /// The addresses of the leaders that the servers follow.
-  package var leaders: [String] { self.greetings.compactMap(\.leader?.address) }
+  package var leaders: [String] { self.discoveryMessages.compactMap(\.leader?.address) }
 
-  /// Whether the others are a working majority of this cluster, or of one that was recovered from it.
+  /// Whether the others are a working majority of this cluster, or of one that was recovered from
+  /// it.
   ///
   /// - Parameters:
   ///   - cluster: The cluster; `nil` if it is unknown.
@@ -43,11 +46,12 @@ package struct PeerSurvey: Sendable {
   package func finding(
     in cluster: ClusterID?, named name: String?, without id: NodeID?, peers: [String]
   ) -> Finding {
-    func isOwn(_ other: Greeting) -> Bool {
+    func isOwn(_ other: DiscoveryMessage) -> Bool {
       other.cluster.map { cluster?.admits($0) ?? true } == true && other.member.id != id
         && (name == nil || other.name ?? name == name)
     }
-    for leader in self.greetings where isOwn(leader) && leader.leader?.id == leader.member.id {
+    for leader in self.discoveryMessages
+    where isOwn(leader) && leader.leader?.id == leader.member.id {
       let followers = self.responses.compactMap { address, result -> (String, NodeID)? in
         guard let other = try? result.get(), other.cluster == leader.cluster, isOwn(other),
           other.leader?.id == leader.member.id, !other.isJoining

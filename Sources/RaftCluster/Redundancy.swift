@@ -100,10 +100,10 @@ extension RaftNode {
     let membership = metrics.effectiveMembership.membership
     let isMember = membership?.isMember(metrics.id) == true && metrics.removedAt == nil
     if isMember, needsLeader, !standing.hasLeaderContact, !metrics.isRolledBack {
-      return formation?.obstacle ?? "the server has no contact with a leader"
+      return formation?.waitReason ?? "the server has no contact with a leader"
     }
     if let shortfall = metrics.notCurrentReason(as: identity.incarnation) {
-      return formation?.obstacle ?? "the server \(shortfall)"
+      return formation?.waitReason ?? "the server \(shortfall)"
     }
     return metrics.isCurrent || !standing.hasLeaderContact ? nil : "the server is catching up"
   }

@@ -40,7 +40,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   /// Names the lasting cause of a timeout, if the replica knows one.
   package func explained(_ error: ClusterError) -> ClusterError {
     guard error.kind == .unavailable || error.kind == .outcomeUnknown,
-      let cause = self.node.metrics.pause?.description ?? self.formation?.obstacle
+      let cause = self.node.metrics.pause?.description ?? self.formation?.waitReason
     else { return error }
     return ClusterError(error.kind, cause)
   }

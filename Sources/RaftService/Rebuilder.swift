@@ -28,7 +28,7 @@ public struct Rebuilder: Sendable {
 
   private struct State {
     var options: ServerOptions?
-    var obstacle: String?
+    var waitReason: String?
     var hasStaleMarker: Bool
   }
 
@@ -42,7 +42,7 @@ public struct Rebuilder: Sendable {
   /// Why the server waits with its corrupt data, and what to do; `nil` unless it waits.
   ///
   /// Meanwhile a readiness probe should fail with this text, and a liveness probe should pass.
-  public var obstacle: String? { self.state.withLock { $0.obstacle } }
+  public var obstacle: String? { self.state.withLock { $0.waitReason } }
 
   /// Whether the server still has to rejoin its cluster, also after a restart of the process.
   ///
@@ -106,7 +106,7 @@ public struct Rebuilder: Sendable {
     var lock: (any FileLock)?
     defer {
       lock?.release()
-      self.state.withLock { $0.obstacle = nil }
+      self.state.withLock { $0.waitReason = nil }
     }
     while !Task.isCancelled {
       switch try await check.run(asking: further?()) {
@@ -127,15 +127,15 @@ public struct Rebuilder: Sendable {
   }
 
   private func report(_ reason: String) {
-    let obstacle = """
+    let waitReason = """
       the data in \(self.directory.path) is corrupt, and stays until the other voters are a working \
       majority (\(reason)): start them with their data. If the majority is lost for good, stop all \
       servers, and either perform an unsafe recovery, or empty all directories and restore a backup
       """
-    guard self.state.withLock({ exchange(&$0.obstacle, with: obstacle) }) != obstacle,
+    guard self.state.withLock({ exchange(&$0.waitReason, with: waitReason) }) != waitReason,
       !Task.isCancelled
     else { return }
-    self.logger.log(.error, "waiting for a majority", ["reason": obstacle])
+    self.logger.log(.error, "waiting for a majority", ["reason": waitReason])
   }
 
   /// Prepares the options of a server; call it before the store is opened, at each start.

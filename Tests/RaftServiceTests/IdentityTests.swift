@@ -297,7 +297,7 @@ struct IdentityTests {
 
   @Test("One host name for all peers is rejected, even while it leads to this server alone")
   func oneName() {
-    var own = Greeting(
+    var own = DiscoveryMessage(
       member: Member(id: 1234, address: "10.0.0.1:7000", incarnation: Incarnation(1)),
       peers: ["kv-peers:7000"])
     own.canBootstrap = true

@@ -17,7 +17,7 @@ struct UnreachablePeerTests {
       (.unreachable(peer, reason: "No route to host"), "No route to host"),
     ])
   func once(error: SocketError, cause: String) {
-    let own = Greeting(
+    let own = DiscoveryMessage(
       member: Member(id: 1, address: "127.0.0.1:7001", incarnation: Incarnation(1)),
       peers: ["127.0.0.1:7001", "\(Self.peer)"])
     let failure = TransportError(HTTPClientError.unreachable(Self.peer, reason: "\(error)"))

@@ -26,9 +26,9 @@ struct DepartureTests {
       for id in 1...count {
         let rest = (1...count).filter { $0 != id }
         let serving = rest.filter { !lost.contains($0) }
-        let obstacle = Departure.obstacle(
+        let waitReason = Departure.waitReason(
           to: ServerID(id), in: fleet, voters: Self.ids(1...count))
-        #expect((obstacle == nil) == (serving.count > rest.count / 2 && !serving.isEmpty))
+        #expect((waitReason == nil) == (serving.count > rest.count / 2 && !serving.isEmpty))
       }
     }
   }
@@ -37,9 +37,9 @@ struct DepartureTests {
   func withoutVote() throws {
     var fleet = try Self.fleet(of: 3, lost: [2])
     let id = ServerID(3)
-    #expect(Departure.obstacle(to: id, in: fleet, voters: Self.ids(1...2)) == nil)
+    #expect(Departure.waitReason(to: id, in: fleet, voters: Self.ids(1...2)) == nil)
     try fleet.apply(.leave(ServerID(1)), at: 400)
-    #expect(Departure.obstacle(to: id, in: fleet, voters: Self.ids(1...2)) != nil)
+    #expect(Departure.waitReason(to: id, in: fleet, voters: Self.ids(1...2)) != nil)
   }
 
   @Test("Nothing is at risk in a whole fleet of three")

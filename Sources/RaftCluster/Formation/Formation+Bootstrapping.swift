@@ -32,12 +32,13 @@ struct BootstrapChoice {
 extension Formation {
   /// Bootstraps a cluster with these voters in such a way that all of them may do the same.
   ///
-  /// - Returns: `false` if no majority of them agrees yet; the server then keeps trying while it runs.
+  /// - Returns: `false` if no majority of them agrees yet; the server then keeps trying while it
+  ///   runs.
   package func bootstrap(with members: [Member]) async throws(BootstrapError) -> Bool {
     await self.started.wait()
     guard members.count > 1,
       (try? Membership(voters: members))?.member(self.node.id)?.role == .replica,
-      await self.greeting()?.canBootstrap == true
+      await self.discoveryMessage()?.canBootstrap == true
     else {
       // A sole voter needs no agreement, and in all other cases the node has the error.
       try await self.node.bootstrap(with: members)
@@ -55,7 +56,8 @@ extension Formation {
   /// Continues the bootstraps that had no majority at first.
   func completeBootstraps(_ requests: AsyncStream<[Member]>, pausing pause: Duration) async {
     for await members in requests {
-      self.report(Obstacle(.notice, "waiting to bootstrap", "no majority of \(members) agrees yet"))
+      self.report(
+        WaitReason(.notice, "waiting to bootstrap", "no majority of \(members) agrees yet"))
       while !Task.isCancelled {
         await self.node.clock.sleep(for: pause)
         guard (try? await self.attemptBootstrap(with: members)) == false else { break }
@@ -74,13 +76,14 @@ extension Formation {
     // Check first: a candidate that cannot win must not keep the others from choosing another.
     for isCandidate in [false, true] {
       if isCandidate { self.choice.withLock { $0.consider(id, as: id, at: clock.now()) } }
-      guard self.choice.withLock({ $0.members == members }), let own = await self.greeting(),
+      guard self.choice.withLock({ $0.members == members }),
+        let own = await self.discoveryMessage(),
         own.cluster == nil
       else { return true }
       let others = members.filter { $0.id != id }.map(\.address)
-      let responses = await self.greet(others, own, within: .milliseconds(500))
-      let greetings = responses.compactMap { try? $0.result.get() }
-      if let existing = greetings.first(where: { $0.voters.contains(id) }) {
+      let responses = await self.probePeers(others, own, within: .milliseconds(500))
+      let messages = responses.compactMap { try? $0.result.get() }
+      if let existing = messages.first(where: { $0.voters.contains(id) }) {
         // A server that lost its disk must not start the cluster again.
         guard existing.hasHistory || existing.voters != members.map(\.id).sorted() else {
           return true

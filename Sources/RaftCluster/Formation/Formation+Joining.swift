@@ -17,7 +17,7 @@ extension Formation {
     do throws(TransportError) {
       return try await self.caller.call(
         Self.joinCall, with: member, at: leader.address, member: leader.id,
-        within: Greeting.timeout * 3)
+        within: DiscoveryMessage.timeout * 3)
     } catch {
       return ClusterError(.unavailable, "the leader \(leader): \(error)")
     }
@@ -52,11 +52,11 @@ extension Formation {
 
   /// Adds a server as a learner that will be promoted, in place of a former incarnation.
   private func add(_ member: Member) async -> ClusterError? {
-    guard self.node.isLeader, let own = await self.greeting(),
+    guard self.node.isLeader, let own = await self.discoveryMessage(),
       let membership = self.node.metrics.effectiveMembership.membership
     else { return ClusterError(.unavailable, "the leader is changing") }
     let known = membership.member(member.id)
-    let responses = await self.greet(
+    let responses = await self.probePeers(
       [member.address] + [known?.address].compactMap { $0 == member.address ? nil : $0 }, own)
     let servers = responses.compactMap { try? $0.result.get().member }
     if case .failure(let error) = responses[0].result {

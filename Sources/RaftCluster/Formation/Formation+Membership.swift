@@ -6,32 +6,33 @@ extension Formation {
   /// Finds out whether the majority is lost, or another server or cluster has taken this one's
   /// place.
   func watch(_ metrics: Metrics) async {
-    guard let own = await self.greeting(), let membership = metrics.effectiveMembership.membership
+    guard let own = await self.discoveryMessage(),
+      let membership = metrics.effectiveMembership.membership
     else { return }
-    var (lost, obstacle): ([NodeID]?, Obstacle?) = (nil, self.conflictingCluster(own))
+    var (lost, waitReason): ([NodeID]?, WaitReason?) = (nil, self.conflictingCluster(own))
     if own.leader == nil, !metrics.isHeld {
       let voters = membership.members.filter { membership.isVoter($0.id) && $0.id != metrics.id }
-      let greetings = await self.greet(voters.map(\.address), own)
+      let messages = await self.probePeers(voters.map(\.address), own)
         .compactMap { try? $0.result.get() }
       // A successor that votes already shows only that this server's membership is out of date.
-      let replaced = greetings.filter { $0.cluster != own.cluster || $0.isJoining || !$0.hasLog }
+      let replaced = messages.filter { $0.cluster != own.cluster || $0.isJoining || !$0.hasLog }
         .map(\.member).filter { !membership.acceptsIncarnation($0.incarnation, as: $0.id) }.map(
           \.id)
       if !membership.isQuorum(where: { !replaced.contains($0) }) { lost = replaced }
-      if let recovered = greetings.first(where: { $0.hasLeftBehind(own) }) {
-        obstacle = .leftBehind(by: recovered.member)
+      if let recovered = messages.first(where: { $0.hasLeftBehind(own) }) {
+        waitReason = .leftBehind(by: recovered.member)
       }
-      let leader = greetings.first { $0.cluster == own.cluster && $0.leader?.id == $0.member.id }
+      let leader = messages.first { $0.cluster == own.cluster && $0.leader?.id == $0.member.id }
       if let named = leader?.recipient,
         named.incarnation ?? own.member.incarnation != own.member.incarnation
       {
         // Rejoin as after a lost disk, unless a server at another address has taken over the ID.
         let isOwn = named.address == own.member.address && !metrics.hasCaughtUp
-        if isOwn { self.state.withLock { $0.isSuperseded = true } } else { obstacle = .removed }
+        if isOwn { self.state.withLock { $0.isSuperseded = true } } else { waitReason = .removed }
       }
     }
     self.state.withLock { $0.lostMajority = lost }
-    self.report(obstacle ?? lost.map(Obstacle.majority))
+    self.report(waitReason ?? lost.map(WaitReason.majority))
   }
 
   /// The other cluster that counts on this server, and that it would have joined while it was
@@ -40,7 +41,7 @@ extension Formation {
   /// Only one with a leader makes the server unready. Otherwise a single server with an old disk
   /// could take a healthy cluster out of service. Nor does the cluster that an unsafe recovery left
   /// behind.
-  private func conflictingCluster(_ own: Greeting) -> Obstacle? {
+  private func conflictingCluster(_ own: DiscoveryMessage) -> WaitReason? {
     let rivals = self.claims.filter {
       $0.cluster != own.cluster && $0.recipient?.incarnation != nil
         && $0.voters.contains(own.member.id) && $0.recipient?.id == own.member.id
@@ -54,7 +55,7 @@ extension Formation {
   /// Sends discovery messages to members that may have lost their disks; to all without a leader.
   ///
   /// If all of their own peers are empty too, nothing else keeps them from a second bootstrap. A
-  /// member that is held learns from the greeting that its cluster reaches it.
+  /// member that is held learns from the discovery message that its cluster reaches it.
   func announce() async {
     let pending = Guarded<[NodeID: Instant]>([:])
     await withDiscardingTaskGroup { group in
@@ -62,14 +63,15 @@ extension Formation {
         let (metrics, now) = (self.node.metrics, self.node.clock.now())
         let members = await self.absentMembers(in: metrics)
         pending.withLock { $0 = $0.filter { now < $0.value } }
-        if !members.isEmpty, let own = await self.greeting() {
+        if !members.isEmpty, let own = await self.discoveryMessage() {
           for member in members where pending.withLock({ $0[member.id] == nil }) {
-            // A server that does not respond gets fewer greetings, and does not delay the others.
+            // A server that does not respond gets fewer discovery messages, and does not delay the
+            // others.
             pending.withLock { $0[member.id] = now + .milliseconds(500) }
             group.addTask {
-              var greeting = own
-              greeting.recipient = member
-              _ = await self.greet([member.address], greeting)
+              var message = own
+              message.recipient = member
+              _ = await self.probePeers([member.address], message)
               pending.withLock { $0[member.id] = nil }
             }
           }
@@ -94,7 +96,7 @@ extension Formation {
 
   /// Logs why the node is held, unless its cluster reaches it soon.
   func reportHold() async {
-    await self.node.clock.sleep(for: Greeting.timeout)
+    await self.node.clock.sleep(for: DiscoveryMessage.timeout)
     guard !Task.isCancelled, let hold = self.hold else { return }
     self.logger.log(hold.level, hold.message, ["reason": hold.reason])
   }
@@ -118,10 +120,11 @@ extension Formation {
     while !Task.isCancelled, case let metrics = self.node.metrics, metrics.failure == nil {
       let (logged, key) = (metrics.effectiveMembership, Member.clusterNameKey)
       if metrics.state == .leader, var members = logged.membership?.members,
-        members.contains(where: { $0.metadata[key] != name }), let own = await self.greeting()
+        members.contains(where: { $0.metadata[key] != name }),
+        let own = await self.discoveryMessage()
       {
         let others = members.filter { $0.id != metrics.id }.map(\.address)
-        let agreeing = await self.greet(others, own).compactMap { try? $0.result.get() }
+        let agreeing = await self.probePeers(others, own).compactMap { try? $0.result.get() }
           .count { $0.cluster == own.cluster && $0.name == name }
         for index in members.indices { members[index].metadata[key] = name }
         if agreeing == others.count {

@@ -17,7 +17,7 @@ package struct ClusterSeed: Sendable {
 package final class Formation<Machine: StateMachine>: Sendable {
   struct State {
     var member: Member
-    /// Whether the server responds to greetings.
+    /// Whether the server responds to discovery messages.
     var isRunning = false
     var wasMember = false
     /// Whether the data is an old copy, of an incarnation that another one at this address has
@@ -25,9 +25,10 @@ package final class Formation<Machine: StateMachine>: Sendable {
     var isSuperseded = false
     var backup: UInt64?
     var lostMajority: [NodeID]?
-    var obstacle: Obstacle?
-    /// The last greeting of each of a few clusters, whose members may not be among the peers.
-    var claims: [(greeting: Greeting, at: Instant)] = []
+    var waitReason: WaitReason?
+    /// The last discovery message of each of a few clusters, whose members may not be among the
+    /// peers.
+    var claims: [(message: DiscoveryMessage, at: Instant)] = []
   }
 
   enum MembershipStatus {
@@ -37,7 +38,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
   /// Returns all addresses of a host name.
   package typealias Resolver = @Sendable (String) async -> [String]
 
-  /// The pause between two rounds of greetings.
+  /// The pause between two rounds of discovery messages.
   static var pause: Duration { .milliseconds(200) }
 
   let node: RaftNode<Machine>
@@ -45,7 +46,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
   let identity: ServerIdentity
   let logger: NodeLogger
   let state: Guarded<State>
-  /// Kept when the server responds to greetings, or has failed to start.
+  /// Kept when the server responds to discovery messages, or has failed to start.
   let started = Promise<Void>()
   let choice = Guarded(BootstrapChoice())
   let deferred: AsyncStream<[Member]>.Continuation
@@ -80,20 +81,22 @@ package final class Formation<Machine: StateMachine>: Sendable {
       })
   }
 
-  /// For all calls to members but greetings, which a server must not send while it may be a copy.
+  /// For all calls to members but discovery messages, which a server must not send while it may be
+  /// a copy.
   package var memberCaller: any ServiceCaller { GatedCaller(formation: self) }
 
   /// Why the server is no member of a working cluster, if it knows a reason.
-  package var obstacle: String? {
-    (self.hold ?? self.state.withLock { $0.obstacle }.flatMap { $0.isAboutOthers ? nil : $0 })?.text
+  package var waitReason: String? {
+    (self.hold ?? self.state.withLock { $0.waitReason }.flatMap { $0.isAboutOthers ? nil : $0 })?
+      .text
   }
 
   /// Why the server must not serve although its node may be well.
   var conflict: String? {
-    (self.hold ?? self.state.withLock { $0.obstacle }.flatMap { $0.isConflict ? $0 : nil })?.text
+    (self.hold ?? self.state.withLock { $0.waitReason }.flatMap { $0.isConflict ? $0 : nil })?.text
   }
 
-  var hold: Obstacle? {
+  var hold: WaitReason? {
     guard let doubt = self.suspectedCopyReason.withLock({ $0 }), self.node.metrics.isHeld else {
       return nil
     }
@@ -164,7 +167,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
         self.report(.removed)
       } else if standing == .member {
         await self.watch(metrics)
-      } else if let own = await self.greeting() {
+      } else if let own = await self.discoveryMessage() {
         // Until it is committed, a new leader may drop the entry that added this server.
         let step = await self.nextStep(own)
         if case .join = step, exchange(&hasSeed, with: false) {
@@ -177,15 +180,15 @@ package final class Formation<Machine: StateMachine>: Sendable {
     }
   }
 
-  private func nextStep(_ own: Greeting) async -> FormationStep {
-    let (responses, claims) = (await self.greet(self.peers, own), self.claims)
+  private func nextStep(_ own: DiscoveryMessage) async -> FormationStep {
+    let (responses, claims) = (await self.probePeers(self.peers, own), self.claims)
     let step = FormationStep(own, responses, others: claims)
     guard case .join(let leader) = step, !self.peers.contains(leader.address.lowercased()) else {
       return step
     }
     // A cluster that began with a copy may still know its leader at the address of the original,
     // whose cluster ID is equal unless one of them was recovered.
-    let found = try? await self.greet([leader.address], own)[0].result.get()
+    let found = try? await self.probePeers([leader.address], own)[0].result.get()
     let known = responses.compactMap { try? $0.result.get() } + claims
     let hasMoved = known.contains {
       $0.leader == leader && $0.member.id == leader.id && $0.member.address != leader.address
@@ -197,8 +200,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
 
   private func take(_ step: FormationStep, as member: Member, _ seed: ClusterSeed?) async {
     switch step {
-    case .wait(let obstacle):
-      self.report(obstacle)
+    case .wait(let waitReason):
+      self.report(waitReason)
     case .abandoned(let bound):
       self.report(.abandoned(bound))
     case .bootstrap(let members):
@@ -212,110 +215,115 @@ package final class Formation<Machine: StateMachine>: Sendable {
         self.logger.log(.notice, "cluster bootstrapped", ["members": members])
         self.report(nil)
       } catch {
-        self.report(Obstacle(.error, "bootstrap failed", "\(error)"))
+        self.report(WaitReason(.error, "bootstrap failed", "\(error)"))
       }
     case .join(let leader):
       let failure = await self.requestJoin(leader, toAdd: member)
       self.report(
-        failure.map { Obstacle($0.isTransient ? .info : .error, "not joined yet", $0.message) })
+        failure.map { WaitReason($0.isTransient ? .info : .error, "not joined yet", $0.message) })
     }
   }
 
   /// A peer whose name leads to several servers, each of which could take it for its own.
   private func sharedName() async -> String? {
-    guard let own = await self.greeting() else { return nil }
+    guard let own = await self.discoveryMessage() else { return nil }
     for peer in self.peers {
       let addresses = await self.resolve(peer)
       guard addresses.count > 1 else { continue }
-      let servers = await self.greet(addresses, own).compactMap { try? $0.result.get().member }
+      let servers = await self.probePeers(addresses, own).compactMap { try? $0.result.get().member }
       if Set(servers.map(\.incarnation)).count > 1 { return peer }
     }
     return nil
   }
 
-  func report(_ obstacle: Obstacle?) {
-    let former = self.state.withLock { exchange(&$0.obstacle, with: obstacle) }
-    guard let obstacle, obstacle != former, !Task.isCancelled else { return }
-    self.logger.log(obstacle.level, obstacle.message, ["reason": obstacle.reason])
+  func report(_ waitReason: WaitReason?) {
+    let former = self.state.withLock { exchange(&$0.waitReason, with: waitReason) }
+    guard let waitReason, waitReason != former, !Task.isCancelled else { return }
+    self.logger.log(waitReason.level, waitReason.message, ["reason": waitReason.reason])
   }
 
-  // MARK: Greetings
+  // MARK: Discovery messages
 
   /// This server's state after all earlier requests; `nil` unless it runs.
-  func greeting() async -> Greeting? {
+  func discoveryMessage() async -> DiscoveryMessage? {
     let state = self.state.withLock { $0 }
     guard state.isRunning, let metrics = try? await self.node.withState({ $0 }) else { return nil }
     let id = self.node.id
     // A bootstrap that a crash interrupted has left a cluster ID that nobody else has seen.
     let isNew = metrics.vote == .initial || metrics.vote.leader == LeaderID(term: 0, node: id)
     let isEmpty = metrics.lastLogID == nil && (isNew || metrics.cluster == nil)
-    var greeting = Greeting(member: state.member, peers: self.peers)
-    greeting.cluster = isEmpty ? nil : metrics.cluster
+    var discoveryMessage = DiscoveryMessage(member: state.member, peers: self.peers)
+    discoveryMessage.cluster = isEmpty ? nil : metrics.cluster
     let now = self.node.clock.now()
-    greeting.candidate = self.choice.withLock { $0.candidate(at: now) }
-    greeting.voters = metrics.effectiveMembership.membership?.voters ?? []
+    discoveryMessage.candidate = self.choice.withLock { $0.candidate(at: now) }
+    discoveryMessage.voters = metrics.effectiveMembership.membership?.voters ?? []
     let membership = metrics.effectiveMembership.membership
-    greeting.name = self.identity.name ?? membership?.name
-    greeting.addresses = membership?.members.map(\.address)
-    (greeting.hadData, greeting.isHeld) = (self.hadData, metrics.isHeld)
-    greeting.hasLog = metrics.lastLogID != nil
-    greeting.hasHistory = metrics.lastLogID.nextIndex > 1
-    greeting.canBootstrap = isEmpty && isNew && metrics.role == .replica
-    greeting.isJoining = self.membershipStatus(in: metrics) == .joining
-    (greeting.backup, greeting.lostMajority) = (state.backup, state.lostMajority)
+    discoveryMessage.name = self.identity.name ?? membership?.name
+    discoveryMessage.addresses = membership?.members.map(\.address)
+    (discoveryMessage.hadData, discoveryMessage.isHeld) = (self.hadData, metrics.isHeld)
+    discoveryMessage.hasLog = metrics.lastLogID != nil
+    discoveryMessage.hasHistory = metrics.lastLogID.nextIndex > 1
+    discoveryMessage.canBootstrap = isEmpty && isNew && metrics.role == .replica
+    discoveryMessage.isJoining = self.membershipStatus(in: metrics) == .joining
+    (discoveryMessage.backup, discoveryMessage.lostMajority) = (state.backup, state.lostMajority)
     if await self.node.hasLeaderContact {
-      greeting.leader = membership.flatMap(self.movedSoleMember) ?? self.node.leader?.member
+      discoveryMessage.leader = membership.flatMap(self.movedSoleMember) ?? self.node.leader?.member
     }
-    return greeting
+    return discoveryMessage
   }
 
-  /// The recent greetings of members, one for each cluster.
-  var claims: [Greeting] {
+  /// The recent discovery messages of members, one for each cluster.
+  var claims: [DiscoveryMessage] {
     let now = self.node.clock.now()
-    return self.state.withLock { $0.claims }.filter { now - $0.at < .seconds(5) }.map(\.greeting)
+    return self.state.withLock { $0.claims }.filter { now - $0.at < .seconds(5) }.map(\.message)
   }
 
-  private func note(claim greeting: Greeting, at now: Instant) {
+  private func note(claim message: DiscoveryMessage, at now: Instant) {
     let metrics = self.node.metrics
-    if metrics.isHeld, greeting.cluster == metrics.cluster, let called = greeting.recipient,
+    if metrics.isHeld, message.cluster == metrics.cluster, let called = message.recipient,
       let own = metrics.effectiveMembership.membership?.member(metrics.id),
       called.address == self.identity.located(own).address
     {
       self.node.release()
     }
-    guard greeting.isHeld != true else { return }
+    guard message.isHeld != true else { return }
     self.state.withLock { state in
-      let former = state.claims.first { $0.greeting.cluster == greeting.cluster }
+      let former = state.claims.first { $0.message.cluster == message.cluster }
       // A member without a leader, such as a copy, does not speak for a cluster that has one.
-      if let former, former.greeting.leader != nil, greeting.leader == nil,
-        now - former.at < Greeting.timeout
+      if let former, former.message.leader != nil, message.leader == nil,
+        now - former.at < DiscoveryMessage.timeout
       {
         return
       }
-      state.claims.removeAll { $0.greeting.cluster == greeting.cluster }
-      state.claims = state.claims.suffix(7) + [(greeting, now)]
+      state.claims.removeAll { $0.message.cluster == message.cluster }
+      state.claims = state.claims.suffix(7) + [(message, now)]
     }
   }
 
   /// Sends discovery messages to these addresses concurrently; the responses keep their order.
-  func greet(_ addresses: [String], _ own: Greeting, within limit: Duration = Greeting.timeout)
+  func probePeers(
+    _ addresses: [String], _ own: DiscoveryMessage,
+    within limit: Duration = DiscoveryMessage.timeout
+  )
     async -> [FormationStep.Response]
   {
     await own.send(to: addresses, by: self.caller, within: limit)
   }
 
-  /// Handles the greeting of another server, or its request to join.
+  /// Handles the discovery message of another server, or its request to join.
   package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    guard request.name == Greeting.call else { return try await self.respondToJoin(request) }
-    let greeting: Greeting = try request.body.decoded()
-    let now = self.node.clock.now()
-    if greeting.cluster != nil {
-      self.note(claim: greeting, at: now)
-    } else if greeting.candidate == greeting.member.id {
-      self.choice.withLock { $0.consider(greeting.member.id, as: self.node.id, at: now) }
+    guard request.name == DiscoveryMessage.call else {
+      return try await self.respondToJoin(request)
     }
-    var response = await self.greeting()
-    response?.recipient = self.node.member(greeting.member.id)
+    let message: DiscoveryMessage = try request.body.decoded()
+    let now = self.node.clock.now()
+    if message.cluster != nil {
+      self.note(claim: message, at: now)
+    } else if message.candidate == message.member.id {
+      self.choice.withLock { $0.consider(message.member.id, as: self.node.id, at: now) }
+    }
+    var response = await self.discoveryMessage()
+    response?.recipient = self.node.member(message.member.id)
     return [UInt8](encoding: response)
   }
 }

@@ -2,17 +2,17 @@ import Raft
 
 /// The next step of a server that is not a member, after a round of discovery with all its peers.
 ///
-/// A cluster is bootstrapped only if all peers respond that they are empty, and only by one of them.
-/// Its membership names their incarnations. An incarnation belongs to one cluster for ever, and any
-/// two clusters of the same peers need a common one for their majorities unless one of them has lost
-/// its majority's disks. So at most one of them can commit.
+/// A cluster is bootstrapped only if all peers respond that they are empty, and only by one of
+/// them. Its membership names their incarnations. An incarnation belongs to one cluster for ever,
+/// and any two clusters of the same peers need a common one for their majorities unless one of them
+/// has lost its majority's disks. So at most one of them can commit.
 enum FormationStep: Hashable, Sendable {
-  typealias Response = (address: String, result: Result<Greeting, TransportError>)
+  typealias Response = (address: String, result: Result<DiscoveryMessage, TransportError>)
 
   case bootstrap([Member])
   /// Ask this leader to be added.
   case join(Member)
-  case wait(Obstacle)
+  case wait(WaitReason)
   /// These peers belong to a cluster of which no log is left.
   ///
   /// They reject every other cluster. A second bootstrap with the same cluster ID would reuse log
@@ -30,10 +30,11 @@ enum FormationStep: Hashable, Sendable {
     }
   }
 
-  /// Decides by the responses of all peers, and the greetings of members that are no peers.
-  init(_ own: Greeting, _ responses: [Response], others: [Greeting]) {
-    let greetings = responses.compactMap { try? $0.result.get() }
-    let found = (greetings + others.filter { !own.isStranger($0) }).filter { $0.cluster != nil }
+  /// Decides by the responses of all peers, and the discovery messages of members that are no
+  /// peers.
+  init(_ own: DiscoveryMessage, _ responses: [Response], others: [DiscoveryMessage]) {
+    let messages = responses.compactMap { try? $0.result.get() }
+    let found = (messages + others.filter { !own.isStranger($0) }).filter { $0.cluster != nil }
     let objections = found.map { other -> String? in
       guard own.cluster != other.cluster else { return nil }
       let confirmed = responses.filter { (try? $0.result.get().cluster) == other.cluster }
@@ -42,14 +43,14 @@ enum FormationStep: Hashable, Sendable {
     let members = zip(found, objections).filter { $1 == nil }.map(\.0)
     if members.isEmpty, case let objection?? = objections.first {
       self = Self.conflict(objection)
-    } else if !members.isEmpty, greetings.count == responses.count,
+    } else if !members.isEmpty, messages.count == responses.count,
       !(members + [own]).contains(where: { $0.hasLog || $0.leader != nil })
     {
       self = .abandoned(Set(members.map(\.member.id)).sorted())
     } else if !members.isEmpty || own.cluster != nil {
       self = Self.joining(
-        own, members, empty: (greetings + [own]).filter { $0.cluster == nil }.map(\.member.id))
-    } else if greetings.count < responses.count {
+        own, members, empty: (messages + [own]).filter { $0.cluster == nil }.map(\.member.id))
+    } else if messages.count < responses.count {
       let reasons = responses.compactMap { address, result -> String? in
         guard case .failure(let error) = result else { return nil }
         // A network error already says which peer cannot be reached.
@@ -58,11 +59,13 @@ enum FormationStep: Hashable, Sendable {
       }
       self = .wait(.init(.notice, "waiting for peers", reasons.joined(separator: ", ")))
     } else {
-      self = Self.forming(own, greetings)
+      self = Self.forming(own, messages)
     }
   }
 
-  private static func joining(_ own: Greeting, _ members: [Greeting], empty: [NodeID])
+  private static func joining(
+    _ own: DiscoveryMessage, _ members: [DiscoveryMessage], empty: [NodeID]
+  )
     -> FormationStep
   {
     let led = members.filter { $0.leader != nil && own.cluster ?? $0.cluster == $0.cluster }
@@ -86,13 +89,15 @@ enum FormationStep: Hashable, Sendable {
     return .conflict("\(first.member) and \(other.member) belong to different clusters")
   }
 
-  private static func forming(_ own: Greeting, _ greetings: [Greeting]) -> FormationStep {
-    if let other = greetings.first(where: { $0.peers != own.peers }) {
+  private static func forming(_ own: DiscoveryMessage, _ messages: [DiscoveryMessage])
+    -> FormationStep
+  {
+    if let other = messages.first(where: { $0.peers != own.peers }) {
       return .conflict(
         "\(other.member) has the peers \(other.peers), and this server \(own.peers): "
           + "give all servers the same peers")
     }
-    if let other = greetings.first(where: { $0.name != own.name }) {
+    if let other = messages.first(where: { $0.name != own.name }) {
       return .conflict(
         "\(other.member) has \(other.nameText), and this server \(own.nameText): "
           + "give all servers the same cluster name")
@@ -103,21 +108,21 @@ enum FormationStep: Hashable, Sendable {
     {
       return .wait(.sharedName(own.peers[0]))
     }
-    if let rebuilt = greetings.first(where: \.hadData) {
+    if let rebuilt = messages.first(where: \.hadData) {
       let reason = "the data of \(rebuilt.member) was corrupt, and no peer has a copy"
       return .wait(.init(.error, "no cluster to rebuild from", reason))
     }
     // Two addresses may lead to one server.
-    var servers: [Greeting] = []
-    for greeting in greetings.sorted(by: { $0.member.id < $1.member.id }) {
-      if let last = servers.last?.member, last.id == greeting.member.id {
-        guard last.incarnation != greeting.member.incarnation else { continue }
+    var servers: [DiscoveryMessage] = []
+    for message in messages.sorted(by: { $0.member.id < $1.member.id }) {
+      if let last = servers.last?.member, last.id == message.member.id {
+        guard last.incarnation != message.member.incarnation else { continue }
         return .conflict(
-          "\(last.address) and \(greeting.member.address) both have the node ID \(last.id): "
+          "\(last.address) and \(message.member.address) both have the node ID \(last.id): "
             + "list the peers in the same order, or give them different IDs, and empty their "
             + "directories, which keep the IDs")
       }
-      servers.append(greeting)
+      servers.append(message)
     }
     let restoring = servers.filter { $0.backup != nil }
     if let other = restoring.first(where: { $0.backup != restoring[0].backup }) {

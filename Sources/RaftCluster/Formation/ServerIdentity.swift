@@ -54,11 +54,11 @@ extension Membership {
   var name: String? { self.members.lazy.compactMap { $0.metadata[Member.clusterNameKey] }.first }
 }
 
-extension Greeting {
+extension DiscoveryMessage {
   /// Why the other server's cluster is not the one that this server is meant for; `nil` if it is.
   ///
   /// - Parameter confirmed: The peers that have responded as members of that cluster.
-  func objection(to other: Greeting, confirmed: [String] = []) -> String? {
+  func objection(to other: DiscoveryMessage, confirmed: [String] = []) -> String? {
     // The first member that is given a name may also have lost its disk.
     let isNaming =
       other.name == nil && other.peers == self.peers && self.peers.count > 1
@@ -86,13 +86,13 @@ extension Greeting {
   }
 
   /// Whether this server's cluster continues that of the other after an unsafe recovery.
-  func hasLeftBehind(_ other: Greeting) -> Bool {
+  func hasLeftBehind(_ other: DiscoveryMessage) -> Bool {
     guard let ours = self.cluster, let theirs = other.cluster else { return false }
     return (ours.high, ours.low) == (theirs.high, theirs.low) && ours.generation > theirs.generation
   }
 
   /// Whether both servers name their clusters, and the names differ.
-  func isStranger(_ other: Greeting) -> Bool {
+  func isStranger(_ other: DiscoveryMessage) -> Bool {
     self.name != nil && other.name != nil && self.name != other.name
   }
 

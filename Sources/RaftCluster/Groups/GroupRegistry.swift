@@ -8,7 +8,7 @@ import RaftSessions
 /// again, so a replica that was removed, or lost, cannot come back empty under its old one.
 package struct GroupRegistry: SynchronousStateMachine, Codable {
   /// A replica of a group.
-  package struct Seat: Hashable, Sendable, Codable {
+  package struct ReplicaAssignment: Hashable, Sendable, Codable {
     package let server: NodeID
     let number: UInt64
 
@@ -19,19 +19,25 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     /// The number in messages and in the log; it is never used again.
     package let number: UInt64
     /// The replicas that shall vote; none while the group is being removed.
-    package var seats: [Seat]
+    package var assignments: [ReplicaAssignment]
     /// The replicas that stay until the group's membership has only the assigned ones.
-    package var leaving: [Seat] = []
+    package var leaving: [ReplicaAssignment] = []
     /// The first voters, any of which may bootstrap; none if the group is restored from a backup.
-    package var founders: [Seat]
+    package var founders: [ReplicaAssignment]
     /// The revision of the registry that last changed the assignments.
     package var revision: UInt64
     /// While the group is being removed: how many replicas could not commit any more.
     package var harmlessCount: Int?
     /// The servers whose replicas were lost, until their successors vote.
     package var lost: [NodeID] = []
-    /// The servers that moves have given a replica since the group was settled; it may still be empty.
+    /// The servers that moves have given a replica since the group was settled; it may still be
+    /// empty.
     package var arriving: [NodeID] = []
+
+    private enum CodingKeys: String, CodingKey {
+      case number, leaving, founders, revision, harmlessCount, lost, arriving
+      case assignments = "seats"
+    }
   }
 
   package enum Command: Hashable, Sendable, Codable {
@@ -46,11 +52,11 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     /// Forgets a server that has no replicas.
     case forget(NodeID)
     /// Replaces a corrupt replica with an empty one.
-    case renew(String, Seat)
+    case renew(String, ReplicaAssignment)
     /// The group's committed membership matches the assignments of this revision.
     case settle(String, revision: UInt64)
     /// The server has deleted its replica of a group that is being removed.
-    case leave(String, Seat)
+    case leave(String, ReplicaAssignment)
     /// The successors of the replicas that were lost by this revision vote.
     case rebuilt(String, revision: UInt64)
   }
@@ -66,8 +72,13 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
 
   struct Server: Hashable, Sendable, Codable {
     var store: UInt64
-    var seatCount = 0
+    var replicaCount = 0
     var isDraining = false
+
+    private enum CodingKeys: String, CodingKey {
+      case store, isDraining
+      case replicaCount = "seatCount"
+    }
   }
 
   package struct Change: Hashable, Sendable, Codable {
@@ -105,7 +116,7 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
 
   /// Whether a group still needs a replica on this server.
   package func needs(_ server: NodeID) -> Bool {
-    self.servers[server.rawValue]?.seatCount ?? 0 > 0
+    self.servers[server.rawValue]?.replicaCount ?? 0 > 0
       || self.unsettled.contains {
         self.groups[$0.key]?.leaving.contains { $0.server == server } == true
       }
@@ -132,16 +143,18 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
       return false
     case .move(let name, let servers):
       let group = try self.group(name)
-      try self.check(servers, keeping: group.seats.map(\.server))
-      guard Set(servers) != Set(group.seats.map(\.server)) else { return false }
+      try self.check(servers, keeping: group.assignments.map(\.server))
+      guard Set(servers) != Set(group.assignments.map(\.server)) else { return false }
       self.move(group, named: name, to: servers)
     case .remove(let name, let number):
       guard var group = self.groups[name], group.harmlessCount == nil,
         number ?? group.number == group.number
       else { return false }
       // In the middle of a move, the voters are not known here.
-      group.harmlessCount = self.unsettled[name] == nil ? group.seats.count / 2 : 0
-      (group.seats, group.leaving, group.founders) = ([], group.seats + group.leaving, [])
+      group.harmlessCount = self.unsettled[name] == nil ? group.assignments.count / 2 : 0
+      (group.assignments, group.leaving, group.founders) = (
+        [], group.assignments + group.leaving, []
+      )
       self.put(group, named: name, isSettled: true)
     case .drain(let server, let isDraining, let avoided):
       try self.drain(server, isDraining, avoiding: avoided)
@@ -151,12 +164,13 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
       }
       guard self.servers.removeValue(forKey: server.rawValue) != nil else { return false }
       for (name, group) in self.groups { self.replace(server, in: group, named: name) }
-    case .renew(let name, let seat):
+    case .renew(let name, let assignment):
       // The others must be able to commit the change.
-      guard let group = self.groups[name], group.seats.contains(seat), group.seats.count > 2,
+      guard let group = self.groups[name], group.assignments.contains(assignment),
+        group.assignments.count > 2,
         self.unsettled[name] == nil
       else { return false }
-      self.replace(seat.server, in: group, named: name)
+      self.replace(assignment.server, in: group, named: name)
     case .settle(let name, let revision):
       guard var group = self.groups[name], group.revision == revision, self.unsettled[name] != nil
       else { return false }
@@ -165,10 +179,11 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     case .rebuilt(let name, let revision):
       guard self.groups[name]?.revision == revision else { return false }
       self.groups[name]?.lost = []
-    case .leave(let name, let seat):
-      guard let group = self.groups[name], group.harmlessCount != nil, group.leaving.contains(seat)
+    case .leave(let name, let assignment):
+      guard let group = self.groups[name], group.harmlessCount != nil,
+        group.leaving.contains(assignment)
       else { return false }
-      self.replace(seat.server, in: group, named: name)
+      self.replace(assignment.server, in: group, named: name)
     }
     return true
   }
@@ -213,9 +228,9 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
       let first = present[Int(self.lastNumber % UInt64(present.count))]
       servers = [first] + servers.filter { $0 != first }
     }
-    let seats = servers.map { self.newSeat(on: $0) }
+    let assignments = servers.map { self.newAssignment(on: $0) }
     let group = Group(
-      number: self.lastNumber, seats: seats, founders: isRestored ? [] : seats,
+      number: self.lastNumber, assignments: assignments, founders: isRestored ? [] : assignments,
       revision: self.revision + 1)
     self.put(group, named: name, isSettled: true)
     return true
@@ -223,7 +238,7 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
 
   private func leastUsed(besides taken: [NodeID], avoiding avoided: [NodeID] = []) -> NodeID? {
     func rank(_ id: UInt64, _ server: Server) -> (Int, Int) {
-      (avoided.contains(NodeID(id)) ? 1 : 0, server.seatCount)
+      (avoided.contains(NodeID(id)) ? 1 : 0, server.replicaCount)
     }
     return self.servers.filter { !$0.value.isDraining && !taken.contains(NodeID($0.key)) }
       .min { rank($0.key, $0.value) < rank($1.key, $1.value) }.map { NodeID($0.key) }
@@ -244,15 +259,16 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
   {
     guard self.servers[server.rawValue] != nil else { throw Self.hasNotJoined(server) }
     let affected = self.groups.filter {
-      isDraining && $0.value.seats.contains { $0.server == server }
+      isDraining && $0.value.assignments.contains { $0.server == server }
     }
-    for (name, group) in affected where self.leastUsed(besides: group.seats.map(\.server)) == nil {
+    for (name, group) in affected
+    where self.leastUsed(besides: group.assignments.map(\.server)) == nil {
       throw ClusterError(
         .invalid, "no other server can take the replica of '\(name)': add one first")
     }
     self.servers[server.rawValue]?.isDraining = isDraining
     for (name, group) in affected {
-      let servers = group.seats.map(\.server)
+      let servers = group.assignments.map(\.server)
       let successor = self.leastUsed(besides: servers, avoiding: avoided) ?? server
       self.move(group, named: name, to: servers.map { $0 == server ? successor : $0 })
     }
@@ -260,37 +276,45 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
 
   private mutating func move(_ group: Group, named name: String, to servers: [NodeID]) {
     var group = group
-    let known = group.seats + group.leaving
+    let known = group.assignments + group.leaving
     group.arriving += servers.filter { id in !known.contains { $0.server == id } }
-    group.seats = servers.map { id in known.first { $0.server == id } ?? self.newSeat(on: id) }
+    group.assignments = servers.map { id in
+      known.first { $0.server == id } ?? self.newAssignment(on: id)
+    }
     group.leaving = known.filter { !servers.contains($0.server) }
     self.put(group, named: name, isSettled: false)
   }
 
   /// Notes that the server's replica of a group is gone; an assigned one starts again empty.
   private mutating func replace(_ server: NodeID, in group: Group, named name: String) {
-    guard (group.seats + group.leaving).contains(where: { $0.server == server }) else { return }
+    guard (group.assignments + group.leaving).contains(where: { $0.server == server }) else {
+      return
+    }
     var group = group
     group.leaving.removeAll { $0.server == server }
     if !group.lost.contains(server) { group.lost.append(server) }
-    group.seats = group.seats.map { $0.server == server ? self.newSeat(on: server) : $0 }
+    group.assignments = group.assignments.map {
+      $0.server == server ? self.newAssignment(on: server) : $0
+    }
     self.put(group, named: name, isSettled: group.harmlessCount != nil)
   }
 
   /// The incarnation differs from all earlier ones, since each ``put`` raises the revision.
-  private func newSeat(on server: NodeID) -> Seat {
+  private func newAssignment(on server: NodeID) -> ReplicaAssignment {
     let words = [self.servers[server.rawValue]?.store ?? 0, self.revision].map(\.littleEndian)
-    return Seat(server: server, number: words.withUnsafeBytes(Fingerprint.of))
+    return ReplicaAssignment(server: server, number: words.withUnsafeBytes(Fingerprint.of))
   }
 
   private mutating func put(_ group: Group, named name: String, isSettled: Bool) {
     var group = group
     self.revision += 1
     if !isSettled { group.revision = self.revision }
-    for seat in self.groups[name]?.seats ?? [] {
-      self.servers[seat.server.rawValue]?.seatCount -= 1
+    for assignment in self.groups[name]?.assignments ?? [] {
+      self.servers[assignment.server.rawValue]?.replicaCount -= 1
     }
-    for seat in group.seats { self.servers[seat.server.rawValue]?.seatCount += 1 }
+    for assignment in group.assignments {
+      self.servers[assignment.server.rawValue]?.replicaCount += 1
+    }
     self.groups[name] = group.leaving.count <= group.harmlessCount ?? -1 ? nil : group
     self.unsettled[name] = isSettled ? nil : true
     if self.changes.count == Self.changesMax { self.changes.removeFirst(Self.changesMax / 2) }

@@ -235,7 +235,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     var batch = batch
     (batch.cluster, batch.sender) = (metrics.cluster ?? batch.cluster, self.node.id)
     let body = batch.bytes
-    var (isFirst, obstacle) = (true, "")
+    var (isFirst, waitReason) = (true, "")
     // Batches and their retries share the connection, so retries must not crowd out the rest.
     var timeout = 2 + min(body.count >> 15, 8) + body.count >> 20
     let timeoutMax = 4 * timeout
@@ -247,13 +247,13 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         switch ForwardedBatch.Reply(reply) {
         case .accepted: return nil
         case .rejected(let error): return error
-        case .notLeading: obstacle = "node \(leader) no longer leads"
+        case .notLeading: waitReason = "node \(leader) no longer leads"
         }
       } catch {
-        obstacle = "the leader, node \(leader): \(error)"
+        waitReason = "the leader, node \(leader): \(error)"
         switch error {
-        case .unreachable where isFirst: return ClusterError(.unavailable, obstacle)
-        case .tooLarge where isFirst: return ClusterError(.tooLarge, obstacle)
+        case .unreachable where isFirst: return ClusterError(.unavailable, waitReason)
+        case .tooLarge where isFirst: return ClusterError(.tooLarge, waitReason)
         case .unsupported where isFirst: return .olderRelease([leader])
         case .timedOut: timeout = min(2 * timeout, timeoutMax)
         default: break
@@ -262,7 +262,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       isFirst = false
       self.node.hosting?.wake()
       await self.node.clock.sleep(for: Outbox.tick)
-    } while !Task.isCancelled && self.outbox.shouldResend(batch.number, serials, after: obstacle)
+    } while !Task.isCancelled && self.outbox.shouldResend(batch.number, serials, after: waitReason)
     return nil
   }
 

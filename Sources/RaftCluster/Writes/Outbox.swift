@@ -53,7 +53,7 @@ final class Outbox: Sendable {
     /// All entries of leaderships before this one are applied.
     var reached = Vote.initial.leader
     /// Why the last attempt failed.
-    var obstacle: String?
+    var waitReason: String?
     var isBackingOff = false
     var isTicking = false
     /// No deadline is before this.
@@ -198,7 +198,7 @@ final class Outbox: Sendable {
     self.update { state in
       state.isBackingOff = false
       if case let now = self.clock.now(), state.earliest <= now {
-        let reason = state.leadership == nil ? "no leader is known" : state.obstacle
+        let reason = state.leadership == nil ? "no leader is known" : state.waitReason
         state.earliest = Instant(nanoseconds: .max)
         for (serial, write) in state.writes {
           if write.deadline <= now {
@@ -237,7 +237,7 @@ final class Outbox: Sendable {
     self.update { state in
       guard state.leadership != leadership else { return }
       (state.leadership, state.inFlight, state.path) = (leadership, [], PeerFlowControl())
-      (state.obstacle, state.isBackingOff) = (nil, false)
+      (state.waitReason, state.isBackingOff) = (nil, false)
     }
   }
 
@@ -299,10 +299,10 @@ final class Outbox: Sendable {
   }
 
   /// Notes why a batch has no reply, and returns whether it is worth sending again.
-  func shouldResend(_ number: UInt64, _ serials: [UInt64], after obstacle: String) -> Bool {
+  func shouldResend(_ number: UInt64, _ serials: [UInt64], after waitReason: String) -> Bool {
     self.state.withLock { state in
       guard state.inFlight.contains(where: { $0.number == number }) else { return false }
-      state.obstacle = obstacle
+      state.waitReason = waitReason
       state.path.lost()
       return serials.contains { state.writes[$0]?.batch?.number == number }
     }
@@ -319,7 +319,7 @@ final class Outbox: Sendable {
         state.path.delivered(
           flight.bytesAhead + flight.bytes, since: flight.sentAt, at: now, slack: 250_000_000)
       }
-      state.obstacle = rejection?.message
+      state.waitReason = rejection?.message
       guard let rejection else { return }
       for serial in serials where state.writes[serial]?.batch?.number == number {
         if rejection.kind == .unavailable {

@@ -64,7 +64,7 @@ extension RaftHost {
       let (present, replicas) = (self.nodes.present, self.replicas.withLock { $0.all })
       var groups: [HostStatus.Group] = []
       for (name, group) in registry.groups {
-        var status = HostStatus.Group(name: name, servers: group.seats.map(\.server).sorted())
+        var status = HostStatus.Group(name: name, servers: group.assignments.map(\.server).sorted())
         await status.describe(
           replicas[group.number], of: group,
           isMoving: registry.unsettled[name] != nil, present: present)

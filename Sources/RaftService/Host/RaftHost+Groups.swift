@@ -52,7 +52,7 @@ extension RaftHost {
       guard group.number == number, server.node.hosting?.group == number else {
         throw ClusterError(.unavailable, "the group '\(name)' was removed while it was restored")
       }
-      try await server.readSeed(from: path)?.bootstrap(self.members(of: group.seats))
+      try await server.readSeed(from: path)?.bootstrap(self.members(of: group.assignments))
     } catch {
       // The name may belong to another group by now.
       let removal = Task { try await self.remove(name, number: number, within: .seconds(30)) }
@@ -133,8 +133,8 @@ extension RaftHost {
     try await self.wait(until: deadline, "the group '\(name)' is still moving") {
       $0.unsettled[name] == nil
     }
-    let seats = try await self.registry.read(.local) { $0.groups[name]?.seats ?? [] }
-    guard Set(seats.map(\.server)) == Set(servers) else {
+    let assignments = try await self.registry.read(.local) { $0.groups[name]?.assignments ?? [] }
+    guard Set(assignments.map(\.server)) == Set(servers) else {
       throw ClusterError(.outcomeUnknown, "the group '\(name)' was moved again, or removed")
     }
   }

@@ -52,7 +52,7 @@ extension RaftHost {
     for (name, group) in groups ?? [] {
       guard let (node, metrics) = states[group.number] else { continue }
       var change: MembershipChange?
-      let wanted = self.members(of: group.seats)
+      let wanted = self.members(of: group.assignments)
       let step = MoveStep(towards: wanted, metrics, present: present, lost: group.lost)
       switch step {
       case .wait: continue

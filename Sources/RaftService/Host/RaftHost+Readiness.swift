@@ -56,8 +56,8 @@ extension RaftHost {
     try await self.registry.canStop(id, within: limit)
   }
 
-  /// How many more servers may fail before the directory or a group stops, of those that this server
-  /// leads; `nil` if it leads none.
+  /// How many more servers may fail before the directory or a group stops, of those that this
+  /// server leads; `nil` if it leads none.
   public var failuresTolerated: Int? { self.registry.failuresTolerated }
 
   private func notReadyReason() async -> String? {
@@ -103,33 +103,35 @@ extension RaftHost {
     }
     return registry.groups.compactMap { name, group in
       // The group does not rely on a replica that a move is still filling.
-      guard let seat = group.seats.first(where: { $0.server == id }),
+      guard let assignment = group.assignments.first(where: { $0.server == id }),
         !group.arriving.contains(id) || group.lost.contains(id),
-        group.lost.count(where: group.seats.map(\.server).contains) * 2 < group.seats.count
+        group.lost.count(where: group.assignments.map(\.server).contains) * 2
+          < group.assignments.count
       else { return nil }
       func suspect(_ shortfall: String?, applied: UInt64 = 0) -> Suspect {
         Suspect(
           name: name, group: group, notCurrentReason: shortfall, applied: applied,
-          incarnation: seat.incarnation)
+          incarnation: assignment.incarnation)
       }
       let replica = replicas[group.number]
-      // A machine that has failed is likely to fail again, on all servers, each time it is restarted.
+      // A machine that has failed is likely to fail again, on all servers, each time it is
+      // restarted.
       if case .stateMachine? = retries[group.number]?.failure { return nil }
       if let failure = replica?.failure {
         guard case .storage = failure else { return nil }
         return suspect("has stopped: \(failure)")
       }
       let node =
-        replica?.log.identity?.incarnation == seat.incarnation ? replica?.server?.node : nil
+        replica?.log.identity?.incarnation == assignment.incarnation ? replica?.server?.node : nil
       let metrics = node?.metrics
       // A group that was created beside this process has nothing yet that the replica could lack.
       let isNew =
-        (group.founders.isEmpty || group.founders.contains(seat)) && !group.lost.contains(id)
+        (group.founders.isEmpty || group.founders.contains(assignment)) && !group.lost.contains(id)
         && group.revision > revision ?? .max && node?.identity?.wasMember != true
       guard !isNew || metrics?.hasCaughtUp == true, metrics?.pause == nil else { return nil }
       guard let metrics else { return suspect("is starting") }
-      let shortfall = metrics.notCurrentReason(as: seat.incarnation, mustVote: true)
-      let isKnown = metrics.hasCaughtUp || confirmed[group.number] == seat.incarnation
+      let shortfall = metrics.notCurrentReason(as: assignment.incarnation, mustVote: true)
+      let isKnown = metrics.hasCaughtUp || confirmed[group.number] == assignment.incarnation
       guard shortfall != nil || !isKnown else { return nil }
       return suspect(
         metrics.lastLogID == nil ? "is being filled" : shortfall,
@@ -156,7 +158,7 @@ extension RaftHost {
       let hasProgress = checks.leaderless.keys.contains { leaders[$0] != nil }
       let former = exchange(&checks.leaderless, with: [:])
       let lacking = suspects.filter { suspect in
-        let (number, servers) = (suspect.group.number, suspect.group.seats.map(\.server))
+        let (number, servers) = (suspect.group.number, suspect.group.assignments.map(\.server))
         let isOlder = servers.contains { responses[$0] == .some(nil) }
         if let applied = leaders[number] ?? (isOlder ? 0 : nil) {
           guard suspect.notCurrentReason == nil, suspect.applied >= applied else { return true }
@@ -184,7 +186,7 @@ extension RaftHost {
   func groups(on server: NodeID) async -> [(UInt64, String)] {
     let groups = try? await self.registry.node.read { $0.groups }
     return (groups ?? SortedMap()).compactMap { name, group in
-      let isThere = (group.seats + group.leaving).contains { $0.server == server }
+      let isThere = (group.assignments + group.leaving).contains { $0.server == server }
       return isThere && group.harmlessCount == nil ? (group.number, "the group '\(name)'") : nil
     }
   }

@@ -52,13 +52,15 @@ struct ReplicaTable<Machine: StateMachine> {
   var waiting: Set<Incarnation> = []
 
   /// A replica's incarnation; an unknown one may be the assigned one, which must not be reused.
-  mutating func incarnation(of replica: Replica, at seat: GroupRegistry.Seat) -> Incarnation {
+  mutating func incarnation(of replica: Replica, at assignment: GroupRegistry.ReplicaAssignment)
+    -> Incarnation
+  {
     if let known = replica.log.identity?.incarnation ?? self.assumedIncarnations[replica.log.group]
     {
       return known
     }
-    self.assumedIncarnations[replica.log.group] = seat.incarnation
-    return seat.incarnation
+    self.assumedIncarnations[replica.log.group] = assignment.incarnation
+    return assignment.incarnation
   }
 }
 
@@ -188,8 +190,9 @@ extension RaftHost {
       return false
     }
     return registry.groups.allSatisfy { _, group in
-      let others = group.seats.count { $0.server != id && !group.lost.contains($0.server) }
-      return !stored.contains(group.number) || others * 2 > group.seats.count || group.seats.isEmpty
+      let others = group.assignments.count { $0.server != id && !group.lost.contains($0.server) }
+      return !stored.contains(group.number) || others * 2 > group.assignments.count
+        || group.assignments.isEmpty
     }
   }
 
@@ -240,22 +243,24 @@ extension RaftHost {
     guard !self.health.state.withLock({ $0.isStopping }) else { return }
     guard !order.isRetry else { return await self.restart(order.number) }
     let group = order.record?.group
-    let seat = group.flatMap { ($0.seats + $0.leaving).first { $0.server == self.member.id } }
-    let isWanted = seat != nil && group?.harmlessCount == nil
-    if let replica = self.replicas.withLock({ $0.all[order.number] }) {
-      let incarnation = seat.map { seat in
-        self.replicas.withLock { $0.incarnation(of: replica, at: seat) }
-      }
-      if !isWanted || incarnation != seat?.incarnation { await self.delete(replica) }
+    let assignment = group.flatMap {
+      ($0.assignments + $0.leaving).first { $0.server == self.member.id }
     }
-    guard let (name, group) = order.record, let seat else { return }
+    let isWanted = assignment != nil && group?.harmlessCount == nil
+    if let replica = self.replicas.withLock({ $0.all[order.number] }) {
+      let incarnation = assignment.map { assignment in
+        self.replicas.withLock { $0.incarnation(of: replica, at: assignment) }
+      }
+      if !isWanted || incarnation != assignment?.incarnation { await self.delete(replica) }
+    }
+    guard let (name, group) = order.record, let assignment else { return }
     guard isWanted else {
       guard self.replicas.withLock({ $0.all[order.number] == nil }) else { return }
       Task {
         // A leader's lease may rest on this replica's promise, and must end before the name is
         // free.
         await self.clock.sleep(for: self.options.configuration.effectivePromise)
-        while (try? await self.registry.write(.leave(name, seat))) == nil,
+        while (try? await self.registry.write(.leave(name, assignment))) == nil,
           self.registry.replica.stopping.current == nil
         {
           await self.clock.sleep(for: .milliseconds(100))
@@ -263,26 +268,30 @@ extension RaftHost {
       }
       return
     }
-    await self.create(name, group, seat)
+    await self.create(name, group, assignment)
   }
 
-  private func create(_ name: String, _ group: GroupRegistry.Group, _ seat: GroupRegistry.Seat)
+  private func create(
+    _ name: String, _ group: GroupRegistry.Group, _ assignment: GroupRegistry.ReplicaAssignment
+  )
     async
   {
     if self.replicas.withLock({ $0.all[group.number] == nil }) {
       // An error is a failure of the whole store, which ends the host.
       guard
         let log = try? await self.store.create(
-          group.number, named: name, incarnation: seat.incarnation)
+          group.number, named: name, incarnation: assignment.incarnation)
       else { return }
       await self.start(log)
     }
-    self.scheduleBootstrap(of: group, at: seat)
+    self.scheduleBootstrap(of: group, at: assignment)
   }
 
   /// Lets the replica write the first entry of its group, if it is a founder and has none.
-  func scheduleBootstrap(of group: GroupRegistry.Group, at seat: GroupRegistry.Seat) {
-    guard let index = group.founders.firstIndex(of: seat),
+  func scheduleBootstrap(
+    of group: GroupRegistry.Group, at assignment: GroupRegistry.ReplicaAssignment
+  ) {
+    guard let index = group.founders.firstIndex(of: assignment),
       let node = self.replicas.withLock({ $0.all[group.number] })?.server?.node,
       node.metrics.lastLogID == nil, let own = self.registry.node.metrics.cluster
     else { return }
@@ -333,11 +342,11 @@ extension RaftHost {
   }
 
   /// The assigned replicas as members of a group.
-  func members(of seats: [GroupRegistry.Seat]) -> [Member] {
+  func members(of assignments: [GroupRegistry.ReplicaAssignment]) -> [Member] {
     let servers = self.servers
-    return seats.map { seat in
-      let address = servers.first { $0.id == seat.server }?.address ?? ""
-      return Member(id: seat.server, address: address, incarnation: seat.incarnation)
+    return assignments.map { assignment in
+      let address = servers.first { $0.id == assignment.server }?.address ?? ""
+      return Member(id: assignment.server, address: address, incarnation: assignment.incarnation)
     }
   }
 }

@@ -81,11 +81,11 @@ extension RaftHost {
     self.nodes.wake([number])
     guard let group = try? await self.registry.node.read({ try? $0.group(name) }),
       group.number == number,
-      let seat = group.seats.first(where: {
+      let assignment = group.assignments.first(where: {
         $0.server == self.member.id && $0.incarnation == incarnation
       })
     else { return }
-    self.scheduleBootstrap(of: group, at: seat)
+    self.scheduleBootstrap(of: group, at: assignment)
   }
 
   private func endRetries(of replica: ReplicaTable<Machine>.Replica, named name: String) {

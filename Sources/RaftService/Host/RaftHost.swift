@@ -154,7 +154,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
         group = try await self.lookUp(name, within: deadline - self.clock.now())
       }
       if let group {
-        guard group.seats.contains(where: { $0.server == self.member.id }) else {
+        guard group.assignments.contains(where: { $0.server == self.member.id }) else {
           throw self.redirection(to: group, named: name)
         }
         if let failure = self.replicas.withLock({ $0.all[group.number]?.failure }) {
@@ -191,11 +191,11 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   }
 
   private func serving(_ group: GroupRegistry.Group) -> [NodeID] {
-    let (seats, present) = (group.seats.map(\.server), self.nodes.present)
-    let former = (seats + group.leaving.map(\.server).filter(present.contains)).filter {
+    let (assignments, present) = (group.assignments.map(\.server), self.nodes.present)
+    let former = (assignments + group.leaving.map(\.server).filter(present.contains)).filter {
       !group.arriving.contains($0)
     }
-    return (former.isEmpty ? seats : former).sorted()
+    return (former.isEmpty ? assignments : former).sorted()
   }
 
   func lookUp(_ name: String, within limit: Duration) async throws(ClusterError)

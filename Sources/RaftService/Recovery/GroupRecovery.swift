@@ -46,7 +46,7 @@ public struct GroupRecovery: Hashable, Sendable, Codable, CustomStringConvertibl
 struct ReplicaReport: Hashable, Sendable, Codable {
   struct Request: Hashable, Codable {
     let registry: ClusterID?
-    let seat: Incarnation
+    let incarnation: Incarnation
   }
 
   static let call = "replica"

@@ -61,16 +61,18 @@ extension RaftHost {
     }
     try await self.verifyDatabase(of: group.number)
     // A former replica is unassigned, and is deleted when the group has settled without it.
-    let kept = group.seats.filter { seat in
-      seat.server == id
-        || reports[seat.server] == ReplicaReport(incarnation: seat.incarnation)
-          && !group.founders.contains(seat)
+    let kept = group.assignments.filter { assignment in
+      assignment.server == id
+        || reports[assignment.server] == ReplicaReport(incarnation: assignment.incarnation)
+          && !group.founders.contains(assignment)
     }.map(\.server)
     let draining = try await self.registry.read(.local) { registry in
       group.leaving.map(\.server).filter(registry.isDraining)
     }
-    let servers = (group.seats + group.leaving).map(\.server).filter { !draining.contains($0) }
-      .prefix(max(group.seats.count, reports[id]?.configurations.last?.count ?? 0))
+    let servers = (group.assignments + group.leaving).map(\.server).filter {
+      !draining.contains($0)
+    }
+    .prefix(max(group.assignments.count, reports[id]?.configurations.last?.count ?? 0))
     try await self.writeToRegistry(.move(name, to: kept.isEmpty ? [id] : kept), until: deadline)
     do {
       try await self.continueReplica(of: group.number, acknowledgement, reason, until: deadline)
@@ -110,12 +112,12 @@ extension RaftHost {
       throw ClusterError(
         .unavailable, "the directory needs its majority, or a recovery, first: \(error.message)")
     }
-    let seats = group.seats + group.leaving
-    let reports = await self.reports(of: seats, in: group.number)
+    let assignments = group.assignments + group.leaving
+    let reports = await self.reports(of: assignments, in: group.number)
     guard !reports.contains(where: { $1.hasMajority || $1.isElectable(by: reports, as: $0) }) else {
       throw ClusterError(.invalid, "the group '\(name)' has a majority, and needs no recovery")
     }
-    for id in seats.map(\.server) where reports[id] == nil {
+    for id in assignments.map(\.server) where reports[id] == nil {
       guard !self.nodes.present.contains(id) else {
         throw ClusterError(
           .unavailable,
@@ -142,7 +144,7 @@ extension RaftHost {
     let recovery = GroupRecovery(
       group: name, survivor: survivor, lastLogID: last,
       unappliedCount: max(0, applied.nextIndex.distance(to: last.index.next)),
-      leftBehind: seats.map(\.server).filter { $0 != id }.sorted())
+      leftBehind: assignments.map(\.server).filter { $0 != id }.sorted())
     return (recovery, group, reports)
   }
 
@@ -212,14 +214,17 @@ extension RaftHost {
       })
     else { return }
     await groups.forEach(atOnce: 64) { name, group in
-      guard let seat = group.seats.first(where: { $0.server == id }),
+      guard let assignment = group.assignments.first(where: { $0.server == id }),
         let replica = self.replicas.withLock({ $0.all[group.number] }), replica.isCorrupt,
-        self.replicas.withLock({ $0.incarnation(of: replica, at: seat) }) == seat.incarnation
+        self.replicas.withLock({ $0.incarnation(of: replica, at: assignment) })
+          == assignment.incarnation
       else { return }
-      let others = group.seats.filter { $0 != seat && self.nodes.present.contains($0.server) }
+      let others = group.assignments.filter {
+        $0 != assignment && self.nodes.present.contains($0.server)
+      }
       guard await self.reports(of: others, in: group.number).values.contains(where: \.hasMajority)
       else {
-        guard self.replicas.withLock({ $0.waiting.insert(seat.incarnation).inserted }) else {
+        guard self.replicas.withLock({ $0.waiting.insert(assignment.incarnation).inserted }) else {
           return
         }
         let reason =
@@ -227,8 +232,8 @@ extension RaftHost {
           + "release. If the majority is lost for good, recover the group, or remove and restore it"
         return self.logger.log(.error, "waiting for a majority", ["group": name, "reason": reason])
       }
-      guard (try? await self.registry.write(.renew(name, seat))) == .done else { return }
-      self.replicas.withLock { _ = $0.waiting.remove(seat.incarnation) }
+      guard (try? await self.registry.write(.renew(name, assignment))) == .done else { return }
+      self.replicas.withLock { _ = $0.waiting.remove(assignment.incarnation) }
       self.logger.log(.warning, "rebuilding after corruption", ["group": name])
     }
   }
@@ -236,19 +241,21 @@ extension RaftHost {
   // MARK: Reports
 
   /// The reports of those servers that respond.
-  private func reports(of seats: [GroupRegistry.Seat], in number: UInt64) async -> Reports {
+  private func reports(of assignments: [GroupRegistry.ReplicaAssignment], in number: UInt64) async
+    -> Reports
+  {
     let reports = Guarded(Reports())
-    await seats.forEach(atOnce: 16) { seat in
+    await assignments.forEach(atOnce: 16) { assignment in
       let cluster = self.registry.node.metrics.cluster
       let body = [UInt8](
-        encoding: ReplicaReport.Request(registry: cluster, seat: seat.incarnation))
+        encoding: ReplicaReport.Request(registry: cluster, incarnation: assignment.incarnation))
       let response =
-        seat.server == self.member.id
+        assignment.server == self.member.id
         ? try? await self.report(on: number, ServiceRequest(name: ReplicaReport.call, body: body))
         : try? await self.network.view(of: number).call(
-          ReplicaReport.call, body, at: "", member: seat.server, within: .seconds(3))
+          ReplicaReport.call, body, at: "", member: assignment.server, within: .seconds(3))
       let report = try? response?.decoded(as: ReplicaReport.self)
-      reports.withLock { $0[seat.server] = report }
+      reports.withLock { $0[assignment.server] = report }
     }
     return reports.withLock { $0 }
   }
@@ -258,9 +265,9 @@ extension RaftHost {
     let query: ReplicaReport.Request = try request.body.decoded()
     guard query.registry == self.registry.node.metrics.cluster, self.opened.current != nil
     else { throw ClusterError(.unavailable, "the server is starting, or of another cluster") }
-    var report = ReplicaReport(incarnation: query.seat)
+    var report = ReplicaReport(incarnation: query.incarnation)
     guard let replica = self.replicas.withLock({ $0.all[number] }),
-      replica.log.identity?.incarnation ?? query.seat == query.seat
+      replica.log.identity?.incarnation ?? query.incarnation == query.incarnation
     else { return [UInt8](encoding: report) }
     guard !replica.isCorrupt else { return [UInt8](encoding: ReplicaReport()) }
     guard let server = replica.server, replica.failure == nil else {

@@ -12,7 +12,7 @@ final class FrameService: UpgradedConnection {
   private let connection: Connection
   private let port: PortFacts
   /// The message header from the request for frames.
-  private let greeting: Contact
+  private let upgradeContact: Contact
   /// Whether the client reads the member's status in responses to appends.
   var sendsStatus = false
   private var reader: FrameReader
@@ -37,11 +37,11 @@ final class FrameService: UpgradedConnection {
   private var countMax: Int { self.network == nil ? Self.inFlightMax.count : 1 << 17 }
   private static let linger = Duration.seconds(1)
 
-  init(_ connection: Connection, from greeting: Contact, at port: PortFacts) {
+  init(_ connection: Connection, from message: Contact, at port: PortFacts) {
     self.connection = connection
-    self.greeting = greeting
+    self.upgradeContact = message
     self.port = port
-    self.network = greeting.group == port.group ? nil : port.groups.withLock { $0 }
+    self.network = message.group == port.group ? nil : port.groups.withLock { $0 }
     self.reader = FrameReader(bodyBytesMax: port.frameBytesMax)
     connection.timeouts = ConnectionTimeouts(write: .seconds(10))
     connection.watchForDeadPeer()
@@ -88,7 +88,7 @@ final class FrameService: UpgradedConnection {
     let contact = self.completed(frame.contact)
     let exchange = frame.exchange
     // The certificate was held against the request for frames alone.
-    guard contact.sender == self.greeting.sender else {
+    guard contact.sender == self.upgradeContact.sender else {
       return self.end(because: "it sent a message in the name of node \(contact.sender)")
     }
     let group = contact.group
@@ -154,7 +154,7 @@ final class FrameService: UpgradedConnection {
   /// Adds the leadership rule, which only the request for frames states.
   private func completed(_ contact: Contact) -> Contact {
     var contact = contact
-    contact.leadershipRule = self.greeting.leadershipRule
+    contact.leadershipRule = self.upgradeContact.leadershipRule
     return contact
   }
 
@@ -226,7 +226,7 @@ final class FrameService: UpgradedConnection {
     guard !self.isOver else { return }
     let contact = Contact(
       group: self.port.group, cluster: nil, sender: self.port.door.id,
-      receiver: self.greeting.sender)
+      receiver: self.upgradeContact.sender)
     Frame(contact: contact, exchange: exchange, message: message).encode(into: &self.responses)
     guard !self.isFlushDue else { return }
     self.isFlushDue = true
@@ -270,7 +270,7 @@ final class FrameService: UpgradedConnection {
   }
 
   private func report(_ reason: String) {
-    self.port.report(self.connection.peer, "node \(self.greeting.sender)", reason)
+    self.port.report(self.connection.peer, "node \(self.upgradeContact.sender)", reason)
   }
 
   func closed(because reason: CloseReason) {
@@ -280,9 +280,9 @@ final class FrameService: UpgradedConnection {
     guard !self.isOver else { return }
     self.isOver = true
     if let network {
-      network.connectionEnded(with: self.greeting.sender)
+      network.connectionEnded(with: self.upgradeContact.sender)
     } else if !wasIdle {
-      self.port.door.connectionEnded(self.greeting.sender)
+      self.port.door.connectionEnded(self.upgradeContact.sender)
     }
     switch reason {
     case .finished where !self.reader.isBetweenFrames: self.report("it ended within a message")

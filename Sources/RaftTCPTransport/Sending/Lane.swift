@@ -25,7 +25,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   /// Messages to be sent when the lane is open, by exchange; thousands may be given up one by one.
   private var waiting: [UInt64: PendingRequest] = [:]
   /// The message header for the request for frames.
-  private var greeting: Contact?
+  private var upgradeContact: Contact?
   /// Messages that wait for their responses, by exchange.
   private var inFlight: [UInt64: PendingRequest] = [:]
   private var exchanges: UInt64 = 0
@@ -69,7 +69,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   func ask(_ request: PendingRequest) -> UInt64 {
     self.exchanges += 1
     let exchange = self.exchanges
-    self.greeting = request.contact
+    self.upgradeContact = request.contact
     if self.isEnded {
       request.response(.failure(.failed(.unreachable(Self.letGo))))
     } else if case .open(let connection) = self.stage {
@@ -144,7 +144,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   }
 
   private func connected(_ connection: Connection) {
-    guard !self.isEnded, let greeting = self.greeting else {
+    guard !self.isEnded, let message = self.upgradeContact else {
       self.stage = .closed
       return connection.close()
     }
@@ -159,7 +159,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     self.idleDeadline = quiescence
     quiescence.move(to: self.peer.connectTimeout)
     self.peer.secure(connection)
-    connection.write(FrameUpgrade.request(to: self.peer.address, from: greeting))
+    connection.write(FrameUpgrade.request(to: self.peer.address, from: message))
   }
 
   /// Handles the response to the request for frames.

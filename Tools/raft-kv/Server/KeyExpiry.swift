@@ -14,7 +14,7 @@ enum KeyExpiry {
     on node: RaftNode<KVReplica>, _ versions: MemberVersions, _ logger: NodeLogger
   ) async {
     let clock = SystemClock()
-    var obstacle: String?
+    var waitReason: String?
     while !Task.isCancelled {
       if let now = node.clusterTime,
         let next = try? await node.read({ try? $0.map?.nextExpiry() }),
@@ -25,8 +25,8 @@ enum KeyExpiry {
           _ = try await node.write(.plain(.expire))
           continue
         } catch {
-          if case .notEncodable(let reason) = error, reason != obstacle {
-            obstacle = reason
+          if case .notEncodable(let reason) = error, reason != waitReason {
+            waitReason = reason
             logger.log(.warning, "keys do not expire", ["reason": reason])
           }
         }

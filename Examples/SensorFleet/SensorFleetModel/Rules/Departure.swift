@@ -10,7 +10,7 @@ package enum Departure {
   ///   - id: The server.
   ///   - fleet: The present configuration.
   ///   - voters: The servers with a vote in the log's cluster.
-  package static func obstacle(
+  package static func waitReason(
     to id: ServerID, in fleet: FleetConfiguration, voters: [ServerID]
   ) -> FleetRejection? {
     guard fleet.servers.contains(where: { $0.id != id && $0.state == .inService }) else {

@@ -72,8 +72,8 @@ extension FleetAPI {
     let server = ServerID(id)
     let isMember = self.fleet.node.member(NodeID(id)) != nil
     let isServing = self.fleet.host.configuration.server(server)?.isServing ?? false
-    if isMember, let obstacle = self.fleet.obstacle(toLeaving: server) {
-      return Self.response(to: self.fleet.receipt(obstacle))
+    if isMember, let waitReason = self.fleet.waitReason(toLeaving: server) {
+      return Self.response(to: self.fleet.receipt(waitReason))
     }
     do {
       let receipt = try await self.fleet.propose(.leave(server))

@@ -22,8 +22,8 @@ extension FleetNode {
   private static let departureTime: Duration = .seconds(3)
 
   /// Why this server cannot leave now; `nil` if it can.
-  func obstacle(toLeaving id: ServerID) -> FleetRejection? {
-    Departure.obstacle(
+  func waitReason(toLeaving id: ServerID) -> FleetRejection? {
+    Departure.waitReason(
       to: id, in: self.host.configuration,
       voters: self.node.voterIDs.map { ServerID($0.rawValue) })
   }
@@ -48,7 +48,7 @@ extension FleetNode {
     let fleet = self.host.configuration
     for server in fleet.servers where server.state == .leaving {
       let id = NodeID(server.id.rawValue)
-      guard self.node.voterIDs.contains(id), self.obstacle(toLeaving: server.id) == nil else {
+      guard self.node.voterIDs.contains(id), self.waitReason(toLeaving: server.id) == nil else {
         continue
       }
       if server.id == self.id {
@@ -81,7 +81,7 @@ extension FleetNode {
       .filter { $0 != self.id && fleet.server($0) == nil }
     strangers = Dictionary(uniqueKeysWithValues: present.map { ($0, strangers[$0] ?? now) })
     for (server, since) in strangers
-    where now - since > Self.registrationTime && self.obstacle(toLeaving: server) == nil {
+    where now - since > Self.registrationTime && self.waitReason(toLeaving: server) == nil {
       _ = try? await self.server.release(NodeID(server.rawValue), within: Self.changeTimeout)
     }
   }

@@ -254,10 +254,12 @@ final class ClusterPlay: @unchecked Sendable {
   }
 
   private func wait(for what: String, _ isMet: () -> Bool) async -> Bool {
-    func obstacles() -> [String] {
-      self.cluster.servers.map { "node \($0.id): \($0.process?.server?.formation.obstacle ?? "-")" }
+    func waitReasons() -> [String] {
+      self.cluster.servers.map {
+        "node \($0.id): \($0.process?.server?.formation.waitReason ?? "-")"
+      }
     }
-    return await self.play.wait(for: "\(what) (\(obstacles().joined(separator: "; ")))") {
+    return await self.play.wait(for: "\(what) (\(waitReasons().joined(separator: "; ")))") {
       self.clearLostBootstrap()
       self.play.reviveAll()
       return isMet()
@@ -266,8 +268,8 @@ final class ClusterPlay: @unchecked Sendable {
 
   /// The one case that needs an operator: servers have heard of a cluster whose only log is lost.
   private func clearLostBootstrap() {
-    let obstacles = self.cluster.servers.map { $0.process?.server?.formation.obstacle }
-    guard obstacles.allSatisfy({ $0?.hasPrefix("bootstrap lost") == true }) else { return }
+    let waitReasons = self.cluster.servers.map { $0.process?.server?.formation.waitReason }
+    guard waitReasons.allSatisfy({ $0?.hasPrefix("bootstrap lost") == true }) else { return }
     if !self.record.logs.isEmpty {
       self.world.fail(.invariant, "servers say that the bootstrap is lost, but one has entries")
     }
@@ -289,7 +291,7 @@ final class ClusterPlay: @unchecked Sendable {
       membership.isVoter(server.id)
         && membership.acceptsIncarnation(server.disk.incarnation, as: server.id)
         && self.clients.served.contains(server.id) && self.probes.ready.contains(server.id)
-        && server.process?.server?.formation.obstacle == nil
+        && server.process?.server?.formation.waitReason == nil
     }
   }
 
@@ -298,7 +300,7 @@ final class ClusterPlay: @unchecked Sendable {
     guard let newest = self.record.newest, !self.record.hasQuorum(newest.effectiveMembership)
     else { return false }
     return self.remaining.allSatisfy {
-      $0.process?.server?.formation.obstacle?.hasPrefix("majority lost") == true
+      $0.process?.server?.formation.waitReason?.hasPrefix("majority lost") == true
     }
   }
 

@@ -5,7 +5,7 @@ import RaftMemoryStore
 /// A server that is meant for another cluster, but knows addresses of this one.
 ///
 /// It runs for some seconds and is asked to write and to remove a member. It may send the cluster
-/// greetings, and nothing else.
+/// discovery messages, and nothing else.
 final class ForeignServer: Transport, ServiceCaller, PeerConnection, @unchecked Sendable {
   private enum Kind: CaseIterable {
     /// It runs on a copy of a member's disk, with other peers.

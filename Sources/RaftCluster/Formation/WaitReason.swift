@@ -1,7 +1,7 @@
 import Raft
 
 /// Why a server is no member of a working cluster.
-struct Obstacle: Hashable, Sendable {
+struct WaitReason: Hashable, Sendable {
   let level: NodeLogger.Level
   let message: String
   let reason: String
@@ -16,68 +16,68 @@ struct Obstacle: Hashable, Sendable {
 
   var text: String { "\(self.message): \(self.reason)" }
 
-  private func marked(_ flag: WritableKeyPath<Obstacle, Bool>) -> Obstacle {
-    var obstacle = self
-    obstacle[keyPath: flag] = true
-    return obstacle
+  private func marked(_ flag: WritableKeyPath<WaitReason, Bool>) -> WaitReason {
+    var waitReason = self
+    waitReason[keyPath: flag] = true
+    return waitReason
   }
 
-  static let removed = Obstacle(
+  static let removed = WaitReason(
     .warning, "not a member", "this server was removed: stop it, or empty its directory to rejoin"
   ).marked(\.isConflict)
 
-  static func copy(_ doubt: String) -> Obstacle {
-    Obstacle(
+  static func copy(_ doubt: String) -> WaitReason {
+    WaitReason(
       .error, "data may be a copy",
       "\(doubt), and no member has reached this server: correct its address, peers or directory; "
         + "if it has moved, join it at a leader, or relocate all servers if they elect none; "
         + "start a separate cluster from a backup")
   }
 
-  static func formerCluster(of member: Member) -> Obstacle {
-    Obstacle(
+  static func formerCluster(of member: Member) -> WaitReason {
+    WaitReason(
       .error, "two clusters",
       "this cluster was bootstrapped at the addresses of an older one, which \(member) still "
         + "serves: empty the directories of this cluster to rejoin it, or remove them from it"
     ).marked(\.isConflict)
   }
 
-  static func leftBehind(by member: Member) -> Obstacle {
-    Obstacle(
+  static func leftBehind(by member: Member) -> WaitReason {
+    WaitReason(
       .error, "left behind",
       "\(member) continues this cluster after an unsafe recovery: to rejoin it, stop this server "
         + "and move its directory aside, of a host only the subdirectory 'directory'")
   }
 
-  static func foreignCluster(_ member: Member) -> Obstacle {
-    Obstacle(
+  static func foreignCluster(_ member: Member) -> WaitReason {
+    WaitReason(
       .warning, "another cluster claims this server",
       "\(member) has the data of another cluster at these addresses: stop it, or empty its directory"
     ).marked(\.isAboutOthers)
   }
 
-  static func misplaced(_ leader: Member) -> Obstacle {
-    Obstacle(
+  static func misplaced(_ leader: Member) -> WaitReason {
+    WaitReason(
       .error, "not joined yet",
       "the cluster knows its leader as \(leader), where another server or none responds: join "
         + "node \(leader.id) with its present address")
   }
 
-  static func sharedName(_ peer: String) -> Obstacle {
-    Obstacle(
+  static func sharedName(_ peer: String) -> WaitReason {
+    WaitReason(
       .error, "peers disagree",
       "the peer \(peer) may stand for several servers: list each server by its own address")
   }
 
-  static func abandoned(_ bound: [NodeID]) -> Obstacle {
-    Obstacle(
+  static func abandoned(_ bound: [NodeID]) -> WaitReason {
+    WaitReason(
       .error, "bootstrap lost",
       "no peer has an entry of the cluster, since disks were lost: empty the directory of "
         + "\(bound.map { "node \($0)" }.joined(separator: " and ")) to start a new one")
   }
 
-  static func majority(_ lost: [NodeID]) -> Obstacle {
-    Obstacle(
+  static func majority(_ lost: [NodeID]) -> WaitReason {
+    WaitReason(
       .error, "majority lost",
       "the data of \(lost.map { "node \($0)" }.joined(separator: " and ")) is gone, so the cluster "
         + "has stopped: bring their disks back, restore a backup, or perform an unsafe recovery")

@@ -1,9 +1,9 @@
 package import Raft
 
 /// The discovery message: the state that servers exchange to form a cluster, or to find one.
-struct Greeting: Hashable, Sendable, Codable {
+struct DiscoveryMessage: Hashable, Sendable, Codable {
   static let call = "hello"
-  /// How long a greeting may take.
+  /// How long a discovery message may take.
   static let timeout = Duration.seconds(2)
 
   /// The server, with the incarnation of its data.
@@ -45,13 +45,13 @@ struct Greeting: Hashable, Sendable, Codable {
   func send(to addresses: [String], by caller: any ServiceCaller, within limit: Duration) async
     -> [FormationStep.Response]
   {
-    await withTaskGroup(of: (Int, Result<Greeting, TransportError>).self) { group in
+    await withTaskGroup(of: (Int, Result<DiscoveryMessage, TransportError>).self) { group in
       for (index, address) in addresses.enumerated() {
         group.addTask {
           do throws(TransportError) {
-            let greeting: Greeting? = try await caller.call(
+            let message: DiscoveryMessage? = try await caller.call(
               Self.call, with: self, at: address, member: nil, within: limit)
-            return (index, greeting.map { .success($0) } ?? .failure(.remote("it is starting")))
+            return (index, message.map { .success($0) } ?? .failure(.remote("it is starting")))
           } catch {
             return (index, .failure(error))
           }
