@@ -29,7 +29,7 @@ package struct RequestParser {
 
   private enum Phase {
     case requestLine
-    case fields(RequestHead, MessageFacts, FieldReader)
+    case fields(RequestHead, MessageFraming, FieldReader)
     case body(BodyReader)
     case failed(MalformedMessage)
   }
@@ -68,8 +68,8 @@ package struct RequestParser {
         throw error
       case .requestLine:
         guard let head = try self.readRequestLine(input, &offset) else { return nil }
-        self.phase = .fields(head, MessageFacts(), FieldReader(limits: self.limits))
-      case .fields(var head, var facts, var fields):
+        self.phase = .fields(head, MessageFraming(), FieldReader(limits: self.limits))
+      case .fields(var head, var framing, var fields):
         // Remove the copy in `phase`, so that the fields are appended in place.
         self.phase = .requestLine
         if head.headers.isEmpty { head.headers.reserveCapacity(8) }
@@ -77,15 +77,15 @@ package struct RequestParser {
         while outcome == .field {
           outcome = try fields.next(in: input, at: &offset, lines: &self.lines) {
             name, value throws(MalformedMessage) in
-            try facts.note(name: name, value: value)
+            try framing.note(name: name, value: value)
             head.headers.append(ByteClass.text(name), ByteClass.text(value))
           }
         }
         guard outcome == .end else {
-          self.phase = .fields(head, facts, fields)
+          self.phase = .fields(head, framing, fields)
           return nil
         }
-        return .head(try self.finishHead(head, facts))
+        return .head(try self.finishHead(head, framing))
       case .body(var body):
         let outcome = try body.next(in: input, at: &offset, lines: &self.lines)
         self.phase = .body(body)
@@ -150,29 +150,29 @@ package struct RequestParser {
   // MARK: The end of the head
 
   private mutating func finishHead(
-    _ head: RequestHead, _ facts: MessageFacts
+    _ head: RequestHead, _ framing: MessageFraming
   ) throws(MalformedMessage) -> RequestHead {
     var head = head
-    try facts.checkFraming(head.version)
-    guard facts.hostCount == 1 || (head.version == .http10 && facts.hostCount == 0) else {
+    try framing.checkFraming(head.version)
+    guard framing.hostCount == 1 || (head.version == .http10 && framing.hostCount == 0) else {
       throw .bad("a request must have exactly one Host field")
     }
     guard RequestParser.isServable(head) else {
       throw .bad("the target must be a path, a URL of http, or * with OPTIONS")
     }
-    if facts.expectation == .unknown {
+    if framing.expectation == .unknown {
       throw MalformedMessage(.expectationFailed, "the only supported expectation is 100-continue")
     }
-    if facts.isChunked {
+    if framing.isChunked {
       self.phase = .body(.chunked(limits: self.limits))
     } else {
-      self.phase = .body(try .length(facts.contentLength ?? 0, limits: self.limits))
+      self.phase = .body(try .length(framing.contentLength ?? 0, limits: self.limits))
     }
-    head.keepsAlive = facts.keepsAlive(head.version)
-    head.contentLength = facts.contentLength
+    head.keepsAlive = framing.keepsAlive(head.version)
+    head.contentLength = framing.contentLength
     head.expectsContinue =
-      facts.expectation == .sendContinue && head.version == .http11
-      && (facts.isChunked || (facts.contentLength ?? 0) > 0)
+      framing.expectation == .sendContinue && head.version == .http11
+      && (framing.isChunked || (framing.contentLength ?? 0) > 0)
     return head
   }
 

@@ -23,7 +23,7 @@ package struct ResponseParser {
 
   private enum Phase {
     case statusLine
-    case fields(ResponseHead, MessageFacts, FieldReader)
+    case fields(ResponseHead, MessageFraming, FieldReader)
     case body(BodyReader)
     case failed(MalformedMessage)
   }
@@ -78,8 +78,8 @@ package struct ResponseParser {
         guard let line else { return nil }
         let head = try line.read(ResponseParser.statusLine)
         self.phase = .fields(
-          head, MessageFacts(), FieldReader(limits: self.limits, allowsFolding: true))
-      case .fields(var head, var facts, var fields):
+          head, MessageFraming(), FieldReader(limits: self.limits, allowsFolding: true))
+      case .fields(var head, var framing, var fields):
         // Remove the copy in `phase`, so that the fields are appended in place.
         self.phase = .statusLine
         var outcome = FieldReader.Outcome.field
@@ -87,20 +87,20 @@ package struct ResponseParser {
           outcome = try fields.next(in: input, at: &offset, lines: &self.lines) {
             name, value throws(MalformedMessage) in
             guard !name.isEmpty else {
-              guard let last = head.headers.last, !MessageFacts.concerns(last.name) else {
+              guard let last = head.headers.last, !MessageFraming.concerns(last.name) else {
                 throw .bad("a folded line is not allowed here")
               }
               return head.headers.extendLast(with: ByteClass.text(value))
             }
-            try facts.note(name: name, value: value)
+            try framing.note(name: name, value: value)
             head.headers.append(ByteClass.text(name), ByteClass.text(value))
           }
         }
         guard outcome == .end else {
-          self.phase = .fields(head, facts, fields)
+          self.phase = .fields(head, framing, fields)
           return nil
         }
-        guard let finished = try self.finishHead(head, facts) else { continue }
+        guard let finished = try self.finishHead(head, framing) else { continue }
         return .head(finished)
       case .body(var body):
         let outcome = try body.next(in: input, at: &offset, lines: &self.lines)
@@ -130,7 +130,7 @@ package struct ResponseParser {
 
   /// Determines how the body is read (RFC 9112 §6.3); `nil` after an interim response.
   private mutating func finishHead(
-    _ head: ResponseHead, _ facts: MessageFacts
+    _ head: ResponseHead, _ framing: MessageFraming
   ) throws(MalformedMessage) -> ResponseHead? {
     guard head.status.code >= 200 else {
       guard head.status.code != 101, self.interimLeft > 0 else {
@@ -140,14 +140,14 @@ package struct ResponseParser {
       self.phase = .statusLine
       return nil
     }
-    try facts.checkFraming(head.version)
+    try framing.checkFraming(head.version)
     var head = head
-    head.keepsAlive = facts.keepsAlive(head.version)
+    head.keepsAlive = framing.keepsAlive(head.version)
     if head.status.forbidsBody || self.method == .head {
       self.phase = .body(.none(limits: self.limits))
-    } else if facts.isChunked {
+    } else if framing.isChunked {
       self.phase = .body(.chunked(limits: self.limits))
-    } else if let length = facts.contentLength {
+    } else if let length = framing.contentLength {
       self.phase = .body(try .length(length, limits: self.limits))
     } else {
       head.keepsAlive = false

@@ -30,29 +30,29 @@ final class InProcessConnection: AppendStreaming {
   }
 
   /// The entry point of the other node; throws if it cannot be reached.
-  private func door() throws(TransportError) -> NodeDoor {
+  private func endpoint() throws(TransportError) -> NodeEndpoint {
     guard !self.isClosed.load(ordering: .acquiring) else { throw .unreachable(Self.closedHere) }
-    return try self.network.door(of: self.to, from: self.from)
+    return try self.network.endpoint(of: self.to, from: self.from)
   }
 
   // MARK: Appends
 
   func stream(_ request: consuming AppendRequest, reply: consuming AppendReply) {
-    let door: NodeDoor
+    let endpoint: NodeEndpoint
     do throws(TransportError) {
-      door = try self.door()
+      endpoint = try self.endpoint()
     } catch {
       return reply(.failure(error))
     }
-    door.append(request) { [reply = consume reply] result in reply(self.respond(result)) }
+    endpoint.append(request) { [reply = consume reply] result in reply(self.respond(result)) }
   }
 
   func append(
     _ request: AppendRequest, within limit: Duration
   ) async throws(TransportError) -> AppendResponse {
-    let door = try self.door()
+    let endpoint = try self.endpoint()
     return try await self.call(within: limit) { end in
-      door.append(request) { end(self.respond($0)) }
+      endpoint.append(request) { end(self.respond($0)) }
     }
   }
 
@@ -61,53 +61,53 @@ final class InProcessConnection: AppendStreaming {
   func vote(
     _ request: VoteRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> VoteResponse {
-    try await self.ask(within: limit) { (door) async throws(RequestError) in
-      try await door.vote(request, contact)
+    try await self.ask(within: limit) { (endpoint) async throws(RequestError) in
+      try await endpoint.vote(request, contact)
     }
   }
 
   func preVote(
     _ request: VoteRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> VoteResponse {
-    try await self.ask(within: limit) { (door) async throws(RequestError) in
-      try await door.preVote(request, contact)
+    try await self.ask(within: limit) { (endpoint) async throws(RequestError) in
+      try await endpoint.preVote(request, contact)
     }
   }
 
   func installSnapshot(
     _ request: SnapshotRequest, within limit: Duration
   ) async throws(TransportError) -> SnapshotResponse {
-    try await self.ask(within: limit) { (door) async throws(RequestError) in
-      try await door.snapshot(request)
+    try await self.ask(within: limit) { (endpoint) async throws(RequestError) in
+      try await endpoint.snapshot(request)
     }
   }
 
   func transferLeadership(
     _ request: TransferRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> TransferResponse {
-    try await self.ask(within: limit) { (door) async throws(RequestError) in
-      try await door.transfer(request, contact)
+    try await self.ask(within: limit) { (endpoint) async throws(RequestError) in
+      try await endpoint.transfer(request, contact)
     }
   }
 
   func readBarrier(
     _ request: ReadBarrierRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> ReadBarrierResponse {
-    try await self.ask(within: limit) { (door) async throws(RequestError) in
-      try await door.readBarrier(request, contact)
+    try await self.ask(within: limit) { (endpoint) async throws(RequestError) in
+      try await endpoint.readBarrier(request, contact)
     }
   }
 
   /// Sends a request and waits for its response.
   private func ask<Response: Sendable>(
     within limit: Duration,
-    _ request: @escaping @Sendable (NodeDoor) async throws(RequestError) -> Response
+    _ request: @escaping @Sendable (NodeEndpoint) async throws(RequestError) -> Response
   ) async throws(TransportError) -> Response {
-    let door = try self.door()
+    let endpoint = try self.endpoint()
     return try await self.call(within: limit) { end in
       Task {
         do throws(RequestError) {
-          end(self.respond(.success(try await request(door))))
+          end(self.respond(.success(try await request(endpoint))))
         } catch {
           end(self.respond(.failure(error)))
         }

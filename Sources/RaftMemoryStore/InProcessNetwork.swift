@@ -13,7 +13,7 @@ public final class InProcessNetwork: Sendable {
 
   private struct State {
     /// An array, since there are only a few nodes.
-    var doors: [NodeDoor] = []
+    var endpoints: [NodeEndpoint] = []
     var cut: Set<Link> = []
   }
 
@@ -39,16 +39,16 @@ public final class InProcessNetwork: Sendable {
 
   /// Makes a node reachable; replaces an earlier one with the same ID.
   public func attach<Machine>(_ node: RaftNode<Machine>) {
-    let door = NodeDoor(of: node)
+    let endpoint = NodeEndpoint(of: node)
     self.state.withLock { state in
-      state.doors.removeAll { $0.id == door.id }
-      state.doors.append(door)
+      state.endpoints.removeAll { $0.id == endpoint.id }
+      state.endpoints.append(endpoint)
     }
   }
 
   /// Makes a node unreachable until it is attached again.
   public func detach(_ id: NodeID) {
-    self.state.withLock { state in state.doors.removeAll { $0.id == id } }
+    self.state.withLock { state in state.endpoints.removeAll { $0.id == id } }
   }
 
   /// Cuts the link from one node to another: its requests and responses are lost.
@@ -62,7 +62,7 @@ public final class InProcessNetwork: Sendable {
   /// Cuts the links between this node and all others, in both directions.
   public func isolate(_ id: NodeID) {
     self.state.withLock { state in
-      for other in state.doors where other.id != id {
+      for other in state.endpoints where other.id != id {
         state.cut.insert(Link(from: id, to: other.id))
         state.cut.insert(Link(from: other.id, to: id))
       }
@@ -84,9 +84,11 @@ public final class InProcessNetwork: Sendable {
   }
 
   /// The entry point of a node; throws if it is not attached, or the link is cut.
-  func door(of id: NodeID, from: NodeID) throws(TransportError) -> NodeDoor {
-    guard let door = self.openDoor(of: id, from: from) else { throw Self.unreachable(id) }
-    return door
+  func endpoint(of id: NodeID, from: NodeID) throws(TransportError) -> NodeEndpoint {
+    guard let endpoint = self.reachableEndpoint(of: id, from: from) else {
+      throw Self.unreachable(id)
+    }
+    return endpoint
   }
 
   static func unreachable(_ id: NodeID) -> TransportError {
@@ -94,11 +96,11 @@ public final class InProcessNetwork: Sendable {
   }
 
   /// The entry point of a node; `nil` if it is not attached, or the link is cut.
-  func openDoor(of id: NodeID, from: NodeID) -> NodeDoor? {
-    self.state.withLock { state -> NodeDoor? in
+  func reachableEndpoint(of id: NodeID, from: NodeID) -> NodeEndpoint? {
+    self.state.withLock { state -> NodeEndpoint? in
       guard state.cut.isEmpty || !state.cut.contains(Link(from: from, to: id)) else { return nil }
-      for index in state.doors.indices where state.doors[index].id == id {
-        return state.doors[index]
+      for index in state.endpoints.indices where state.endpoints[index].id == id {
+        return state.endpoints[index]
       }
       return nil
     }

@@ -32,8 +32,8 @@ package final class GroupNetwork: Sendable {
   package init(over transport: TCPTransport, for host: NodeHost) {
     (self.transport, self.host) = (transport, host)
     self.snapshots = IncomingSnapshots(countMax: 32) { (request) async throws(RequestError) in
-      guard let door = host.node(of: request.contact.group)?.door else { throw .busy }
-      return try await door.snapshot(request)
+      guard let endpoint = host.node(of: request.contact.group)?.endpoint else { throw .busy }
+      return try await endpoint.snapshot(request)
     }
     transport.groups.withLock { $0 = self }
   }
@@ -83,7 +83,7 @@ package final class GroupNetwork: Sendable {
   // MARK: Receiving
 
   /// Messages never create a group (cockroachdb/cockroach#2798).
-  func door(of group: UInt64) -> NodeDoor? { self.host.node(of: group)?.door }
+  func endpoint(of group: UInt64) -> NodeEndpoint? { self.host.node(of: group)?.endpoint }
 
   func respond(to request: ServiceRequest, in group: UInt64) async -> WireMessage {
     guard let responder = self.state.withLock({ $0.responder }) else {

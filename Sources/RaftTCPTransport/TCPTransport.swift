@@ -59,7 +59,7 @@ public final class TCPTransport: Transport {
   private let configuration: Configuration
   private let loop: EventLoop
   private let log: ConnectionLog
-  private let shared: LoopConfined<PeerFacts.SharedState>
+  private let shared: LoopConfined<PeerContext.SharedState>
   private let http: HTTPClient
   private let json: HTTPTransport
   private let pace: SnapshotRateLimiter
@@ -92,7 +92,7 @@ public final class TCPTransport: Transport {
     }
     self.configuration = configuration
     self.log = ConnectionLog(configuration.log)
-    self.shared = LoopConfined(PeerFacts.SharedState(self.log), to: self.loop)
+    self.shared = LoopConfined(PeerContext.SharedState(self.log), to: self.loop)
     var client = HTTPClient.Configuration()
     client.security = configuration.security
     self.http = HTTPClient(on: self.loop, client)
@@ -124,7 +124,7 @@ public final class TCPTransport: Transport {
   func frameConnection(to member: Member, isShared: Bool) -> FramePeerConnection? {
     guard let address = try? SocketAddress(parsing: member.address) else { return nil }
     let json = self.json.connection(to: member)
-    let peer = PeerFacts(
+    let peer = PeerContext(
       member.id, at: address, on: self.loop, self.shared,
       offersFrames: self.configuration.usesFrames, self.configuration.security)
     peer.isShared = isShared
@@ -163,8 +163,8 @@ public final class TCPTransport: Transport {
     configuration.reportInsecurity = { log.note("a client at \($0)", $1) }
     configuration.admitOnlyMembers()
     if self.configuration.usesFrames {
-      let port = PortFacts(
-        NodeDoor(of: node), group: group, frameBytesMax: self.configuration.messageBytesMax,
+      let port = PortContext(
+        NodeEndpoint(of: node), group: group, frameBytesMax: self.configuration.messageBytesMax,
         idleTimeout: self.configuration.idleTimeout, self.log, groups: self.groups)
       configuration.upgrade = FrameUpgrade.offer(at: port)
     }

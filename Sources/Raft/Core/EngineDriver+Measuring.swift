@@ -32,7 +32,7 @@ extension EngineDriver {
     case .snapshotInstalled: plan.recorder?.add(1, to: .snapshotsInstalled)
     default: break
     }
-    guard plan.isTiming, let kind = FlightFacts(of: input).kind else { return }
+    guard plan.isTiming, let kind = FlightEvent(of: input).kind else { return }
     self.core.instruments.update { $0.record(kind) }
   }
 

@@ -27,7 +27,7 @@ package struct FlightRecord: Hashable, Sendable {
   /// When the step began, on the node's own clock.
   package let time: Instant
   /// The input.
-  package let input: FlightFacts
+  package let input: FlightEvent
   /// The state after the step; `nil` if the process ended during the step.
   package let state: State?
 
@@ -40,7 +40,7 @@ package struct FlightRecord: Hashable, Sendable {
     guard words[Location.sequence] > 0, words[Location.inputCheck] == check.sum else { return nil }
     self.sequence = words[Location.sequence]
     self.time = Instant(nanoseconds: Int64(bitPattern: words[Location.time]))
-    self.input = FlightFacts(
+    self.input = FlightEvent(
       head: words[Location.kind], peer: words[Location.peer],
       words: words[Location.facts..<Location.inputCheck])
     self.state = State(words)

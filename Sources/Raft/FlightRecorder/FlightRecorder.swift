@@ -28,7 +28,7 @@ struct FlightRecorder {
     self.sequence = sequence
     self.slot = Int(sequence % UInt64(mapping.capacity))
     header.write(to: mapping)
-    var facts = FlightFacts(.started)
+    var facts = FlightEvent(.started)
     facts.words[0] = header.startTime.nanoseconds
     facts.words[1] = UInt64(bitPattern: before ?? 0)
     facts.words[2] = header.incarnation.rawValue
@@ -49,7 +49,7 @@ struct FlightRecorder {
   /// Records a whole step of a group.
   mutating func record(_ input: Input, _ engine: inout Engine, of group: UInt64, at time: Instant)
   {
-    self.begin(FlightFacts(of: input), of: group, at: time)
+    self.begin(FlightEvent(of: input), of: group, at: time)
     self.end(&engine)
   }
 
@@ -61,17 +61,17 @@ struct FlightRecorder {
 
   /// Records an input before the engine handles it.
   mutating func begin(_ input: borrowing Input, at time: Instant) {
-    self.begin(FlightFacts(of: input), at: time)
+    self.begin(FlightEvent(of: input), at: time)
   }
 
-  private mutating func begin(_ facts: FlightFacts, of group: UInt64 = 0, at time: Instant) {
+  private mutating func begin(_ facts: FlightEvent, of group: UInt64 = 0, at time: Instant) {
     self.sequence += 1
     var half = Half(self.record, salt: FlightLayout.inputSalt)
     half.add(self.sequence)
     half.add(UInt64(bitPattern: time.nanoseconds))
     half.add(facts.head | group << FlightLayout.Record.groupShift)
     half.add(facts.peer)
-    for number in 0..<FlightFacts.wordCount { half.add(facts.words[number]) }
+    for number in 0..<FlightEvent.wordCount { half.add(facts.words[number]) }
     half.seal()
   }
 

@@ -9,7 +9,7 @@ package final class HostedNode: Sendable {
   private struct State {
     /// The node, until it has stopped.
     var core: RaftCore?
-    var door: NodeDoor?
+    var endpoint: NodeEndpoint?
     var isLeader = false
     var isAwake = false
     var isOutsider = false
@@ -29,13 +29,13 @@ package final class HostedNode: Sendable {
 
   fileprivate init<Machine>(_ node: RaftNode<Machine>, of group: UInt64, on host: NodeHost) {
     (self.host, self.group) = (host, group)
-    self.state = Guarded(State(core: node.core, door: NodeDoor(of: node)))
+    self.state = Guarded(State(core: node.core, endpoint: NodeEndpoint(of: node)))
   }
 
   var core: RaftCore? { self.state.withLock { $0.core } }
 
   /// The endpoint that receives messages; `nil` when the node has stopped.
-  package var door: NodeDoor? { self.state.withLock { $0.door } }
+  package var endpoint: NodeEndpoint? { self.state.withLock { $0.endpoint } }
 
   /// The node's metrics; `nil` when it has stopped.
   package var metrics: Metrics? { self.core?.board.latest }

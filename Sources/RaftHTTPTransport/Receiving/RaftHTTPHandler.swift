@@ -17,7 +17,7 @@ internal import RaftJSON
 /// reception of a snapshot failed, and 503 if the node is busy or does not run. Unknown paths get
 /// 404, methods other than POST 405. No input can cause more than an error.
 public struct RaftHTTPHandler: Sendable {
-  private let door: NodeDoor
+  private let endpoint: NodeEndpoint
   private let incoming: IncomingSnapshots
   private let group: UInt64
 
@@ -27,8 +27,8 @@ public struct RaftHTTPHandler: Sendable {
   ///   - node: The node that handles the messages.
   ///   - group: The group that the messages to and from the node name; the same on all its servers.
   public init<Machine>(_ node: RaftNode<Machine>, group: UInt64 = 0) {
-    self.door = NodeDoor(of: node)
-    self.incoming = IncomingSnapshots(install: self.door.snapshot)
+    self.endpoint = NodeEndpoint(of: node)
+    self.incoming = IncomingSnapshots(install: self.endpoint.snapshot)
     self.group = group
     node.setGroup(group)
   }
@@ -69,22 +69,22 @@ public struct RaftHTTPHandler: Sendable {
       case .append(let request):
         let result = await withUnsafeContinuation {
           (continuation: UnsafeContinuation<Result<AppendResponse, RequestError>, Never>) in
-          self.door.append(request) { continuation.resume(returning: $0) }
+          self.endpoint.append(request) { continuation.resume(returning: $0) }
         }
         let respond = AppendResponseShape(response: try result.get(), end: request.end)
         return .done(respond, headers: respond.headers)
       case .vote(let request):
-        return .done(try await self.door.vote(request, contact))
+        return .done(try await self.endpoint.vote(request, contact))
       case .preVote(let request):
-        return .done(try await self.door.preVote(request, contact))
+        return .done(try await self.endpoint.preVote(request, contact))
       case .snapshot(let request):
-        return .done(try await self.door.snapshot(request))
+        return .done(try await self.endpoint.snapshot(request))
       case .snapshotPiece(let piece):
         return .done(try await self.incoming.take(piece, contact))
       case .transferLeader(let request):
-        return .done(try await self.door.transfer(request, contact))
+        return .done(try await self.endpoint.transfer(request, contact))
       case .readBarrier(let request):
-        return .done(try await self.door.readBarrier(request, contact))
+        return .done(try await self.endpoint.readBarrier(request, contact))
       }
     } catch {
       return .failed(error)

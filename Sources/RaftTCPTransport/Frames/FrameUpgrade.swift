@@ -80,7 +80,7 @@ enum FrameUpgrade {
 
 extension FrameUpgrade {
   /// The upgrade that a raft port offers.
-  static func offer(at port: PortFacts) -> Upgrade {
+  static func offer(at port: PortContext) -> Upgrade {
     Upgrade(to: self.name) { request, connection in
       guard request.path == self.path else { return .rejected(.text("not found", .notFound)) }
       let contact: Contact

@@ -10,7 +10,7 @@ internal import RaftSockets
 /// are sent as the node gives them, those of one turn of the loop in one write.
 final class FrameService: UpgradedConnection {
   private let connection: Connection
-  private let port: PortFacts
+  private let port: PortContext
   /// The message header from the request for frames.
   private let upgradeContact: Contact
   /// Whether the client reads the member's status in responses to appends.
@@ -37,7 +37,7 @@ final class FrameService: UpgradedConnection {
   private var countMax: Int { self.network == nil ? Self.inFlightMax.count : 1 << 17 }
   private static let linger = Duration.seconds(1)
 
-  init(_ connection: Connection, from message: Contact, at port: PortFacts) {
+  init(_ connection: Connection, from message: Contact, at port: PortContext) {
     self.connection = connection
     self.upgradeContact = message
     self.port = port
@@ -101,7 +101,9 @@ final class FrameService: UpgradedConnection {
         await network.respond(to: request, in: group)
       }
     }
-    guard let door = group == self.port.group ? self.port.door : self.network?.door(of: group)
+    guard
+      let endpoint = group == self.port.group
+        ? self.port.endpoint : self.network?.endpoint(of: group)
     else {
       // The connection began before the host did.
       if self.network == nil, self.port.groups.withLock({ $0 != nil }) {
@@ -116,25 +118,26 @@ final class FrameService: UpgradedConnection {
       }
       self.append(
         AppendRequest(contact: contact, header: message.header, entries: entries), exchange,
-        to: door)
+        to: endpoint)
     case .heartbeat(let header):
-      self.append(AppendRequest(contact: contact, header: header, entries: []), exchange, to: door)
+      self.append(
+        AppendRequest(contact: contact, header: header, entries: []), exchange, to: endpoint)
     case .vote(let request):
       self.ask(exchange, of: group) { () async throws(RequestError) in
-        .voteReply(try await door.vote(request, contact))
+        .voteReply(try await endpoint.vote(request, contact))
       }
     case .preVote(let request):
       self.ask(exchange, of: group) { () async throws(RequestError) in
-        .preVoteReply(try await door.preVote(request, contact))
+        .preVoteReply(try await endpoint.preVote(request, contact))
       }
     case .transfer(let request):
       self.ask(exchange, of: group) { () async throws(RequestError) in
-        .transferReply(try await door.transfer(request, contact))
+        .transferReply(try await endpoint.transfer(request, contact))
       }
     case .readIndex(let request):
       self.ask(exchange, of: group) { () async throws(RequestError) in
         .readIndexReply(
-          ReadIndexReply(try await door.readBarrier(ReadBarrierRequest(request), contact)))
+          ReadIndexReply(try await endpoint.readBarrier(ReadBarrierRequest(request), contact)))
       }
     case .snapshotPiece(let piece):
       let snapshots = self.network?.snapshots ?? self.port.snapshots
@@ -158,12 +161,12 @@ final class FrameService: UpgradedConnection {
     return contact
   }
 
-  private func append(_ request: AppendRequest, _ exchange: UInt64, to door: NodeDoor) {
+  private func append(_ request: AppendRequest, _ exchange: UInt64, to endpoint: NodeEndpoint) {
     let byteCount = request.entries.reduce(0) { $0 + $1.byteCount }
     let (session, group) = (request.header.session, request.contact.group)
     self.hold(byteCount, of: group)
     let service = LoopConfined(self, to: self.connection.loop)
-    door.append(request) { [sendsStatus] result in
+    endpoint.append(request) { [sendsStatus] result in
       let message: WireMessage
       switch result {
       case .success(var response):
@@ -225,7 +228,7 @@ final class FrameService: UpgradedConnection {
   private func send(_ exchange: UInt64, _ message: WireMessage) {
     guard !self.isOver else { return }
     let contact = Contact(
-      group: self.port.group, cluster: nil, sender: self.port.door.id,
+      group: self.port.group, cluster: nil, sender: self.port.endpoint.id,
       receiver: self.upgradeContact.sender)
     Frame(contact: contact, exchange: exchange, message: message).encode(into: &self.responses)
     guard !self.isFlushDue else { return }
@@ -282,7 +285,7 @@ final class FrameService: UpgradedConnection {
     if let network {
       network.connectionEnded(with: self.upgradeContact.sender)
     } else if !wasIdle {
-      self.port.door.connectionEnded(self.upgradeContact.sender)
+      self.port.endpoint.connectionEnded(self.upgradeContact.sender)
     }
     switch reason {
     case .finished where !self.reader.isBetweenFrames: self.report("it ended within a message")

@@ -19,7 +19,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     case open(Connection)
   }
 
-  private let peer: PeerFacts
+  private let peer: PeerContext
   private var stage = ConnectionState.closed
   private var reader: FrameReader
   /// Messages to be sent when the lane is open, by exchange; thousands may be given up one by one.
@@ -51,7 +51,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   ///
   /// - Parameter quiescenceMax: How long the peer may take to respond to any message; `nil` if each
   ///   message has a time limit of its own.
-  init(to peer: PeerFacts, quiescenceMax: Duration? = Lane.quiescenceMax) {
+  init(to peer: PeerContext, quiescenceMax: Duration? = Lane.quiescenceMax) {
     self.peer = peer
     self.quiescenceMax = quiescenceMax
     self.reader = FrameReader(bodyBytesMax: Self.responseBytesMax)

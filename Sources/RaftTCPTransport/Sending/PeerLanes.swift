@@ -14,13 +14,13 @@ final class PeerLanes {
   private(set) lazy var calls = Lane(to: self.peer, quiescenceMax: nil)
   /// The longest body of a frame that the peer accepts.
   var frameBytesMax: Int { self.peer.frameBytesMax }
-  private let peer: PeerFacts
+  private let peer: PeerContext
   private let json: JSONAppends
   /// The bytes of long appends without a response, if groups share the lanes; in all, and by group.
   private let budget = Budget(32 << 20)
   private var held: [UInt64: Int] = [:]
 
-  init(to peer: PeerFacts, or json: any PeerConnection) {
+  init(to peer: PeerContext, or json: any PeerConnection) {
     self.peer = peer
     self.json = JSONAppends(over: json)
     self.control = Lane(to: peer)

@@ -6,7 +6,7 @@ internal import RaftStoreTesting
 /// A server that hands its messages to the case.
 final class TestServer: Sendable {
   let id: NodeID
-  let door: TransportDoor
+  let endpoint: TransportDoor
   private let arrivals: Inbox<ReceivedMessage>
   /// The peers of which a connection has ended.
   let ended: Inbox<NodeID>
@@ -40,7 +40,7 @@ final class TestServer: Sendable {
       arrivals.add(arrival)
     }
     do {
-      self.door = try await open(node)
+      self.endpoint = try await open(node)
     } catch {
       self.task.cancel()
       throw error
@@ -49,14 +49,14 @@ final class TestServer: Sendable {
 
   private static let stopped = RequestError.stopped(.shutdown)
 
-  var member: Member { Member(id: self.id, address: self.door.address) }
+  var member: Member { Member(id: self.id, address: self.endpoint.address) }
 
   /// How many messages nobody has taken.
   var arrivalCount: Int { self.arrivals.count }
 
   /// Makes a connection from this server to another.
   func connection(to other: TestServer) -> any PeerConnection {
-    self.door.transport.connection(to: other.member)
+    self.endpoint.transport.connection(to: other.member)
   }
 
   /// Takes the message of this call; throws a deviation if it does not arrive.
@@ -101,7 +101,7 @@ final class TestServer: Sendable {
   /// Closes the endpoint, and fails pending messages as a stopping node does.
   func stop() async {
     for arrival in self.known.withLock({ $0.take() }) ?? [] { arrival.fail(Self.stopped) }
-    await self.door.close()
+    await self.endpoint.close()
     self.task.cancel()
     await self.task.value
   }

@@ -55,12 +55,12 @@ enum ConnectionRules {
     let call = fixture.call(.vote, over: old)
     try await peer.next(of: call).succeed()
     _ = try await call.response()
-    let address = peer.door.address
+    let address = peer.endpoint.address
     await fixture.stop(peer)
     _ = try await fixture.call(.vote, over: old, within: .seconds(1))
       .failure(because: "the peer is down")
     let next = try await fixture.server(2, at: address)
-    try expect(next.door.address, is: address, "address of the new server")
+    try expect(next.endpoint.address, is: address, "address of the new server")
     let responding = next.respondToAll { $0.succeed() }
     defer { responding.cancel() }
     for connection in [old, own.connection(to: next)] {

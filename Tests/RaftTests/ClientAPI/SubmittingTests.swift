@@ -129,13 +129,13 @@ struct SubmittingTests {
     configuration.writeBytesMax = 500
     configuration.pendingBytesMax = 600
     try await withSoloLeader(SoloNode(configuration)) { solo, _ in
-      let door = Door()
-      defer { door.open() }
+      let barrier = BlockingGate()
+      defer { barrier.open() }
       // Two notifications of 256 bytes for each, and none of them leaves; the node may learn a
       // little late how many there are.
       var taken = 0
       await #expect(throws: WriteError.overloaded) {
-        while taken < 100 { taken += try await Self.submit(to: solo.node, receivedBehind: door) }
+        while taken < 100 { taken += try await Self.submit(to: solo.node, receivedBehind: barrier) }
       }
       #expect(taken >= 1)
     }
@@ -143,9 +143,9 @@ struct SubmittingTests {
 
   /// Submits one command whose responder blocks, and waits until it is applied; returns 1.
   private static func submit(
-    to node: RaftNode<GatedLedger>, receivedBehind door: Door
+    to node: RaftNode<GatedLedger>, receivedBehind barrier: BlockingGate
   ) async throws -> Int {
-    try node.submit([1]) { _ in door.pass() }
+    try node.submit([1]) { _ in barrier.pass() }
     let last = try await node.withState { $0.lastLogID?.index ?? 0 }
     try await node.until(.applied(atLeast: last))
     return 1

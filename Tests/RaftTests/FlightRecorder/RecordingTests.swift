@@ -134,7 +134,7 @@ struct RecordingTests {
       (.elapsed, "elapsed"),
     ])
   func reported(input: Input, text: String) {
-    #expect(FlightFacts(of: input).description == text)
+    #expect(FlightEvent(of: input).description == text)
   }
 
   @Test("A full ring keeps the newest steps, in order")
@@ -291,7 +291,7 @@ struct RecordingTests {
     for kind in 0...UInt8.max {
       let words = (0..<6).map { _ in UInt64.random(in: 0...UInt64.max, using: &random) }
       let head = UInt64(kind) | UInt64.random(in: 0...0xFF, using: &random) << 8
-      let facts = FlightFacts(head: head, peer: 3, words: words[...])
+      let facts = FlightEvent(head: head, peer: 3, words: words[...])
       #expect(!facts.description.isEmpty)
       #expect(
         (facts.kind == nil) == (facts.messageName == nil && facts.description.contains("kind")))

@@ -22,14 +22,14 @@ where Base.Network == Void {
     _ node: RaftNode<Machine>, at address: String?, in network: Network
   ) async throws -> TransportDoor {
     precondition(address == nil, "a relay does not start again")
-    let door = try await self.base.open(node, at: nil, in: ())
-    let target = try SocketAddress(parsing: door.address)
+    let endpoint = try await self.base.open(node, at: nil, in: ())
+    let target = try SocketAddress(parsing: endpoint.address)
     let listener = try await Listener.bind(to: .loopback(port: 0), on: network.loop) { accepted in
       let near = AsyncConnection(accepted)
       Task { await Self.relay(near, to: target, in: network) }
     }
     return TransportDoor(
-      address: "\(listener.address)", transport: door.transport, close: door.close)
+      address: "\(listener.address)", transport: endpoint.transport, close: endpoint.close)
   }
 
   func removeNetwork(_ network: Network) async {

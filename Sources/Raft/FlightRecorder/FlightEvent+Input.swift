@@ -1,4 +1,4 @@
-extension FlightFacts {
+extension FlightEvent {
   /// The recorded facts of an input.
   init(of input: borrowing Input) {
     switch copy input {

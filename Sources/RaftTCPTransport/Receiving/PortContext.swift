@@ -3,8 +3,8 @@ internal import RaftConcurrency
 internal import RaftSockets
 
 /// The state that all connections of a raft port share.
-final class PortFacts: Sendable {
-  let door: NodeDoor
+final class PortContext: Sendable {
+  let endpoint: NodeEndpoint
   let group: UInt64
   let frameBytesMax: Int
   let idleTimeout: Duration
@@ -14,15 +14,15 @@ final class PortFacts: Sendable {
   private let log: ConnectionLog
 
   init(
-    _ door: NodeDoor, group: UInt64, frameBytesMax: Int, idleTimeout: Duration,
+    _ endpoint: NodeEndpoint, group: UInt64, frameBytesMax: Int, idleTimeout: Duration,
     _ log: ConnectionLog, groups: Guarded<GroupNetwork?> = Guarded(nil)
   ) {
     self.groups = groups
-    self.door = door
+    self.endpoint = endpoint
     self.group = group
     self.frameBytesMax = frameBytesMax
     self.idleTimeout = idleTimeout
-    self.snapshots = IncomingSnapshots(install: door.snapshot)
+    self.snapshots = IncomingSnapshots(install: endpoint.snapshot)
     self.log = log
   }
 

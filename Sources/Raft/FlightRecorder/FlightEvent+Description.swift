@@ -1,4 +1,4 @@
-extension FlightFacts: CustomStringConvertible {
+extension FlightEvent: CustomStringConvertible {
   /// The kind, and the facts in parentheses, such as `applied(T3-N1.42)`.
   package var description: String {
     guard let kind = self.kind else { return "kind \(self.kindNumber) of a newer version" }

@@ -1,8 +1,8 @@
 /// The facts of an input, as a few numbers.
 ///
-/// Their meaning depends on the kind; `FORMATS.md` has the table. `FlightFacts+Description` reads
+/// Their meaning depends on the kind; `FORMATS.md` has the table. `FlightEvent+Description` reads
 /// them.
-package struct FlightFacts: Hashable, Sendable {
+package struct FlightEvent: Hashable, Sendable {
   /// The number of words.
   static let wordCount = 6
 

@@ -1,7 +1,7 @@
 import RaftConcurrency
 
 /// A latch that blocks the calling thread, as slow application code does.
-final class Door: Sendable {
+final class BlockingGate: Sendable {
   private let isOpen = Monitor(false)
 
   /// Waits until it is open, at most a minute.

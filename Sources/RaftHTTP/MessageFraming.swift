@@ -1,5 +1,5 @@
 /// The header fields that concern the message itself: its length, and the connection.
-struct MessageFacts {
+struct MessageFraming {
   var contentLength: Int?
   var isChunked = false
   var asksToClose = false

@@ -1,7 +1,7 @@
 /// The functions of a node that other servers call, independent of its state machine.
 ///
 /// It is a class so that a reference to it costs one pointer.
-package final class NodeDoor: Sendable {
+package final class NodeEndpoint: Sendable {
   /// The node's number.
   package let id: NodeID
   /// Delivers an append or heartbeat; see `RaftNode.receive(_:reply:)`.

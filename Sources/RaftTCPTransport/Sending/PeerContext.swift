@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftSockets
 
 /// The state that the lanes to one peer share; confined to their loop.
-final class PeerFacts {
+final class PeerContext {
   let id: NodeID
   let address: SocketAddress
   let loop: EventLoop
