@@ -1,5 +1,5 @@
 /// A call of `read`, which its task may cancel before or while it waits.
-final class ReadWish {
+final class PendingRead {
   var isCancelled = false
 }
 
@@ -10,7 +10,7 @@ final class AsyncBridge: ConnectionHandler {
 
   let connection: Connection
   private var arrived: [UInt8] = []
-  private var reader: (continuation: CheckedContinuation<Read, Never>, wish: ReadWish)?
+  private var reader: (continuation: CheckedContinuation<Read, Never>, read: PendingRead)?
   private var writer: (bytes: [UInt8], continuation: CheckedContinuation<Written, Never>)?
   private var end: SocketError?
 
@@ -27,9 +27,9 @@ final class AsyncBridge: ConnectionHandler {
 
   // MARK: Calls of the owner, on the loop
 
-  func read(_ wish: ReadWish, _ continuation: CheckedContinuation<Read, Never>) {
+  func read(_ read: PendingRead, _ continuation: CheckedContinuation<Read, Never>) {
     precondition(self.reader == nil, "two tasks read from \(self.connection.peer) at once")
-    if wish.isCancelled {
+    if read.isCancelled {
       continuation.resume(returning: .failure(.cancelled))
     } else if !self.arrived.isEmpty {
       continuation.resume(returning: .success(self.takeArrived()))
@@ -38,13 +38,13 @@ final class AsyncBridge: ConnectionHandler {
     } else if let end = self.end {
       continuation.resume(returning: .failure(end))
     } else {
-      self.reader = (continuation, wish)
+      self.reader = (continuation, read)
     }
   }
 
-  func cancel(_ wish: ReadWish) {
-    wish.isCancelled = true
-    guard let reader = self.reader, reader.wish === wish else { return }
+  func cancel(_ read: PendingRead) {
+    read.isCancelled = true
+    guard let reader = self.reader, reader.read === read else { return }
     self.respondToReader(.failure(.cancelled))
   }
 

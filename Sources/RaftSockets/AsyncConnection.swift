@@ -68,15 +68,15 @@ public final class AsyncConnection: Sendable {
   ///   `.loopStopped`.
   public func read() async throws(SocketError) -> [UInt8]? {
     let bridge = self.bridge
-    let wish = LoopConfined(ReadWish(), to: bridge.loop)
+    let read = LoopConfined(PendingRead(), to: bridge.loop)
     let result = await withTaskCancellationHandler {
       await withCheckedContinuation {
         (continuation: CheckedContinuation<AsyncBridge.Read, Never>) in
-        let posting = bridge.loop.post { bridge.onLoop.read(wish.onLoop, continuation) }
+        let posting = bridge.loop.post { bridge.onLoop.read(read.onLoop, continuation) }
         if case .stopped = posting { continuation.resume(returning: .failure(.loopStopped)) }
       }
     } onCancel: {
-      bridge.loop.post { bridge.onLoop.cancel(wish.onLoop) }
+      bridge.loop.post { bridge.onLoop.cancel(read.onLoop) }
     }
     return try result.get()
   }

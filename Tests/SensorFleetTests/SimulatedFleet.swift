@@ -21,7 +21,7 @@ struct SimulatedFleet: StateMachine {
   }
 
   /// What is asked for: a command as it is, or one about whatever moves just then.
-  enum Wish: Sendable {
+  enum CommandTemplate: Sendable {
     case plain(FleetCommand)
     case fill(Int)
     case shrink(Int)
@@ -53,8 +53,8 @@ struct SimulatedFleet: StateMachine {
 
   var digest: UInt64? { self.machine.digest }
 
-  static func encode(_ wish: Wish, into writer: inout PayloadWriter) {
-    switch wish {
+  static func encode(_ action: CommandTemplate, into writer: inout PayloadWriter) {
+    switch action {
     case .plain(let command):
       writer.write(UInt8(0))
       FleetMachine.encode(command, into: &writer)
@@ -67,7 +67,7 @@ struct SimulatedFleet: StateMachine {
     }
   }
 
-  static func decode(_ payload: PayloadReader) throws -> Wish {
+  static func decode(_ payload: PayloadReader) throws -> CommandTemplate {
     let bytes = payload.bytes
     switch bytes[0] {
     case 0: return .plain(try FleetMachine.decode(PayloadReader(bytes[1...])))
@@ -76,8 +76,8 @@ struct SimulatedFleet: StateMachine {
     }
   }
 
-  mutating func apply(_ wish: Wish, in context: ApplyContext) -> UInt64 {
-    guard let command = wish.command(in: self.machine.configuration) else { return 0 }
+  mutating func apply(_ action: CommandTemplate, in context: ApplyContext) -> UInt64 {
+    guard let command = action.command(in: self.machine.configuration) else { return 0 }
     if self.flaw == .dependsOnTheNode, self.node.rawValue % 2 == 0, command == .balance {
       return 0
     }

@@ -41,16 +41,16 @@ struct SimulatedFleetTests {
   static func run(_ seed: UInt64, flaw: SimulatedFleet.Flaw?) -> SimulationReport {
     let workload = MachineWorkload(
       machine: { SimulatedFleet(node: $0, flaw: flaw) },
-      command: Self.wish,
+      command: Self.action,
       state: { fleet in
         let configuration = fleet.machine.configuration
         return "\(configuration.digest) \(configuration.servers.map(\.starts))"
       },
       invariant: { Self.fault(in: $0.machine.configuration) },
-      judgement: { fleet, wishes in
+      judgement: { fleet, requests in
         var model = FleetConfiguration()
-        for wish in wishes {
-          guard let command = wish.command(in: model) else { continue }
+        for action in requests {
+          guard let command = action.command(in: model) else { continue }
           try? model.apply(command, at: 0)
         }
         let found = fleet.machine.configuration
@@ -63,7 +63,7 @@ struct SimulatedFleetTests {
   }
 
   @Sendable
-  private static func wish(_ random: inout Chance) -> SimulatedFleet.Wish {
+  private static func action(_ random: inout Chance) -> SimulatedFleet.CommandTemplate {
     let id = ServerID(UInt64(random.number(in: 1...5)))
     switch random.number(in: 0...11) {
     case 0:

@@ -6,16 +6,16 @@ extension EngineDriver {
     let fault = self.presentStorageFault()
     var isNews = false
     let clock = self.core.wallClock
-    let picture = self.engine.picture()
+    let status = self.engine.engineStatus()
     self.catchUp.note(
-      committed: picture.hasCommitInCurrentTerm ? picture.clusterCommitIndex : nil,
-      applied: self.engine.applied, contactEnd: picture.leaderContactEnd, at: self.now)
+      committed: status.hasCommitInCurrentTerm ? status.clusterCommitIndex : nil,
+      applied: self.engine.applied, contactEnd: status.leaderContactEnd, at: self.now)
     var isRollbackNews = false
     let changed = self.core.board.update { metrics in
       isNews = metrics.storageTrouble != fault
-      isRollbackNews = picture.isRolledBack && !metrics.isRolledBack
+      isRollbackNews = status.isRolledBack && !metrics.isRolledBack
       var changed = metrics.show(
-        &self.engine, picture, durableVote: self.durableVote, fault, self.states.divergences,
+        &self.engine, status, durableVote: self.durableVote, fault, self.states.divergences,
         by: clock)
       Metrics.put(self.catchUp.dueIndex, &metrics.dueIndex, .committed, &changed)
       Metrics.put(self.catchUp.hasCaughtUp, &metrics.hasCaughtUp, .applied, &changed)
@@ -55,26 +55,26 @@ extension Metrics {
   ///
   /// It runs in every turn, and few values change in one, so a value is written only if it differs.
   fileprivate mutating func show(
-    _ engine: inout Engine, _ picture: EnginePicture, durableVote: Vote,
+    _ engine: inout Engine, _ status: EngineStatus, durableVote: Vote,
     _ storageFault: StorageTrouble?, _ divergences: [StateDivergence], by clock: WallClock
   ) -> MetricsParts {
     var changed: MetricsParts = []
     Self.put(engine.vote, &self.vote, .vote, &changed)
-    Self.put(picture.state, &self.state, .leader, &changed)
-    Self.put(picture.leader, &self.leader, .leader, &changed)
-    Self.put(picture.transferTarget, &self.transferTarget, .leader, &changed)
+    Self.put(status.state, &self.state, .leader, &changed)
+    Self.put(status.leader, &self.leader, .leader, &changed)
+    Self.put(status.transferTarget, &self.transferTarget, .leader, &changed)
     Self.put(engine.cluster, &self.cluster, .membership, &changed)
-    Self.put(picture.removedAt, &self.removedAt, .membership, &changed)
+    Self.put(status.removedAt, &self.removedAt, .membership, &changed)
     Self.put(engine.log.last, &self.lastLogID, .log, &changed)
-    Self.put(picture.isRolledBack, &self.isRolledBack, .log, &changed)
+    Self.put(status.isRolledBack, &self.isRolledBack, .log, &changed)
     Self.put(engine.isHeld, &self.isHeld, .membership, &changed)
     Self.put(engine.log.purged, &self.purged, .log, &changed)
     Self.put(durableVote, &self.flushed.vote, .flushed, &changed)
-    Self.put(picture.durableLogID, &self.flushed.logID, .flushed, &changed)
+    Self.put(status.durableLogID, &self.flushed.logID, .flushed, &changed)
     Self.put(storageFault, &self.storageTrouble, .flushed, &changed)
     Self.put(engine.committed, &self.committed, .committed, &changed)
     Self.put(engine.leaderCommit, &self.leaderCommit, .committed, &changed)
-    Self.put(picture.clusterCommitIndex, &self.clusterCommitted, .committed, &changed)
+    Self.put(status.clusterCommitIndex, &self.clusterCommitted, .committed, &changed)
     // A paused node stores snapshots without restoring them.
     if !engine.isPaused { Self.put(engine.applied, &self.applied, .applied, &changed) }
     Self.put(engine.snapshot, &self.snapshot, .snapshot, &changed)
@@ -89,17 +89,17 @@ extension Metrics {
     if !divergences.isEmpty || !self.divergences.isEmpty {
       Self.put(divergences, &self.divergences, .peers, &changed)
     }
-    self.showPeers(&engine, picture, by: clock, &changed)
+    self.showPeers(&engine, status, by: clock, &changed)
     return changed
   }
 
   private mutating func showPeers(
-    _ engine: inout Engine, _ picture: EnginePicture, by clock: WallClock,
+    _ engine: inout Engine, _ status: EngineStatus, by clock: WallClock,
     _ changed: inout MetricsParts
   ) {
-    Self.put(picture.hasQuorumContact, &self.hasQuorumContact, .peers, &changed)
+    Self.put(status.hasQuorumContact, &self.hasQuorumContact, .peers, &changed)
     Self.put(
-      picture.contact.map { clock.timestamp(of: $0) }, &self.quorumAcknowledgedAt, .peers, &changed)
+      status.contact.map { clock.timestamp(of: $0) }, &self.quorumAcknowledgedAt, .peers, &changed)
     let count = engine.leaderships.isEmpty ? 0 : engine.leaderships[0].progress.count
     if self.replication.count > count {
       self.replication.removeLast(self.replication.count - count)

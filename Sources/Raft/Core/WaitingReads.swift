@@ -9,7 +9,7 @@ struct WaitingReads {
 
     /// The request accepts a lease only if all of its reads do.
     var request: ReadBarrierRequest {
-      ReadBarrierRequest(acceptsLease: self.reads.allSatisfy { $0.wish.ageMax == .max })
+      ReadBarrierRequest(acceptsLease: self.reads.allSatisfy { $0.options.ageMax == .max })
     }
   }
 

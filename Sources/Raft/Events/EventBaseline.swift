@@ -34,13 +34,13 @@ struct EventBaseline {
 
   /// Whether the engine is still in this state, as after most steps; it copies nothing.
   mutating func describes(_ engine: inout Engine) -> Bool {
-    let picture = engine.picture()
-    guard self.state == picture.state, self.vote == engine.vote,
-      (self.leader == nil) == (picture.leader == nil), self.hasContact == picture.hasQuorumContact,
-      self.transferTarget == picture.transferTarget, self.cluster == engine.cluster,
+    let status = engine.engineStatus()
+    guard self.state == status.state, self.vote == engine.vote,
+      (self.leader == nil) == (status.leader == nil), self.hasContact == status.hasQuorumContact,
+      self.transferTarget == status.transferTarget, self.cluster == engine.cluster,
       self.effective.logID == engine.membership.effective.logID,
       self.committed.logID == engine.membership.committed.logID,
-      self.removedAt == picture.removedAt, self.purged == engine.log.purged
+      self.removedAt == status.removedAt, self.purged == engine.log.purged
     else { return false }
     guard !engine.leaderships.isEmpty else { return self.faults.isEmpty }
     var count = 0

@@ -24,23 +24,23 @@ extension RaftNode {
   }
 
   private func becomeCurrent(_ policy: ReadPolicy) async throws(ReadError) {
-    let wish = policy.wish(within: self.configuration.readTimeout)
-    let deadline = self.core.clock.now().advanced(byNanoseconds: wish.timeout)
-    let permit = try await self.permit(wish, until: deadline)
+    let options = policy.options(within: self.configuration.readTimeout)
+    let deadline = self.core.clock.now().advanced(byNanoseconds: options.timeout)
+    let permit = try await self.permit(options, until: deadline)
     // The lease may have ended while the machine applied entries or this process was suspended.
     guard !permit.holds(at: self.core.clock.now()) else { return }
-    var strict = wish
+    var strict = options
     strict.ageMax = nil
     _ = try await self.permit(strict, until: deadline)
   }
 
   /// Gets a read permit, and waits until the machine has applied its barrier.
   private func permit(
-    _ wish: ReadWish, until deadline: Instant
+    _ options: ReadOptions, until deadline: Instant
   ) async throws(ReadError) -> ReadPermit {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
-      self.core.send(LinearizableRead(wish: wish, deadline: deadline, reply: continuation))
+      self.core.send(LinearizableRead(options: options, deadline: deadline, reply: continuation))
     }
     return try result.get()
   }
@@ -81,10 +81,10 @@ extension RaftNode {
   private func permit(
     _ policy: ReadPolicy, boundTo leadership: LeaderID? = nil
   ) async throws(ReadError) -> ReadPermit {
-    let wish = policy.wish(within: self.configuration.readTimeout)
+    let options = policy.options(within: self.configuration.readTimeout)
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
-      self.core.send(ReadRequest(wish: wish, reply: continuation), boundTo: leadership)
+      self.core.send(ReadRequest(options: options, reply: continuation), boundTo: leadership)
     }
     return try result.get()
   }

@@ -26,14 +26,14 @@ public enum ReadPolicy: Hashable, Sendable {
     case wait
   }
 
-  func wish(within limit: Duration) -> ReadWish {
+  func options(within limit: Duration) -> ReadOptions {
     switch self {
     case .readIndex:
-      ReadWish(ageMax: nil, isAsking: true, timeout: limit.nanoseconds)
+      ReadOptions(ageMax: nil, isAsking: true, timeout: limit.nanoseconds)
     case .lease:
-      ReadWish(ageMax: .max, isAsking: true, timeout: limit.nanoseconds)
+      ReadOptions(ageMax: .max, isAsking: true, timeout: limit.nanoseconds)
     case .custom(let ageMax, let action, let limit):
-      ReadWish(
+      ReadOptions(
         ageMax: max(0, ageMax.nanoseconds), isAsking: action == .ask,
         timeout: max(0, limit.nanoseconds))
     }

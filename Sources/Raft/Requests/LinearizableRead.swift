@@ -4,7 +4,7 @@
 /// `EngineDriver+Reads.swift`.
 struct LinearizableRead: Request {
   /// How the leader may confirm that it leads.
-  let wish: ReadWish
+  let options: ReadOptions
   let deadline: Instant
   let reply: Reply<ReadPermit, ReadError>
 
@@ -13,9 +13,9 @@ struct LinearizableRead: Request {
       driver.reads.add(self)
       return
     }
-    var wish = self.wish
-    wish.timeout = max(0, driver.now.nanoseconds(to: self.deadline))
-    driver.step(.readRequested(wish, driver.register(for: .request(self))))
+    var options = self.options
+    options.timeout = max(0, driver.now.nanoseconds(to: self.deadline))
+    driver.step(.readRequested(options, driver.register(for: .request(self))))
   }
 
   func respond(_ response: Response, in driver: inout EngineDriver) {
@@ -60,7 +60,7 @@ struct ReadIndexPeerRequest: PeerRequest {
 
   func input(from sender: Sender, _ requestID: RequestID) -> Input {
     let policy: ReadPolicy = self.request.acceptsLease ? .lease : .readIndex
-    return .readRequested(policy.wish(within: self.limit), requestID)
+    return .readRequested(policy.options(within: self.limit), requestID)
   }
 
   func response(in response: Response, of driver: inout EngineDriver) -> ReadBarrierResponse? {

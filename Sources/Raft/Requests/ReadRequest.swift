@@ -1,10 +1,10 @@
 /// Confirms that this node leads, so that a read of its state is linearizable.
 struct ReadRequest: ClientRequest {
-  let wish: ReadWish
+  let options: ReadOptions
   let reply: Reply<ReadPermit, ReadError>
 
   func input(_ requestID: RequestID, in driver: inout EngineDriver) -> Input {
-    .readRequested(self.wish, requestID)
+    .readRequested(self.options, requestID)
   }
 
   /// Responds at once: the caller waits for the state machine, not for the metrics.

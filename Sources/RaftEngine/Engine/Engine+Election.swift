@@ -6,7 +6,7 @@ extension Engine {
   /// rolled back or installing a snapshot, have a stalled disk, or be the only voter and have
   /// paused applying. On a host, the servers of a quorum must be present.
   ///
-  /// The getter is mutating only to avoid a copy of the engine; see `EnginePicture.swift`.
+  /// The getter is mutating only to avoid a copy of the engine; see `EngineStatus.swift`.
   var canCampaign: Bool {
     mutating get {
       if self.isHeld || self.isRolledBack { return false }

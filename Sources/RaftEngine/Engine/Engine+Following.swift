@@ -54,7 +54,7 @@ extension Engine {
     }
     let proven = runs.last?.lastLogID ?? header.previous
     self.respondToLeader(requestID, .matched(through: proven), relyingOn: proven)
-    self.believe(header.committed, verifiedThrough: proven)
+    self.advanceCommit(header.committed, verifiedThrough: proven)
     self.checkRole(after: header)
     if header.promise == Quiescence.offer { self.acceptQuiescence(at: proven) }
   }
@@ -147,7 +147,7 @@ extension Engine {
 
   /// Advances the commit index to the leader's, but not beyond the last entry that this message
   /// proved to match (transcript `commit-only-what-is-proven`).
-  private mutating func believe(_ committed: LogID?, verifiedThrough proven: LogID?) {
+  private mutating func advanceCommit(_ committed: LogID?, verifiedThrough proven: LogID?) {
     guard let committed, let proven else { return }
     let index = min(committed.index, proven.index)
     guard index >= self.committed.nextIndex, let logID = self.log.logID(at: index) else { return }

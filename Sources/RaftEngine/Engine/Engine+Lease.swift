@@ -47,8 +47,8 @@ extension Engine {
   }
 
   /// The end of the lease, if it holds now and its quorum contact is recent enough for the reader.
-  func leaseEnd(_ lead: Leadership, for wish: ReadWish) -> Instant? {
-    guard let ageMax = wish.ageMax, let end = self.leaseEnd(lead) else { return nil }
+  func leaseEnd(_ lead: Leadership, for options: ReadOptions) -> Instant? {
+    guard let ageMax = options.ageMax, let end = self.leaseEnd(lead) else { return nil }
     if end == .distantFuture { return end }
     let freshUntil = lead.contact.advanced(byNanoseconds: ageMax)
     return self.now < freshUntil ? min(end, freshUntil) : nil

@@ -58,52 +58,52 @@ extension Engine {
     self.instructions.append(.adoptCluster(cluster, self.submit()))
   }
 
-  mutating func membershipChangeRequested(_ wish: Leadership.DeferredChange) {
+  mutating func membershipChangeRequested(_ change: Leadership.DeferredChange) {
     if let target = self.transferTarget {
-      self.respond(wish.requestID, .membershipRejected(.transferring(to: target)))
+      self.respond(change.requestID, .membershipRejected(.transferring(to: target)))
       return
     }
     guard self.hasQuorumContact || !self.isLeader else {
-      self.respond(wish.requestID, .membershipRejected(.noQuorum))
+      self.respond(change.requestID, .membershipRejected(.noQuorum))
       return
     }
     guard var lead = self.takeLeaderState() else {
-      self.respond(wish.requestID, .membershipRejected(.notLeader))
+      self.respond(change.requestID, .membershipRejected(.notLeader))
       return
     }
     if self.committed.isAtLeast(lead.first) {
-      self.change(wish, &lead)
+      self.change(change, &lead)
     } else {
       // Before this leader's first entry is committed, an earlier change may still be undone
       // (Ongaro's correction of single-server changes, 2015).
-      lead.deferredChanges.append(wish)
+      lead.deferredChanges.append(change)
     }
     self.restoreLeaderState(consume lead)
   }
 
-  private mutating func change(_ wish: Leadership.DeferredChange, _ lead: inout Leadership) {
+  private mutating func change(_ change: Leadership.DeferredChange, _ lead: inout Leadership) {
     let effective = self.membership.effective.logID
-    if let expected = wish.expected, expected != effective {
+    if let expected = change.expected, expected != effective {
       self.respond(
-        wish.requestID,
+        change.requestID,
         .membershipRejected(.preconditionFailed(expected: expected, actual: effective)))
       return
     }
     guard !lead.isMaintaining else {
-      lead.deferredChanges.append(wish)
+      lead.deferredChanges.append(change)
       return
     }
     guard let current = self.effective, self.membership.isEffectiveCommitted, !current.isJoint
     else {
       self.respond(
-        wish.requestID,
+        change.requestID,
         .membershipRejected(
           .inProgress(committed: self.membership.committed.logID, effective: effective)))
       return
     }
     do throws(MembershipError) {
       let next = try self.withLeaderUpdates(current, lead)
-        .applying(wish.change, retainingRemoved: wish.retainingRemoved)
+        .applying(change.change, retainingRemoved: change.retainingRemoved)
       for progress in lead.progress
       where progress.replacedBy != nil && current.member(progress.id) != nil
         && !current.isVoter(progress.id) && next.isVoter(progress.id)
@@ -114,10 +114,10 @@ extension Engine {
       for id in next.voters where !current.isVoter(id) && self.isOutdated(id, in: next, lead) {
         throw MembershipError.outdatedMember(id)
       }
-      lead.changeRequestID = wish.requestID
-      self.propose(next, timestamp: wish.timestamp, &lead)
+      lead.changeRequestID = change.requestID
+      self.propose(next, timestamp: change.timestamp, &lead)
     } catch {
-      self.respond(wish.requestID, .membershipRejected(.invalid(error)))
+      self.respond(change.requestID, .membershipRejected(.invalid(error)))
     }
   }
 
@@ -157,8 +157,8 @@ extension Engine {
     guard lead.transfer == nil, !lead.deferredChanges.isEmpty else { return }
     let deferred = lead.deferredChanges
     lead.deferredChanges = []
-    for wish in deferred {
-      self.change(wish, &lead)
+    for change in deferred {
+      self.change(change, &lead)
     }
   }
 }

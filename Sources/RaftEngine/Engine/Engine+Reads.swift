@@ -4,7 +4,7 @@ extension Engine {
   ///
   /// If the reader accepts a lease and it holds, the read is confirmed at once. Otherwise a quorum
   /// must acknowledge messages that are sent after the request arrived.
-  mutating func readRequested(_ wish: ReadWish, _ requestID: RequestID) {
+  mutating func readRequested(_ options: ReadOptions, _ requestID: RequestID) {
     guard var lead = self.takeLeaderState() else {
       self.respond(requestID, .readRejected(.notLeader))
       return
@@ -12,15 +12,15 @@ extension Engine {
     // First rejects reads that timed out while this process was suspended.
     self.expireReads(&lead)
     let logID = self.committed.isAtLeast(lead.first) ? self.committed ?? lead.first : lead.first
-    if let end = self.leaseEnd(lead, for: wish) {
+    if let end = self.leaseEnd(lead, for: options) {
       self.respond(requestID, .readable(from: logID, while: end))
-    } else if wish.timeout <= 0 {
+    } else if options.timeout <= 0 {
       self.respond(requestID, .readRejected(.noQuorum(responders: [self.id])))
     } else {
       lead.reads.append(
         .init(
-          requestID: requestID, after: self.lastMessageNumber, logID: logID, wish: wish,
-          deadline: self.now.advanced(byNanoseconds: wish.timeout)))
+          requestID: requestID, after: self.lastMessageNumber, logID: logID, options: options,
+          deadline: self.now.advanced(byNanoseconds: options.timeout)))
       self.requestReadRound(&lead)
       self.confirmReads(&lead)
     }
@@ -59,10 +59,10 @@ extension Engine {
         self.requestReadRound(&lead)
       }
     }
-    guard lead.reads.contains(where: { $0.wish.ageMax != nil }) else { return }
+    guard lead.reads.contains(where: { $0.options.ageMax != nil }) else { return }
     let leading = lead
     lead.reads.removeAll { read in
-      guard let end = self.leaseEnd(leading, for: read.wish) else { return false }
+      guard let end = self.leaseEnd(leading, for: read.options) else { return false }
       self.respond(read.requestID, .readable(from: read.logID, while: end))
       return true
     }

@@ -29,7 +29,7 @@ extension Engine {
     return self.sendableToWitnesses(lead)
   }
 
-  // These functions are mutating only to avoid a copy of the engine; see `EnginePicture.swift`.
+  // These functions are mutating only to avoid a copy of the engine; see `EngineStatus.swift`.
 
   private mutating func sendableToWitnesses(_ lead: Leadership) -> LogIndex? {
     guard let membership = self.effective else { return nil }

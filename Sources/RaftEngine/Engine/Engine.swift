@@ -186,8 +186,8 @@ package struct Engine: Hashable, Sendable {
         .init(
           change: change, retainingRemoved: retainingRemoved, expected: expected,
           timestamp: timestamp, requestID: requestID))
-    case .readRequested(let wish, let requestID):
-      self.readRequested(wish, requestID)
+    case .readRequested(let options, let requestID):
+      self.readRequested(options, requestID)
     case .transferWanted(let target, let limit, let requestID):
       self.transferWanted(to: target, within: limit, requestID)
     case .barrierProposed(let timestamp):

@@ -34,7 +34,7 @@ package struct SentRequest: Hashable, Sendable {
 }
 
 /// How the application wants a read to be confirmed.
-package struct ReadWish: Hashable, Sendable {
+package struct ReadOptions: Hashable, Sendable {
   /// The maximum age of the quorum contact for a lease read, in nanoseconds; `nil` if a quorum must
   /// confirm the read.
   package var ageMax: Int64?
@@ -76,7 +76,7 @@ package enum Input: Hashable, Sendable {
     MembershipChange, retainingRemoved: Bool, expected: LogID? = nil, timestamp: Timestamp,
     RequestID)
   /// The application wants a read index: the position to apply before a linearizable read.
-  case readRequested(ReadWish, RequestID)
+  case readRequested(ReadOptions, RequestID)
   /// The application wants this leader to hand over to this node, or to the best voter if it is
   /// `nil`, within so many nanoseconds; `nil` stands for the configured time.
   case transferWanted(to: NodeID?, within: Int64?, RequestID)

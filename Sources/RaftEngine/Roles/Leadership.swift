@@ -8,7 +8,7 @@ package struct Leadership: Hashable, Sendable {
     let after: UInt64
     /// The position that must be applied before the read.
     let logID: LogID
-    let wish: ReadWish
+    let options: ReadOptions
     let deadline: Instant
   }
 
@@ -96,7 +96,7 @@ package struct Leadership: Hashable, Sendable {
   var hasReadsAwaitingRound: Bool {
     for index in self.reads.indices.reversed() {
       if let round = self.readRound, self.reads[index].after <= round { return false }
-      if self.reads[index].wish.requestsQuorum { return true }
+      if self.reads[index].options.requestsQuorum { return true }
     }
     return false
   }

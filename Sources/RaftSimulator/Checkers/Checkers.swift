@@ -85,7 +85,7 @@ struct Checkers {
     }
     let entryCount = node.engine.log.purged.nextIndex.distance(to: node.engine.log.last.nextIndex)
     let io = node.engine.io
-    if case .readRequested(let wish, _) = input { node.noteRead(wish, at: instant) }
+    if case .readRequested(let options, _) = input { node.noteRead(options, at: instant) }
     try self.memoryBounds.check(
       node.cachedStatus.load,
       .init(

@@ -152,8 +152,8 @@ extension World {
 
   /// A client asks for a read; its request waits in the queue of a node that stands still.
   ///
-  /// - Parameter wish: What will do; drawn if it is `nil`, or if the request waits.
-  func askRead(of node: SimulatedNode, _ wish: ReadWish? = nil) throws(Finding) {
+  /// - Parameter options: What will do; drawn if it is `nil`, or if the request waits.
+  func askRead(of node: SimulatedNode, _ options: ReadOptions? = nil) throws(Finding) {
     let call = self.call(.read, on: node)
     let floor = self.checkers.clientOracle.acknowledged
     guard node.pausedUntil <= self.now else {
@@ -161,25 +161,26 @@ extension World {
         .readAsked(node.id, run: node.run, call: call, floor: floor), at: self.now)
       return
     }
-    try self.read(call, wish, floor: floor, on: node)
+    try self.read(call, options, floor: floor, on: node)
   }
 
   func read(
-    _ call: Int, _ wish: ReadWish? = nil, floor: LogIndex?, on node: SimulatedNode
+    _ call: Int, _ options: ReadOptions? = nil, floor: LogIndex?, on node: SimulatedNode
   ) throws(Finding) {
     try self.step(
       node,
       .readRequested(
-        wish ?? self.drawReadWish(), self.register(.read(call: call, floor: floor), on: node)))
+        options ?? self.drawReadOptions(), self.register(.read(call: call, floor: floor), on: node))
+    )
   }
 
-  private func drawReadWish() -> ReadWish {
+  private func drawReadOptions() -> ReadOptions {
     let timeout = 300 * milliseconds
     return switch self.random.below(4) {
-    case 0...1: ReadWish(ageMax: nil, isAsking: true, timeout: timeout)
-    case 2: ReadWish(ageMax: .max, isAsking: true, timeout: timeout)
+    case 0...1: ReadOptions(ageMax: nil, isAsking: true, timeout: timeout)
+    case 2: ReadOptions(ageMax: .max, isAsking: true, timeout: timeout)
     default:
-      ReadWish(
+      ReadOptions(
         ageMax: self.random.duration(upTo: 200 * milliseconds), isAsking: self.random.isHeads(),
         timeout: self.random.isHeads() ? timeout : 0)
     }

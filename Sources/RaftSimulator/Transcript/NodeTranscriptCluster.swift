@@ -104,9 +104,9 @@ final class NodeTranscriptCluster: TranscriptCluster, @unchecked Sendable {
 
   /// A prepared entry is a call of which nobody knows what became.
   private func note(_ command: SimulatedCommand) {
-    let wish = CallHistory.Wish.write([command])
-    guard !self.history.calls.contains(where: { $0.wish == wish }) else { return }
-    self.history.end(self.history.begin(wish, by: 0, at: 1), .unknown)
+    let action = CallHistory.Invocation.write([command])
+    guard !self.history.calls.contains(where: { $0.action == action }) else { return }
+    self.history.end(self.history.begin(action, by: 0, at: 1), .unknown)
   }
 
   // MARK: Seeing

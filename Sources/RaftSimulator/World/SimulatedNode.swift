@@ -192,10 +192,10 @@ final class SimulatedNode {
   /// Whether the server ever got an empty disk.
   var hasBeenEmptied: Bool { !self.lostDisks.isEmpty }
 
-  func noteRead(_ wish: ReadWish, at now: Instant) {
+  func noteRead(_ options: ReadOptions, at now: Instant) {
     self.readDeadlines.removeAll { $0 <= now }
-    if wish.timeout > 0 {
-      self.readDeadlines.append(now.advanced(byNanoseconds: wish.timeout))
+    if options.timeout > 0 {
+      self.readDeadlines.append(now.advanced(byNanoseconds: options.timeout))
     }
   }
 

@@ -338,9 +338,9 @@ extension EngineConfiguration {
   }
 }
 
-extension ReadWish {
-  static let readIndex = ReadWish(ageMax: nil, isAsking: true, timeout: 300 * milliseconds)
-  static let lease = ReadWish(ageMax: .max, isAsking: true, timeout: 300 * milliseconds)
+extension ReadOptions {
+  static let readIndex = ReadOptions(ageMax: nil, isAsking: true, timeout: 300 * milliseconds)
+  static let lease = ReadOptions(ageMax: .max, isAsking: true, timeout: 300 * milliseconds)
 }
 
 /// Nanoseconds in a millisecond.

@@ -12,8 +12,8 @@ struct LeaseTests {
     Membership.joint([ids]).with(.init(cluster: .test, largestPromise: promise))
   }
 
-  private func ask(_ leader: inout Fixture, _ wish: ReadWish = .lease) -> [Instruction] {
-    leader.step(.readRequested(wish, leader.nextRequestID()))
+  private func ask(_ leader: inout Fixture, _ options: ReadOptions = .lease) -> [Instruction] {
+    leader.step(.readRequested(options, leader.nextRequestID()))
   }
 
   /// A leader to which nobody has responded since its election, 200 ms ago.
@@ -168,15 +168,15 @@ struct LeaseTests {
     var leader = self.idleLeader()
     _ = leader.acknowledge(2)
     leader.time += 20
-    let young = ReadWish(ageMax: 30 * milliseconds, isAsking: false, timeout: 0)
+    let young = ReadOptions(ageMax: 30 * milliseconds, isAsking: false, timeout: 0)
     let end = leader.now.advanced(byNanoseconds: 10 * milliseconds)
     #expect(self.ask(&leader, young).responses == [.readable(from: Self.own.at(1), while: end)])
     leader.time += 10
     #expect(self.ask(&leader, young).responses == [.readRejected(.noQuorum(responders: [1]))])
-    let patient = ReadWish(
+    let patient = ReadOptions(
       ageMax: 30 * milliseconds, isAsking: false, timeout: 100 * milliseconds)
     #expect(self.ask(&leader, patient) == [])
-    let asking = ReadWish(ageMax: 30 * milliseconds, isAsking: true, timeout: 100 * milliseconds)
+    let asking = ReadOptions(ageMax: 30 * milliseconds, isAsking: true, timeout: 100 * milliseconds)
     #expect(self.ask(&leader, asking).count == 2)
   }
 

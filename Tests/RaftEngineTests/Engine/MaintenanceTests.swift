@@ -25,32 +25,32 @@ struct MaintenanceTests {
   func preconditions() {
     var leader = Fixture.leader()
     let requestID = leader.nextRequestID()
-    func wish(_ expected: LogID?) -> Input {
+    func options(_ expected: LogID?) -> Input {
       .membershipChangeRequested(
         .addLearners(Self.marked(4)), retainingRemoved: false, expected: expected,
         timestamp: .epoch, requestID)
     }
     #expect(
-      leader.step(wish(Self.own.at(1))) == [
+      leader.step(options(Self.own.at(1))) == [
         .respond(
           requestID,
           .membershipRejected(
             .preconditionFailed(expected: Self.own.at(1), actual: Self.zero.at(0))))
       ])
-    #expect(leader.step(wish(Self.zero.at(0))).appends.count == 3)
+    #expect(leader.step(options(Self.zero.at(0))).appends.count == 3)
   }
 
   @Test("Of two changes for one membership the second fails, though the first is not committed")
   func compareAndSet() {
     var leader = Self.leader(marking: 4)
     let expected = leader.engine.membership.effective.logID
-    func wish(_ change: MembershipChange, _ requestID: RequestID) -> Input {
+    func options(_ change: MembershipChange, _ requestID: RequestID) -> Input {
       .membershipChangeRequested(
         change, retainingRemoved: false, expected: expected, timestamp: .epoch, requestID)
     }
-    _ = leader.step(wish(.removeMembers([4]), leader.nextRequestID()))
+    _ = leader.step(options(.removeMembers([4]), leader.nextRequestID()))
     #expect(
-      leader.step(wish(.removeVoters([3]), leader.nextRequestID())).responses == [
+      leader.step(options(.removeVoters([3]), leader.nextRequestID())).responses == [
         .membershipRejected(
           .preconditionFailed(expected: Self.own.at(2), actual: Self.own.at(3)))
       ])
@@ -241,11 +241,11 @@ struct MaintenanceTests {
   // MARK: Unusual requests
 
   @Test("Adding a voter that is one, or removing an unknown id, changes nothing (S83)")
-  func oddWishes() {
-    let wishes: [MembershipChange] = [.addVoters([2]), .removeVoters([9]), .removeMembers([9])]
-    for wish in wishes {
+  func oddRequests() {
+    let requests: [MembershipChange] = [.addVoters([2]), .removeVoters([9]), .removeMembers([9])]
+    for options in requests {
       var leader = Fixture.leader()
-      _ = leader.change(wish)
+      _ = leader.change(options)
       _ = leader.flush()
       #expect(
         leader.acknowledge(2).responses == [

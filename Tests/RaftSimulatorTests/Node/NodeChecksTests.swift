@@ -17,10 +17,12 @@ struct NodeChecksTests {
   }
 
   private static func call(
-    _ wish: CallHistory.Wish, _ outcome: CallHistory.Outcome, from begun: Int, to ended: Int?
+    _ request: CallHistory.Invocation, _ outcome: CallHistory.Outcome, from begun: Int,
+    to ended: Int?
   ) -> CallHistory.Call {
     CallHistory.Call(
-      client: 1, node: 1, wish: wish, begun: begun, operations: [], ended: ended, outcome: outcome)
+      client: 1, node: 1, action: request, begun: begun, operations: [], ended: ended,
+      outcome: outcome)
   }
 
   private static func done(_ index: UInt64, found: UInt64 = 0) -> CallHistory.Outcome {

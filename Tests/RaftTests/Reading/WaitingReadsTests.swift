@@ -13,7 +13,7 @@ struct WaitingReadsTests {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
       let read = LinearizableRead(
-        wish: ReadWish(ageMax: acceptsLease ? .max : nil, isAsking: true, timeout: 1),
+        options: ReadOptions(ageMax: acceptsLease ? .max : nil, isAsking: true, timeout: 1),
         deadline: Instant(nanoseconds: deadline), reply: continuation)
       body(read)
       read.fail(.witness)
@@ -109,7 +109,7 @@ struct WaitingReadsTests {
       reads.add(patient)
       #expect(reads.ask(Self.leadership, at: Instant(nanoseconds: 0))?.request.acceptsLease == true)
       let strict = LinearizableRead(
-        wish: ReadWish(ageMax: nil, isAsking: true, timeout: 1), deadline: patient.deadline,
+        options: ReadOptions(ageMax: nil, isAsking: true, timeout: 1), deadline: patient.deadline,
         reply: patient.reply)
       reads.add(strict)
       let next = LeaderID(term: 3, node: 1)

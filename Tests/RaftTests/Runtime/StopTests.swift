@@ -29,7 +29,8 @@ struct StopTests {
       let result = await withUnsafeContinuation {
         (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
         solo.node.core.send(
-          ReadRequest(wish: ReadPolicy.readIndex.wish(within: .seconds(1)), reply: continuation))
+          ReadRequest(
+            options: ReadPolicy.readIndex.options(within: .seconds(1)), reply: continuation))
         solo.node.core.post(.stop(.shutdown))
       }
       #expect(result == .failure(.stopped(.shutdown)))
@@ -104,7 +105,8 @@ struct StopTests {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
       core.post(.stop(.shutdown))
       core.send(
-        ReadRequest(wish: ReadPolicy.readIndex.wish(within: .seconds(1)), reply: continuation))
+        ReadRequest(options: ReadPolicy.readIndex.options(within: .seconds(1)), reply: continuation)
+      )
       run.fulfill(solo.run())
     }
     #expect(result == .failure(.stopped(.shutdown)))

@@ -68,7 +68,8 @@ struct EngineRun {
     for age in [nil, 50_000_000] as [Int64?] {
       let requestID = cluster.ask()
       try cluster.deliver(
-        leader, .readRequested(ReadWish(ageMax: age, isAsking: true, timeout: timeout), requestID))
+        leader,
+        .readRequested(ReadOptions(ageMax: age, isAsking: true, timeout: timeout), requestID))
     }
   }
 

@@ -31,7 +31,7 @@ struct FinalCheck: Sendable {
         "the cluster is whole again after \(start.duration(to: .now).forPeople)")
       return []
     } catch {
-      return ["the cluster does not recover: \(error); \(await self.picture())"]
+      return ["the cluster does not recover: \(error); \(await self.describeServers())"]
     }
   }
 
@@ -57,7 +57,7 @@ struct FinalCheck: Sendable {
   }
 
   /// What each server says of itself.
-  private func picture() async -> String {
+  private func describeServers() async -> String {
     var lines: [String] = []
     for server in self.cluster.servers {
       guard let report = await self.cluster.client.metrics(of: server.location.api) else {
@@ -91,7 +91,7 @@ struct FinalCheck: Sendable {
     guard (try? await self.settle()) != nil, let leader = await self.cluster.leader(),
       let report = await self.cluster.client.metrics(of: leader.location.api),
       let members = report.committedMembership.membership?.members
-    else { return ["the cluster is whole no more: \(await self.picture())"] }
+    else { return ["the cluster is whole no more: \(await self.describeServers())"] }
     var findings = report.divergences.map { "states differ: \($0.explanation)" }
     let keys = self.ledger.acknowledged.map(\.key) + self.history.registers.map(HistoryLog.name)
     var states: [[String: String?]] = []

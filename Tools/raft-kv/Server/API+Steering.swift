@@ -10,8 +10,8 @@ extension API {
   func respondToSteering(_ request: HTTPRequest) async -> HTTPResponse? {
     switch (request.method, String(request.path)) {
     case (.post, "/trigger/elect"):
-      return await Self.reply(to: request) { (wish: ElectionRequest) in
-        self.node.triggers.startElection(wish.start)
+      return await Self.reply(to: request) { (options: ElectionRequest) in
+        self.node.triggers.startElection(options.start)
         return .null
       }
     case (.post, "/trigger/heartbeat"):
@@ -19,15 +19,15 @@ extension API {
     case (.post, "/trigger/snapshot"):
       self.node.triggers.buildSnapshot()
     case (.post, "/trigger/purge"):
-      return await Self.reply(to: request) { (wish: PurgeRequest) in
-        self.node.triggers.purgeLog(through: wish.last)
+      return await Self.reply(to: request) { (options: PurgeRequest) in
+        self.node.triggers.purgeLog(through: options.last)
         return .null
       }
     case (.get, "/switches"):
       return Self.response(Envelope<_, JSON>.success(SwitchesReport(self.node.switches)))
     case (.post, "/switches"):
-      return await Self.reply(to: request) { (wish: SwitchesReport) in
-        wish.set(self.node.switches)
+      return await Self.reply(to: request) { (options: SwitchesReport) in
+        options.set(self.node.switches)
         return SwitchesReport(self.node.switches)
       }
     case (.get, "/metrics/text"):
@@ -55,13 +55,13 @@ extension API {
   private static func reply<Request: JSONShape>(
     to request: HTTPRequest, _ body: (Request) -> JSON
   ) async -> HTTPResponse {
-    await Self.reply(to: request) { (wish: Request) throws(ReadError) in body(wish) }
+    await Self.reply(to: request) { (options: Request) throws(ReadError) in body(options) }
   }
 
   private static func reply<Request: JSONShape>(
     to request: HTTPRequest, _ body: (Request) -> SwitchesReport
   ) async -> HTTPResponse {
-    await Self.reply(to: request) { (wish: Request) throws(ReadError) in body(wish) }
+    await Self.reply(to: request) { (options: Request) throws(ReadError) in body(options) }
   }
 }
 

@@ -17,13 +17,13 @@ struct SteeringSubcommand: Equatable, Sendable {
   }
 
   /// The request to the server.
-  enum Wish: Equatable, Sendable {
+  enum AdminRequest: Equatable, Sendable {
     case trigger(Action, through: UInt64?)
     case turn(String, on: Bool)
     case measures
   }
 
-  let wish: Wish
+  let action: AdminRequest
   let address: SocketAddress
   let options: ClientOptions
 
@@ -32,13 +32,15 @@ struct SteeringSubcommand: Equatable, Sendable {
     self.address = try arguments.address(operands[operands.count - 1], of: "API_ADDR")
     self.options = try ClientOptions(arguments, server: self.address)
     switch arguments.subcommand {
-    case "trigger": self.wish = try Self.trigger(operands[0], arguments)
-    case "switch": self.wish = try Self.turn(operands[0], operands[1], arguments)
-    default: self.wish = .measures
+    case "trigger": self.action = try Self.trigger(operands[0], arguments)
+    case "switch": self.action = try Self.turn(operands[0], operands[1], arguments)
+    default: self.action = .measures
     }
   }
 
-  private static func trigger(_ word: String, _ arguments: Arguments) throws(UsageError) -> Wish {
+  private static func trigger(_ word: String, _ arguments: Arguments) throws(UsageError)
+    -> AdminRequest
+  {
     guard let action = Action(rawValue: word) else {
       let names = Action.allCases.map(\.rawValue).joined(separator: ", ")
       throw arguments.error("ACTION must be one of \(names), not '\(word)'")
@@ -51,7 +53,7 @@ struct SteeringSubcommand: Equatable, Sendable {
 
   private static func turn(
     _ name: String, _ state: String, _ arguments: Arguments
-  ) throws(UsageError) -> Wish {
+  ) throws(UsageError) -> AdminRequest {
     let names = SwitchesReport.all.map { $0 == "pre_vote" ? "pre-vote" : $0 }
     guard let index = names.firstIndex(of: name) else {
       throw arguments.error("NAME must be one of \(names.joined(separator: ", ")), not '\(name)'")
@@ -64,7 +66,7 @@ struct SteeringSubcommand: Equatable, Sendable {
 
   /// Sends the request, and reports the response.
   func perform(with client: KVClient) async throws(ClientError) -> Report {
-    switch self.wish {
+    switch self.action {
     case .trigger(let action, let last):
       let (path, body) = Self.request(action, through: last)
       _ = try await client.report(path, body, at: self.address)

@@ -21,7 +21,7 @@ package struct Placement: Equatable, Sendable {
       let ranked = Self.ranking(of: ShardID(shard), among: servers)
       var chosen: [FleetServer] = []
       // Prefer a server with room in a new zone, then any with room, then any at all.
-      let wishes: [(FleetServer) -> Bool] = [
+      let requests: [(FleetServer) -> Bool] = [
         { server in
           load[server.id, default: 0] < room && !chosen.contains { $0.zone == server.zone }
         },
@@ -29,9 +29,9 @@ package struct Placement: Equatable, Sendable {
         { server in load[server.id, default: 0] < room },
         { _ in true },
       ]
-      for wish in wishes {
+      for request in requests {
         for server in ranked where chosen.count < each {
-          if !chosen.contains(server), wish(server) { chosen.append(server) }
+          if !chosen.contains(server), request(server) { chosen.append(server) }
         }
       }
       for server in chosen { load[server.id, default: 0] += 1 }

@@ -9,7 +9,7 @@ extension FleetAPI {
   private static let askTimeout: Duration = .milliseconds(700)
 
   /// Asks all servers at the same time; a server that does not respond in time has no status.
-  func picture() async -> HTTPResponse {
+  func fleetStatus() async -> HTTPResponse {
     let configuration = self.fleet.host.configuration
     let sayings = await withTaskGroup(of: (ServerID, JSONFragment?).self) { group in
       for server in configuration.servers {

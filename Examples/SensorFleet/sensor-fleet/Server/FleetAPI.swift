@@ -66,7 +66,7 @@ struct FleetAPI: Sendable {
     case (.get, "/status"):
       Self.response { self.status(&$0, request.query == "brief" ? .brief : .whole) }
     case (.get, "/fleet"):
-      await self.picture()
+      await self.fleetStatus()
     case (.get, "/configuration"):
       Self.response { $0.write(self.fleet.host.configuration) }
     case (.get, "/metrics"):

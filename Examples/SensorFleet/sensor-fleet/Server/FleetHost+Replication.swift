@@ -159,15 +159,15 @@ extension FleetHost {
 
   /// The commands that this server wants to write to the log: for replicas that are filled, and for
   /// others that do not keep up.
-  func wishes() -> [FleetCommand] {
+  func pendingCommands() -> [FleetCommand] {
     let now = SteadyClock.now
     return self.state.withLock { state in
-      var wishes: [FleetCommand] = []
+      var requests: [FleetCommand] = []
       for id in state.shards.keys.sorted() {
         guard var shard = state.shards[id], var tenure = shard.tenure else { continue }
         for peer in tenure.receivers {
           if tenure.assignment.isFilling(peer), tenure.admit(peer) {
-            wishes.append(.filled(id, tenure.epoch, by: self.id, peer))
+            requests.append(.filled(id, tenure.epoch, by: self.id, peer))
           }
           let isLate = tenure.confirmed(by: peer) < shard.last
           let counts = !tenure.assignment.isFilling(peer) || tenure.isAdmitted(peer)
@@ -178,13 +178,13 @@ extension FleetHost {
           let since = shard.behindSince[peer] ?? now
           shard.behindSince[peer] = since
           if now - since > Self.timeout {
-            wishes.append(.shrink(id, tenure.epoch, by: self.id, without: peer))
+            requests.append(.shrink(id, tenure.epoch, by: self.id, without: peer))
           }
         }
         shard.tenure = tenure
         state.shards[id] = shard
       }
-      return wishes
+      return requests
     }
   }
 }

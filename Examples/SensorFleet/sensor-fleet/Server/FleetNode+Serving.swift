@@ -7,7 +7,7 @@ import SensorFleetModel
 /// The permanent tasks of a server.
 extension FleetNode {
   private static let linkTimeout: Duration = .seconds(2)
-  private static let wishInterval: Duration = .milliseconds(60)
+  private static let requestInterval: Duration = .milliseconds(60)
 
   /// Runs all of them until the task is cancelled.
   func serve(_ logger: NodeLogger) async {
@@ -129,13 +129,13 @@ extension FleetNode {
 
   private func proposePendingCommands() async {
     while !Task.isCancelled {
-      for wish in self.host.wishes() {
+      for request in self.host.pendingCommands() {
         // The log shows the result; a command that is still needed is proposed again.
-        _ = try? await self.propose(wish)
+        _ = try? await self.propose(request)
       }
       self.host.endWaiting(olderThan: FleetHost.ingestTimeout)
       self.host.wakeAllSenders()
-      try? await ContinuousClock().sleep(for: Self.wishInterval)
+      try? await ContinuousClock().sleep(for: Self.requestInterval)
     }
   }
 

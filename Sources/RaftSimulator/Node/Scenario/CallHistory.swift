@@ -5,7 +5,7 @@ import Raft
 /// Beginnings and ends are numbered in the order of their times.
 final class CallHistory: @unchecked Sendable {
   /// What a client asked.
-  enum Wish: Hashable {
+  enum Invocation: Hashable {
     case write([SimulatedCommand])
     case read(key: Int)
     case other(String)
@@ -26,7 +26,7 @@ final class CallHistory: @unchecked Sendable {
   struct Call: Hashable {
     let client: Int
     let node: NodeID
-    let wish: Wish
+    let action: Invocation
     let begun: Int
     /// The operations of the call in the history.
     let operations: [ClientOperation.ID]
@@ -45,18 +45,18 @@ final class CallHistory: @unchecked Sendable {
     self.world = world
   }
 
-  func begin(_ wish: Wish, by client: Int, at node: NodeID) -> Int {
+  func begin(_ request: Invocation, by client: Int, at node: NodeID) -> Int {
     let time = UInt64(self.world.now)
-    let operations = wish.actions.map { key, action in
+    let operations = request.actions.map { key, action in
       self.history.invoke(action, onKey: key, byClient: client, at: time)
     }
     self.calls.append(
-      Call(client: client, node: node, wish: wish, begun: self.events, operations: operations))
+      Call(client: client, node: node, action: request, begun: self.events, operations: operations))
     self.events += 1
     self.outstanding += 1
     let number = self.calls.count - 1
     self.world.note(
-      .client, node, "call \(number) of client \(client): \(wish)", mark: .asked(call: number))
+      .client, node, "call \(number) of client \(client): \(request)", mark: .asked(call: number))
     return number
   }
 
@@ -102,7 +102,7 @@ final class CallHistory: @unchecked Sendable {
   var pending: [Call] { self.calls.filter { $0.outcome == .pending } }
 }
 
-extension CallHistory.Wish {
+extension CallHistory.Invocation {
   /// What is asked of which register.
   fileprivate var actions: [(Int, ClientOperation.Action)] {
     switch self {
@@ -135,7 +135,7 @@ extension RegisterState {
   }
 }
 
-extension CallHistory.Wish: CustomStringConvertible {
+extension CallHistory.Invocation: CustomStringConvertible {
   var description: String {
     switch self {
     case .write(let commands): "write \(commands.map(\.description).joined(separator: ", "))"
@@ -147,7 +147,7 @@ extension CallHistory.Wish: CustomStringConvertible {
 
 extension CallHistory.Call: CustomStringConvertible {
   var description: String {
-    "client \(self.client) at node \(self.node): \(self.wish) -> \(self.outcome)"
+    "client \(self.client) at node \(self.node): \(self.action) -> \(self.outcome)"
   }
 }
 

@@ -33,7 +33,7 @@ struct NodeChecks {
   // MARK: Promises
 
   private func brokenPromise(of call: CallHistory.Call) -> String? {
-    switch (call.wish, call.outcome) {
+    switch (call.action, call.outcome) {
     case (_, .pending):
       return "no response"
     case (.write(let commands), .written(let responses)):
@@ -85,7 +85,7 @@ struct NodeChecks {
   /// Every command that was applied was asked for.
   private func phantom() -> String? {
     var asked: Set<SimulatedCommand> = []
-    for case .write(let commands) in self.calls.map(\.wish) { asked.formUnion(commands) }
+    for case .write(let commands) in self.calls.map(\.action) { asked.formUnion(commands) }
     let line = self.lines.first { !asked.contains($0.command) }
     return line.map { "\($0.command) as entry \($0.index) was never asked for" }
   }
@@ -121,7 +121,7 @@ struct NodeChecks {
   /// The indexes of the first and the last command that a call made, or saw; twice the index, so
   /// that a read stands behind what it saw and before what comes next.
   private func extent(of call: CallHistory.Call) -> (Int, Int)? {
-    switch (call.wish, call.outcome) {
+    switch (call.action, call.outcome) {
     case (.write(let commands), .written), (.write(let commands), .unknown):
       let locations = commands.compactMap { self.indices[$0.value] }
       guard let first = locations.first, let last = locations.last else { return nil }
@@ -136,7 +136,7 @@ struct NodeChecks {
   }
 
   private func wrongRead(_ call: CallHistory.Call, _ extent: Int) -> String? {
-    guard case .read(let key) = call.wish, case .read(let value, _) = call.outcome else {
+    guard case .read(let key) = call.action, case .read(let value, _) = call.outcome else {
       return nil
     }
     let right = self.value(of: key, before: (extent + 1) / 2)

@@ -281,9 +281,9 @@ final class NodeFaults: @unchecked Sendable {
   private func transfer(to server: NodeServer) {
     guard let leader = self.cluster.leader?.process?.node else { return }
     let target = self.world.happens(300) ? nil : server.id
-    let wish = "hand over to \(target.map { "n\($0)" } ?? "anybody")"
-    self.world.note(.fault, leader.id, "shall \(wish)")
-    let call = self.play.history.begin(.other(wish), by: 0, at: leader.id)
+    let action = "hand over to \(target.map { "n\($0)" } ?? "anybody")"
+    self.world.note(.fault, leader.id, "shall \(action)")
+    let call = self.play.history.begin(.other(action), by: 0, at: leader.id)
     Task {
       do throws(TransferError) {
         _ = try await leader.transferLeadership(to: target)

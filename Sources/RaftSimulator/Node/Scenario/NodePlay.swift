@@ -174,8 +174,8 @@ final class NodePlay: @unchecked Sendable {
     case .undecided: self.world.coverage.undecidedHistories += 1
     case .linearizable: break
     }
-    let wish = try await leader.read { $0.guest?.judgement(of: lines.map(\.command)) }
-    self.world.fail(wish ?? nil)
+    let action = try await leader.read { $0.guest?.judgement(of: lines.map(\.command)) }
+    self.world.fail(action ?? nil)
   }
 
   var isConverged: Bool {

@@ -1,5 +1,5 @@
 /// The engine's state as metrics report it, read in one call.
-package struct EnginePicture: Sendable {
+package struct EngineStatus: Sendable {
   package let state: ServerState
   package let leader: NodeID?
   package let transferTarget: NodeID?
@@ -22,10 +22,10 @@ package struct EnginePicture: Sendable {
 // copies the engine, which is large.
 extension Engine {
   /// The state that metrics report.
-  package mutating func picture() -> EnginePicture {
+  package mutating func engineStatus() -> EngineStatus {
     let isLeader = self.isLeader
     let hasQuorumContact = isLeader && self.hasQuorumContact
-    return EnginePicture(
+    return EngineStatus(
       state: self.serverState, leader: self.leader,
       transferTarget: isLeader ? self.transferTarget : nil,
       removedAt: self.removedAt, durableLogID: self.durableLogID,
