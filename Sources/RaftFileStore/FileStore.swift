@@ -27,10 +27,10 @@ public final class FileStore: Sendable {
   {
     self.directory = directory.layout.root
     self.incarnation = directory.identity.incarnation
-    let shelf = Monitor(SnapshotShelf())
-    self.log = try FileLogStore(directory, beside: shelf, configuration: configuration)
+    let catalog = Monitor(SnapshotCatalog())
+    self.log = try FileLogStore(directory, beside: catalog, configuration: configuration)
     self.snapshots = FileSnapshotStore(
-      directory, shelf: shelf, snapshotCount: configuration.snapshotCount)
+      directory, catalog: catalog, snapshotCount: configuration.snapshotCount)
   }
 
   /// Opens a directory, or creates it and its parents.

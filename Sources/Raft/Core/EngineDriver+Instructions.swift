@@ -159,7 +159,7 @@ extension EngineDriver {
     while applied.canContinue, let item = self.tail.takeNextToApply(through: last) {
       self.notifyCommitted(item, through: last)
       worker.applyInline(item, &applied)
-      self.keepRoom(of: consume item)
+      self.recycleWriters(of: consume item)
     }
     if applied.hasFailed {
       if let pause = worker.workerState.pause {
@@ -190,7 +190,7 @@ extension EngineDriver {
   }
 
   /// Keeps the array of completed writers for reuse by a later batch, unless it is large.
-  private mutating func keepRoom(of item: consuming LogTail.Item) {
+  private mutating func recycleWriters(of item: consuming LogTail.Item) {
     guard (1...8192).contains(item.writers.capacity) else { return }
     swap(&self.spareWriters, &item.writers)
     self.spareWriters.removeAll(keepingCapacity: true)

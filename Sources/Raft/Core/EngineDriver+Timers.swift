@@ -2,7 +2,7 @@ extension EngineDriver {
   /// Sets the ticker's deadline, and starts a separate timer if it is due before the next tick.
   mutating func setDeadline() {
     let deadline = min(self.engine.deadlineNow(), self.reads.deadline)
-    guard !self.isHosted else { return self.settleWithHost(until: deadline) }
+    guard !self.isHosted else { return self.reportTurnToHost(until: deadline) }
     self.core.setDeadline(deadline)
     guard deadline < self.now.advanced(byNanoseconds: self.core.tickInterval),
       deadline < self.alarm || self.alarm <= self.now

@@ -20,7 +20,7 @@ extension EngineDriver {
 
   /// Reports the node's memory use to the host, and sets a timer for the deadline, since a hosted
   /// node has no ticker.
-  mutating func settleWithHost(until deadline: Instant) {
+  mutating func reportTurnToHost(until deadline: Instant) {
     let core = self.core
     guard let hosting = core.hosting else { return }
     let (isQuiescent, memory) = (self.engine.isQuiescent, hosting.host.memory)

@@ -20,7 +20,7 @@ public struct SegmentScanner: Sendable {
 
   private enum Phase: Sendable {
     case records
-    case search(WitnessSearch)
+    case search(SyncProofSearch)
     case over(SegmentVerdict)
   }
 
@@ -155,7 +155,7 @@ public struct SegmentScanner: Sendable {
       self.phase = .over(
         .damaged(at: self.position, reason: reason, evidence: .nextSegment))
     } else {
-      self.phase = .search(WitnessSearch(from: self.position, after: reason, salt: self.salt))
+      self.phase = .search(SyncProofSearch(from: self.position, after: reason, salt: self.salt))
     }
     return nil
   }

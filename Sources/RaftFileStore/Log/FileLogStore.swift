@@ -39,14 +39,14 @@ public final class FileLogStore: LogStore {
   private let writing: WorkerThread
   private let reading: WorkerThread
   private let scrubber: Scrubber?
-  private let room = LogRoom()
+  private let freeSpace = FreeSpace()
   private let configuration: FileStoreConfiguration
   private var tailSize: Int { self.configuration.tailSize }
 
-  /// Starts the threads of the log in an open directory; `shelf` holds the snapshots to be
+  /// Starts the threads of the log in an open directory; `catalog` holds the snapshots to be
   /// scrubbed.
   init(
-    _ directory: LockedDirectory, beside shelf: Monitor<SnapshotShelf>,
+    _ directory: LockedDirectory, beside catalog: Monitor<SnapshotCatalog>,
     configuration: FileStoreConfiguration
   ) throws(StorageError) {
     self.directory = directory
@@ -72,7 +72,7 @@ public final class FileLogStore: LogStore {
     if let rate = configuration.scrubRate {
       self.scrubber = try Scrubber(
         rate: rate, next: { number in writer.withLock { $0?.completeSegment(after: number) } },
-        snapshot: { shelf.withLock { $0.list.snapshots.last } })
+        snapshot: { catalog.withLock { $0.list.snapshots.last } })
     } else {
       self.scrubber = nil
     }
@@ -85,12 +85,12 @@ public final class FileLogStore: LogStore {
   ///   corrupt; the log then rejects all calls.
   public func load() async throws(StorageError) -> StoredLog {
     try self.shared.withLock { (shared) throws(StorageError) in try shared.queue.requireUnloaded() }
-    let (directory, configuration, room) = (self.directory, self.configuration, self.room)
+    let (directory, configuration, freeSpace) = (self.directory, self.configuration, self.freeSpace)
     let (recovered, writer) = try await self.writing.run { () throws(StorageError) in
       let recovered = try directory.recoverLog(configuration)
       let writer = try LogWriter(
         recovered, segmentSize: configuration.segmentSize,
-        reserve: directory.reserve(configuration), room: room)
+        reserve: directory.reserve(configuration), freeSpace: freeSpace)
       return (recovered, writer)
     }
     self.writer.withLock { $0 = writer }
@@ -146,11 +146,11 @@ public final class FileLogStore: LogStore {
   /// log. Each read of this property starts another check of the disk, so the log continues by
   /// itself once there is space.
   public var shortage: StorageError? {
-    guard self.room.isLow else { return nil }
-    if self.room.beginCheck() {
+    guard self.freeSpace.isLow else { return nil }
+    if self.freeSpace.beginCheck() {
       let (shared, writer) = (self.shared, self.writer)
       _ = self.writing.submit {
-        Self.attempt(shared, writer) { writer throws(StorageError) in try writer.lookForRoom() }
+        Self.attempt(shared, writer) { writer throws(StorageError) in try writer.checkFreeSpace() }
       }
     }
     return StorageError(

@@ -15,7 +15,7 @@ extension LogWriter {
   mutating func purgeAhead(of batch: inout LogBatch) throws(StorageError) {
     let purge = batch.independentPurge(after: self.state.last)
     guard self.freesSegment(purge ?? self.state.purged),
-      try self.lacksRoom(for: batch.estimatedSize + SegmentDirectory.preparedSize + Self.margin)
+      try self.lacksSpace(for: batch.estimatedSize + SegmentDirectory.preparedSize + Self.margin)
     else { return }
     if let purge {
       batch.removePurges(through: purge)
@@ -28,7 +28,7 @@ extension LogWriter {
     try onDisk { () throws(FileError) in _ = try self.directory.removeSpares() }
   }
 
-  private func lacksRoom(for byteCount: Int) throws(StorageError) -> Bool {
+  private func lacksSpace(for byteCount: Int) throws(StorageError) -> Bool {
     try onDisk { () throws(FileError) in try self.reserve.available < byteCount }
   }
 
@@ -40,7 +40,7 @@ extension LogWriter {
     var reserve = self.reserve
     var writer = self
     defer {
-      if self.reserve.isHeld, !reserve.isHeld { self.room.isLow = true }
+      if self.reserve.isHeld, !reserve.isHeld { self.freeSpace.isLow = true }
       self.reserve = reserve
       self.directory = writer.directory
     }
@@ -58,32 +58,32 @@ extension LogWriter {
 
   /// Before a file grows by `byteCount`: notes a nearly full disk, and removes surplus files and
   /// the reserve if their space is needed.
-  mutating func expectRoom(for byteCount: Int) throws(StorageError) {
-    if !self.directory.surplus.isEmpty, try self.lacksRoom(for: byteCount + self.reserve.size) {
+  mutating func prepareToGrow(for byteCount: Int) throws(StorageError) {
+    if !self.directory.surplus.isEmpty, try self.lacksSpace(for: byteCount + self.reserve.size) {
       try onDisk { () throws(FileError) in try self.directory.removeSurplus() }
     }
     guard try onDisk({ () throws(FileError) in try self.reserve.isDiskLow(before: byteCount) })
     else { return }
-    self.room.isLow = true
-    guard try self.lacksRoom(for: byteCount) else { return }
+    self.freeSpace.isLow = true
+    guard try self.lacksSpace(for: byteCount) else { return }
     try onDisk { () throws(FileError) in _ = try self.reserve.release() }
   }
 
   /// Notes whether the disk has become nearly full.
-  func noteRoom() throws(StorageError) {
+  func updateFreeSpace() throws(StorageError) {
     let isLow = try onDisk { () throws(FileError) in try self.reserve.isDiskLow() }
-    if isLow { self.room.isLow = true }
+    if isLow { self.freeSpace.isLow = true }
   }
 
   /// Checks whether there is space for entries, and allocates the reserve again.
-  mutating func lookForRoom() throws(StorageError) {
-    defer { self.room.endCheck() }
-    self.room.isLow = try onDisk { () throws(FileError) in
+  mutating func checkFreeSpace() throws(StorageError) {
+    defer { self.freeSpace.endCheck() }
+    self.freeSpace.isLow = try onDisk { () throws(FileError) in
       if try self.reserve.isDiskLow(before: self.reserve.size) {
         _ = try self.directory.removeSpares()
       }
       guard try self.reserve.take() else { return true }
-      return try self.reserve.isDiskLow(before: self.room.isLow ? self.reserve.size / 2 : 0)
+      return try self.reserve.isDiskLow(before: self.freeSpace.isLow ? self.reserve.size / 2 : 0)
     }
   }
 }

@@ -49,7 +49,7 @@ struct LogWriter: Sendable {
 
   var directory: SegmentDirectory
   var reserve: DiskReserve
-  let room: LogRoom
+  let freeSpace: FreeSpace
   private let segmentSize: Int
   private var identity: DirectoryIdentity
   private(set) var state: LogState
@@ -73,11 +73,11 @@ struct LogWriter: Sendable {
 
   /// Continues where recovery ended.
   init(
-    _ recovered: RecoveredLog, segmentSize: Int, reserve: DiskReserve, room: LogRoom
+    _ recovered: RecoveredLog, segmentSize: Int, reserve: DiskReserve, freeSpace: FreeSpace
   ) throws(StorageError) {
     self.directory = recovered.directory
     self.reserve = reserve
-    self.room = room
+    self.freeSpace = freeSpace
     self.segmentSize = segmentSize
     self.identity = recovered.identity
     self.state = recovered.state
@@ -89,7 +89,7 @@ struct LogWriter: Sendable {
     self.preparedEnd = recovered.encoder.position.offset
     self.aheadEnd = self.preparedEnd
     self.isSealed = recovered.isSealed
-    try self.lookForRoom()
+    try self.checkFreeSpace()
   }
 
   private var current: SegmentFile { self.segments[self.segments.count - 1].file }
@@ -103,7 +103,7 @@ struct LogWriter: Sendable {
   mutating func commit(
     _ batch: inout LogBatch, joinedBy more: (_ sizeMax: Int) -> LogBatch?
   ) throws(StorageError) -> CommitResult {
-    if self.room.isLow { try self.lookForRoom() }
+    if self.freeSpace.isLow { try self.checkFreeSpace() }
     try self.purgeAhead(of: &batch)
     var seals: [CommitResult.Seal] = []
     let start = self.encoder.position.offset
@@ -135,7 +135,7 @@ struct LogWriter: Sendable {
   mutating func commit(_ records: [GroupRecord], estimatedSize size: Int) throws(StorageError)
     -> (segment: SegmentFile, ranges: [Range<Int>])
   {
-    if self.room.isLow { try self.lookForRoom() }
+    if self.freeSpace.isLow { try self.checkFreeSpace() }
     let start = self.encoder.position.offset
     if start > self.preludeEnd, start + size > self.segmentSize { _ = try self.beginSegment() }
     try self.prepare(for: size)
@@ -318,7 +318,7 @@ struct LogWriter: Sendable {
     let start = self.encoder.position.offset
     let end = start + size + min(Self.margin, self.segmentSize / 4)
     guard self.directory.allocation == .prewritten else {
-      return try self.expectRoom(for: end - start)
+      return try self.prepareToGrow(for: end - start)
     }
     guard end > self.preparedEnd else { return }
     let goal = max(end, min(start + SegmentDirectory.preparedSize, self.segmentSize))
@@ -332,7 +332,7 @@ struct LogWriter: Sendable {
       }
     }
     if !isLarge { self.preparedEnd = goal }
-    try self.noteRoom()
+    try self.updateFreeSpace()
   }
 
   /// Writes the cluster and the newest segment's number to the identity file, if they have changed.

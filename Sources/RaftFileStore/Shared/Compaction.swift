@@ -90,11 +90,13 @@ struct Compaction: Sendable {
       self.oldest = nil
     } else {
       guard
-        end.0 != self.reviewed.segment || isProbe && (end != self.reviewed || shared.room.isLow)
+        end.0 != self.reviewed.segment
+          || isProbe && (end != self.reviewed || shared.freeSpace.isLow)
       else { return }
       self.horizon = end.0
     }
-    try self.review(shared, writer, asking: end.0 != self.reviewed.segment || shared.room.isLow)
+    try self.review(
+      shared, writer, asking: end.0 != self.reviewed.segment || shared.freeSpace.isLow)
     self.reviewed = end
   }
 
@@ -106,7 +108,7 @@ struct Compaction: Sendable {
     let total = writer.segments.dropFirst().reduce(0) {
       $0 + ($1.file.header.previousEnd?.offset ?? 0)
     }
-    let sizeMax = shared.room.isLow ? 0 : self.sizeMax
+    let sizeMax = shared.freeSpace.isLow ? 0 : self.sizeMax
     let (logs, wantsSnapshot) = shared.state.withLock {
       (Array($0.groups.values), $0.wantsSnapshot)
     }

@@ -20,7 +20,7 @@ package final class GroupLog: LogStore, @unchecked Sendable {
   init(_ group: UInt64, _ index: GroupIndex, in log: SharedLog) {
     (self.group, self.index, self.log) = (group, index, log)
     self.snapshots = FileSnapshotStore(
-      log.directory, shelf: Monitor(SnapshotShelf()), snapshotCount: 1,
+      log.directory, catalog: Monitor(SnapshotCatalog()), snapshotCount: 1,
       replica: Self.directoryName(group, index.identity?.incarnation))
   }
 

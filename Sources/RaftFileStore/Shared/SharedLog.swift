@@ -49,7 +49,7 @@ final class SharedLog: Sendable {
   let directory: LockedDirectory
   let state = Guarded(State())
   let reading: WorkerThread
-  let room = LogRoom()
+  let freeSpace = FreeSpace()
   /// Kept with the first failure of the disk, which ends all groups.
   let failure = Promise<StorageError>()
   /// `nil` before the log is read, and after a failure.
@@ -68,7 +68,7 @@ final class SharedLog: Sendable {
   }
 
   var shortage: StorageError? {
-    guard self.room.isLow else { return nil }
+    guard self.freeSpace.isLow else { return nil }
     return StorageError(.full, "the disk of \(self.directory.layout.root) is nearly full")
   }
 
@@ -195,7 +195,7 @@ final class SharedLog: Sendable {
 
   private func commit(_ batch: Batch, with writer: inout LogWriter) throws(StorageError) {
     if batch.isProbe {
-      if self.room.isLow { try writer.lookForRoom() }
+      if self.freeSpace.isLow { try writer.checkFreeSpace() }
       try writer.removeSurplus { self.state.withLock { $0.withWrites.isEmpty } }
       if batch.records.isEmpty { try self.probe() }
     }

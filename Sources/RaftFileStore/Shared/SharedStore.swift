@@ -147,7 +147,7 @@ package final class SharedStore: Sendable {
     let writer = try LogWriter(
       recovered, segmentSize: configuration.segmentSize,
       reserve: self.directory.reserve(configuration),
-      room: self.log.room)
+      freeSpace: self.log.freeSpace)
     self.log.state.withLock { state in
       for file in files { state.segments[file.header.number] = file }
       for case (let group, var index) in indexes {

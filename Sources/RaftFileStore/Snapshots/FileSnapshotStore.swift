@@ -13,7 +13,7 @@ internal import RaftFiles
 /// disk.
 public final class FileSnapshotStore: SnapshotStore {
   private let directory: LockedDirectory
-  private let shelf: Monitor<SnapshotShelf>
+  private let catalog: Monitor<SnapshotCatalog>
   private let snapshotCount: Int
   /// In a shared store: the replica, whose directory is created with its first snapshot.
   private let replica: String?
@@ -23,12 +23,12 @@ public final class FileSnapshotStore: SnapshotStore {
   }
 
   init(
-    _ directory: LockedDirectory, shelf: Monitor<SnapshotShelf>, snapshotCount: Int,
+    _ directory: LockedDirectory, catalog: Monitor<SnapshotCatalog>, snapshotCount: Int,
     replica: String? = nil
   ) {
     self.replica = replica
     self.directory = directory
-    self.shelf = shelf
+    self.catalog = catalog
     self.snapshotCount = snapshotCount
   }
 
@@ -46,15 +46,15 @@ public final class FileSnapshotStore: SnapshotStore {
   }
 
   /// The length of the newest snapshot's content.
-  var byteCount: UInt64 { self.shelf.withLock { $0.list.snapshots.last?.meta.byteCount ?? 0 } }
+  var byteCount: UInt64 { self.catalog.withLock { $0.list.snapshots.last?.meta.byteCount ?? 0 } }
 
   private func newest() throws(StorageError) -> FileSnapshot? {
-    try self.shelf.withLock { (shelf) throws(StorageError) in try shelf.list.latest() }
+    try self.catalog.withLock { (catalog) throws(StorageError) in try catalog.list.latest() }
   }
 
   /// Begins to write a snapshot.
   public func begin(_ meta: SnapshotMeta) async throws(StorageError) -> any SnapshotWriter {
-    let path = self.layout.snapshot(self.shelf.withLock { $0.list.takeNumber() })
+    let path = self.layout.snapshot(self.catalog.withLock { $0.list.takeNumber() })
     let directory = self.directory
     let draft = try await directory.thread.run { () throws(StorageError) in
       if self.replica != nil, (try? self.newest()) == nil {
@@ -73,17 +73,17 @@ public final class FileSnapshotStore: SnapshotStore {
   /// snapshots.
   public func setAside(_ snapshot: any StoredSnapshot) async {
     guard let snapshot = snapshot as? FileSnapshot else { return }
-    self.shelf.withLock { $0.setAside(snapshot) }
+    self.catalog.withLock { $0.setAside(snapshot) }
   }
 
   /// Finds the snapshots, and removes unfinished and superseded ones.
   func prepare() async throws(StorageError) {
-    let (directory, shelf, count) = (self.directory, self.shelf, self.snapshotCount)
+    let (directory, catalog, count) = (self.directory, self.catalog, self.snapshotCount)
     try await directory.thread.run { () throws(StorageError) in
-      let found = try SnapshotShelf(in: directory, self.layout)
-      let superseded = shelf.withLock { shelf in
-        shelf = found
-        return shelf.retire(keeping: count)
+      let found = try SnapshotCatalog(in: directory, self.layout)
+      let superseded = catalog.withLock { catalog in
+        catalog = found
+        return catalog.retire(keeping: count)
       }
       Self.remove(superseded, from: directory)
     }
@@ -95,9 +95,9 @@ public final class FileSnapshotStore: SnapshotStore {
     let meta = try draft.finish()
     let file = try draft.publish(in: self.layout.snapshots)
     let snapshot = FileSnapshot(meta, file: file, path: draft.path, thread: directory.thread)
-    let superseded = self.shelf.withLock { shelf in
-      shelf.list.add(self.replica == nil ? snapshot : snapshot.closed)
-      return shelf.retire(keeping: self.snapshotCount)
+    let superseded = self.catalog.withLock { catalog in
+      catalog.list.add(self.replica == nil ? snapshot : snapshot.closed)
+      return catalog.retire(keeping: self.snapshotCount)
     }
     Self.remove(superseded, from: directory)
     return snapshot

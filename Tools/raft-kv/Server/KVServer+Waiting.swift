@@ -10,7 +10,7 @@ extension KVServer {
   ///
   /// - Throws: `CancellationError` if `stop` is kept first.
   func wait(
-    _ wait: @escaping Rebuilder.Wait, of rebuilder: Rebuilder, on host: ServerHost,
+    _ wait: @escaping Rebuilder.Wait, of rebuilder: Rebuilder, on host: ServerRunner,
     until stop: Promise<ExitCode>, _ whenReady: @escaping @Sendable (Announcement) -> Void
   ) async throws {
     let result = try await HTTPClient.with(host.security.client(host.client)) { http in

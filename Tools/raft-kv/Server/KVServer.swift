@@ -42,7 +42,7 @@ struct KVServer: Sendable {
   }
 
   private func serve(
-    _ parts: (ServerHost, NodeStores), until stop: Promise<ExitCode>,
+    _ parts: (ServerRunner, NodeStores), until stop: Promise<ExitCode>,
     _ whenReady: @escaping @Sendable (Announcement) -> Void
   ) async throws {
     let (host, stores) = parts
@@ -69,8 +69,8 @@ struct KVServer: Sendable {
     }
   }
 
-  private func host() throws(Failure) -> ServerHost {
-    var host = try ServerHost(self.options, data: self.options.data, logger: self.logger)
+  private func host() throws(Failure) -> ServerRunner {
+    var host = try ServerRunner(self.options, data: self.options.data, logger: self.logger)
     let requestBytesMax = self.options.configuration.writeBytesMax + 1 << 20
     host.settings.peers = self.options.peers.map { "\($0)" }
     host.settings.clusterName = self.options.clusterName

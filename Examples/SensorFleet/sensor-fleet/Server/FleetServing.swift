@@ -50,8 +50,8 @@ struct FleetServing: Sendable {
     await shards.end()
   }
 
-  private func host() throws -> ServerHost {
-    var host = try ServerHost(self.options, data: self.options.data, logger: self.logger)
+  private func host() throws -> ServerRunner {
+    var host = try ServerRunner(self.options, data: self.options.data, logger: self.logger)
     if self.options.allowsCuts {
       host.settings.wrapTransport = { CutTransport(whole: $0, cuts: self.cuts) }
       host.settings.clock = ShiftedClock()

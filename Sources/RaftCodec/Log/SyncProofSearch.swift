@@ -5,13 +5,13 @@
 /// of a file, and bytes inside payloads. A header that states a synced end beyond the failed
 /// position is proof, since a writer states only what a sync has confirmed. Leftovers of an earlier
 /// torn write state no synced end beyond their cut.
-struct WitnessSearch: Sendable {
+struct SyncProofSearch: Sendable {
   private let failure: SegmentPosition
   private let reason: CodecError
   private let salt: UInt64
   private var next: Int
   private var leftover: Int?
-  private var witness: Int?
+  private var proof: Int?
 
   /// Begins at the failed position.
   init(from failure: SegmentPosition, after reason: CodecError, salt: UInt64) {
@@ -23,7 +23,7 @@ struct WitnessSearch: Sendable {
 
   /// The verdict when the search is over.
   var verdict: SegmentVerdict {
-    if let witness = self.witness {
+    if let witness = self.proof {
       .damaged(at: self.failure, reason: self.reason, evidence: .laterRecord(at: witness))
     } else if let leftover = self.leftover {
       .torn(at: self.failure, leftoverUpTo: leftover)
@@ -35,7 +35,7 @@ struct WitnessSearch: Sendable {
   /// Searches the window; returns from where on bytes are missing, or `nil` when the search is
   /// over.
   mutating func advance(in window: SegmentWindow, length: Int) -> Int? {
-    while self.witness == nil, self.next + RecordHeader.size <= length {
+    while self.proof == nil, self.next + RecordHeader.size <= length {
       guard window.index(of: self.next, count: RecordHeader.size) != nil else { return self.next }
       guard let candidate = self.nextMark(in: window) else { continue }
       self.examine(candidate, in: window, length: length)
@@ -75,7 +75,7 @@ struct WitnessSearch: Sendable {
     }
     guard header.sequence >= self.failure.nextSequence else { return }
     if header.syncedEnd > self.failure.offset {
-      self.witness = position
+      self.proof = position
     } else {
       self.noteLeftover(through: min(length, position + header.recordLength))
     }

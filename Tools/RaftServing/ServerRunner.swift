@@ -28,7 +28,7 @@ package struct Announcement: Sendable {
 /// What a program adds to its server.
 package struct HostedService: Sendable {
   fileprivate let respond: @Sendable (HTTPRequest) async -> HTTPResponse
-  /// Responds to the requests that ``ServerHost/isBatched`` selects.
+  /// Responds to the requests that ``ServerRunner/isBatched`` selects.
   package var respondToBatch: (@Sendable ([HTTPRequest]) async -> [HTTPResponse?])?
   /// Work beside the node; the server stops when the first of them ends.
   package var tasks: [@Sendable () async throws -> Void] = []
@@ -42,7 +42,7 @@ package struct HostedService: Sendable {
 }
 
 /// A `RaftServer` with a port for clients, as the programs run it.
-package struct ServerHost: Sendable {
+package struct ServerRunner: Sendable {
   /// The settings of the server.
   package var settings: ServerOptions
   /// The limits of the API port.

@@ -3,7 +3,7 @@ internal import RaftCodec
 internal import RaftFiles
 
 /// The snapshots in a directory.
-struct SnapshotShelf: Sendable {
+struct SnapshotCatalog: Sendable {
   var list = SnapshotList<FileSnapshot>()
   /// The paths of unreadable snapshots, in the order they were made.
   private var unreadable: [String] = []
@@ -32,7 +32,7 @@ struct SnapshotShelf: Sendable {
   }
 }
 
-extension SnapshotShelf {
+extension SnapshotCatalog {
   /// Reads the snapshots in a directory, and removes unfinished ones; blocks.
   init(in dir: LockedDirectory, _ layout: DirectoryLayout) throws(StorageError) {
     let directory = layout.snapshots

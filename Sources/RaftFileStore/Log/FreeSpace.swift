@@ -2,7 +2,7 @@ internal import Raft
 internal import Synchronization
 
 /// Whether the disk has room for more entries; written by the log's thread, read by any thread.
-final class LogRoom: Sendable {
+final class FreeSpace: Sendable {
   private let short = Atomic<Bool>(false)
   private let checking = Atomic<Bool>(false)
 
