@@ -9,10 +9,10 @@ enum Main {
     if case .serve(let server) = invocation { server.run(as: Invocation.program) }
     ProgramRun(Invocation.program).perform(.stopsInOrder) { stop throws(Failure) in
       switch invocation {
-      case .run(let options): try await RunSubcommand(options: options).play(until: stop)
-      case .flips(let options): try await FlipsSubcommand(options: options).play(until: stop)
+      case .run(let options): try await RunSubcommand(options: options).run(until: stop)
+      case .flips(let options): try await FlipsSubcommand(options: options).run(until: stop)
       case .orchestrate(let options):
-        try await OrchestrateSubcommand(options: options).play(until: stop)
+        try await OrchestrateSubcommand(options: options).run(until: stop)
       case .serve: Report()
       }
     }

@@ -33,7 +33,7 @@ enum Main {
     case .serve(let options):
       return try await ServeSubcommand(options: options).serve(until: stop)
     case .demo(let subcommand):
-      return try await subcommand.play(until: stop)
+      return try await subcommand.run(until: stop)
     case .backup(let subcommand):
       return try await subcommand.perform(until: stop)
     case .put(let key, let value, let options):

@@ -53,8 +53,8 @@ enum Main {
     case .devices(let subcommand): return try await subcommand.perform()
     case .export(let subcommand): return try await subcommand.perform()
     case .status(let options): return try await options.perform()
-    case .demo(let options): return try await DemoSubcommand(options: options).play(until: stop)
-    case .verify(let subcommand): return try await subcommand.play(until: stop)
+    case .demo(let options): return try await DemoSubcommand(options: options).run(until: stop)
+    case .verify(let subcommand): return try await subcommand.run(until: stop)
     case .bench(let options):
       return try await BenchSubcommand(options: options).measure(until: stop)
     }

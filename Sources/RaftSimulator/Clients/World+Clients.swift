@@ -13,7 +13,7 @@ extension World {
 
   func stepClients() throws(Finding) {
     if self.phase == .chaos {
-      return try self.play(.request, always: self.pollClients, self.clientsAsk)
+      return try self.run(.request, always: self.pollClients, self.clientsAsk)
     }
     // The responses show whether the cluster recovers, so no request is left out.
     guard self.phase == .healing else { return }

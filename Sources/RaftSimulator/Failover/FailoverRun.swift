@@ -25,7 +25,7 @@ final class FailoverRun {
   /// For how long nobody led, and how many leaders there were afterwards.
   func outcome() throws(Violation) -> (time: Int64, changes: Int) {
     do {
-      return try self.play()
+      return try self.run()
     } catch {
       throw Violation(
         property: error.property, evidence: "\(self.fault): \(error.evidence)",
@@ -33,7 +33,7 @@ final class FailoverRun {
     }
   }
 
-  private func play() throws(Finding) -> (time: Int64, changes: Int) {
+  private func run() throws(Finding) -> (time: Int64, changes: Int) {
     let world = self.world
     try world.found()
     world.eventQueue.add(.client, at: world.now)

@@ -4,7 +4,7 @@ import RaftEngine
 extension World {
   func injectNextFault() throws(Finding) {
     guard self.phase == .chaos else { return }
-    try self.play(
+    try self.run(
       .fault,
       always: {
         self.eventQueue.add(
@@ -69,10 +69,10 @@ extension World {
     case .transfer: try self.transfer(from: leader ?? node, to: node)
     case .membership: try self.changeMembership(leader ?? node)
     case .rebuild: try self.rebuild(node, by: leader ?? node)
-    case .returningMember: try self.plotReturn()
-    case .divergingTail: self.plotDivergence()
-    case .deafLeader: try self.plotDeafness()
-    case .respite: self.plotRespite()
+    case .returningMember: try self.startReturningMember()
+    case .divergingTail: self.startDivergingTail()
+    case .deafLeader: try self.startStaleLeader()
+    case .respite: self.startQuietPeriod()
     }
   }
 
@@ -157,7 +157,7 @@ extension World {
     self.trace(.fault, leader, "shall hand over to \(target.map { "n\($0)" } ?? "anybody")")
     try self.step(
       leader, .transferWanted(to: target, within: nil, self.register(.handover, on: leader)))
-    if let target, self.random.isHeads() { self.plotHandingOn(from: leader, to: target) }
+    if let target, self.random.isHeads() { self.startChainedTransfer(from: leader, to: target) }
     guard self.random.happens(perMille: 300) else { return }
     try self.step(
       leader,
@@ -194,7 +194,7 @@ extension World {
   func ambush(_ id: NodeID, run: Int) throws(Finding) {
     let node = self.node(id)
     guard self.phase == .chaos, node.isUp, node.run == run else { return }
-    try self.play(.ambush) {
+    try self.run(.ambush) {
       self.coverage.count(fault: "ambush")
       switch self.random.below(3) {
       case 0: self.crash(node)

@@ -2,19 +2,19 @@ import RaftCollections
 import RaftEngine
 
 extension World {
-  func advance(with plot: Plot) throws(Finding) {
+  func advance(with sequence: FaultSequence) throws(Finding) {
     guard self.phase == .chaos else { return }
-    switch plot {
-    case .respite(let plot): try self.advance(plot)
-    case .returning(let plot): try self.advance(plot)
-    case .diverging(let plot): self.advance(plot)
-    case .deaf(let plot): try self.advance(plot)
-    case .handingOn(let plot): try self.advance(plot)
+    switch sequence {
+    case .respite(let sequence): try self.advance(sequence)
+    case .returning(let sequence): try self.advance(sequence)
+    case .diverging(let sequence): self.advance(sequence)
+    case .deaf(let sequence): try self.advance(sequence)
+    case .handingOn(let sequence): try self.advance(sequence)
     }
   }
 
-  private func schedule(_ plot: Plot, in duration: Int64) {
-    self.eventQueue.add(.plot(plot), at: self.now + duration)
+  private func schedule(_ sequence: FaultSequence, in duration: Int64) {
+    self.eventQueue.add(.faultSequence(sequence), at: self.now + duration)
   }
 
   /// The node that leads under this leadership, if it still does so and can act.
@@ -29,7 +29,7 @@ extension World {
   // MARK: A respite
 
   /// Ends all faults and makes every node a voter again; then one fault sequence runs alone.
-  func plotRespite() {
+  func startQuietPeriod() {
     guard self.now >= self.undisturbedUntil + 20_000 * milliseconds else { return }
     self.liftFaults()
     self.trace(.fault, "a respite begins", mark: .troublesEnd)
@@ -37,8 +37,8 @@ extension World {
     self.schedule(.respite(.init()), in: 1000 * milliseconds)
   }
 
-  private func advance(_ plot: Plot.QuietPeriod) throws(Finding) {
-    switch plot.act {
+  private func advance(_ sequence: FaultSequence.QuietPeriod) throws(Finding) {
+    switch sequence.act {
     case .gathering:
       if let leader = self.drawLeader(), let membership = leader.engine.effective {
         let missing = self.nodes.map(\.id).filter { !membership.isVoter($0) }
@@ -57,7 +57,7 @@ extension World {
 
   // MARK: A member that returns
 
-  func plotReturn() throws(Finding) {
+  func startReturningMember() throws(Finding) {
     guard let leader = self.drawLeader(), leader.engine.hasQuorumContact,
       leader.engine.membership.isEffectiveCommitted, let membership = leader.engine.effective
     else { return }
@@ -66,45 +66,45 @@ extension World {
     }
     guard !peers.isEmpty else { return }
     let peer = self.random.pick(peers)
-    let plot = Plot.ReturningMember(
+    let sequence = FaultSequence.ReturningMember(
       leader: leader.engine.vote.leader, peer: peer, losesDisk: self.random.happens(perMille: 800),
       deadline: self.now + 3000 * milliseconds)
     self.network.hold(from: peer, to: leader.id)
     self.trace(.fault, leader, "the responses of n\(peer) are held back")
-    self.schedule(.returning(plot), in: self.random.duration(upTo: 100 * milliseconds))
+    self.schedule(.returning(sequence), in: self.random.duration(upTo: 100 * milliseconds))
   }
 
-  private func advance(_ old: Plot.ReturningMember) throws(Finding) {
-    var plot = old
-    guard let leader = self.activeLeader(plot.leader), self.now < plot.deadline else {
+  private func advance(_ old: FaultSequence.ReturningMember) throws(Finding) {
+    var sequence = old
+    guard let leader = self.activeLeader(sequence.leader), self.now < sequence.deadline else {
       self.endQuietPeriod()
-      return self.release(from: plot.peer, to: plot.leader.node)
+      return self.release(from: sequence.peer, to: sequence.leader.node)
     }
     let state = leader.engine.membership
-    switch plot.act {
+    switch sequence.act {
     case .removal:
       try self.change(
-        .batch([.removeVoters([plot.peer]), .removeMembers([plot.peer])]), by: leader)
-      plot.act = .addition
+        .batch([.removeVoters([sequence.peer]), .removeMembers([sequence.peer])]), by: leader)
+      sequence.act = .addition
     case .addition:
       guard state.isEffectiveCommitted, let membership = state.effective.membership,
-        membership.member(plot.peer) == nil
+        membership.member(sequence.peer) == nil
       else { break }
-      if plot.losesDisk {
-        guard self.isForgotten(self.node(plot.peer)) else { break }
-        self.empty(self.node(plot.peer))
+      if sequence.losesDisk {
+        guard self.isForgotten(self.node(sequence.peer)) else { break }
+        self.empty(self.node(sequence.peer))
       }
-      let added = MembershipChange.addLearners([self.plan.member(plot.peer)])
+      let added = MembershipChange.addLearners([self.plan.member(sequence.peer)])
       try self.change(
-        self.random.isHeads() ? added : .batch([added, .addVoters([plot.peer])]), by: leader)
-      plot.act = .arrival
+        self.random.isHeads() ? added : .batch([added, .addVoters([sequence.peer])]), by: leader)
+      sequence.act = .arrival
     case .arrival:
-      guard state.effective.membership?.member(plot.peer) != nil else { break }
-      self.trace(.fault, leader, "the responses of n\(plot.peer) arrive")
+      guard state.effective.membership?.member(sequence.peer) != nil else { break }
+      self.trace(.fault, leader, "the responses of n\(sequence.peer) arrive")
       self.endQuietPeriod()
-      return self.release(from: plot.peer, to: leader.id)
+      return self.release(from: sequence.peer, to: leader.id)
     }
-    self.schedule(.returning(plot), in: 10 * milliseconds)
+    self.schedule(.returning(sequence), in: 10 * milliseconds)
   }
 
   private func change(_ change: MembershipChange, by node: SimulatedNode) throws(Finding) {
@@ -146,7 +146,7 @@ extension World {
 
   // MARK: A tail that diverges
 
-  func plotDivergence() {
+  func startDivergingTail() {
     guard self.nodes.count > 2, let leader = self.drawLeader(), leader.engine.hasQuorumContact,
       let membership = leader.engine.effective
     else { return }
@@ -158,34 +158,34 @@ extension World {
     }
     self.trace(.fault, leader, "its entries reach nobody but n\(node.id)")
     if self.random.isHeads() { self.stall(node) }
-    let plot = Plot.DivergingTail(
+    let sequence = FaultSequence.DivergingTail(
       leader: leader.engine.vote.leader, node: node.id, deadline: self.now + 3000 * milliseconds)
     self.schedule(
-      .diverging(plot), in: 10 * milliseconds + self.random.duration(upTo: 150 * milliseconds))
+      .diverging(sequence), in: 10 * milliseconds + self.random.duration(upTo: 150 * milliseconds))
   }
 
-  private func advance(_ old: Plot.DivergingTail) {
-    var plot = old
-    let node = self.node(plot.node)
+  private func advance(_ old: FaultSequence.DivergingTail) {
+    var sequence = old
+    let node = self.node(sequence.node)
     let successor = self.nodes.first {
-      $0.leads && $0.engine.vote.leader > plot.leader && $0.engine.hasQuorumContact
+      $0.leads && $0.engine.vote.leader > sequence.leader && $0.engine.hasQuorumContact
     }
-    switch plot.act {
+    switch sequence.act {
     case .parting:
-      self.isolate(self.node(plot.leader.node), bridge: nil)
-      if node.id != plot.leader.node { self.isolate(node, bridge: nil) }
-      plot.act = .reunion
-      self.schedule(.diverging(plot), in: 100 * milliseconds)
+      self.isolate(self.node(sequence.leader.node), bridge: nil)
+      if node.id != sequence.leader.node { self.isolate(node, bridge: nil) }
+      sequence.act = .reunion
+      self.schedule(.diverging(sequence), in: 100 * milliseconds)
     case .reunion:
       let last = node.engine.log.last?.index
       if let successor, successor.engine.committed.nextIndex > last.nextIndex {
-        plot.act = .halting(turns: 8)
-        self.halt(plot, successor)
-      } else if self.now < plot.deadline {
-        self.schedule(.diverging(plot), in: 20 * milliseconds)
+        sequence.act = .halting(turns: 8)
+        self.halt(sequence, successor)
+      } else if self.now < sequence.deadline {
+        self.schedule(.diverging(sequence), in: 20 * milliseconds)
         return
       }
-      for other in self.nodes { self.release(from: plot.leader.node, to: other.id) }
+      for other in self.nodes { self.release(from: sequence.leader.node, to: other.id) }
       self.network.heal()
       self.trace(.fault, "all links carry messages again", mark: .linksCut([]))
     case .halting(let turns):
@@ -193,26 +193,26 @@ extension World {
         for other in self.nodes { self.release(from: other.id, to: node.id) }
         return
       }
-      plot.act = .halting(turns: turns - 1)
-      self.halt(plot, successor)
+      sequence.act = .halting(turns: turns - 1)
+      self.halt(sequence, successor)
     }
   }
 
   /// Entries wait or pass, in turns.
-  private func halt(_ plot: Plot.DivergingTail, _ leader: SimulatedNode) {
-    guard case .halting(let turns) = plot.act else { return }
+  private func halt(_ sequence: FaultSequence.DivergingTail, _ leader: SimulatedNode) {
+    guard case .halting(let turns) = sequence.act else { return }
     if turns % 2 == 0 {
-      self.network.holdEntries(from: leader.id, to: plot.node)
+      self.network.holdEntries(from: leader.id, to: sequence.node)
     } else {
-      self.release(from: leader.id, to: plot.node)
+      self.release(from: leader.id, to: sequence.node)
     }
     let most = (turns % 2 == 0 ? 120 : 30) * milliseconds
-    self.schedule(.diverging(plot), in: self.random.duration(upTo: most))
+    self.schedule(.diverging(sequence), in: self.random.duration(upTo: most))
   }
 
   // MARK: A leader that is deaf
 
-  func plotDeafness() throws(Finding) {
+  func startStaleLeader() throws(Finding) {
     guard let leader = self.drawLeader(), leader.pausedUntil <= self.now,
       leader.engine.hasQuorumContact, let voters = leader.engine.effective?.voters, voters.count > 2
     else { return }
@@ -220,34 +220,34 @@ extension World {
       self.network.hold(from: other.id, to: leader.id)
     }
     self.trace(.fault, leader, "the responses that it waits for are held back")
-    let plot = Plot.StaleLeader(leader: leader.engine.vote.leader)
-    self.schedule(.deaf(plot), in: self.random.duration(upTo: 100 * milliseconds))
+    let sequence = FaultSequence.StaleLeader(leader: leader.engine.vote.leader)
+    self.schedule(.deaf(sequence), in: self.random.duration(upTo: 100 * milliseconds))
     // The responses to the round that this one sends will be among those that arrive late.
     if self.random.isHeads() { try self.askRead(of: leader, Self.askingEveryone) }
   }
 
-  private func advance(_ old: Plot.StaleLeader) throws(Finding) {
-    var plot = old
-    let leader = self.node(plot.leader.node)
-    switch plot.act {
+  private func advance(_ old: FaultSequence.StaleLeader) throws(Finding) {
+    var sequence = old
+    let leader = self.node(sequence.leader.node)
+    switch sequence.act {
     case .stop:
-      guard let leader = self.activeLeader(plot.leader) else { break }
+      guard let leader = self.activeLeader(sequence.leader) else { break }
       leader.pausedUntil = self.now + 2000 * milliseconds
       self.coverage.pauses += 1
       self.trace(.fault, leader, "is paused", mark: .paused(until: leader.pausedUntil))
-      plot.act = .preVote
-      return self.schedule(.deaf(plot), in: 100 * milliseconds)
+      sequence.act = .preVote
+      return self.schedule(.deaf(sequence), in: 100 * milliseconds)
     case .preVote:
-      guard leader.leads, leader.engine.vote.leader == plot.leader,
+      guard leader.leads, leader.engine.vote.leader == sequence.leader,
         leader.pausedUntil > self.now + 100 * milliseconds
       else { break }
       let isReplaced = self.nodes.contains {
-        $0.leads && $0.engine.vote.leader > plot.leader && $0.engine.hasQuorumContact
+        $0.leads && $0.engine.vote.leader > sequence.leader && $0.engine.hasQuorumContact
       }
       guard isReplaced,
         self.checkers.clientOracle.acknowledged.nextIndex
           > leader.engine.committed.map(\.index).nextIndex
-      else { return self.schedule(.deaf(plot), in: 50 * milliseconds) }
+      else { return self.schedule(.deaf(sequence), in: 50 * milliseconds) }
       // The read is its first input when it resumes, before its own timer.
       leader.pausedUntil = self.now
       self.trace(.fault, leader, "goes on, and is asked", mark: .paused(until: self.now))
@@ -264,7 +264,7 @@ extension World {
   // MARK: A leadership that is handed on
 
   /// The leader was just asked to hand over to the successor.
-  func plotHandingOn(from leader: SimulatedNode, to successor: NodeID) {
+  func startChainedTransfer(from leader: SimulatedNode, to successor: NodeID) {
     guard leader.leads, let membership = leader.engine.effective, membership.isVoter(successor)
     else { return }
     var others = membership.voters.filter { $0 != leader.id && $0 != successor }
@@ -272,25 +272,25 @@ extension World {
     self.random.shuffle(&others)
     self.network.hold(from: successor, to: others[0])
     self.trace(.fault, self.node(successor), "its messages to n\(others[0]) are held back")
-    let plot = Plot.ChainedTransfer(
+    let sequence = FaultSequence.ChainedTransfer(
       leader: leader.engine.vote.leader, successor: successor, next: others[1], voter: others[0],
       deadline: self.now + 500 * milliseconds)
-    self.schedule(.handingOn(plot), in: 2 * milliseconds)
+    self.schedule(.handingOn(sequence), in: 2 * milliseconds)
   }
 
-  private func advance(_ old: Plot.ChainedTransfer) throws(Finding) {
-    var plot = old
-    let node = self.node(plot.successor)
-    guard plot.act == .election, self.now < plot.deadline else {
-      return self.release(from: plot.successor, to: plot.voter)
+  private func advance(_ old: FaultSequence.ChainedTransfer) throws(Finding) {
+    var sequence = old
+    let node = self.node(sequence.successor)
+    guard sequence.act == .election, self.now < sequence.deadline else {
+      return self.release(from: sequence.successor, to: sequence.voter)
     }
-    guard node.leads, node.engine.vote.leader > plot.leader, node.pausedUntil <= self.now else {
-      return self.schedule(.handingOn(plot), in: 2 * milliseconds)
+    guard node.leads, node.engine.vote.leader > sequence.leader, node.pausedUntil <= self.now else {
+      return self.schedule(.handingOn(sequence), in: 2 * milliseconds)
     }
-    self.trace(.fault, node, "shall hand on to n\(plot.next)")
+    self.trace(.fault, node, "shall hand on to n\(sequence.next)")
     try self.step(
-      node, .transferWanted(to: plot.next, within: nil, self.register(.handover, on: node)))
-    plot.act = .arrival
-    self.schedule(.handingOn(plot), in: 100 * milliseconds)
+      node, .transferWanted(to: sequence.next, within: nil, self.register(.handover, on: node)))
+    sequence.act = .arrival
+    self.schedule(.handingOn(sequence), in: 100 * milliseconds)
   }
 }

@@ -29,7 +29,7 @@ struct Plan {
   let faultGap: Int64
   let clientGap: Int64
   /// The settings of a transcript; `nil` in runs with random faults.
-  let script: ScriptedPlay?
+  let script: TranscriptSettings?
 
   init(_ scenario: Scenario, random: inout Random) {
     let profile = scenario.profile

@@ -102,7 +102,7 @@ extension EngineTranscriptCluster {
 
   func found(_ voters: [NodeID], at id: NodeID, call: Int) {
     let terms = Membership.Terms(
-      cluster: ScriptedPlay.cluster, leadershipRule: self.world.plan.rule)
+      cluster: TranscriptSettings.cluster, leadershipRule: self.world.plan.rule)
     let members = voters.map { self.world.plan.member($0) }
     do {
       let membership = try Membership(voters: members, terms: terms)
@@ -121,7 +121,7 @@ extension EngineTranscriptCluster {
     _ id: NodeID, for vote: Vote, last: LogID?, _ query: TranscriptCommand.VoteKind, call: Int
   ) {
     let request = VoteRequest(vote: vote, lastLogID: last)
-    let sender = Sender(node: vote.leader.node, cluster: ScriptedPlay.cluster)
+    let sender = Sender(node: vote.leader.node, cluster: TranscriptSettings.cluster)
     let requestID = self.register(for: call, .byHand, on: id)
     switch query {
     case .vote: self.step(id, .voteRequested(request, from: sender, requestID))
@@ -146,7 +146,7 @@ extension EngineTranscriptCluster {
       append.to,
       .appendReceived(
         header, self.world.runs(of: entries[...]),
-        from: Sender(node: append.vote.leader.node, cluster: ScriptedPlay.cluster),
+        from: Sender(node: append.vote.leader.node, cluster: TranscriptSettings.cluster),
         self.register(for: call, .byHand, on: append.to)))
     node.incoming = []
   }

@@ -15,8 +15,8 @@ final class EngineTranscriptCluster: TranscriptCluster {
   var rejections: [Int: ReadRejection] = [:]
 
   init(_ opening: TranscriptSetup) {
-    let scenario = Scenario(seed: 1, profile: .calm, nodeCount: opening.play.nodeCount)
-    self.world = World(scenario, plan: Plan(opening.play))
+    let scenario = Scenario(seed: 1, profile: .calm, nodeCount: opening.settings.nodeCount)
+    self.world = World(scenario, plan: Plan(opening.settings))
     self.world.network.conditions = .init(stragglersPerMille: 0, delay: 1)
     self.world.onResponse = { [unowned self] requestID, response in
       self.responded(requestID, response)
@@ -75,7 +75,7 @@ final class EngineTranscriptCluster: TranscriptCluster {
       let role = self.world.plan.role(of: node.id)
       entries = entries.map { $0.form(for: role) }
       try self.world.checkers.logMatching.proposed(entries[...], after: 0, node: node.id)
-      node.disk.write(.cluster(ScriptedPlay.cluster))
+      node.disk.write(.cluster(TranscriptSettings.cluster))
       if let vote = disk.vote { node.disk.write(.vote(vote)) }
       node.disk.write(.append(entries[...]))
       if let index = disk.committed {

@@ -3,7 +3,7 @@ import Raft
 /// What a transcript does to real nodes, and what it asks them.
 extension NodeTranscriptCluster {
   private func contact(from: NodeID, to: NodeID) -> Contact {
-    Contact(cluster: ScriptedPlay.cluster, sender: from, receiver: to)
+    Contact(cluster: TranscriptSettings.cluster, sender: from, receiver: to)
   }
 
   // MARK: Calls
@@ -152,7 +152,7 @@ extension NodeTranscriptCluster {
   ) async -> String {
     do throws(BootstrapError) {
       try await node.bootstrap(
-        with: members, cluster: ScriptedPlay.cluster, leadershipRule: rule)
+        with: members, cluster: TranscriptSettings.cluster, leadershipRule: rule)
       return "done"
     } catch {
       return switch error {

@@ -16,7 +16,7 @@ final class NodeTranscriptCluster: TranscriptCluster, @unchecked Sendable {
     self.executor = SimulatedExecutor(seed: 1, jobCost: 0...0)
     self.world = NodeWorld(
       executor: self.executor, trace: NodeTrace(nil), scenario: Scenario(seed: 1, of: .nodes),
-      profile: NodeProfile(opening.play), guests: nil)
+      profile: NodeProfile(opening.settings), guests: nil)
     self.cluster = NodeCluster(world: self.world, interposer: nil)
     self.history = CallHistory(world: self.world)
     self.cluster.onEnd = { [unowned self] server, failure in
@@ -70,7 +70,7 @@ final class NodeTranscriptCluster: TranscriptCluster, @unchecked Sendable {
   // MARK: Preparing
 
   private func prepare(_ server: NodeServer, _ disk: TranscriptSetup.Disk) {
-    server.disk.keep(.adopt(ScriptedPlay.cluster))
+    server.disk.keep(.adopt(TranscriptSettings.cluster))
     if let vote = disk.vote { server.disk.keep(.save(vote)) }
     for entry in disk.entries {
       let role = self.world.profile.role(of: server.id)

@@ -63,7 +63,7 @@ extension Transcript {
         var actual: [String] = []
         if !command.isOpening {
           if player == nil { player = TranscriptRunner(try self.opening(), on: simulator) }
-          actual = try player?.play(command, text) ?? []
+          actual = try player?.run(command, text) ?? []
         }
         replies.append(actual)
         guard actual != expected else { continue }

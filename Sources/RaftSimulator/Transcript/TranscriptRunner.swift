@@ -30,16 +30,16 @@ final class TranscriptRunner {
       case .engines: EngineTranscriptCluster(opening)
       case .nodes: NodeTranscriptCluster(opening)
       }
-    self.ids = (1...opening.play.nodeCount).map { NodeID(UInt64($0)) }
+    self.ids = (1...opening.settings.nodeCount).map { NodeID(UInt64($0)) }
     self.cluster.onResponse = { [unowned self] call, text in self.calls[call].response = text }
     self.cluster.onStop = { [unowned self] id, reason in
       self.stops.append("\(id) stops: \(reason)")
     }
-    self.cluster.advance(by: ScriptedPlay.pause)
+    self.cluster.advance(by: TranscriptSettings.pause)
   }
 
   /// Runs a command and lets its time pass; returns what it led to.
-  func play(_ command: TranscriptCommand, _ label: String) throws(CommandError) -> [String] {
+  func run(_ command: TranscriptCommand, _ label: String) throws(CommandError) -> [String] {
     let first = self.calls.count
     var reply: [String] = []
     switch command {
@@ -51,7 +51,7 @@ final class TranscriptRunner {
       reply += try self.inspect(command)
     default:
       try self.act(command, label)
-      self.cluster.advance(by: ScriptedPlay.pause)
+      self.cluster.advance(by: TranscriptSettings.pause)
     }
     if let violation = self.cluster.violation { throw CommandError(violation) }
     reply += self.responses(first..<self.calls.count)
@@ -125,7 +125,7 @@ final class TranscriptRunner {
   private func wait(for goal: TranscriptCommand.WaitTarget) -> [String] {
     for _ in 0..<1200 {
       if self.isMet(goal) {
-        self.cluster.advance(by: ScriptedPlay.pause)
+        self.cluster.advance(by: TranscriptSettings.pause)
         return []
       }
       self.cluster.advance(by: 50 * milliseconds)

@@ -27,7 +27,7 @@ struct TranscriptSetup {
   /// Values from here on belong to prepared entries and are shown as `x`.
   static let firstValue: UInt64 = 1_000_000
 
-  private(set) var play = ScriptedPlay()
+  private(set) var settings = TranscriptSettings()
   private(set) var disks: [Disk] = []
 
   /// Puts together what the commands say.
@@ -36,8 +36,8 @@ struct TranscriptSetup {
       switch command {
       case .cluster(let voters, let witnesses, let learners, let spares):
         self.makeNodes(voters, witnesses, learners, spares)
-      case .rule(let rule): self.play.rule = rule
-      case .preVote(let isOn): self.play.isPreVoteEnabled = isOn
+      case .rule(let rule): self.settings.rule = rule
+      case .preVote(let isOn): self.settings.isPreVoteEnabled = isOn
       case .limits(let limits): for limit in limits { self.apply(limit) }
       default: break
       }
@@ -89,20 +89,20 @@ struct TranscriptSetup {
   private mutating func makeNodes(
     _ voters: Int, _ witnesses: Int, _ learners: Int, _ spares: Int
   ) {
-    self.play.nodeCount = voters + witnesses + learners + spares
-    self.disks = Array(repeating: Disk(), count: self.play.nodeCount)
+    self.settings.nodeCount = voters + witnesses + learners + spares
+    self.disks = Array(repeating: Disk(), count: self.settings.nodeCount)
     let members = (0..<(voters + witnesses + learners)).map { NodeID(UInt64($0 + 1)) }
     self.voters = Array(members.prefix(voters + witnesses))
     self.learners = Array(members.dropFirst(voters + witnesses))
-    self.play.witnesses = Set(members.dropFirst(voters).prefix(witnesses))
+    self.settings.witnesses = Set(members.dropFirst(voters).prefix(witnesses))
   }
 
   private mutating func apply(_ limit: TranscriptCommand.Limit) {
     switch limit {
-    case .batch(let count): self.play.appendEntriesMax = count
-    case .window(let count): self.play.appendWindow = count
-    case .snapshotAfter(let count): self.play.snapshotAfter = count
-    case .keep(let count): self.play.entriesKept = count
+    case .batch(let count): self.settings.appendEntriesMax = count
+    case .window(let count): self.settings.appendWindow = count
+    case .snapshotAfter(let count): self.settings.snapshotAfter = count
+    case .keep(let count): self.settings.entriesKept = count
     }
   }
 
@@ -123,8 +123,8 @@ struct TranscriptSetup {
     let ids = Set(configurations.joined()).union(learners).sorted()
     let members = ids.map { id in
       var member = NodeCluster.member(id)
-      member.incarnation = ScriptedPlay.incarnation(of: id)
-      member.role = self.play.witnesses.contains(id) ? .witness : .replica
+      member.incarnation = TranscriptSettings.incarnation(of: id)
+      member.role = self.settings.witnesses.contains(id) ? .witness : .replica
       return member
     }
     do {
@@ -132,7 +132,7 @@ struct TranscriptSetup {
         configurations: configurations, members: members,
         leavingRule: .drop(except: learners),
         terms: Membership.Terms(
-          cluster: ScriptedPlay.cluster, leadershipRule: self.play.rule,
+          cluster: TranscriptSettings.cluster, leadershipRule: self.settings.rule,
           featureLevel: Membership.Terms.initialFeatureLevel))
     } catch {
       throw CommandError("\(error)")

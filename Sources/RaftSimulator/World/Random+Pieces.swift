@@ -20,7 +20,7 @@ extension World {
   ///
   /// - Parameters:
   ///   - always: What is done in any case, with the same generator.
-  func play(
+  func run(
     _ kind: Scenario.Piece, always: () -> Void = {}, _ body: () throws(Finding) -> Void
   ) throws(Finding) {
     self.pieces[kind] += 1

@@ -23,7 +23,7 @@ final class World {
     case client
     case fault
     case ambush(NodeID, run: Int)
-    case plot(Plot)
+    case faultSequence(FaultSequence)
     case readAsked(NodeID, run: Int, call: Int, floor: LogIndex?)
   }
 
@@ -209,8 +209,8 @@ final class World {
       try self.injectNextFault()
     case .ambush(let id, let run):
       try self.ambush(id, run: run)
-    case .plot(let plot):
-      try self.advance(with: plot)
+    case .faultSequence(let sequence):
+      try self.advance(with: sequence)
     case .readAsked(let id, let run, let call, let floor):
       guard let node = self.runnableNode(id, run, event) else { return }
       try self.read(call, floor: floor, on: node)

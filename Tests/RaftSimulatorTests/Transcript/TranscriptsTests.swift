@@ -31,10 +31,10 @@ struct TranscriptsTests {
   /// What one process says that runs all transcripts on nodes: its executor must be there before
   /// any task is.
   private static let nodeReports = Task(executorPreference: ExitsProcess.executor) {
-    await Self.playOnNodes()
+    await Self.runOnNodes()
   }
 
-  private static func playOnNodes() async -> [String] {
+  private static func runOnNodes() async -> [String] {
     let result = await #expect(
       processExitsWith: .success, observing: [\.standardOutputContent]
     ) {

@@ -53,7 +53,9 @@ final class Watcher: Sendable {
       if change.revision <= state.revision {
         state.findings.append("a watch gave \(change.revision) after \(state.revision)")
       }
-      if change.key == Repeaters.lock, change.found != nil, let holder = state.keys[change.key] {
+      if change.key == RetryingClients.lock, change.found != nil,
+        let holder = state.keys[change.key]
+      {
         state.findings.append("the lock of \(holder) was given away at \(change.revision)")
       }
       state.keys[change.key] = change.found

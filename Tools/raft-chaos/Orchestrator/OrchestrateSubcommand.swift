@@ -8,7 +8,7 @@ struct OrchestrateSubcommand: Sendable {
   let options: OrchestrateOptions
 
   /// Runs all rounds, also after findings.
-  func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+  func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let shared = self.options.shared
     let (programs, directory) = (try Site.Programs(shared), try Stage.directory(shared))
     let timeline = Stage.timeline(shared)
@@ -20,7 +20,7 @@ struct OrchestrateSubcommand: Sendable {
       let path = "\(directory.path)/round-\(first.number)"
       let part = try await HTTPClient.with(.init(connectionsPerServer: 64, idlePerServer: 64)) {
         let site = try Site(self.options, programs, in: path, http: $0, timeline: timeline)
-        let result = await stop.race { await outcome { try await Self.play(own, at: site) } }
+        let result = await stop.race { await outcome { try await Self.run(own, at: site) } }
         await site.processes.killAll()
         return try result?.get() ?? OrchestratorReport()
       }
@@ -38,7 +38,7 @@ struct OrchestrateSubcommand: Sendable {
   }
 
   /// Runs rounds with one cluster, up to the first finding.
-  private static func play(_ rounds: [PlannedRound], at site: Site) async throws(Failure)
+  private static func run(_ rounds: [PlannedRound], at site: Site) async throws(Failure)
     -> OrchestratorReport
   {
     let orchestrator = try Orchestrator(at: site, from: rounds[0])
@@ -51,7 +51,7 @@ struct OrchestrateSubcommand: Sendable {
         if round == rounds[0] { try await orchestrator.deploy() }
         let gate = round.asksCanStop ? "can-stop" : "readiness"
         site.timeline.report("round \(round.number): \(round.kind), by \(gate)")
-        try await orchestrator.play(round)
+        try await orchestrator.run(round)
       } catch {
         guard error.code == .failed, !Task.isCancelled else { throw error }
         site.timeline.report("FOUND: \(error)")

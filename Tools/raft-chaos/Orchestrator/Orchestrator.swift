@@ -31,7 +31,7 @@ final class Orchestrator {
   }
 
   /// Performs an operation under load, and checks the cluster.
-  func play(_ round: PlannedRound) async throws(Failure) {
+  func run(_ round: PlannedRound) async throws(Failure) {
     (self.round, self.random) = (round, SeededGenerator(seed: round.seed))
     try await self.production.clients.run {
       try await self.perform(round.kind)

@@ -21,7 +21,7 @@ struct FlipRound: Sendable {
   let directory: String
 
   /// Runs the round.
-  func play() async throws(Failure) -> Tally {
+  func run() async throws(Failure) -> Tally {
     let tally = Guarded(Tally())
     let (history, ledger) = (HistoryLog(), Ledger())
     try await self.cluster.found(Self.voters)
@@ -71,7 +71,7 @@ struct FlipRound: Sendable {
     let wordCount = server.wordsOnCorruption.count
     let isStopped = Bool.random(using: &random)
     if isStopped { await server.process.kill() }
-    guard let flip = try Storm.flip(server, withSnapshot: isStopped, &random) else {
+    guard let flip = try FaultInjector.flip(server, withSnapshot: isStopped, &random) else {
       try await self.cluster.start(server)
       return try await self.corrupt(server, number, tally, &random)
     }

@@ -8,14 +8,14 @@ struct FlipsSubcommand: Sendable {
   let options: FlipsOptions
 
   /// Runs one round with as many flips as wanted.
-  func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+  func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let stage = try Stage(self.options.shared)
     let (count, timeline) = (self.options.count, stage.timeline)
-    return try await stage.play([self.options.shared.seed], until: stop) {
+    return try await stage.run([self.options.shared.seed], until: stop) {
       cluster, seed, directory throws(Failure) in
       try await FlipRound(
         cluster: cluster, seed: seed, count: count, timeline: timeline, directory: directory
-      ).play()
+      ).run()
     }
   }
 }

@@ -14,7 +14,7 @@ struct GroupsRound: Sendable {
   private var cluster: ChaosCluster { self.round.cluster }
 
   /// Runs the round; see ``Round/play()``.
-  func play() async throws(Failure) -> Tally {
+  func run() async throws(Failure) -> Tally {
     let (round, tally, history, ledger) = (self.round, Guarded(Tally()), HistoryLog(), Ledger())
     try await self.cluster.found(Round.voters)
     try await self.cluster.wait(for: "the groups") {
@@ -28,12 +28,12 @@ struct GroupsRound: Sendable {
     (load.readsAreStale, load.usesTransactions) = (round.options.readsAreStale, false)
     let loading = Task { [load] in await load.run() }
     defer { loading.cancel() }
-    let storm = Storm(
+    let injector = FaultInjector(
       cluster: self.cluster, seed: round.seed, kinds: round.kinds, duration: round.duration,
       tally: tally, report: { round.timeline.report($0) })
     var findings: [String] = []
     do throws(Failure) {
-      try await storm.run()
+      try await injector.run()
       loading.cancel()
       await loading.value
       if Round.unexpectedEvents(self.cluster).isEmpty {
@@ -102,7 +102,7 @@ struct GroupsRound: Sendable {
   }
 }
 
-extension Storm {
+extension FaultInjector {
   /// Moves some groups to any three servers, or drains a server for a while.
   func pick(_ kind: FaultKind, _ random: inout SeededGenerator) async {
     let (client, ids) = (self.cluster.client, self.cluster.servers.map(\.number))

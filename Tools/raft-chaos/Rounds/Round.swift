@@ -26,7 +26,7 @@ struct Round: Sendable {
   ///
   /// - Returns: What it met, with the violations.
   /// - Throws: ``Failure`` if it could not be run.
-  func play() async throws(Failure) -> Tally {
+  func run() async throws(Failure) -> Tally {
     let tally = Guarded(Tally())
     let history = HistoryLog()
     let ledger = Ledger()
@@ -35,7 +35,7 @@ struct Round: Sendable {
     var load = Workload(
       client: self.cluster.client, history: history, ledger: ledger, seed: self.seed)
     load.readsAreStale = self.options.readsAreStale
-    let repeaters = Repeaters(
+    let retryingClients = RetryingClients(
       client: self.cluster.client, ledger: ledger, seed: self.seed,
       forgetsSession: self.options.sessionsAreForgotten)
     let watcher = Watcher(client: self.cluster.client)
@@ -47,17 +47,17 @@ struct Round: Sendable {
     let loading = Task { [load] in
       await withTaskGroup { group in
         group.addTask { await load.run() }
-        group.addTask { await repeaters.run() }
+        group.addTask { await retryingClients.run() }
         group.addTask { await watcher.run() }
       }
     }
     try? await ContinuousClock().sleep(for: Self.prelude)
-    let storm = Storm(
+    let injector = FaultInjector(
       cluster: self.cluster, seed: self.seed, kinds: self.kinds, duration: self.duration,
       tally: tally, report: { [timeline = self.timeline] in timeline.report($0) })
     var findings: [String] = []
     do throws(Failure) {
-      try await storm.run()
+      try await injector.run()
     } catch {
       if error.code == .interrupted || Task.isCancelled {
         loading.cancel()
@@ -76,11 +76,11 @@ struct Round: Sendable {
     loading.cancel()
     await loading.value
     if findings.isEmpty { findings += await check.compare(tally) }
-    findings += repeaters.findings
+    findings += retryingClients.findings
     if findings.isEmpty { findings += await watcher.finish() }
     if findings.isEmpty, self.options.store == .sqlite { findings += await check.databases(tally) }
     if findings.isEmpty { findings += await backups?.restore() ?? [] }
-    for (effect, count) in repeaters.counts + watcher.counts {
+    for (effect, count) in retryingClients.counts + watcher.counts {
       tally.withLock { $0.count(effect, count) }
     }
     findings += check.checkLinearizability()

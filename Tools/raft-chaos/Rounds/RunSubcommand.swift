@@ -6,19 +6,19 @@ struct RunSubcommand: Sendable {
   let options: RunOptions
 
   /// Runs all rounds, also after findings.
-  func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+  func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let stage = try Stage(self.options.shared)
     let first = self.options.shared.seed
     let seeds = (0..<UInt64(self.options.rounds)).map { first + $0 }
     let (options, timeline) = (self.options, stage.timeline)
-    return try await stage.play(seeds, until: stop) { cluster, seed, directory throws(Failure) in
+    return try await stage.run(seeds, until: stop) { cluster, seed, directory throws(Failure) in
       let round = Round(
         cluster: cluster, seed: seed, kinds: options.kinds, duration: options.duration,
         options: options.shared,
         timeline: timeline, directory: directory
       )
-      guard let groups = options.shared.groups else { return try await round.play() }
-      return try await GroupsRound(round: round, groups: groups).play()
+      guard let groups = options.shared.groups else { return try await round.run() }
+      return try await GroupsRound(round: round, groups: groups).run()
     }
   }
 }

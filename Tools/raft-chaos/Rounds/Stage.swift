@@ -111,17 +111,17 @@ struct Stage: Sendable {
   /// - Parameters:
   ///   - seeds: A seed for each round.
   ///   - stop: Kept when the rounds shall end before.
-  ///   - play: Runs one round with a cluster of its own in a directory.
-  func play(
+  ///   - run: Runs one round with a cluster of its own in a directory.
+  func run(
     _ seeds: [UInt64], until stop: Promise<ExitCode>,
-    _ play: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally
+    _ run: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally
   ) async throws(Failure) -> Report {
     let network = try await self.network()
     var total = Tally()
     var ending = Ending.finished
     try await EventLoop.with { loop in
       for seed in seeds {
-        ending = await self.round(seed, in: network, on: loop, until: stop, &total, play)
+        ending = await self.round(seed, in: network, on: loop, until: stop, &total, run)
         guard case .finished = ending else { break }
       }
     }
@@ -153,7 +153,7 @@ struct Stage: Sendable {
   private func round(
     _ seed: UInt64, in network: any Network, on loop: EventLoop, until stop: Promise<ExitCode>,
     _ total: inout Tally,
-    _ play: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally
+    _ simulation: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally
   ) async -> Ending {
     let location = TemporaryDirectory(existing: "\(self.directory.path)/round-\(seed)")
     guard mkdir(location.path, 0o700) == 0 else {
@@ -171,7 +171,9 @@ struct Stage: Sendable {
     let cluster = ChaosCluster(
       in: network, client: ServerClient(http: http, writesAnywhere: self.options.isSelfHealing),
       directory: location.path, self.launch)
-    let result = await stop.race { await outcome { try await play(cluster, seed, location.path) } }
+    let result = await stop.race {
+      await outcome { try await simulation(cluster, seed, location.path) }
+    }
     await cluster.killAll()
     for server in cluster.servers { await server.retire() }
     try? await network.cut([])

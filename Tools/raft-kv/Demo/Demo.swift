@@ -27,7 +27,7 @@ struct Demo: Sendable {
   /// Runs the whole demonstration.
   ///
   /// - Throws: ``Failure`` if a step fails, or an acknowledged write was lost or changed.
-  func play() async throws(Failure) {
+  func run() async throws(Failure) {
     let client = try await self.formCluster()
     let start = ContinuousClock.now
     async let loading = outcome { try await self.load(client) }

@@ -13,7 +13,7 @@ struct DemoSubcommand {
   let load: String?
   let isDataKept: Bool
 
-  func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+  func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let source =
       if let load { try LineSource(path: load) } else { LineSource(count: Self.lineCount) }
     guard source.census.lines > 0 else {
@@ -28,7 +28,7 @@ struct DemoSubcommand {
       )
       try await Demo(
         servers: servers, source: source, directory: directory, http: http, timeline: timeline
-      ).play()
+      ).run()
       timeline.report("nothing was lost or changed")
       return Report()
     }

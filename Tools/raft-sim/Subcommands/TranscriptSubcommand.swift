@@ -30,7 +30,7 @@ struct TranscriptSubcommand: Equatable {
         continue
       }
       do throws(TranscriptError) {
-        if try !self.play(try Transcript(named: file, text: text), text) { wrong += 1 }
+        if try !self.run(try Transcript(named: file, text: text), text) { wrong += 1 }
       } catch {
         Output.writeError("\(error)\n")
         wrong += 1
@@ -41,7 +41,7 @@ struct TranscriptSubcommand: Equatable {
   }
 
   /// Runs one transcript; whether all went as written.
-  private func play(
+  private func run(
     _ transcript: Transcript, _ text: String
   ) throws(TranscriptError) -> Bool {
     var transcript = transcript

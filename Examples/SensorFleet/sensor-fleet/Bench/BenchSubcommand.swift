@@ -16,7 +16,7 @@ struct BenchSubcommand {
     if let count = options.readings { return try await self.compare(count, until: stop) }
     let timeline = Timeline { _ in }
     return try await FleetHarness(prefix: "sensor-fleet-bench-", isDataKept: false)
-      .play(timeline, until: stop) { rig throws(Failure) in
+      .run(timeline, until: stop) { rig throws(Failure) in
         try await Self.measure(options, rig)
       }
   }
@@ -92,7 +92,7 @@ extension BenchSubcommand {
     // Standard output is for the table alone.
     let timeline = Timeline { Output.writeError($0) }
     return try await FleetHarness(prefix: "sensor-fleet-bench-", isDataKept: false)
-      .play(timeline, until: stop) { rig throws(Failure) in
+      .run(timeline, until: stop) { rig throws(Failure) in
         let load = LineLoad(
           readings: NumberedReadings(count: count), batch: options.batch, clients: options.clients,
           http: rig.http, timeline: timeline)

@@ -7,7 +7,7 @@ struct DemoSubcommand {
   let options: DemoOptions
 
   /// Runs the demonstration; it leaves no process and, unless wanted, no directory behind.
-  func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+  func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let timeline = Timeline()
     let source: ReadingSource
     if let csv = self.options.csv {
@@ -16,8 +16,8 @@ struct DemoSubcommand {
       source = ReadingSource(seed: self.options.seed, devices: 200, batch: 20)
     }
     return try await FleetHarness(prefix: "sensor-fleet-demo-", isDataKept: self.options.isDataKept)
-      .play(timeline, until: stop) { rig throws(Failure) in
-        try await FleetDemo(rig: rig, source: source).play()
+      .run(timeline, until: stop) { rig throws(Failure) in
+        try await FleetDemo(rig: rig, source: source).run()
         timeline.report("no acknowledged reading was lost")
         return Report()
       }

@@ -26,7 +26,7 @@ struct FleetDemo: Sendable {
   /// Runs all steps.
   ///
   /// - Throws: ``Failure`` if a step fails, or an acknowledged reading was lost.
-  func play() async throws(Failure) {
+  func run() async throws(Failure) {
     try await self.rig.form(
       servers: 5, shards: Self.shards, replicas: Self.replicas, inMotion: Self.inMotion)
     self.timeline.report(
@@ -42,7 +42,7 @@ struct FleetDemo: Sendable {
       return await load.run(until: stop)
     }
     do throws(Failure) {
-      try await self.playActs()
+      try await self.runActs()
     } catch {
       stop.fulfill(())
       loading.cancel()
@@ -66,7 +66,7 @@ struct FleetDemo: Sendable {
     }
   }
 
-  private func playActs() async throws(Failure) {
+  private func runActs() async throws(Failure) {
     try await self.acknowledgeMore(2000)
     let victim = try await self.kill()
     try await self.acknowledgeMore(2000)

@@ -12,7 +12,7 @@ struct FleetHarness: Sendable {
   var arguments: [String] = []
 
   /// Calls the body with a rig; it leaves no process and, unless wanted, no directory behind.
-  func play(
+  func run(
     _ timeline: Timeline, until stop: Promise<ExitCode>,
     _ body: @escaping @Sendable (LocalFleet) async throws(Failure) -> Report
   ) async throws(Failure) -> Report {

@@ -13,18 +13,18 @@ struct VerifySubcommand: Equatable, Sendable {
   }
 
   /// Performs all runs; ends after the first one with an error.
-  func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    var total = Rehearsal.Tally()
+  func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+    var total = FaultRun.Tally()
     for seed in self.seed..<(self.seed + UInt64(self.runs)) {
       Output.write("run with seed \(seed)\n")
-      let tally = Guarded(Rehearsal.Tally())
+      let tally = Guarded(FaultRun.Tally())
       // Most servers merge what they get all the time, as others do after many more readings.
       let recentSize = seed % 3 == 0 ? "32" : "0"
       let report = try await FleetHarness(
         prefix: "sensor-fleet-verify-", isDataKept: false,
         arguments: ["--allow-cuts", "--recent-size", recentSize]
-      ).play(Timeline(), until: stop) { rig throws(Failure) in
-        let found = try await Rehearsal(rig: rig, seed: seed).play()
+      ).run(Timeline(), until: stop) { rig throws(Failure) in
+        let found = try await FaultRun(rig: rig, seed: seed).run()
         tally.withLock { $0 = found }
         return Report()
       }
@@ -41,7 +41,7 @@ struct VerifySubcommand: Equatable, Sendable {
       ["readings of unknown outcome", "\(total.unknown)"],
       ["epochs with acknowledgements, each by one server", "\(total.epochs)"],
     ]
-    rows += Rehearsal.FaultKind.allCases.map { [$0.rawValue, "\(total.faults[$0] ?? 0)"] }
+    rows += FaultRun.FaultKind.allCases.map { [$0.rawValue, "\(total.faults[$0] ?? 0)"] }
     return Report(output: TextTable.aligned(rows, left: 1))
   }
 }

@@ -4,7 +4,7 @@ import RaftCoordination
 
 /// Clients that write at any server: plainly, with idempotency keys, and under fences.
 final class ForwardingClients: @unchecked Sendable {
-  private let play: NodePlay
+  private let simulation: NodeRun
   var shallEnd = false
   private(set) var running = 0
   /// The servers that have acknowledged a write.
@@ -15,10 +15,10 @@ final class ForwardingClients: @unchecked Sendable {
   private var fences: [UInt64: (token: UInt64, newest: UInt64)] = [:]
 
   private static let lock = "job"
-  private var world: NodeWorld { self.play.world }
+  private var world: NodeWorld { self.simulation.world }
 
-  init(_ play: NodePlay) {
-    self.play = play
+  init(_ simulation: NodeRun) {
+    self.simulation = simulation
   }
 
   func start() {
@@ -64,7 +64,7 @@ final class ForwardingClients: @unchecked Sendable {
   }
 
   private func server(_ random: inout Random) -> NodeProcess? {
-    let running = self.play.cluster.running
+    let running = self.simulation.cluster.running
     return running.isEmpty ? nil : random.pick(running).process
   }
 
@@ -83,11 +83,11 @@ final class ForwardingClients: @unchecked Sendable {
     by client: Int, at first: NodeProcess, isKeyed: Bool = false, token: UInt64? = nil, seed: UInt64
   ) async {
     var random = Random(seed: seed)
-    self.play.lastValue += 1
+    self.simulation.lastValue += 1
     let command = SimulatedCommand(
-      value: self.play.lastValue, key: random.below(SimulatedMachine.keyCount), expected: nil)
+      value: self.simulation.lastValue, key: random.below(SimulatedMachine.keyCount), expected: nil)
     if let token { self.fences[command.value] = (token, self.tokens.max() ?? 0) }
-    let call = self.play.history.begin(.write([command]), by: client, at: first.host.id)
+    let call = self.simulation.history.begin(.write([command]), by: client, at: first.host.id)
     var (response, isUncertain): (SimulatedMachine.Response?, Bool) = (nil, false)
     for attempt in 0..<(isKeyed ? random.number(in: 1...3) : 1) {
       guard let process = attempt == 0 ? first : self.server(&random), let server = process.server
@@ -114,7 +114,7 @@ final class ForwardingClients: @unchecked Sendable {
         }
       }
     }
-    self.play.history.end(
+    self.simulation.history.end(
       call, response.map { .written([$0]) } ?? (isUncertain ? .unknown : .rejected(.noQuorum)))
   }
 
@@ -129,6 +129,6 @@ final class ForwardingClients: @unchecked Sendable {
         .invariant, "\(line.command) with token \(token) was applied after the grant of \(greatest)"
       )
     }
-    return NodeChecks(lines: lines, calls: self.play.history.calls).violation()
+    return NodeChecks(lines: lines, calls: self.simulation.history.calls).violation()
   }
 }

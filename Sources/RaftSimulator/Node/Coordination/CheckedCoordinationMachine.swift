@@ -44,8 +44,8 @@ struct CoordinationWorkload<Machine: CoordinationMachine>: UserWorkload {
     return writer.bytes
   }
 
-  func client(_ number: Int, of play: NodePlay) -> (any UserMachineClient)? {
-    number == 1 ? nil : CoordinatingClient(number, of: play, self.record)
+  func client(_ number: Int, of simulation: NodeRun) -> (any UserMachineClient)? {
+    number == 1 ? nil : CoordinatingClient(number, of: simulation, self.record)
   }
 }
 

@@ -12,7 +12,7 @@ final class ClientRoute: @unchecked Sendable {
   /// How many requests and copies of them are on their way, or without a response.
   private var copies = 0
 
-  private var world: NodeWorld { self.client.play.world }
+  private var world: NodeWorld { self.client.simulation.world }
 
   init(of client: NodeClient, _ record: CoordinationRecord, _ clock: ClientClock) {
     self.client = client
@@ -22,7 +22,7 @@ final class ClientRoute: @unchecked Sendable {
 
   /// A server that runs: this one if it does, otherwise any.
   private func server(_ id: NodeID?) -> NodeProcess? {
-    let running = self.client.play.cluster.running
+    let running = self.client.simulation.cluster.running
     return (running.first { $0.id == id } ?? self.world.pick(running))?.process
   }
 
@@ -78,7 +78,7 @@ final class ClientRoute: @unchecked Sendable {
     Task {
       defer { self.copies -= 1 }
       await self.world.sleep(for: delay)
-      guard let process = self.server(self.client.play.cluster.leader?.id) else { return }
+      guard let process = self.server(self.client.simulation.cluster.leader?.id) else { return }
       // Nobody waits for its response.
       _ = try? await self.client.write(bytes, at: process)
     }

@@ -10,7 +10,7 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
   private static let permits = 2
 
   private let number: Int
-  private let play: NodePlay
+  private let simulation: NodeRun
   private let record: CoordinationRecord
   private let clock: ClientClock
   private let reader: WatchReader
@@ -19,20 +19,21 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
   private var routes: [ClientRoute]
   private var client: CoordinationClient
 
-  private var world: NodeWorld { self.play.world }
+  private var world: NodeWorld { self.simulation.world }
 
-  init(_ number: Int, of play: NodePlay, _ record: CoordinationRecord) {
+  init(_ number: Int, of simulation: NodeRun, _ record: CoordinationRecord) {
     self.number = number
-    self.play = play
+    self.simulation = simulation
     self.record = record
-    var random = Random(seed: play.world.scenario.seed ^ UInt64(number) << 32)
-    self.writesMuch = play.world.scenario.seed % 8 == 3 && number.isMultiple(of: 2)
-    self.clock = ClientClock(play.world, &random)
-    let route = ClientRoute(of: NodeClient(number: number, play: play), record, self.clock)
+    var random = Random(seed: simulation.world.scenario.seed ^ UInt64(number) << 32)
+    self.writesMuch = simulation.world.scenario.seed % 8 == 3 && number.isMultiple(of: 2)
+    self.clock = ClientClock(simulation.world, &random)
+    let route = ClientRoute(
+      of: NodeClient(number: number, simulation: simulation), record, self.clock)
     self.routes = [route]
     self.client = Self.client(over: route, record, self.clock, &random)
     self.reader = WatchReader(
-      number.isMultiple(of: 2) ? "" : "shared/", by: self.client, play.world, record)
+      number.isMultiple(of: 2) ? "" : "shared/", by: self.client, simulation.world, record)
   }
 
   private static func client(
@@ -95,7 +96,7 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
   private func restart(_ random: inout Random) {
     self.routes.last?.isCut = true
     let route = ClientRoute(
-      of: NodeClient(number: self.number, play: self.play), self.record, self.clock)
+      of: NodeClient(number: self.number, simulation: self.simulation), self.record, self.clock)
     self.routes.append(route)
     self.client = Self.client(over: route, self.record, self.clock, &random)
     self.reader.move(to: self.client)

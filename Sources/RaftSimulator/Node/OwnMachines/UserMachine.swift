@@ -16,7 +16,7 @@ protocol UserWorkload: Sendable {
 
   /// The client with this number; `nil` for one that reads and writes registers, whose commands
   /// carry one of the user machine.
-  func client(_ number: Int, of play: NodePlay) -> (any UserMachineClient)?
+  func client(_ number: Int, of simulation: NodeRun) -> (any UserMachineClient)?
 }
 
 extension UserWorkload {
@@ -24,7 +24,7 @@ extension UserWorkload {
 
   func version(of command: [UInt8]) -> Int { 1 }
 
-  func client(_ number: Int, of play: NodePlay) -> (any UserMachineClient)? { nil }
+  func client(_ number: Int, of simulation: NodeRun) -> (any UserMachineClient)? { nil }
 }
 
 /// A client that knows what the user machine can do.

@@ -3,19 +3,19 @@ import Raft
 /// One client: asks one node after the other, one call at a time.
 struct NodeClient {
   let number: Int
-  let play: NodePlay
+  let simulation: NodeRun
 
-  private var world: NodeWorld { self.play.world }
-  private var history: CallHistory { self.play.history }
+  private var world: NodeWorld { self.simulation.world }
+  private var history: CallHistory { self.simulation.history }
 
   /// Calls until the run stops its clients.
   ///
   /// Each turn has a number and a generator of its own, so that leaving it out changes no other
   /// turn.
   func run() async {
-    let own = self.world.guests?.client(self.number, of: self.play)
+    let own = self.world.guests?.client(self.number, of: self.simulation)
     var turn = 0
-    while !self.play.clientsShallEnd {
+    while !self.simulation.clientsShallEnd {
       let number = turn * self.world.profile.clientCount + self.number
       turn += 1
       var random = Random(seed: self.world.scenario.seed, .request, number)
@@ -30,7 +30,7 @@ struct NodeClient {
   }
 
   private func call(_ random: inout Random) async {
-    let cluster = self.play.cluster
+    let cluster = self.simulation.cluster
     let wanted = random.happens(perMille: 750) ? cluster.leader : nil
     let running = cluster.running
     let chosen = running.isEmpty ? nil : random.pick(running)
@@ -58,17 +58,18 @@ struct NodeClient {
   private func command(expected: UInt64? = nil, key: Int, _ random: inout Random)
     -> SimulatedCommand
   {
-    self.play.lastValue += 1
+    self.simulation.lastValue += 1
     let guest = self.world.guests?.command(Chance(seed: random.next())) ?? []
     var version = self.world.guests?.version(of: guest) ?? 1
     // Now and then a command needs the next version.
-    if self.play.lastValue.isMultiple(of: 20), self.world.isChaotic {
+    if self.simulation.lastValue.isMultiple(of: 20), self.world.isChaotic {
       version =
         self.world.profile.mixesVersions
         ? self.world.deployments.inForce + 1 : self.world.guests?.version ?? 1
     }
     return SimulatedCommand(
-      value: self.play.lastValue, key: key, expected: expected, guest: guest, version: version)
+      value: self.simulation.lastValue, key: key, expected: expected, guest: guest, version: version
+    )
   }
 
   // MARK: Writes
@@ -96,9 +97,9 @@ struct NodeClient {
 
   /// Writes a command for the user machine alone; returns its index.
   func write(_ guest: [UInt8], at process: NodeProcess) async throws(WriteError) -> LogIndex {
-    self.play.lastValue += 1
+    self.simulation.lastValue += 1
     let command = SimulatedCommand(
-      value: self.play.lastValue, key: self.number % SimulatedMachine.keyCount, expected: nil,
+      value: self.simulation.lastValue, key: self.number % SimulatedMachine.keyCount, expected: nil,
       guest: guest)
     switch await self.write([command], at: process) {
     case .written(let responses): return responses[0].index

@@ -2,7 +2,7 @@ import Raft
 
 /// Injects one fault after the other, and undoes each after a while.
 final class NodeFaults: @unchecked Sendable {
-  private let play: NodePlay
+  private let simulation: NodeRun
   /// Causes a fault in its own way, or returns `false`.
   private let replacement: (NodeFault, NodeServer) -> Bool
   private var isHealing = false
@@ -12,11 +12,13 @@ final class NodeFaults: @unchecked Sendable {
   /// Who lost its disk and is no voter again yet.
   private var wiped: NodeID?
 
-  private var world: NodeWorld { self.play.world }
-  private var cluster: NodeCluster { self.play.cluster }
+  private var world: NodeWorld { self.simulation.world }
+  private var cluster: NodeCluster { self.simulation.cluster }
 
-  init(_ play: NodePlay, replacing: @escaping (NodeFault, NodeServer) -> Bool = { _, _ in false }) {
-    self.play = play
+  init(
+    _ simulation: NodeRun, replacing: @escaping (NodeFault, NodeServer) -> Bool = { _, _ in false }
+  ) {
+    self.simulation = simulation
     self.replacement = replacing
   }
 
@@ -34,7 +36,7 @@ final class NodeFaults: @unchecked Sendable {
       await self.world.sleep(for: random.draw(self.world.profile.faultPause))
       let fault = random.pick(kinds)
       let server = random.pick(self.cluster.servers)
-      self.world.play(number, with: random) {
+      self.world.run(number, with: random) {
         self.world.coverage.count(fault: ValueFormatter.split("\(fault)"))
         self.inject(fault, at: server)
       }
@@ -55,7 +57,7 @@ final class NodeFaults: @unchecked Sendable {
       server.disk.failsNextFlush = false
       server.disk.failsNextSnapshot = false
     }
-    self.play.reviveAll()
+    self.simulation.reviveAll()
   }
 
   private func inject(_ fault: NodeFault, at chosen: NodeServer) {
@@ -283,21 +285,21 @@ final class NodeFaults: @unchecked Sendable {
     let target = self.world.happens(300) ? nil : server.id
     let action = "hand over to \(target.map { "n\($0)" } ?? "anybody")"
     self.world.note(.fault, leader.id, "shall \(action)")
-    let call = self.play.history.begin(.other(action), by: 0, at: leader.id)
+    let call = self.simulation.history.begin(.other(action), by: 0, at: leader.id)
     Task {
       do throws(TransferError) {
         _ = try await leader.transferLeadership(to: target)
         self.world.coverage.transfersFinished += 1
-        self.play.history.end(call, .done)
+        self.simulation.history.end(call, .done)
       } catch .outcomeUnknown {
-        self.play.history.end(call, .unknown)
+        self.simulation.history.end(call, .unknown)
       } catch {
         switch error {
         case .givenUp: self.world.coverage.transfersGivenUp += 1
         case .replaced: self.world.coverage.transfersReplaced += 1
         default: break
         }
-        self.play.history.end(call, .notRead)
+        self.simulation.history.end(call, .notRead)
       }
     }
   }
@@ -309,7 +311,7 @@ final class NodeFaults: @unchecked Sendable {
       let membership = leader.metrics.effectiveMembership.membership,
       let id = self.world.pick(self.cluster.servers)?.id
     else { return }
-    let call = self.play.history.begin(
+    let call = self.simulation.history.begin(
       .other("change the membership \(membership) at n\(id)"), by: 0, at: leader.id)
     let isRetained = self.world.happens(500)
     let waits = self.world.happens(500)
@@ -328,11 +330,11 @@ final class NodeFaults: @unchecked Sendable {
             .removeVoters([id]), removedVoters: isRetained ? .becomeLearners : .leave)
         }
         self.world.coverage.membershipChanges += 1
-        self.play.history.end(call, .done)
+        self.simulation.history.end(call, .done)
       } catch .outcomeUnknown {
-        self.play.history.end(call, .unknown)
+        self.simulation.history.end(call, .unknown)
       } catch {
-        self.play.history.end(call, .notRead)
+        self.simulation.history.end(call, .notRead)
       }
     }
   }

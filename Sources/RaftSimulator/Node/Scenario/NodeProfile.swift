@@ -38,7 +38,7 @@ public struct NodeProfile: Sendable {
   /// A machine that goes wrong, to see whether the nodes find out; `nil` for none.
   var stray: Divergence?
   /// The settings of a transcript; `nil` in runs with random faults.
-  var script: ScriptedPlay?
+  var script: TranscriptSettings?
 
   /// One command that one node's machine applies otherwise than all others do.
   struct Divergence: Sendable {

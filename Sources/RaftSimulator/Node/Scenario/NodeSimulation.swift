@@ -88,22 +88,22 @@ public struct NodeSimulation {
     let world = NodeWorld(
       executor: executor, trace: trace, scenario: self.scenario, profile: self.profile,
       guests: self.guests())
-    let play = NodePlay(world: world, interposer: self.interposer)
+    let simulation = NodeRun(world: world, interposer: self.interposer)
     let ending = executor.run(
       stepsMax: self.scenario.steps + self.profile.recoverySteps,
       probe: { choice in
         trace.step(choice, at: executor.now)
-        play.cluster.checkInvariants()
+        simulation.cluster.checkInvariants()
         return world.violation == nil
       },
       body: {
         switch world.scenario.kind {
-        case .cluster: await ClusterPlay(play).run()
-        case .hosted: await HostedPlay(play).run()
-        default: await play.run()
+        case .cluster: await ClusterRun(simulation).run()
+        case .hosted: await HostedRun(simulation).run()
+        default: await simulation.run()
         }
       })
-    if world.violation == nil { Self.judge(ending, play, executor) }
+    if world.violation == nil { Self.judge(ending, simulation, executor) }
     world.coverage.simulatedTime = executor.now
     return SimulationReport(
       scenario: self.scenario, steps: executor.steps, coverage: world.coverage,
@@ -112,24 +112,24 @@ public struct NodeSimulation {
 
   /// Looks for what is wrong with how a run ended.
   private static func judge(
-    _ ending: SimulatedExecutor.Ending, _ play: NodePlay, _ executor: SimulatedExecutor
+    _ ending: SimulatedExecutor.Ending, _ simulation: NodeRun, _ executor: SimulatedExecutor
   ) {
     switch ending {
     case .finished:
       let sleepers = executor.settle(for: 30_000_000_000)
       guard sleepers > 0 else { return }
-      play.world.fail(.memoryBounds, "\(sleepers) tasks sleep on after the end")
+      simulation.world.fail(.memoryBounds, "\(sleepers) tasks sleep on after the end")
     case .stopped: break
     case .escaped(let jobs):
-      play.world.fail(
+      simulation.world.fail(
         .confinement, "\(jobs) jobs became ready on another thread, or asked for the real clock")
     case .deadlocked:
-      play.world.fail(
+      simulation.world.fail(
         .liveness,
         "nothing is ready and nobody sleeps; pending: "
-          + "\(play.history.pending.prefix(5).map(\.description)); \(play.state)")
+          + "\(simulation.history.pending.prefix(5).map(\.description)); \(simulation.state)")
     case .outOfSteps(let steps):
-      play.world.fail(.liveness, "not finished after \(steps) steps; \(play.state)")
+      simulation.world.fail(.liveness, "not finished after \(steps) steps; \(simulation.state)")
     }
   }
 }

@@ -35,7 +35,8 @@ final class NodeDisk: @unchecked Sendable {
     self.world = world
     self.id = id
     self.incarnation =
-      world.profile.script == nil ? Incarnation(world.next()) : ScriptedPlay.incarnation(of: id)
+      world.profile.script == nil
+      ? Incarnation(world.next()) : TranscriptSettings.incarnation(of: id)
     self.durable = MemoryLogStore(incarnation: self.incarnation)
     self.latency = world.profile.diskLatency
   }

@@ -95,7 +95,7 @@ final class NodeWorld: @unchecked Sendable {
   // MARK: Choices
 
   /// Numbers a fault, and causes it with a generator of its own unless the scenario leaves it out.
-  func play(_ number: Int, with random: Random, _ body: () -> Void) {
+  func run(_ number: Int, with random: Random, _ body: () -> Void) {
     guard self.scenario.faults.admits(number) else { return }
     let shared = self.random
     self.random = random

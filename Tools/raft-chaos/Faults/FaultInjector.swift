@@ -7,7 +7,7 @@ import RaftConcurrency
 ///
 /// The seed decides which faults come, upon whom and for how long; what they meet is decided by the
 /// processes' own pace.
-struct Storm: Sendable {
+struct FaultInjector: Sendable {
   let cluster: ChaosCluster
   let seed: UInt64
   /// Which faults may come.

@@ -7,7 +7,7 @@ import RaftConcurrency
 ///
 /// No client calls during a targeted fault: a call would wake the group, and so hide that nothing
 /// else does.
-final class HostedPlay: @unchecked Sendable {
+final class HostedRun: @unchecked Sendable {
   /// What happens to a quiescent group.
   private enum QuiescentFault: CaseIterable {
     case leaderDies, leaderRestarts, leadersNodeFails, leadersDiskHangs
@@ -18,45 +18,45 @@ final class HostedPlay: @unchecked Sendable {
   /// Less than the interval of audits without a reason, which would hide what a trap is about.
   private static let timeout = Duration.seconds(20)
 
-  private let play: NodePlay
+  private let simulation: NodeRun
   /// The members that are meant to be unable to take part.
   private var excused: Set<NodeID> = []
   /// The members when there last was a leader; a fault that was set up earlier may still stop one.
   private var lastMembers: [NodeID] = []
 
-  private var world: NodeWorld { self.play.world }
-  private var cluster: NodeCluster { self.play.cluster }
-  private var client: NodeClient { NodeClient(number: 1, play: self.play) }
+  private var world: NodeWorld { self.simulation.world }
+  private var cluster: NodeCluster { self.simulation.cluster }
+  private var client: NodeClient { NodeClient(number: 1, simulation: self.simulation) }
   private var timeout: Int64 { self.world.profile.configuration.electionTimeoutMax.nanoseconds }
 
-  init(_ play: NodePlay) {
-    self.play = play
+  init(_ simulation: NodeRun) {
+    self.simulation = simulation
   }
 
   func run() async {
     for server in self.cluster.servers { self.cluster.start(server) }
-    guard await self.play.found() else { return }
+    guard await self.simulation.found() else { return }
     while self.world.executor.steps < self.world.scenario.steps {
-      let faults = NodeFaults(self.play)
+      let faults = NodeFaults(self.simulation)
       self.world.isChaotic = true
-      self.play.enter("chaos")
-      self.play.startClients()
+      self.simulation.enter("chaos")
+      self.simulation.startClients()
       await faults.run(until: self.world.executor.steps + 3000)
       // Faults go on while the group becomes quiescent.
-      self.play.clientsShallEnd = true
+      self.simulation.clientsShallEnd = true
       await faults.run(until: self.world.executor.steps + 1000)
       await faults.heal()
-      guard await self.play.endClients(), await self.settle("the faults") else { return }
+      guard await self.simulation.endClients(), await self.settle("the faults") else { return }
       for _ in 0..<3 {
         guard let trap = self.world.pick(QuiescentFault.allCases), await self.inject(trap) else {
           return
         }
       }
     }
-    self.play.enter("convergence")
-    guard await self.play.converge() else { return }
-    self.play.enter("shutdown")
-    await self.play.shutDown()
+    self.simulation.enter("convergence")
+    guard await self.simulation.converge() else { return }
+    self.simulation.enter("shutdown")
+    await self.simulation.shutDown()
     for server in self.cluster.servers { server.host.take()?.stop() }
   }
 
@@ -69,7 +69,7 @@ final class HostedPlay: @unchecked Sendable {
         self.cluster.network.server)
     else { return true }
     let name = ValueFormatter.split("\(trap)")
-    self.play.enter("trap: \(name)")
+    self.simulation.enter("trap: \(name)")
     self.world.coverage.count(fault: name)
     switch trap {
     case .leaderDies:
@@ -85,7 +85,7 @@ final class HostedPlay: @unchecked Sendable {
       leader.host = host
       // The new leader stays awake, since it keeps trying a replica on a server that is present.
       guard
-        await self.play.wait(
+        await self.simulation.wait(
           for: "a new leader", within: Self.timeout, { self.cluster.leader != nil })
       else { return false }
       self.excused = []
@@ -177,7 +177,7 @@ final class HostedPlay: @unchecked Sendable {
   private func write(expecting expected: WriteError? = nil) async {
     guard let process = self.cluster.leader?.process else { return }
     // Some values stand for commands that are too long.
-    if (self.play.lastValue + 1).isMultiple(of: 61) { self.play.lastValue += 1 }
+    if (self.simulation.lastValue + 1).isMultiple(of: 61) { self.simulation.lastValue += 1 }
     do throws(WriteError) {
       _ = try await self.client.write([], at: process)
       self.require(expected == nil, "a write is taken beyond the host's budget")
@@ -187,7 +187,7 @@ final class HostedPlay: @unchecked Sendable {
   }
 
   private func require(_ holds: Bool, _ what: @autoclosure () -> String) {
-    if !holds { self.world.fail(.liveness, "\(what()); \(self.play.state)") }
+    if !holds { self.world.fail(.liveness, "\(what()); \(self.simulation.state)") }
   }
 
   // MARK: Settling
@@ -199,7 +199,7 @@ final class HostedPlay: @unchecked Sendable {
   /// Waits until the members follow one leader, have its log, and have been quiescent for a while.
   private func settle(_ cause: String) async -> Bool {
     var quiet = (messages: -1, since: self.world.now)
-    return await self.play.wait(for: "silence after \(cause)", within: Self.timeout) {
+    return await self.simulation.wait(for: "silence after \(cause)", within: Self.timeout) {
       let isSettled = self.isSettled()
       if !isSettled || quiet.messages != self.world.coverage.messagesSent {
         quiet = (self.world.coverage.messagesSent, self.world.now)

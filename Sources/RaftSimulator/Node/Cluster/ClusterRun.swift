@@ -5,8 +5,8 @@ import RaftCluster
 ///
 /// Faults begin before the first server starts. When they end, the cluster must either work with
 /// all servers that were not removed, or have lost a majority's disks and say so.
-final class ClusterPlay: @unchecked Sendable {
-  private let play: NodePlay
+final class ClusterRun: @unchecked Sendable {
+  private let simulation: NodeRun
   private let record: ClusterRecord
   private let clients: ForwardingClients
   private let rollbacks: Rollbacks
@@ -25,22 +25,22 @@ final class ClusterPlay: @unchecked Sendable {
   /// The disks that were bound to a cluster before any had committed.
   private var bound: Set<Incarnation> = []
 
-  private var world: NodeWorld { self.play.world }
-  private var cluster: NodeCluster { self.play.cluster }
+  private var world: NodeWorld { self.simulation.world }
+  private var cluster: NodeCluster { self.simulation.cluster }
   private var hasFaults: Bool { self.world.isChaotic && self.world.scenario.profile != .calm }
 
-  init(_ play: NodePlay) {
-    self.play = play
-    self.record = ClusterRecord(play.cluster)
-    self.clients = ForwardingClients(play)
-    self.rollbacks = Rollbacks(play.cluster, self.record)
-    self.probes = ReadinessProbes(play.cluster, self.record)
-    self.isReckless = play.world.happens(300)
-    self.hasOperator = !self.isReckless && play.world.happens(500)
+  init(_ simulation: NodeRun) {
+    self.simulation = simulation
+    self.record = ClusterRecord(simulation.cluster)
+    self.clients = ForwardingClients(simulation)
+    self.rollbacks = Rollbacks(simulation.cluster, self.record)
+    self.probes = ReadinessProbes(simulation.cluster, self.record)
+    self.isReckless = simulation.world.happens(300)
+    self.hasOperator = !self.isReckless && simulation.world.happens(500)
   }
 
   func run() async {
-    let faults = NodeFaults(self.play) { self.inject($0, at: $1) }
+    let faults = NodeFaults(self.simulation) { self.inject($0, at: $1) }
     self.cluster.onChange = { server, new in
       self.record.note(new, of: server)
       if new.state == .leader { self.checkRemovals(by: new) }
@@ -58,13 +58,13 @@ final class ClusterPlay: @unchecked Sendable {
     self.clients.start()
     let probing = Task { await self.probes.run(whenAllReady: self.replaceDisk) }
     defer { probing.cancel() }
-    self.play.enter("chaos")
+    self.simulation.enter("chaos")
     await faults.run()
-    self.play.enter("healing")
+    self.simulation.enter("healing")
     await faults.heal()
     guard await self.recover() else { return }
-    self.play.enter("shutdown")
-    await self.play.shutDown()
+    self.simulation.enter("shutdown")
+    await self.simulation.shutDown()
   }
 
   // MARK: Faults
@@ -243,7 +243,7 @@ final class ClusterPlay: @unchecked Sendable {
     self.clients.shallEnd = true
     guard await self.wait(for: "the end of all writes", { self.clients.running == 0 }),
       await self.wait(
-        for: "agreement of all members", { self.play.isConverged || self.hasStopped })
+        for: "agreement of all members", { self.simulation.isConverged || self.hasStopped })
     else { return false }
     if isLost, !self.clients.served.isEmpty {
       self.world.fail(.invariant, "writes succeed although a majority lost its disks")
@@ -259,9 +259,9 @@ final class ClusterPlay: @unchecked Sendable {
         "node \($0.id): \($0.process?.server?.formation.waitReason ?? "-")"
       }
     }
-    return await self.play.wait(for: "\(what) (\(waitReasons().joined(separator: "; ")))") {
+    return await self.simulation.wait(for: "\(what) (\(waitReasons().joined(separator: "; ")))") {
       self.clearLostBootstrap()
-      self.play.reviveAll()
+      self.simulation.reviveAll()
       return isMet()
     }
   }
@@ -311,7 +311,7 @@ final class ClusterPlay: @unchecked Sendable {
     self.world.fail(self.clients.violation(in: lines))
     for server in self.cluster.servers {
       guard let own = try? await server.process?.node.read({ $0.lines }) else { continue }
-      let isCurrent = self.play.isConverged && !self.record.isRemoved(server)
+      let isCurrent = self.simulation.isConverged && !self.record.isRemoved(server)
       if isCurrent ? own != lines : !lines.starts(with: own) {
         self.world.fail(.stateMachineSafety, "node \(server.id) skipped a command")
       }

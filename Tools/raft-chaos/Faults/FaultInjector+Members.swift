@@ -4,7 +4,7 @@ import RaftHTTPTransport
 import RaftJSON
 
 /// Changes of the membership while all the rest goes on.
-extension Storm {
+extension FaultInjector {
   private static let votersMin = 3
   private static let membersMax = 6
   /// How long one change is asked for.

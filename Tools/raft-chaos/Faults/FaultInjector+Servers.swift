@@ -6,7 +6,7 @@ import RaftPlatform
 import RaftServing
 
 /// Faults of processes and of their disks.
-extension Storm {
+extension FaultInjector {
   /// Longer than followers promise to wait for a leader.
   private static let standstill = 800...2500
   /// How long a fault of a disk waits for somebody to meet it.

@@ -2,14 +2,14 @@ import RaftSimulator
 import Testing
 
 @Suite("Running a transcript")
-struct TranscriptPlayTests {
-  private static func play(_ text: String) throws -> TranscriptReport {
+struct TranscriptRunTests {
+  private static func run(_ text: String) throws -> TranscriptReport {
     try Transcript(named: "f", text: text).play(on: .engines)
   }
 
   @Test("A reply that differs is reported with its line, what was expected and what came")
   func mismatch() throws {
-    let report = try Self.play("cluster 1 voter\n# who?\nelect 1\n  2 leads in term 1\nheal\n")
+    let report = try Self.run("cluster 1 voter\n# who?\nelect 1\n  2 leads in term 1\nheal\n")
     #expect(!report.isRight)
     #expect(report.mismatches.map(\.line) == [3])
     #expect(report.mismatches.map(\.expected) == [["2 leads in term 1"]])
@@ -25,16 +25,16 @@ struct TranscriptPlayTests {
   @Test("A reply too many, one too few and one in another order are differences")
   func completeness() throws {
     let right = "cluster 3 voters\nelect 1\n  1 leads in term 1\ncrash 2 3\nlook 1 a\n  a=nothing\n"
-    #expect(try Self.play(right).isRight)
-    #expect(try !Self.play(right.replacing("\n  a=nothing", with: "")).isRight)
-    #expect(try !Self.play(right.replacing("crash 2 3\n", with: "crash 2 3\n  2 stops\n")).isRight)
+    #expect(try Self.run(right).isRight)
+    #expect(try !Self.run(right.replacing("\n  a=nothing", with: "")).isRight)
+    #expect(try !Self.run(right.replacing("crash 2 3\n", with: "crash 2 3\n  2 stops\n")).isRight)
     #expect(
-      try !Self.play("cluster 2 voters\nshow\n  2 follows\n  1 follows\n").isRight)
+      try !Self.run("cluster 2 voters\nshow\n  2 follows\n  1 follows\n").isRight)
   }
 
   @Test("Many calls with the same response are one line, at once or later")
   func counts() throws {
-    let report = try Self.play(
+    let report = try Self.run(
       """
       cluster 3 voters
       elect 1
@@ -57,7 +57,7 @@ struct TranscriptPlayTests {
   @Test("Recording keeps comments and blank lines, and what was recorded is right")
   func recording() throws {
     let text = "# S2: One.\n\ncluster 1 voter\nelect 1\n  wrong\n  more\n\n# Then:\nwrite 1 a=1\n"
-    let recorded = try Self.play(text).recorded
+    let recorded = try Self.run(text).recorded
     #expect(
       recorded == """
         # S2: One.
@@ -71,7 +71,7 @@ struct TranscriptPlayTests {
           done at 2
 
         """)
-    let again = try Self.play(recorded)
+    let again = try Self.run(recorded)
     #expect(again.isRight)
     #expect(again.recorded == recorded)
   }
@@ -89,7 +89,7 @@ struct TranscriptPlayTests {
       ("cluster 1 voter\ncommitted 1: 3\nshow", "f:2: node 1 has no entry 3"),
     ])
   func faults(text: String, expected: String) throws {
-    let report = try Self.play(text)
+    let report = try Self.run(text)
     #expect(report.failure?.description.hasPrefix(expected) == true, "\(report)")
     #expect(!report.isRight)
   }
@@ -97,7 +97,7 @@ struct TranscriptPlayTests {
   @Test("A prepared state that cannot have come about breaks a rule")
   func impossible() throws {
     let text = "cluster 2 voters\nlog 1: 1 2 3/2\nlog 2: 1 1 3/2\nshow\n"
-    let report = try Self.play(text)
+    let report = try Self.run(text)
     #expect(report.failure?.problem.hasPrefix("log matching") == true, "\(report)")
   }
 }

@@ -3,7 +3,7 @@ import RaftCommandLine
 import RaftServing
 
 /// Faults of the network and of wall clocks.
-extension Storm {
+extension FaultInjector {
   private static let partition = 400...3500
   /// How far a wall clock may jump, in seconds.
   private static let jump = 86_400.0

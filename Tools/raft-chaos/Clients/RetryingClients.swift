@@ -10,7 +10,7 @@ import RaftHTTP
 ///
 /// Some take a lock in this way, which ends by itself, and show its version as a fencing token to a
 /// resource. A token is greater than all that the resource had seen when the lock was asked for.
-final class Repeaters: Sendable {
+final class RetryingClients: Sendable {
   static let lock = "lock"
   private static let lockMilliseconds = 400
 
@@ -109,12 +109,12 @@ final class Repeaters: Sendable {
 
   /// The session of one client, which has one command under way.
   private struct Session {
-    let owner: Repeaters
+    let owner: RetryingClients
     var random: SeededGenerator
     var session: UInt64?
     var count = 0
 
-    init(_ owner: Repeaters, _ number: Int) {
+    init(_ owner: RetryingClients, _ number: Int) {
       self.owner = owner
       self.random = SeededGenerator(seed: owner.seed &* 139 &+ UInt64(number))
     }

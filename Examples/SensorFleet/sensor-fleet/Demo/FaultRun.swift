@@ -7,7 +7,7 @@ import RaftServing
 import SensorFleetModel
 
 /// One run of faults under load, after which all acknowledged readings must exist.
-struct Rehearsal: Sendable {
+struct FaultRun: Sendable {
   /// The kinds of faults.
   enum FaultKind: String, CaseIterable, Sendable {
     case primaryKilled = "primary killed"
@@ -49,7 +49,7 @@ struct Rehearsal: Sendable {
   /// Causes the faults of the seed, in an order that depends on the seed.
   ///
   /// - Throws: ``Failure`` if an acknowledged reading is lost or servers contradict each other.
-  func play() async throws(Failure) -> Tally {
+  func run() async throws(Failure) -> Tally {
     var random = SeededRandom(seed: self.seed)
     let replicas = 2 + Int(self.seed % 2)
     try await self.rig.form(servers: 5, shards: Self.shards, replicas: replicas, inMotion: 4)
@@ -64,7 +64,7 @@ struct Rehearsal: Sendable {
     do throws(Failure) {
       try await self.wait(until: ledger, has: 500)
       for fault in FaultKind.faults(of: self.seed).shuffled(using: &random) {
-        try await self.play(fault, &random)
+        try await self.run(fault, &random)
         tally.faults[fault, default: 0] += 1
         try await self.wait(until: ledger, has: ledger.count + 200)
       }
@@ -102,14 +102,14 @@ struct Rehearsal: Sendable {
 
   // MARK: Faults
 
-  private func play(_ fault: FaultKind, _ random: inout SeededRandom) async throws(Failure) {
+  private func run(_ fault: FaultKind, _ random: inout SeededRandom) async throws(Failure) {
     guard let fleet = await self.rig.configuration(),
       let shard = fleet.shards.filter({ $0.primary != nil && $0.inSync.count > 1 })
         .randomElement(using: &random)
     else {
       // No shard is stable at the moment; wait and try again.
       try await self.rig.settle("something to disturb")
-      return try await self.play(fault, &random)
+      return try await self.run(fault, &random)
     }
     let pause = Duration.milliseconds(.random(in: 300...2500, using: &random))
     switch fault {

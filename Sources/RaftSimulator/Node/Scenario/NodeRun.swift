@@ -1,7 +1,7 @@
 import Raft
 
 /// One run from the founding of the cluster to its end: chaos, then healing, then the checks.
-final class NodePlay: @unchecked Sendable {
+final class NodeRun: @unchecked Sendable {
   let world: NodeWorld
   let cluster: NodeCluster
   let history: CallHistory
@@ -40,7 +40,7 @@ final class NodePlay: @unchecked Sendable {
     for number in 1...self.world.profile.clientCount {
       self.clientsRunning += 1
       Task {
-        await NodeClient(number: number, play: self).run()
+        await NodeClient(number: number, simulation: self).run()
         self.clientsRunning -= 1
       }
     }

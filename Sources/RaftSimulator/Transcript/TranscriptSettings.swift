@@ -3,7 +3,7 @@ import RaftEngine
 
 /// The settings of transcripts: delays are short and fixed, and election timeouts are so long that
 /// many commands pass before one fires.
-struct ScriptedPlay {
+struct TranscriptSettings {
   /// How long each command takes: four heartbeats.
   static let pause: Int64 = 200 * milliseconds
   /// What each message takes.
@@ -59,7 +59,7 @@ struct ScriptedPlay {
 
 extension Plan {
   /// The plan of a world in which a transcript is run.
-  init(_ play: ScriptedPlay) {
+  init(_ play: TranscriptSettings) {
     self.nodeCount = play.nodeCount
     self.voterCount = play.nodeCount
     self.rule = play.rule
@@ -67,7 +67,7 @@ extension Plan {
     self.otherPromises = []
     self.registerCount = SimulatedMachine.keyCount
     self.entriesPerMessage = .max
-    self.networkDelay = ScriptedPlay.messageDelay
+    self.networkDelay = TranscriptSettings.messageDelay
     self.flushDelay = 1
     self.machineDelay = 1
     self.lossPerMille = 0
@@ -90,13 +90,13 @@ extension Plan {
 
 extension NodeProfile {
   /// The profile of nodes with which a transcript is run.
-  init(_ play: ScriptedPlay) {
+  init(_ play: TranscriptSettings) {
     self.init()
     self.nodeCount = play.nodeCount
     self.witnesses = play.witnesses
     self.driftPerMillion = 0
     self.wallClockError = 0
-    self.networkDelay = ScriptedPlay.messageDelay...ScriptedPlay.messageDelay
+    self.networkDelay = TranscriptSettings.messageDelay...TranscriptSettings.messageDelay
     self.diskLatency = 1000...1000
     self.leadershipRule = play.rule
     self.script = play

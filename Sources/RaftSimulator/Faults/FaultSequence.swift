@@ -2,7 +2,7 @@ import RaftEngine
 
 /// A sequence of ordinary faults of the network, disks and operators, in the order that is most
 /// likely to expose a bug.
-enum Plot {
+enum FaultSequence {
   case respite(QuietPeriod)
   case returning(ReturningMember)
   case diverging(DivergingTail)
