@@ -91,10 +91,10 @@ where Machine.Response: Codable {
     while true {
       let session = try await self.open(before: deadline)
       func request(isLookup: Bool) -> SessionCommand<Machine.Command> {
-        var place = SessionCommand<Machine.Command>.Place(
+        var position = SessionCommand<Machine.Command>.Place(
           session, serial: serial, settled: self.state.withLock { $0.settled })
-        place.isLookup = isLookup
-        return .once(command, place)
+        position.isLookup = isLookup
+        return .once(command, position)
       }
       var (response, isRepeated) = try await self.ask(before: deadline) { request(isLookup: false) }
       if isRepeated, case .refused(.serialReused) = response {

@@ -167,15 +167,15 @@ extension SessionMachine {
       writer.write(self.mark)
       writer.write(Kind.open)
       writer.write(self.nanoseconds(lifetime))
-    case .once(let command, let place):
+    case .once(let command, let position):
       writer.write(self.mark)
       // Release 0.2.0 reads a lookup as closing a session that does not exist, which has the same
       // effect on the table.
-      writer.write(place.isLookup ? Kind.close : Kind.once)
-      if place.isLookup { writer.write(UInt64.max) }
-      writer.write(place.session.rawValue)
-      writer.write(place.serial)
-      writer.write(place.settled)
+      writer.write(position.isLookup ? Kind.close : Kind.once)
+      if position.isLookup { writer.write(UInt64.max) }
+      writer.write(position.session.rawValue)
+      writer.write(position.serial)
+      writer.write(position.settled)
       // Servers of every release recognize a retry by its bytes.
       let wasCanonical = writer.isCanonical
       writer.isCanonical = true
@@ -233,11 +233,11 @@ extension SessionMachine {
   static func decodeOnce(
     _ reader: inout PayloadReader, isLookup: Bool
   ) throws -> SessionCommand<Machine.Command> {
-    var place = SessionCommand<Machine.Command>.Place(
+    var position = SessionCommand<Machine.Command>.Place(
       SessionID(try reader.read()), serial: try reader.read(), settled: try reader.read())
-    place.isLookup = isLookup
-    place.fingerprint = reader.withUnsafeBytes(Fingerprint.of)
-    return .once(try Machine.decode(reader), place)
+    position.isLookup = isLookup
+    position.fingerprint = reader.withUnsafeBytes(Fingerprint.of)
+    return .once(try Machine.decode(reader), position)
   }
 }
 
@@ -262,15 +262,15 @@ package enum Fingerprint {
   @usableFromInline
   package static func of(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
     var hash = UInt64(bytes.count) &* 0x9E37_79B9_7F4A_7C15
-    var place = 0
-    while place + 8 <= bytes.count {
-      self.mix(bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self).littleEndian, &hash)
-      place += 8
+    var position = 0
+    while position + 8 <= bytes.count {
+      self.mix(bytes.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian, &hash)
+      position += 8
     }
     var rest: UInt64 = 0
-    while place < bytes.count {
-      rest = rest << 8 | UInt64(bytes[place])
-      place += 1
+    while position < bytes.count {
+      rest = rest << 8 | UInt64(bytes[position])
+      position += 1
     }
     self.mix(rest, &hash)
     return hash

@@ -36,13 +36,13 @@ where Machine.Response: Codable {
 
   /// Whether the command is a lookup or a retry, which does not reach the machine.
   package func skips(_ command: SessionCommand<Machine.Command>) -> Bool {
-    guard case .once(_, let place) = command else { return false }
-    let id = place.session.rawValue
+    guard case .once(_, let position) = command else { return false }
+    let id = position.session.rawValue
     guard let session = self.table.parts[SessionTable<Machine.Response>.part(of: id)][id] else {
       return true
     }
-    return place.isLookup || place.serial < session.settled
-      || session.responses.contains { $0.serial == place.serial }
+    return position.isLookup || position.serial < session.settled
+      || session.responses.contains { $0.serial == position.serial }
   }
 
   /// The machine's digest; a `Codable` machine without one is compared as it is without sessions.
@@ -98,8 +98,8 @@ where Machine.Response: Codable {
   ) async throws -> SessionResponse<Machine.Response> {
     switch self.prepare(command, in: context) {
     case .respond(let response): return response
-    case .apply(let command, let place):
-      return self.finish(try await self.wrapped.apply(command, in: context), place, context)
+    case .apply(let command, let position):
+      return self.finish(try await self.wrapped.apply(command, in: context), position, context)
     }
   }
 
@@ -124,9 +124,9 @@ where Machine.Response: Codable {
     switch command {
     case .plain(let command):
       return .apply(command, nil)
-    case .once(let command, let place):
-      switch self.table.judge(place, now: context.timestamp) {
-      case .apply: return .apply(command, place)
+    case .once(let command, let position):
+      switch self.table.judge(position, now: context.timestamp) {
+      case .apply: return .apply(command, position)
       case .response(let response): return .respond(.done(response))
       case .reject(let rejection): return .respond(.refused(rejection))
       case .compare(let earlier):
@@ -147,10 +147,10 @@ where Machine.Response: Codable {
 
   @inlinable
   mutating func finish(
-    _ response: Machine.Response, _ place: Position?, _ context: ApplyContext
+    _ response: Machine.Response, _ position: Position?, _ context: ApplyContext
   ) -> SessionResponse<Machine.Response> {
-    if let place {
-      self.table.keep(.some(response), at: place)
+    if let position {
+      self.table.keep(.some(response), at: position)
       if self.journal != nil { self.note(response, at: context.logID.index) }
     }
     return .done(response)
@@ -227,8 +227,8 @@ extension SessionMachine: SynchronousStateMachine where Machine: SynchronousStat
   ) throws -> SessionResponse<Machine.Response> {
     switch self.prepare(command, in: context) {
     case .respond(let response): return response
-    case .apply(let command, let place):
-      return self.finish(try self.wrapped.apply(command, in: context), place, context)
+    case .apply(let command, let position):
+      return self.finish(try self.wrapped.apply(command, in: context), position, context)
     }
   }
 }
@@ -244,9 +244,9 @@ extension SessionMachine: DurableStateMachine where Machine: DurableStateMachine
 extension SessionMachine: PartlyDurableMachine where Machine: DurableStateMachine {
   package mutating func replay(_ command: SessionCommand<Machine.Command>, in context: ApplyContext)
   {
-    guard case .apply(_, let place?) = self.prepare(command, in: context) else { return }
+    guard case .apply(_, let position?) = self.prepare(command, in: context) else { return }
     var reader = self.journal?.take(of: .session, at: context.logID.index).map { PayloadReader($0) }
-    self.table.keep((try? reader?.decode(Machine.Response.self)) ?? nil, at: place)
+    self.table.keep((try? reader?.decode(Machine.Response.self)) ?? nil, at: position)
   }
 }
 

@@ -13,7 +13,7 @@ extension SessionTable {
   mutating func setLimited(_ isLimited: Bool) {
     self.isLimited = isLimited
     guard isLimited else { return }
-    for place in self.large { self.trim(place.session) }
+    for position in self.large { self.trim(position.session) }
     self.trimAll()
   }
 

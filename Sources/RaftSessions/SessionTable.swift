@@ -131,52 +131,53 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   /// Decides about a command, and forgets what the client does not wait for.
   @inlinable
   mutating func judge<Command>(
-    _ place: SessionCommand<Command>.Place, now: Timestamp
+    _ position: SessionCommand<Command>.Place, now: Timestamp
   ) -> Judgement {
     self.look(now)
-    let id = place.session.rawValue
+    let id = position.session.rawValue
     let part = Self.part(of: id)
     guard let found = self.parts[part].index(forKey: id),
       !self.parts[part].values[found].isExpired(at: now)
     else { return .reject(.unknownSession) }
-    guard !place.isLookup else {
+    guard !position.isLookup else {
       let session = self.parts[part].values[found]
-      return session.responses.first { $0.serial == place.serial }?.judgement
-        ?? .reject(place.serial < session.settled ? .alreadySettled : .unknownSerial)
+      return session.responses.first { $0.serial == position.serial }?.judgement
+        ?? .reject(position.serial < session.settled ? .alreadySettled : .unknownSerial)
     }
     let isCrowded = self.isLimited && self.usage.responses - self.count >= Self.extraResponsesMax
     return Self.judge(
-      place, in: &self.parts[part].values[found], window: isCrowded ? 1 : Self.window, &self.usage,
+      position, in: &self.parts[part].values[found], window: isCrowded ? 1 : Self.window,
+      &self.usage,
       now: now)
   }
 
   @inlinable
   static func judge<Command>(
-    _ place: SessionCommand<Command>.Place, in session: inout Session, window: UInt64,
+    _ position: SessionCommand<Command>.Place, in session: inout Session, window: UInt64,
     _ usage: inout Usage, now: Timestamp
   ) -> Judgement {
     session.lastUse = now
-    if place.settled > session.settled {
-      session.settled = place.settled
+    if position.settled > session.settled {
+      session.settled = position.settled
       session.responses.removeAll {
-        let isSettled = $0.serial < place.settled
+        let isSettled = $0.serial < position.settled
         if isSettled { usage.count($0, times: -1) }
         return isSettled
       }
       session.responses.releaseSpareCapacity()
     }
-    guard place.serial >= session.settled else { return .reject(.alreadySettled) }
-    guard let earlier = session.responses.first(where: { $0.serial == place.serial }) else {
-      return place.serial - session.settled < window ? .apply : .reject(.tooFarAhead)
+    guard position.serial >= session.settled else { return .reject(.alreadySettled) }
+    guard let earlier = session.responses.first(where: { $0.serial == position.serial }) else {
+      return position.serial - session.settled < window ? .apply : .reject(.tooFarAhead)
     }
-    return earlier.fingerprint == place.fingerprint ? earlier.judgement : .compare(earlier)
+    return earlier.fingerprint == position.fingerprint ? earlier.judgement : .compare(earlier)
   }
 
   /// Keeps the response to a command that was applied; `nil` if it is lost.
   @inlinable
-  mutating func keep<Command>(_ response: Response?, at place: SessionCommand<Command>.Place) {
-    let id = place.session.rawValue
-    let reply = self.respond(place.serial, fingerprint: place.fingerprint, response)
+  mutating func keep<Command>(_ response: Response?, at position: SessionCommand<Command>.Place) {
+    let id = position.session.rawValue
+    let reply = self.respond(position.serial, fingerprint: position.fingerprint, response)
     self.parts[Self.part(of: id)][id]?.responses.append(reply)
     self.note(reply, of: id)
   }
@@ -210,8 +211,8 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     self.order.append(id)
   }
 
-  /// Looks at the next session, and removes it if it has expired: a command never pays for a million
-  /// of them.
+  /// Looks at the next session, and removes it if it has expired: a command never pays for a
+  /// million of them.
   @inlinable
   mutating func look(_ now: Timestamp) {
     guard let id = self.order.popFirst() else { return }

@@ -44,8 +44,14 @@ struct InvocationTests {
 
   @Test("Links are directed")
   func ways() {
-    #expect(Set<Way>.out(of: [1], to: [1, 2, 3]) == [Way(from: 1, to: 2), Way(from: 1, to: 3)])
-    #expect(Set<Way>.between([1], [2]) == [Way(from: 1, to: 2), Way(from: 2, to: 1)])
+    #expect(
+      Set<DirectedLink>.out(of: [1], to: [1, 2, 3]) == [
+        DirectedLink(from: 1, to: 2), DirectedLink(from: 1, to: 3),
+      ])
+    #expect(
+      Set<DirectedLink>.between([1], [2]) == [
+        DirectedLink(from: 1, to: 2), DirectedLink(from: 2, to: 1),
+      ])
   }
 
   @Test("Without options there are a few rounds with all faults, and syncs do what they say")

@@ -62,7 +62,7 @@ struct FailureTests {
   @Test("A watch of quiet keys outlasts the history and single errors, but no hanging server")
   func quietKeys() async throws {
     let clock = ManualClock()
-    let trial = Guarded(Trial())
+    let trial = Guarded(CoordinationFixture())
     let client = Self.client(clock) { query in
       let index = trial.withLock { $0.index }
       clock.advance(by: .seconds(index > 90 ? 11 : 1))
@@ -82,7 +82,7 @@ struct FailureTests {
 
   @Test("After a restore tokens grow, and a watcher of lost changes is notified")
   func restore() throws {
-    var live = Trial()
+    var live = CoordinationFixture()
     try live.apply(.commit(.init([.put("k", [0])])))
     let backup = live
     for second: UInt64 in [1_800_000_000, 1_800_000_001] {

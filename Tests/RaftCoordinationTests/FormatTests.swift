@@ -42,7 +42,7 @@ struct FormatTests {
 
   @Test("The state")
   func state() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     _ = try trial.acquire("a")
     _ = try trial.acquire("a")
     try trial.apply(.commit(.init([.put("k", [9])])))

@@ -8,7 +8,7 @@ import Testing
 struct LockTests {
   @Test("A lock goes on to the next one in the queue, with a greater token")
   func queue() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     let first = try trial.acquire("a")
     let second = try trial.acquire("a")
     let third = try trial.acquire("a")
@@ -27,7 +27,7 @@ struct LockTests {
 
   @Test("A lease ends at its time, which the holder cannot undo, and any command hands the lock on")
   func expiry() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     let (holder, _) = try trial.acquire("a")
     let renewal = Coordination.Command.renew(name: "a", claim: holder, lease: .seconds(10))
     guard case .holds = try trial.apply(renewal, after: .nanoseconds(9_999_999_999)) else {
@@ -48,7 +48,7 @@ struct LockTests {
 
   @Test("A renewal never shortens a lease")
   func lateRenewal() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     let (claim, _) = try trial.acquire("a", lease: .seconds(10))
     try trial.apply(.renew(name: "a", claim: claim, lease: .seconds(1)))
     try trial.apply(.commit(.init([])), after: .seconds(9))
@@ -57,7 +57,7 @@ struct LockTests {
 
   @Test("A semaphore has as many holders as permits, and all must agree on these")
   func semaphore() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     let claims = try (0..<5).map { _ in try trial.acquire("s", permits: 3).claim }
     #expect(trial.coordination.holders(of: "s").map(\.claim) == Array(claims[..<3]))
     let other = Coordination.Acquisition("s", permits: 4, lease: .seconds(1))
@@ -69,7 +69,7 @@ struct LockTests {
 
   @Test("What no lock accepts is rejected, and leaves nothing behind")
   func rejections() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     func rejection(
       _ name: String = "b", permits: Int = 1, lease: Duration = .seconds(1), isQueued: Bool = true
     ) throws -> Coordination.Response {
@@ -91,7 +91,7 @@ struct LockTests {
 
   @Test("Clocks that jump back, or to the end of time, end no lease early and stop no server")
   func jumps() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     let (claim, token) = try trial.acquire("a")
     trial.now = 0
     #expect(try trial.acquire("a").token == nil)
@@ -105,7 +105,7 @@ struct LockTests {
 
   @Test("Twenty thousand leases that end at once cost each command a few, and delay no lock")
   func manyEnds() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     for number in 0..<20_000 { _ = try trial.acquire("\(number)", lease: .seconds(1)) }
     let (waiting, _) = try trial.acquire("19999", lease: .seconds(60))
     var count = trial.coordination.claimCount

@@ -61,7 +61,7 @@ struct ModelTests {
   @Test("Random commands, jumps of time and restarts: the same holders and keys", arguments: 1...20)
   func random(seed: Int) throws {
     var generator = SeededGenerator(seed: UInt64(seed))
-    var trial = Trial()
+    var trial = CoordinationFixture()
     var model = Model()
     var tokens: [UInt64: UInt64] = [:]
     for _ in 0..<500 {
@@ -117,7 +117,7 @@ struct ModelTests {
   }
 
   private static func useLock(
-    _ trial: inout Trial, _ model: inout Model, using generator: inout SeededGenerator
+    _ trial: inout CoordinationFixture, _ model: inout Model, using generator: inout SeededGenerator
   ) throws {
     let name = Self.names.randomElement(using: &generator) ?? "a"
     let lease = UInt64.random(in: 1...8, using: &generator) * 1_000_000_000

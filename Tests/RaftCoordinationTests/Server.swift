@@ -7,7 +7,7 @@ import RaftStoreTesting
 /// A server in this process that can be cut off from some clients, and whose clock waits for a busy
 /// computer.
 final class Server: Sendable {
-  private let trial = Guarded(Trial())
+  private let trial = Guarded(CoordinationFixture())
   let clock = PatientClock()
 
   /// Runs the body beside a new server.

@@ -8,7 +8,7 @@ import Testing
 struct TreeTests {
   @Test("A transaction changes all keys or none")
   func transactions() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     let both = Coordination.Transaction(
       if: [.init("a", version: nil), .init("b", version: nil)],
       [.put("a", [1]), .put("b", [2])])
@@ -34,7 +34,7 @@ struct TreeTests {
 
   @Test("A transaction over too many keys or bytes is rejected, and so is a full tree")
   func rejections() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     func response(_ changes: [Coordination.Change]) throws -> Coordination.Response {
       try trial.apply(.commit(.init(changes)))
     }
@@ -59,7 +59,7 @@ struct TreeTests {
 
   @Test("Keys come in the order of their bytes, in pages, also where Unicode has them equal")
   func order() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     let keys = ["e\u{301}", "\u{e9}", "z", "Z", "e", "ef"]
     for key in keys { try trial.apply(.commit(.init([.put(key, Array(key.utf8))]))) }
     let sorted = keys.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
@@ -80,7 +80,7 @@ struct TreeTests {
 
   @Test("A watcher that is too far behind is notified, and misses nothing from then on")
   func gap() throws {
-    var trial = Trial()
+    var trial = CoordinationFixture()
     for number in 0..<10_050 { try trial.apply(.commit(.init([.put("k", [UInt8(number & 255)])]))) }
     for _ in 0..<2 {
       // Not compared within the macro, which would print a thousand commits.

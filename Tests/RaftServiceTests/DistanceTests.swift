@@ -16,7 +16,7 @@ struct DistanceTests {
     try await PeerGroup.with(starting: 0) { group in
       let far = try (0..<3).map { index in
         let port = try SocketAddress(parsing: group.addresses[index]).port
-        return "127.0.0.1:\(try relay.listen(for: Way(from: 9, to: index), to: port))"
+        return "127.0.0.1:\(try relay.listen(for: DirectedLink(from: 9, to: index), to: port))"
       }
       for index in 0..<3 {
         try await group.start(index) { ($0.peers, $0.advertisedAddress) = (far, far[index]) }

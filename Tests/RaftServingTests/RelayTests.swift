@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Relays between ports", .realTime)
 struct RelayTests {
-  private static let way = Way(from: 1, to: 2)
+  private static let way = DirectedLink(from: 1, to: 2)
   private static let timeout: Int32 = 30_000
 
   /// The two ends of a connection, which goes from 1 to 2 through the relay if there is one.
@@ -53,7 +53,9 @@ struct RelayTests {
     let relay = try Relay()
     try Self.withConnection(through: relay) { client, server in
       let (near, far) = isForward ? (client, server) : (server, client)
-      relay.hold([isForward ? Self.way : Way(from: 2, to: 1), Way(from: 1, to: 3)])
+      relay.hold([
+        isForward ? Self.way : DirectedLink(from: 2, to: 1), DirectedLink(from: 1, to: 3),
+      ])
       Self.put([5], into: near)
       Self.put([7], into: far)
       #expect(Self.take(from: near) == [7])

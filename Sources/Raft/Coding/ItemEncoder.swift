@@ -116,8 +116,8 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
 
   @inline(__always)
   private func element(_ key: some CodingKey, continues: Bool = false) -> ItemEncoder {
-    let place = self.items.element(of: self.slot, named: key.stringValue, continues: continues)
-    return ItemEncoder(items: self.items, slot: place)
+    let slot = self.items.element(of: self.slot, named: key.stringValue, continues: continues)
+    return ItemEncoder(items: self.items, slot: slot)
   }
 
   func encodeNil(forKey key: Key) throws { try self.element(key).encodeNil() }
@@ -143,9 +143,9 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
   }
   func encodeIfPresent<Value: Encodable>(_ value: Value?, forKey key: Key) throws {
     guard let present = value else { return }
-    let place = self.element(key).slot
-    try self.items.encode(present, asElement: place)
-    self.items.noteNilLevel(of: value, at: place)
+    let slot = self.element(key).slot
+    try self.items.encode(present, asElement: slot)
+    self.items.noteNilLevel(of: value, at: slot)
   }
   func nestedContainer<Nested: CodingKey>(
     keyedBy type: Nested.Type, forKey key: Key

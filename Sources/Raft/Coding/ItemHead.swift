@@ -20,7 +20,7 @@ struct ItemHead {
     self.end = position + 1 + 1 << (form - 24)
     guard self.end <= limit else { return nil }
     var number: UInt64 = 0
-    for place in (position + 1)..<self.end { number = number << 8 | UInt64(bytes[place]) }
+    for slot in (position + 1)..<self.end { number = number << 8 | UInt64(bytes[slot]) }
     self.number = number
   }
 }
@@ -92,10 +92,10 @@ extension [UInt8] {
   /// Continues a hash with these bytes, in the same way on every server.
   func hash(of range: Range<Int>, after seed: UInt64) -> UInt64 {
     var hash = (seed ^ seed >> 29 &+ 1) &* 0x9E37_79B9_7F4A_7C15
-    var place = range.lowerBound
-    while place < range.upperBound {
-      hash = (hash ^ hash >> 32 ^ UInt64(self[place])) &* 0xD6E8_FEB8_6659_FD93
-      place += 1
+    var slot = range.lowerBound
+    while slot < range.upperBound {
+      hash = (hash ^ hash >> 32 ^ UInt64(self[slot])) &* 0xD6E8_FEB8_6659_FD93
+      slot += 1
     }
     return hash
   }

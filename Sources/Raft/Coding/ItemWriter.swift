@@ -121,22 +121,22 @@ final class ItemWriter {
   // MARK: Slots
 
   @inline(__always)
-  private func exists(_ place: SlotReference) -> Bool {
-    place.slot >= 0 && place.slot < self.slots.count
-      && self.slots[place.slot].serial == place.serial
+  private func exists(_ reference: SlotReference) -> Bool {
+    reference.slot >= 0 && reference.slot < self.slots.count
+      && self.slots[reference.slot].serial == reference.serial
   }
 
-  func count(at place: SlotReference) -> Int {
-    self.exists(place) ? self.slots[place.slot].count : 0
+  func count(at reference: SlotReference) -> Int {
+    self.exists(reference) ? self.slots[reference.slot].count : 0
   }
-  func depth(at place: SlotReference) -> Int {
-    self.exists(place) ? self.slots[place.slot].depth : 0
+  func depth(at reference: SlotReference) -> Int {
+    self.exists(reference) ? self.slots[reference.slot].depth : 0
   }
 
   /// The keys on the way to a value.
-  func path(to place: SlotReference) -> [any CodingKey] {
+  func path(to reference: SlotReference) -> [any CodingKey] {
     var keys: [ItemKey] = []
-    var number = self.exists(place) ? place.slot : 0
+    var number = self.exists(reference) ? reference.slot : 0
     while number > 0 {
       let slot = self.slots[number]
       let head = ItemHead(at: slot.key.lowerBound, in: self.bytes, upTo: slot.key.upperBound)
@@ -149,16 +149,16 @@ final class ItemWriter {
 
   /// Prepares to append to a value; `false` after a fault.
   @inline(__always)
-  private func move(to place: SlotReference) -> Bool {
+  private func move(to reference: SlotReference) -> Bool {
     guard self.fault == nil else { return false }
-    guard self.exists(place), place.slot >= self.frame.base,
-      self.slots[place.slot].content != .finished
+    guard self.exists(reference), reference.slot >= self.frame.base,
+      self.slots[reference.slot].content != .finished
     else {
       self.fail("a container is used outside of the encode(to:) that created it")
       return false
     }
-    if !self.slots[place.slot].isOpen { self.frame.isInOrder = false }
-    if self.frame.isInOrder, self.innermost > place.slot { self.close(inside: place.slot) }
+    if !self.slots[reference.slot].isOpen { self.frame.isInOrder = false }
+    if self.frame.isInOrder, self.innermost > reference.slot { self.close(inside: reference.slot) }
     return true
   }
 
@@ -177,71 +177,72 @@ final class ItemWriter {
   // MARK: Values
 
   /// Makes a value a map or an array, unless it is one already.
-  func open(_ content: Slot.Content, at place: SlotReference) {
-    guard self.move(to: place), self.slots[place.slot].content != content else { return }
-    guard self.slots[place.slot].content == .nothing else {
+  func open(_ content: Slot.Content, at reference: SlotReference) {
+    guard self.move(to: reference), self.slots[reference.slot].content != content else { return }
+    guard self.slots[reference.slot].content == .nothing else {
       return self.fail("a value has two kinds of containers")
     }
-    self.slots[place.slot].content = content
+    self.slots[reference.slot].content = content
     self.bytes.append(content == .map ? ItemLayout.map : ItemLayout.array)
   }
 
   /// Has the elements of a container sorted.
-  func sort(_ place: SlotReference, inGroupsOf size: UInt8) {
-    guard self.move(to: place) else { return }
-    self.slots[place.slot].sortedGroup = size
+  func sort(_ reference: SlotReference, inGroupsOf size: UInt8) {
+    guard self.move(to: reference) else { return }
+    self.slots[reference.slot].sortedGroup = size
     self.frame.isInOrder = false
   }
 
   /// Begins the next element of a map, or without a name of an array.
-  func element(of place: SlotReference, named name: String? = nil, continues: Bool = false)
+  func element(of reference: SlotReference, named name: String? = nil, continues: Bool = false)
     -> SlotReference
   {
-    guard self.move(to: place) else { return .invalid }
-    let depth = self.slots[place.slot].depth + 1
+    guard self.move(to: reference) else { return .invalid }
+    let depth = self.slots[reference.slot].depth + 1
     if depth > ItemLayout.depthMax { self.hasNewForms = true }
     if depth > self.depthMax { self.fail("it is nested more than \(self.depthMax) levels deep") }
     let start = self.bytes.count
     var hash: UInt64 = 0
     if let name {
       self.bytes.appendItem(name)
-      hash = self.bytes.hash(of: start..<self.bytes.count, after: UInt64(place.slot)) | 1
+      hash = self.bytes.hash(of: start..<self.bytes.count, after: UInt64(reference.slot)) | 1
     }
     let end = self.bytes.count
     self.serial += 1
     self.innermost = self.slots.count
     let slot = Slot(
-      serial: self.serial, parent: place.slot, depth: depth, index: self.slots[place.slot].count,
+      serial: self.serial, parent: reference.slot, depth: depth,
+      index: self.slots[reference.slot].count,
       key: start..<end, hash: hash, value: end..<end, continues: continues)
     self.slots.append(slot)
-    self.slots[place.slot].count += 1
+    self.slots[reference.slot].count += 1
     return SlotReference(slot: self.innermost, serial: self.serial)
   }
 
   /// Writes a value that is no container.
-  func write(at place: SlotReference, _ body: (inout [UInt8]) -> Void) throws {
-    if self.move(to: place), self.slots[place.slot].content != .nothing {
+  func write(at reference: SlotReference, _ body: (inout [UInt8]) -> Void) throws {
+    if self.move(to: reference), self.slots[reference.slot].content != .nothing {
       self.fail("two values are written in one place")
     }
     try self.check()
     let start = self.bytes.count
     body(&self.bytes)
-    self.slots[place.slot].content = .scalar
-    self.slots[place.slot].value = start..<self.bytes.count
+    self.slots[reference.slot].content = .scalar
+    self.slots[reference.slot].value = start..<self.bytes.count
   }
 
   /// Gives the `nil` that was just written for this value its level, if it has one.
   @inline(__always)
-  func noteNilLevel<Value>(of value: Value, at place: SlotReference) {
+  func noteNilLevel<Value>(of value: Value, at reference: SlotReference) {
     if self.bytes.last.flatMap(ItemLayout.nilLevel) != nil {
-      self.setNilLevel(of: value, at: place)
+      self.setNilLevel(of: value, at: reference)
     }
   }
 
   @inline(never)
-  private func setNilLevel<Value>(of value: Value, at place: SlotReference) {
-    guard self.exists(place),
-      self.slots[place.slot].value == (self.bytes.count - 1)..<self.bytes.count,
+  private func setNilLevel<Value>(of value: Value, at reference: SlotReference) {
+    guard self.exists(reference),
+      self.slots[reference.slot].value == (self.bytes.count - 1)..<self.bytes.count,
       Value.self is any NestableOptional.Type,
       let level = (value as? any NestableOptional)?.nilLevel, level > 0
     else { return }
@@ -253,55 +254,56 @@ final class ItemWriter {
   // MARK: Deferred collections
 
   /// Whether the value in this slot has no bytes yet, so that a placeholder can stand for it.
-  func canDefer(at place: SlotReference) -> Bool {
-    guard self.exists(place), place.slot == self.innermost, place.slot == self.slots.count - 1,
-      place.slot >= self.frame.base, self.frame.isInOrder
+  func canDefer(at reference: SlotReference) -> Bool {
+    guard self.exists(reference), reference.slot == self.innermost,
+      reference.slot == self.slots.count - 1,
+      reference.slot >= self.frame.base, self.frame.isInOrder
     else { return false }
-    return self.slots[place.slot].content == .nothing
-      && self.slots[place.slot].depth <= DeferredParts.depthMax
+    return self.slots[reference.slot].content == .nothing
+      && self.slots[reference.slot].depth <= DeferredParts.depthMax
   }
 
   /// Removes the container that was begun at `start`, in a slot that ``canDefer(at:)`` allowed.
-  func removeContainer(at place: SlotReference, from start: Int) {
+  func removeContainer(at reference: SlotReference, from start: Int) {
     self.bytes.removeLast(self.bytes.count - start)
-    self.slots.removeLast(self.slots.count - place.slot - 1)
-    self.slots[place.slot].content = .nothing
-    self.slots[place.slot].count = 0
-    self.innermost = place.slot
+    self.slots.removeLast(self.slots.count - reference.slot - 1)
+    self.slots[reference.slot].content = .nothing
+    self.slots[reference.slot].count = 0
+    self.innermost = reference.slot
   }
 
   // MARK: Frames
 
   /// Encodes the element that was just begun; it is removed if it throws.
-  func encode(_ value: some Encodable, asElement place: SlotReference) throws {
+  func encode(_ value: some Encodable, asElement reference: SlotReference) throws {
     try self.check()
-    let parent = self.slots[place.slot].parent
+    let parent = self.slots[reference.slot].parent
     defer { self.innermost = parent }
     let start = self.bytes.count
     if self.bytes.appendPlain(value) {
-      self.slots[place.slot].content = .finished
-      self.slots[place.slot].value = start..<self.bytes.count
+      self.slots[reference.slot].content = .finished
+      self.slots[reference.slot].value = start..<self.bytes.count
     } else {
       let outer = self.frame
-      self.frame = Frame(base: place.slot)
+      self.frame = Frame(base: reference.slot)
       defer { self.frame = outer }
       do {
-        try ItemEncoder(items: self, slot: place).encode(value)
+        try ItemEncoder(items: self, slot: reference).encode(value)
       } catch {
-        self.bytes.removeSubrange(self.slots[place.slot].key.lowerBound...)
-        self.slots.removeSubrange(place.slot...)
+        self.bytes.removeSubrange(self.slots[reference.slot].key.lowerBound...)
+        self.slots.removeSubrange(reference.slot...)
         self.slots[parent].count -= 1
         throw error
       }
       self.finishFrame()
     }
     // A long array needs only one slot.
-    let before = self.slots[place.slot - 1]
+    let before = self.slots[reference.slot - 1]
     if before.key.isEmpty, before.content == .finished, before.parent == parent,
-      before.value.upperBound == self.slots[place.slot].value.lowerBound,
+      before.value.upperBound == self.slots[reference.slot].value.lowerBound,
       self.slots[parent].sortedGroup == 0
     {
-      self.slots[place.slot - 1].value = before.value.lowerBound..<self.bytes.count
+      self.slots[reference.slot - 1].value = before.value.lowerBound..<self.bytes.count
       self.slots.removeLast()
     }
   }
@@ -331,12 +333,12 @@ final class ItemWriter {
       var seen = [UInt64](repeating: 0, count: 1 << bits)
       for number in numbers where self.slots[number].hash != 0 {
         let hash = self.slots[number].hash
-        var place = Int((hash &* Self.salt) >> (64 - bits))
-        while seen[place] != 0 {
-          if seen[place] == hash { return true }
-          place = (place + 1) & (seen.count - 1)
+        var reference = Int((hash &* Self.salt) >> (64 - bits))
+        while seen[reference] != 0 {
+          if seen[reference] == hash { return true }
+          reference = (reference + 1) & (seen.count - 1)
         }
-        seen[place] = hash
+        seen[reference] = hash
       }
       return false
     }

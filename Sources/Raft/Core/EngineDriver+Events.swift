@@ -114,7 +114,7 @@ extension EngineDriver {
     guard !self.isTransferringBeforeShutdown else { return }
     self.isTransferringBeforeShutdown = true
     let limit = min(configuration.effectiveTransferTimeout, configuration.shutdownTimeout / 2)
-    Departure(limit: limit).begin(in: &self)
+    ShutdownTransfer(limit: limit).begin(in: &self)
   }
 
   /// Why a message is rejected before it reaches the engine; `nil` if the engine handles it.

@@ -41,9 +41,9 @@ extension EngineDriver {
       return
     }
     guard let link = self.link(to: leader),
-      let question = self.reads.ask(leadership, at: self.now)
+      let batch = self.reads.ask(leadership, at: self.now)
     else { return }
-    self.ask(question, over: link)
+    self.ask(batch, over: link)
   }
 
   /// The error for a read that timed out.
@@ -54,7 +54,7 @@ extension EngineDriver {
     return .notLeader(self.leaderHint)
   }
 
-  private mutating func ask(_ question: WaitingReads.ReadIndexBatch, over link: PeerLink) {
+  private mutating func ask(_ batch: WaitingReads.ReadIndexBatch, over link: PeerLink) {
     let contact = self.contact(to: link.id)
     let core = self.core
     self.spawn {
@@ -63,32 +63,32 @@ extension EngineDriver {
         // The leader's own timeout is shorter: see `RaftNode.respond(to:contact:)`.
         result = .success(
           try await link.connection.readBarrier(
-            question.request, contact: contact, within: core.configuration.electionTimeoutMin))
+            batch.request, contact: contact, within: core.configuration.electionTimeoutMin))
       } catch {
         result = .failure(error)
       }
-      core.send(ReadIndexResult(batch: question.number, result: result))
+      core.send(ReadIndexResult(batch: batch.number, result: result))
     }
   }
 
   /// Handles the response to a read index request; it is ignored if the request was abandoned.
   mutating func receive(_ response: ReadIndexResult) {
-    guard let question = self.reads.takeBatch(response.batch) else { return }
+    guard let batch = self.reads.takeBatch(response.batch) else { return }
     var unconfirmed: NodeID?
     switch response.result {
     case .success(.granted(let barrier)):
-      self.reads.path.responded(to: question.sentAt, at: self.now)
-      return self.reads.grant(ReadPermit(barrier: barrier, end: nil), to: question.reads)
+      self.reads.path.responded(to: batch.sentAt, at: self.now)
+      return self.reads.grant(ReadPermit(barrier: barrier, end: nil), to: batch.reads)
     case .failure(.unsupported):
       // The leader is too old to serve follower reads, so clients are redirected to it.
       let error = ReadError.notLeader(self.leaderHint)
-      for read in question.reads { read.fail(error) }
+      for read in batch.reads { read.fail(error) }
       return
-    case .success(.unconfirmed): unconfirmed = question.leadership.node
+    case .success(.unconfirmed): unconfirmed = batch.leadership.node
     case .success(.notLeader), .failure: if self.isHosted { self.step(.woken) }
     }
     let pause = self.core.configuration.heartbeatInterval.nanoseconds
     self.reads.repeatLater(
-      question, after: question.sentAt.advanced(byNanoseconds: pause), unconfirmed: unconfirmed)
+      batch, after: batch.sentAt.advanced(byNanoseconds: pause), unconfirmed: unconfirmed)
   }
 }

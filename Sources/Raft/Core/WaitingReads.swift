@@ -71,11 +71,11 @@ struct WaitingReads {
       }
     }
     self.batchCount += 1
-    let question = ReadIndexBatch(
+    let batch = ReadIndexBatch(
       number: self.batchCount, leadership: leadership, sentAt: now,
       reads: exchange(&self.unasked, with: []))
-    self.batches.append(question)
-    return question
+    self.batches.append(batch)
+    return batch
   }
 
   /// Removes the reads without a read index, and abandons the requests in flight.
@@ -98,10 +98,10 @@ struct WaitingReads {
   ///   - end: Until when the same leadership is not asked again.
   ///   - leader: The leader, if it could not confirm in time that it leads.
   mutating func repeatLater(
-    _ question: ReadIndexBatch, after end: Instant, unconfirmed leader: NodeID?
+    _ batch: ReadIndexBatch, after end: Instant, unconfirmed leader: NodeID?
   ) {
-    self.unasked = question.reads + self.unasked
-    self.pause = (question.leadership, end)
+    self.unasked = batch.reads + self.unasked
+    self.pause = (batch.leadership, end)
     self.unconfirmed = leader
   }
 

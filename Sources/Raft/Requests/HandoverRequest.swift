@@ -36,7 +36,7 @@ struct HandoverRequest: ClientRequest {
 
 /// Transfers the leadership before the node stops; the node then stops, whether or not it
 /// succeeded.
-struct Departure: Request {
+struct ShutdownTransfer: Request {
   let limit: Duration
 
   func begin(in driver: inout EngineDriver) {

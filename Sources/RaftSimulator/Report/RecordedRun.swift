@@ -97,20 +97,20 @@ public struct RecordedRun: Sendable {
 
   /// Finds for each message that arrived the step with which it may have left.
   private mutating func findMessages() {
-    struct Way: Hashable {
+    struct Link: Hashable {
       let from: NodeID
       /// `nil` for responses, whose receivers are not recorded.
       let to: NodeID?
       let kind: InstructionSummary
     }
-    var lastSent: [Way: Int] = [:]
+    var lastSent: [Link: Int] = [:]
     for index in self.steps.indices {
       let step = self.steps[index]
       let reported = step.entry.record.input
       if let name = reported.messageName, let sender = reported.peerID {
         let kinds = Self.commands(behind: name)
         let candidates = kinds.compactMap { kind in
-          lastSent[Way(from: sender, to: kind == .respond ? nil : step.node, kind: kind)]
+          lastSent[Link(from: sender, to: kind == .respond ? nil : step.node, kind: kind)]
         }
         let sending = candidates.max().flatMap { position in
           name == "snapshot" || step.time - self.steps[position].time < Self.longestWay
@@ -126,11 +126,11 @@ public struct RecordedRun: Sendable {
       guard let commands = step.entry.record.state?.commands else { continue }
       for kind in Self.sendings where commands.contains(kind) {
         for other in self.nodes where other != step.node && commands.sends(kind, to: other) {
-          lastSent[Way(from: step.node, to: other, kind: kind)] = index
+          lastSent[Link(from: step.node, to: other, kind: kind)] = index
         }
       }
       if commands.contains(.respond) {
-        lastSent[Way(from: step.node, to: nil, kind: .respond)] = index
+        lastSent[Link(from: step.node, to: nil, kind: .respond)] = index
       }
     }
   }

@@ -59,11 +59,11 @@ struct TranscriptSettings {
 
 extension Plan {
   /// The plan of a world in which a transcript is run.
-  init(_ play: TranscriptSettings) {
-    self.nodeCount = play.nodeCount
-    self.voterCount = play.nodeCount
-    self.rule = play.rule
-    self.configuration = play.configuration(of: 1).engine
+  init(_ settings: TranscriptSettings) {
+    self.nodeCount = settings.nodeCount
+    self.voterCount = settings.nodeCount
+    self.rule = settings.rule
+    self.configuration = settings.configuration(of: 1).engine
     self.otherPromises = []
     self.registerCount = SimulatedMachine.keyCount
     self.entriesPerMessage = .max
@@ -76,8 +76,8 @@ extension Plan {
     self.callsMax = 64
     self.faultGap = 1
     self.clientGap = 1
-    self.script = play
-    self.witnesses = play.witnesses
+    self.script = settings
+    self.witnesses = settings.witnesses
   }
 
   /// What a node is configured with.
@@ -90,16 +90,16 @@ extension Plan {
 
 extension NodeProfile {
   /// The profile of nodes with which a transcript is run.
-  init(_ play: TranscriptSettings) {
+  init(_ settings: TranscriptSettings) {
     self.init()
-    self.nodeCount = play.nodeCount
-    self.witnesses = play.witnesses
+    self.nodeCount = settings.nodeCount
+    self.witnesses = settings.witnesses
     self.driftPerMillion = 0
     self.wallClockError = 0
     self.networkDelay = TranscriptSettings.messageDelay...TranscriptSettings.messageDelay
     self.diskLatency = 1000...1000
-    self.leadershipRule = play.rule
-    self.script = play
+    self.leadershipRule = settings.rule
+    self.script = settings
   }
 
   /// What a node is configured with.

@@ -8,7 +8,7 @@ import RaftPlatform
 /// to wait when its direction is held, or has ``LinkDelay/capacity`` bytes under way.
 package final class Relay: Sendable {
   private struct Listener {
-    let way: Way
+    let way: DirectedLink
     let descriptor: Int32
     let port: UInt16
   }
@@ -17,7 +17,7 @@ package final class Relay: Sendable {
     var listeners: [Listener] = []
     /// The two directions of a connection are neighbors.
     var flows: [RelayFlow] = []
-    var held: Set<Way> = []
+    var held: Set<DirectedLink> = []
     var isStopping = false
     var buffer = [UInt8](repeating: 0, count: 256 << 10)
   }
@@ -43,7 +43,7 @@ package final class Relay: Sendable {
   }
 
   /// Listens for connections that go from one server to another's port; returns its own port.
-  package func listen(for way: Way, to port: UInt16) throws(Failure) -> UInt16 {
+  package func listen(for way: DirectedLink, to port: UInt16) throws(Failure) -> UInt16 {
     let socket = try LocalSocket.listening()
     self.state.withLock {
       $0.listeners.append(Listener(way: way, descriptor: socket.descriptor, port: port))
@@ -53,13 +53,13 @@ package final class Relay: Sendable {
   }
 
   /// Holds back what is sent on these ways, and on no others.
-  package func hold(_ ways: Set<Way>) {
+  package func hold(_ ways: Set<DirectedLink>) {
     self.state.withLock { $0.held = ways }
     raft_wake(self.queue)
   }
 
   /// Stops listening for these ways.
-  package func stopListening(where isConcerned: (Way) -> Bool) {
+  package func stopListening(where isConcerned: (DirectedLink) -> Bool) {
     self.state.withLock { state in
       for listener in state.listeners where isConcerned(listener.way) {
         self.release(listener.descriptor)
@@ -153,7 +153,7 @@ package final class Relay: Sendable {
         close(caller)
         continue
       }
-      let back = Way(from: listener.way.to, to: listener.way.from)
+      let back = DirectedLink(from: listener.way.to, to: listener.way.from)
       flows.append(RelayFlow(listener.way, from: caller, to: server, delay: self.delay))
       flows.append(RelayFlow(back, from: server, to: caller, delay: self.delay))
     }

@@ -15,7 +15,7 @@ struct RelayFlow {
     var cost: Int { self.bytes.count + 64 }
   }
 
-  let way: Way
+  let way: DirectedLink
   let source: Int32
   let target: Int32
   private let delay: LinkDelay
@@ -30,7 +30,7 @@ struct RelayFlow {
   /// The events that the source is watched for.
   var interest: UInt32 = 0
 
-  init(_ way: Way, from source: Int32, to target: Int32, delay: LinkDelay) {
+  init(_ way: DirectedLink, from source: Int32, to target: Int32, delay: LinkDelay) {
     (self.way, self.source, self.target, self.delay) = (way, source, target, delay)
   }
 

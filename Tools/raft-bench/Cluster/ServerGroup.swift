@@ -37,7 +37,8 @@ struct ServerGroup: Sendable {
     }
     self.peers = try self.locations.enumerated().map { number, location throws(Failure) in
       // All senders share one port for each receiver.
-      let port = try relay?.listen(for: Way(from: 0, to: number + 1), to: location.raft.port)
+      let port = try relay?.listen(
+        for: DirectedLink(from: 0, to: number + 1), to: location.raft.port)
       return port.map { .loopback(port: $0) } ?? location.raft
     }
     for (id, location) in zip(1..., self.locations) {

@@ -14,7 +14,7 @@ extension FaultInjector {
     guard all.count > 1 else { return }
     let leader = await self.cluster.leader()?.number ?? all[0]
     let others = all.filter { $0 != leader }
-    var ways: Set<Way>
+    var ways: Set<DirectedLink>
     switch kind {
     case .leaderIsolated:
       ways = .between([leader], others)
@@ -25,7 +25,7 @@ extension FaultInjector {
       ways = Bool.random(using: &random) ? .out(of: side, to: rest) : .out(of: rest, to: side)
     case .partial:
       ways = []
-      for way in Set<Way>.out(of: all, to: all) where way.from < way.to {
+      for way in Set<DirectedLink>.out(of: all, to: all) where way.from < way.to {
         if Int.random(in: 0..<5, using: &random) < 2 {
           ways.formUnion(Set.between([way.from], [way.to]))
         }

@@ -16,7 +16,7 @@ final class NamespaceNetwork: Network {
   private static let nowhere = "02:00:00:00:de:ad"
 
   let explanation = "network namespaces, packets dropped without a word"
-  private let cuts = Guarded<Set<Way>>([])
+  private let cuts = Guarded<Set<DirectedLink>>([])
   private let servers = Guarded<Set<Int>>([])
 
   /// Makes the bridge; this process must be in a namespace of its own.
@@ -60,7 +60,7 @@ final class NamespaceNetwork: Network {
 
   func redirections(of server: Int) -> [(from: UInt16, to: UInt16)] { [] }
 
-  func cut(_ ways: Set<Way>) async throws(Failure) {
+  func cut(_ ways: Set<DirectedLink>) async throws(Failure) {
     let servers = self.servers.withLock { $0 }
     let wanted = ways.filter { servers.contains($0.from) && servers.contains($0.to) }
     let (healed, broken) = self.cuts.withLock { cuts in

@@ -20,7 +20,7 @@ protocol Network: Sendable {
   func redirections(of server: Int) -> [(from: UInt16, to: UInt16)]
 
   /// Cuts these ways, and no others.
-  func cut(_ ways: Set<Way>) async throws(Failure)
+  func cut(_ ways: Set<DirectedLink>) async throws(Failure)
 
   /// Ends everything that it is made of.
   func close() async
@@ -32,19 +32,21 @@ struct NetworkLocation: Sendable {
   let raft: SocketAddress
 }
 
-extension Set<Way> {
+extension Set<DirectedLink> {
   /// Both directions between these servers.
-  static func between(_ some: some Collection<Int>, _ others: some Collection<Int>) -> Set<Way> {
+  static func between(_ some: some Collection<Int>, _ others: some Collection<Int>) -> Set<
+    DirectedLink
+  > {
     Self.out(of: some, to: others).union(Self.out(of: others, to: some))
   }
 
   /// One direction between these servers.
   static func out(
     of some: some Collection<Int>, to others: some Collection<Int>
-  ) -> Set<Way> {
+  ) -> Set<DirectedLink> {
     Set(
       some.flatMap { from in
-        others.filter { $0 != from }.map { Way(from: from, to: $0) }
+        others.filter { $0 != from }.map { DirectedLink(from: from, to: $0) }
       })
   }
 }

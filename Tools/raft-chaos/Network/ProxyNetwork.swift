@@ -14,7 +14,7 @@ final class ProxyNetwork: Network {
   private let relay: Relay
   private struct State {
     var indices: [Int: NetworkLocation] = [:]
-    var relays: [Way: [(from: UInt16, to: UInt16)]] = [:]
+    var relays: [DirectedLink: [(from: UInt16, to: UInt16)]] = [:]
   }
   private let state = Guarded(State())
 
@@ -29,14 +29,14 @@ final class ProxyNetwork: Network {
   func add(_ server: Int) async throws(Failure) -> NetworkLocation {
     let location = NetworkLocation(api: try .freePort(), raft: try .freePort())
     for (other, theirs) in self.state.withLock({ $0.indices }) where other != server {
-      try self.open(Way(from: server, to: other), theirs)
-      try self.open(Way(from: other, to: server), location)
+      try self.open(DirectedLink(from: server, to: other), theirs)
+      try self.open(DirectedLink(from: other, to: server), location)
     }
     self.state.withLock { $0.indices[server] = location }
     return location
   }
 
-  private func open(_ way: Way, _ index: NetworkLocation) throws(Failure) {
+  private func open(_ way: DirectedLink, _ index: NetworkLocation) throws(Failure) {
     var pairs: [(from: UInt16, to: UInt16)] = []
     for port in [index.raft.port, index.api.port] {
       pairs.append((port, try self.relay.listen(for: way, to: port)))
@@ -62,7 +62,7 @@ final class ProxyNetwork: Network {
     }
   }
 
-  func cut(_ ways: Set<Way>) async throws(Failure) {
+  func cut(_ ways: Set<DirectedLink>) async throws(Failure) {
     self.relay.hold(ways)
   }
 

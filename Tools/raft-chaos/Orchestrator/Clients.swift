@@ -13,9 +13,9 @@ final class Clients: Sendable {
   /// The servers that run, whether they are ready or not.
   let addresses = Guarded<[SocketAddress]>([])
   private let label: String
-  private let site: Site
+  private let site: ChaosEnvironment
 
-  init(of label: String, at site: Site) {
+  init(of label: String, at site: ChaosEnvironment) {
     (self.label, self.site) = (label, site)
     self.client = ServerClient(http: site.http, writesAnywhere: true)
   }

@@ -45,7 +45,7 @@ extension Deployment {
   /// Runs `raftctl` with the address of any running server, and then these options.
   func raftctl(_ words: [String], _ options: [String] = []) async throws(Failure) -> Report {
     let address = self.running.randomElement()?.raft ?? self.addresses[0]
-    return try await self.site.raftctl(words + [Site.name(of: address)] + options)
+    return try await self.site.raftctl(words + [ChaosEnvironment.name(of: address)] + options)
   }
 
   /// Waits until `raftctl status` shows all servers as voters without problems; returns the leader.
@@ -54,9 +54,9 @@ extension Deployment {
     var leader: Server?
     try await self.wait(for: "a healthy status of \(self.label)") {
       let report = try await self.raftctl(["status"], ["--format", "json"])
-      let names = self.servers.map { Site.name(of: $0.raft) }
+      let names = self.servers.map { ChaosEnvironment.name(of: $0.raft) }
       let name = try? Self.healthyLeader(inStatus: report.output, of: names)
-      leader = self.servers.first { Site.name(of: $0.raft) == name }
+      leader = self.servers.first { ChaosEnvironment.name(of: $0.raft) == name }
       return report.code == .done && leader != nil ? nil : report.text
     }
     return leader ?? self.servers[0]

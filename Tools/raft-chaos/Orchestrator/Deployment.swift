@@ -11,7 +11,7 @@ final class Deployment {
 
   let label: String
   let clusterName: String?
-  let site: Site
+  let site: ChaosEnvironment
   let clients: Clients
   /// The servers by ordinal; the first three are the peers.
   private(set) var servers: [Server] = []
@@ -20,8 +20,12 @@ final class Deployment {
   /// The servers that shall run, with the times of their last starts.
   private var starts: [String: ContinuousClock.Instant] = [:]
 
-  /// Creates three servers, which do not run yet; the first get these addresses, and others free ones.
-  init(_ label: String, clusterName: String?, at site: Site, reusing reused: [SocketAddress] = [])
+  /// Creates three servers, which do not run yet; the first get these addresses, and others free
+  /// ones.
+  init(
+    _ label: String, clusterName: String?, at site: ChaosEnvironment,
+    reusing reused: [SocketAddress] = []
+  )
     throws(Failure)
   {
     (self.label, self.clusterName, self.site, self.addresses) = (label, clusterName, site, reused)
@@ -117,7 +121,8 @@ final class Deployment {
     return nil
   }
 
-  /// Restarts the servers that have exited or fail their liveness probe, each once a second at most.
+  /// Restarts the servers that have exited or fail their liveness probe, each once a second at
+  /// most.
   private func supervise() async throws(Failure) {
     let failures = self.site.processes.all.flatMap(\.failures)
     if let crash = failures.first(where: { $0.split(separator: " ").contains("crashed:") }) {
@@ -138,7 +143,8 @@ final class Deployment {
 
   /// Supervises the servers until the check returns no objection.
   ///
-  /// - Throws: ``Failure`` after the timeout, with the last objection and the readiness of each server.
+  /// - Throws: ``Failure`` after the timeout, with the last objection and the readiness of each
+  ///   server.
   func wait(for what: String, _ check: () async throws -> String?) async throws(Failure) {
     var last: String?
     do {

@@ -10,8 +10,10 @@ struct OrchestrateSubcommand: Sendable {
   /// Runs all rounds, also after findings.
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let shared = self.options.shared
-    let (programs, directory) = (try Site.Programs(shared), try Stage.directory(shared))
-    let timeline = Stage.timeline(shared)
+    let (programs, directory) = (
+      try ChaosEnvironment.Programs(shared), try ChaosHarness.directory(shared)
+    )
+    let timeline = ChaosHarness.timeline(shared)
     var report = OrchestratorReport()
     var rounds = PlannedRound.all(self.options)[...]
     defer { if report.kept == nil, shared.directory == nil { directory.remove() } }
@@ -19,7 +21,8 @@ struct OrchestrateSubcommand: Sendable {
       let own = [first] + rounds.dropFirst().prefix { !$0.isFirstOfCluster }
       let path = "\(directory.path)/round-\(first.number)"
       let part = try await HTTPClient.with(.init(connectionsPerServer: 64, idlePerServer: 64)) {
-        let site = try Site(self.options, programs, in: path, http: $0, timeline: timeline)
+        let site = try ChaosEnvironment(
+          self.options, programs, in: path, http: $0, timeline: timeline)
         let result = await stop.race { await outcome { try await Self.run(own, at: site) } }
         await site.processes.killAll()
         return try result?.get() ?? OrchestratorReport()
@@ -38,7 +41,7 @@ struct OrchestrateSubcommand: Sendable {
   }
 
   /// Runs rounds with one cluster, up to the first finding.
-  private static func run(_ rounds: [PlannedRound], at site: Site) async throws(Failure)
+  private static func run(_ rounds: [PlannedRound], at site: ChaosEnvironment) async throws(Failure)
     -> OrchestratorReport
   {
     let orchestrator = try Orchestrator(at: site, from: rounds[0])

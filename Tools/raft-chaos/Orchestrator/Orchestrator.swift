@@ -8,7 +8,7 @@ import RaftServing
 final class Orchestrator {
   typealias Server = Deployment.Server
 
-  let site: Site
+  let site: ChaosEnvironment
   let production: Deployment
   var random = SeededGenerator(seed: 0)
   private(set) var round: PlannedRound
@@ -16,7 +16,7 @@ final class Orchestrator {
   private var oldVolumes: [String: String] = [:]
 
   /// Creates the servers for this round and the next ones.
-  init(at site: Site, from round: PlannedRound) throws(Failure) {
+  init(at site: ChaosEnvironment, from round: PlannedRound) throws(Failure) {
     (self.site, self.round) = (site, round)
     self.production = try Deployment(
       "production", clusterName: round.hasClusterName ? "production" : nil, at: site)
@@ -203,7 +203,7 @@ final class Orchestrator {
     }
     try await self.production.wait(for: "raftctl remove to remove \(server.id)") {
       let report = try await self.site.raftctl(
-        ["remove", "\(id)", Site.name(of: self.production.addresses[0])])
+        ["remove", "\(id)", ChaosEnvironment.name(of: self.production.addresses[0])])
       // An earlier attempt may have succeeded without saying so.
       return report.code == .done || report.code == .noMatch ? nil : report.text
     }

@@ -9,7 +9,7 @@ struct FlipsSubcommand: Sendable {
 
   /// Runs one round with as many flips as wanted.
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    let stage = try Stage(self.options.shared)
+    let stage = try ChaosHarness(self.options.shared)
     let (count, timeline) = (self.options.count, stage.timeline)
     return try await stage.run([self.options.shared.seed], until: stop) {
       cluster, seed, directory throws(Failure) in

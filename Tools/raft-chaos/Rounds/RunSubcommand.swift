@@ -7,7 +7,7 @@ struct RunSubcommand: Sendable {
 
   /// Runs all rounds, also after findings.
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    let stage = try Stage(self.options.shared)
+    let stage = try ChaosHarness(self.options.shared)
     let first = self.options.shared.seed
     let seeds = (0..<UInt64(self.options.rounds)).map { first + $0 }
     let (options, timeline) = (self.options, stage.timeline)

@@ -46,9 +46,9 @@ struct ExactlyOnce {
     switch (command, response) {
     case (.plain(let command), .done(let response)):
       effect = CoordinationEffect(command: command, response: response, context: context)
-    case (.once(let command, let place), .done(let response)):
-      let place = Position(session: place.session, serial: place.serial)
-      if let first = self.responses[place] {
+    case (.once(let command, let position), .done(let response)):
+      let position = Position(session: position.session, serial: position.serial)
+      if let first = self.responses[position] {
         guard response == first else {
           throw Self.broken(
             command,
@@ -56,7 +56,7 @@ struct ExactlyOnce {
               + ValueFormatter.of(first))
         }
       } else {
-        self.responses[place] = response
+        self.responses[position] = response
         self.effects[command, default: []].append(response)
         effect = CoordinationEffect(command: command, response: response, context: context)
       }
@@ -91,11 +91,11 @@ struct ExactlyOnce {
     }
     var left = self.effects
     for case (let command, .responded(let response)) in self.calls {
-      guard let place = left[command]?.firstIndex(of: response) else {
+      guard let position = left[command]?.firstIndex(of: response) else {
         throw Self.broken(
           command, "got the response \(ValueFormatter.of(response)), and had no such effect")
       }
-      left[command]?.remove(at: place)
+      left[command]?.remove(at: position)
     }
     for case (let command, .unknown) in self.calls { _ = left[command]?.popLast() }
     for (command, _) in self.calls where left[command]?.isEmpty == false {

@@ -43,9 +43,9 @@ struct HeldPermits {
       self.change(name) { $0.promises[claim] = nil }
     default: break
     }
-    for place in self.names.indices {
-      self.names[place].promises = self.names[place].promises.filter { $0.value > now }
-      let name = self.names[place]
+    for position in self.names.indices {
+      self.names[position].promises = self.names[position].promises.filter { $0.value > now }
+      let name = self.names[position]
       let shown = state.holders(of: name.name, at: effect.context.timestamp).map(\.claim)
       let holders = Set(shown).union(name.promises.keys)
       guard holders.count > name.permits else { continue }
@@ -73,14 +73,14 @@ struct HeldPermits {
   private mutating func change(
     _ name: String, permits: Int? = nil, _ body: (inout Name) -> Void
   ) {
-    let place =
+    let position =
       self.names.firstIndex { $0.name == name }
       ?? {
         self.names.append(Name(name: name, permits: permits ?? 1))
         return self.names.count - 1
       }()
-    if let permits { self.names[place].permits = permits }
-    body(&self.names[place])
+    if let permits { self.names[position].permits = permits }
+    body(&self.names[position])
   }
 
   private static func nanoseconds(_ lease: Duration) -> UInt64 {

@@ -48,47 +48,49 @@ struct WatchedChanges {
   }
 
   /// The transaction that a reader must get next; `nil` if it has everything.
-  private func next(under prefix: String, after place: Position) -> (Int, [Coordination.Change])? {
-    for (offset, transaction) in self.transactions[place.count...].enumerated() {
+  private func next(under prefix: String, after position: Position) -> (Int, [Coordination.Change])?
+  {
+    for (offset, transaction) in self.transactions[position.count...].enumerated() {
       let changes = transaction.changes.filter { $0.key.hasPrefix(prefix) }
-      if !changes.isEmpty { return (place.count + offset, changes) }
+      if !changes.isEmpty { return (position.count + offset, changes) }
     }
     return nil
   }
 
   /// Whether a reader has got everything.
-  func isComplete(under prefix: String, at place: Position) -> Bool {
-    self.next(under: prefix, after: place) == nil
+  func isComplete(under prefix: String, at position: Position) -> Bool {
+    self.next(under: prefix, after: position) == nil
   }
 
   /// A reader got something.
   func delivered(
-    _ event: ChangeWatch.Event, under prefix: String, after place: inout Position
+    _ event: ChangeWatch.Event, under prefix: String, after position: inout Position
   ) throws(Finding) {
     switch event {
     case .commit(let commit):
-      let next = self.next(under: prefix, after: place)
+      let next = self.next(under: prefix, after: position)
       guard let next, self.transactions[next.0].revision == commit.revision,
         next.1 == commit.changes
       else {
         throw Finding(
           .watchedChanges,
-          "after \(place.revision) a watch of \(prefix) delivers \(commit.revision) with "
+          "after \(position.revision) a watch of \(prefix) delivers \(commit.revision) with "
             + "\(ValueFormatter.brief(commit.changes)); next is "
             + (next.map { "\(self.transactions[$0.0].revision) with \(ValueFormatter.brief($0.1))" }
               ?? "nothing"))
       }
-      place = Position(count: next.0 + 1, revision: commit.revision)
+      position = Position(count: next.0 + 1, revision: commit.revision)
     case .gap(let revision):
-      let passed = place.count < self.transactions.count ? self.transactions[place.count].before : 0
-      guard revision > place.revision, self.count - passed > Self.kept else {
+      let passed =
+        position.count < self.transactions.count ? self.transactions[position.count].before : 0
+      guard revision > position.revision, self.count - passed > Self.kept else {
         throw Finding(
           .watchedChanges,
-          "a watch of \(prefix) passes over what came from \(place.revision) to \(revision), "
+          "a watch of \(prefix) passes over what came from \(position.revision) to \(revision), "
             + "though all \(self.count - passed) changes are kept")
       }
       let count = self.transactions.prefix { $0.revision <= revision }.count
-      place = Position(count: count, revision: revision)
+      position = Position(count: count, revision: revision)
     }
   }
 

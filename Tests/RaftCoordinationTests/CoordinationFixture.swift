@@ -2,7 +2,7 @@ import Raft
 import RaftCoordination
 
 /// Applies commands to a state as a log would, at chosen times.
-struct Trial {
+struct CoordinationFixture {
   var coordination = Coordination()
   var index: UInt64 = 0
   /// Nanoseconds; may go back, as clocks do.

@@ -5,14 +5,14 @@ import RaftPlatform
 import RaftServing
 
 /// What a cluster shares with the test systems and other clusters beside it.
-final class Site: Sendable {
+final class ChaosEnvironment: Sendable {
   /// The paths of the programs.
   struct Programs: Sendable {
     let server: String, library: String, raftctl: String, env: String
 
     /// Finds them.
     init(_ options: ChaosOptions) throws(Failure) {
-      (self.server, self.library) = try Stage.programs(options)
+      (self.server, self.library) = try ChaosHarness.programs(options)
       self.raftctl = try CurrentExecutable.sibling("raftctl")
       guard access(self.raftctl, X_OK) == 0 else {
         throw Failure(

@@ -5,7 +5,7 @@ import RaftPlatform
 import RaftServing
 
 /// Sets up the network, the programs and a directory for rounds, and cleans up afterwards.
-struct Stage: Sendable {
+struct ChaosHarness: Sendable {
   /// The arguments of all servers: short timeouts, and files so small that much of the log is
   /// sealed.
   private static let serverArguments = [

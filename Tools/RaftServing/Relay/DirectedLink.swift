@@ -1,5 +1,5 @@
 /// A directed link from one server to another.
-package struct Way: Hashable, Sendable {
+package struct DirectedLink: Hashable, Sendable {
   /// The sender.
   package let from: Int
   /// The receiver.
