@@ -20,31 +20,34 @@ let version: [CSetting]? = Context.environment["SWIFT_RAFT_VERSION"].map {
   [.define("RAFT_BUILD_VERSION", to: "\"\($0)\"")]
 }
 
-/// A target of the library; of the programs, if it lies in another folder than Sources.
-func module(_ name: String, on lower: [Target.Dependency] = [], in folder: String? = nil) -> Target
+/// A target of the library; of the programs, if it lies outside Sources.
+func module(_ name: String, on lower: [Target.Dependency] = [], in directory: String? = nil)
+  -> Target
 {
   .target(
-    name: name, dependencies: lower, path: folder.map { "\($0)/\(name)" }, swiftSettings: strict)
+    name: name, dependencies: lower, path: directory.map { "\($0)/\(name)" }, swiftSettings: strict)
 }
 
 /// A program.
 func program(
-  _ name: String, on lower: [Target.Dependency], in folder: String = "Tools",
+  _ name: String, on lower: [Target.Dependency], in directory: String = "Tools",
   linking libraries: [LinkerSetting] = []
 ) -> Target {
   .executableTarget(
-    name: name, dependencies: ["RaftPlatform"] + lower, path: "\(folder)/\(name)",
+    name: name, dependencies: ["RaftPlatform"] + lower, path: "\(directory)/\(name)",
     swiftSettings: strict, linkerSettings: libraries)
 }
 
+/// The tests of a target; those of a program need a name of their own.
 func tests(
-  of name: String, with others: [Target.Dependency] = [], besides folders: [String] = []
+  of name: String, named testName: String? = nil, with others: [Target.Dependency] = [],
+  besides directories: [String] = []
 ) -> Target {
   .testTarget(
-    name: "\(name)Tests",
+    name: testName ?? "\(name)Tests",
     dependencies: [.init(stringLiteral: name), "TestPace"]
       + (name == "RaftPlatform" ? [] : ["RaftPlatform"]) + others,
-    exclude: folders, swiftSettings: strict)
+    exclude: directories, swiftSettings: strict)
 }
 
 extension Target.Dependency {
@@ -360,43 +363,31 @@ let package = Package(
     tests(of: "RaftCommandLine", with: ["RaftConcurrency"]),
     tests(of: "RaftServing", with: ["Raft", "RaftCommandLine", "RaftHTTP", "RaftSockets"]),
     tests(of: "SensorFleetModel", with: ["RaftEngine", "RaftJSON"]),
-    .testTarget(
-      name: "SensorFleetTests",
-      dependencies: [
-        "RaftPlatform", "sensor-fleet", "TestPace", "SensorFleetModel", "Raft", "RaftCommandLine",
-        "RaftFiles", "RaftConcurrency", "RaftFileStore",
-        "RaftHTTP", "RaftJSON", "RaftSimulator", "RaftStoreTesting",
-      ],
-      swiftSettings: strict),
-    .testTarget(
-      name: "RaftControlTests",
-      dependencies: [
-        "RaftPlatform", "raftctl", "Raft", "RaftCommandLine", "RaftFileStore", "RaftFiles",
-        "RaftJSON", "RaftConcurrency", "RaftHTTP", "RaftService", "RaftServing", "TestPace",
-        "TestServers",
-      ],
-      swiftSettings: strict),
-    .testTarget(
-      name: "RaftBenchTests",
-      dependencies: ["RaftPlatform", "raft-bench", "RaftSockets", "RaftCommandLine"],
-      swiftSettings: strict),
-    .testTarget(
-      name: "RaftChaosTests",
-      dependencies: [
-        "RaftPlatform", "raft-chaos", "RaftCommandLine", "RaftConcurrency", "RaftFiles",
-        "RaftSimulator", "RaftServing",
-      ],
-      swiftSettings: strict),
-    .testTarget(
-      name: "RaftKVTests",
-      dependencies: [
-        "RaftPlatform", "raft-kv", "Raft", "RaftMemoryStore", "RaftCommandLine", "RaftServing",
-        "RaftFileStore",
-        "RaftHTTP",
-        "RaftJSON", "RaftConcurrency", "RaftSessions", "TestPace", .rocksDB("RaftRocksDBStore"),
+    tests(
+      of: "sensor-fleet", named: "SensorFleetTests",
+      with: [
+        "SensorFleetModel", "Raft", "RaftCommandLine", "RaftFiles", "RaftConcurrency",
+        "RaftFileStore", "RaftHTTP", "RaftJSON", "RaftSimulator", "RaftStoreTesting",
+      ]),
+    tests(
+      of: "raftctl", named: "RaftControlTests",
+      with: [
+        "Raft", "RaftCommandLine", "RaftFileStore", "RaftFiles", "RaftJSON", "RaftConcurrency",
+        "RaftHTTP", "RaftService", "RaftServing", "TestServers",
+      ]),
+    tests(
+      of: "raft-bench", named: "RaftBenchTests",
+      with: ["RaftSockets", "RaftCommandLine"]),
+    tests(
+      of: "raft-chaos", named: "RaftChaosTests",
+      with: ["RaftCommandLine", "RaftConcurrency", "RaftFiles", "RaftSimulator", "RaftServing"]),
+    tests(
+      of: "raft-kv", named: "RaftKVTests",
+      with: [
+        "Raft", "RaftMemoryStore", "RaftCommandLine", "RaftServing", "RaftFileStore", "RaftHTTP",
+        "RaftJSON", "RaftConcurrency", "RaftSessions", .rocksDB("RaftRocksDBStore"),
         .sqlite("RaftSQLite"),
-      ],
-      swiftSettings: strict),
+      ]),
   ],
   cxxLanguageStandard: .cxx17
 )

@@ -14,7 +14,7 @@ struct LockTable: Sendable, Codable {
     /// The fencing token; `nil` while the claim waits.
     var token: UInt64?
 
-    var index: End { .init(time: self.end, number: self.number) }
+    var expiry: End { .init(time: self.end, number: self.number) }
   }
 
   struct Lock: Sendable, Codable {
@@ -100,11 +100,11 @@ struct LockTable: Sendable, Codable {
     guard Coordination.Limits.leases.contains(lease) else { return .refused(.leaseOutOfRange) }
     return self.change(name) { table, lock in
       guard let index = lock.claims.firstIndex(where: { $0.number == number }) else { return .lost }
-      table.ends[lock.claims[index].index] = nil
+      table.ends[lock.claims[index].expiry] = nil
       lock.claims[index].lease = UInt64(lease.nanoseconds)
       // A request that was long on its way takes no time away.
       lock.claims[index].end = max(lock.claims[index].end, table.end(after: lease))
-      table.ends[lock.claims[index].index] = lock.name
+      table.ends[lock.claims[index].expiry] = lock.name
       return lock.response(at: index)
     }
   }
@@ -160,12 +160,12 @@ struct LockTable: Sendable, Codable {
   }
 
   private mutating func note(_ claim: Claim, of lock: Lock) {
-    self.ends[claim.index] = lock.name
+    self.ends[claim.expiry] = lock.name
     self.bytes += lock.bytes(of: claim)
   }
 
   private mutating func forget(_ claim: Claim, of lock: Lock) {
-    self.ends[claim.index] = nil
+    self.ends[claim.expiry] = nil
     self.bytes -= lock.bytes(of: claim)
   }
 
@@ -173,10 +173,10 @@ struct LockTable: Sendable, Codable {
   private mutating func grant(_ lock: inout Lock) {
     var free = lock.permits - lock.claims.count { $0.token != nil }
     for index in lock.claims.indices where free > 0 && lock.claims[index].token == nil {
-      self.ends[lock.claims[index].index] = nil
+      self.ends[lock.claims[index].expiry] = nil
       lock.claims[index].token = self.nextNumber()
       lock.claims[index].end = self.end(after: .nanoseconds(Int64(lock.claims[index].lease)))
-      self.ends[lock.claims[index].index] = lock.name
+      self.ends[lock.claims[index].expiry] = lock.name
       free -= 1
     }
   }

@@ -74,15 +74,15 @@ struct CorruptDirectory: Sendable {
   // MARK: Renaming
 
   /// Renames the directory and creates an empty one in its place; `nil` if it cannot be renamed.
-  private func renameAside(_ index: String) throws(StorageError) -> String? {
+  private func renameAside(_ path: String) throws(StorageError) -> String? {
     guard (try? SystemFileSystem().replaceFile(at: self.marks[0], with: [])) != nil else {
       return nil
     }
-    let evidence = Self.freeName(index + ".damaged-")
-    guard rename(index, evidence) == 0 else {
+    let evidence = Self.freeName(path + ".damaged-")
+    guard rename(path, evidence) == 0 else {
       let problem = errno
       guard [EBUSY, EXDEV, EACCES, EPERM, EROFS].contains(problem) else {
-        throw Self.failure(index, evidence, problem)
+        throw Self.failure(path, evidence, problem)
       }
       return nil
     }
@@ -90,8 +90,8 @@ struct CorruptDirectory: Sendable {
     let isReachedByLink = lstat(self.path, &link) == 0
     try Self.durably { files throws(FileError) in
       // The symbolic link must not dangle.
-      if isReachedByLink { try files.createDirectory(index) }
-      try files.syncDirectory(FilePath.parent(of: index))
+      if isReachedByLink { try files.createDirectory(path) }
+      try files.syncDirectory(FilePath.parent(of: path))
     }
     return evidence
   }

@@ -43,7 +43,7 @@ extension SessionTable {
     guard let response else { return [Self.discarded] }
     do {
       // In a check of its own, a failure does not abandon the snapshot.
-      return try await SnapshotEncoding.checking(writesReleasedForm: !self.isLimited) {
+      return try await SnapshotEncoding.checking(writesLegacyEncoding: !self.isLimited) {
         var writer = sink.makeWriter()
         writer.encode(response)
         return writer.bytes

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("raftctl recovers a group", .realTime, .timeLimit(.minutes(5)))
 struct RecoverTests {
-  private static let limit = Duration.seconds(30).patient
+  private static let limit = Duration.seconds(30).scaled
 
   /// Repeats a command until its output or its error has this text.
   @discardableResult

@@ -30,16 +30,16 @@ struct SimulatedFileStores: CrashingStoreFactory, FailingStoreFactory, DamagingS
 
   func makePlace() -> SimulatedFileSystem { SimulatedFileSystem(journal: .nothing) }
 
-  func openStores(at index: SimulatedFileSystem) async throws -> StorePair {
+  func openStores(at location: SimulatedFileSystem) async throws -> StorePair {
     guard !self.isShared else {
-      return try await GroupBesideAnother.open(on: index, self.configuration)
+      return try await GroupBesideAnother.open(on: location, self.configuration)
     }
     let store = try await FileStore.open(
-      directory: "/data/node", node: 7, fileSystem: index, configuration: self.configuration)
+      directory: "/data/node", node: 7, fileSystem: location, configuration: self.configuration)
     return StorePair(log: store.log, snapshots: store.snapshots)
   }
 
-  func removePlace(_ index: SimulatedFileSystem) {}
+  func removePlace(_ location: SimulatedFileSystem) {}
 
   func remains(of location: SimulatedFileSystem, seed: UInt64) -> SimulatedFileSystem {
     let modes: [CrashMode] = [.dropUnsynced, .keepAll, .torn(seed: seed), .scattered(seed: seed)]
@@ -52,8 +52,8 @@ struct SimulatedFileStores: CrashingStoreFactory, FailingStoreFactory, DamagingS
 
   func repairDevice(of location: SimulatedFileSystem) { location.failEverything(with: nil) }
 
-  func byteCount(of medium: StoreMedium, at index: SimulatedFileSystem) throws -> Int {
-    try Self.files(of: medium, at: index).reduce(0) { $0 + $1.size }
+  func byteCount(of medium: StoreMedium, at location: SimulatedFileSystem) throws -> Int {
+    try Self.files(of: medium, at: location).reduce(0) { $0 + $1.size }
   }
 
   func copy(

@@ -14,7 +14,7 @@ struct DeadServerTests {
     try await self.loop.run { port.pauseAccepting() }
     var backlog: [AsyncConnection] = []
     while let connection = try? await AsyncConnection.connect(
-      to: port.address, on: self.loop, within: .seconds(1).patient)
+      to: port.address, on: self.loop, within: .seconds(1).scaled)
     {
       backlog.append(connection)
     }

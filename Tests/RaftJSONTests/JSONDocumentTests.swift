@@ -94,7 +94,7 @@ struct JSONDocumentTests {
         "at $ (byte 2): expected both halves of a surrogate pair, found one half alone"
       ),
     ])
-  func refuses(_ text: String, _ message: String) {
+  func rejects(_ text: String, _ message: String) {
     let error = #expect(throws: JSONError.self) { try JSONDocument(text) }
     #expect(error?.description == message)
     #expect(error?.reason == .malformed)
@@ -109,14 +109,14 @@ struct JSONDocumentTests {
       [0xF0, 0x9F, 0x98], [0xF0, 0x9F, 0x98, 0x41], [0xF4, 0x90, 0x80, 0x80],
       [0xF5, 0x80, 0x80, 0x80], [0xFF],
     ] as [[UInt8]])
-  func refusesInvalidUTF8(_ bytes: [UInt8]) {
+  func rejectsInvalidUTF8(_ bytes: [UInt8]) {
     let quote = UInt8(ascii: "\"")
     let error = #expect(throws: JSONError.self) { try JSONDocument([quote] + bytes + [quote]) }
     #expect(error?.expected == "valid UTF-8")
     #expect(error?.offset == 1)
   }
 
-  @Test("Up to 128 levels are accepted, one more is refused by name, and a million do no harm")
+  @Test("Up to 128 levels are accepted, one more is rejected by name, and a million do no harm")
   func depth() throws {
     func nested(_ levels: Int) -> [UInt8] {
       Array((String(repeating: "[", count: levels) + String(repeating: "]", count: levels)).utf8)
@@ -155,7 +155,7 @@ struct JSONDocumentTests {
       (#"{"a":1,"b":2,"a":3}"#, 13), (#"{"a":1,"\u0061":2}"#, 7), (#"{"\n":1,"\u000A":2}"#, 8),
       (#"{"x":{"":1,"":2}}"#, 11),
     ])
-  func refusesDuplicates(_ text: String, _ offset: Int) {
+  func rejectsDuplicates(_ text: String, _ offset: Int) {
     let error = #expect(throws: JSONError.self) { try JSONDocument(text) }
     #expect(error?.reason == .duplicateName)
     #expect(error?.offset == offset)

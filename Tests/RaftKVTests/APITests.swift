@@ -270,7 +270,7 @@ struct APITests {
     try await ServerUnderTest.withOne { server in
       for path in ["/metrics", "/metrics/text", "/switches"] {
         let head = try await server.http.send(
-          HTTPRequest(.head, path), to: server.api, within: .seconds(20).patient)
+          HTTPRequest(.head, path), to: server.api, within: .seconds(20).scaled)
         #expect(head.status == .ok && head.body.isEmpty)
       }
       for (path, body) in [("/none", nil), ("/write", nil), ("/", nil), ("/metrics", "null")] {

@@ -156,7 +156,7 @@ struct ClientTests {
     leads.withLock { $0 = false }
     let timeout = KVClient.Timeouts(
       total: .seconds(1), attempt: .seconds(1), pause: .milliseconds(50))
-    let end = ContinuousClock.now + .seconds(60).patient
+    let end = ContinuousClock.now + .seconds(60).scaled
     var isNamed = false
     // On a busy machine a client's second may be over before it has tried the leader.
     while !isNamed, ContinuousClock.now < end {

@@ -61,7 +61,7 @@ struct PeersTests {
           let count = acknowledged.withLock { $0.count } + 20
           try #require(try await Program.await { acknowledged.withLock { $0.count } >= count })
           phases.withLock { $0[index] += 1 }
-          try await server.stop(within: .seconds(30).patient)
+          try await server.stop(within: .seconds(30).scaled)
           try await server.start()
           try await trio.awaitReady(server)
           phases.withLock { $0[index] += 1 }
@@ -94,7 +94,7 @@ struct PeersTests {
         #expect(isPurged)
       }
       for isCorrupt in [false, true] {
-        try await third.stop(within: .seconds(30).patient)
+        try await third.stop(within: .seconds(30).scaled)
         if isCorrupt {
           #expect(
             Output.write(String(repeating: "x", count: 200), toFile: "\(third.data)/IDENTITY"))
@@ -165,7 +165,7 @@ struct PeersTests {
       #expect(cut.ending == .exited(1) && cut.errors.contains("truncated"), "\(cut.errors)")
       try await trio.start(["--restore", file])
       #expect(await trio.set("c", at: first).hasPrefix(#"{"Ok":"#))
-      try await first.stop(within: .seconds(30).patient)
+      try await first.stop(within: .seconds(30).scaled)
       try await first.start(with: ["--restore", file])
       var keys: [String] = []
       try await KVClient(trio.servers.map(\.api), http: trio.http, timeout: .ample)

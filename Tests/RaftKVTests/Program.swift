@@ -65,7 +65,7 @@ enum Program {
 
   /// Runs a program to its end.
   static func run(
-    _ arguments: [String], of program: String = path, within limit: Duration = .seconds(20).patient
+    _ arguments: [String], of program: String = path, within limit: Duration = .seconds(20).scaled
   ) async throws -> Outcome {
     let directory = try TemporaryDirectory(prefix: "raft-kv-tests-")
     defer { directory.remove() }
@@ -85,7 +85,7 @@ enum Program {
 
   /// Looks until the condition holds, for some seconds at most.
   static func await(
-    within limit: Duration = .seconds(15).patient, _ condition: () async throws -> Bool
+    within limit: Duration = .seconds(15).scaled, _ condition: () async throws -> Bool
   ) async throws -> Bool {
     let clock = ContinuousClock()
     let deadline = clock.now.advanced(by: limit)

@@ -77,7 +77,7 @@ struct RelocateTests {
           "--raft-addr", Self.moved(server.raft), "--data", "\(directory)/node-\(server.id)",
         ], in: directory)
       moved.append(child)
-      _ = try #require(await child.line(within: .seconds(20).patient))
+      _ = try #require(await child.line(within: .seconds(20).scaled))
     }
     let cluster = ["--cluster", Self.moved(servers.all[0].api)]
     let found = try await Program.run(["get", "k"] + cluster)

@@ -43,7 +43,7 @@ struct RemedyTests {
       let first = trio.servers[0]
       try trio.corrupt("middle", at: first)
       for _ in 1...2 {
-        if first.isRunning { try await first.stop(within: .seconds(30).patient) }
+        if first.isRunning { try await first.stop(within: .seconds(30).scaled) }
         try await first.start()
         try await trio.wait(for: "start them", at: first)
       }
@@ -69,7 +69,7 @@ struct RemedyTests {
         // As earlier releases leave it, with a new empty store.
         try trio.files.rename(data, to: data + ".damaged-1")
         try await first.start()
-        try await first.stop(within: .seconds(30).patient)
+        try await first.stop(within: .seconds(30).scaled)
         #expect(Output.write("", toFile: data + ".rebuilding"))
       }
       if location == "named" { first.data += ".damaged-1" }
@@ -112,7 +112,7 @@ struct RemedyTests {
       try await trio.stop()
       try trio.files.rename(data, to: data + ".damaged-1")
       try await trio.servers[0].start()
-      try await trio.servers[0].stop(within: .seconds(30).patient)
+      try await trio.servers[0].stop(within: .seconds(30).scaled)
       let look = try await trio.run("recover", "--id", "1", "--data", data, ending: 1)
       #expect(!look.contains("--last"), "\(look)")
     }
@@ -188,13 +188,13 @@ extension Trio {
     let cluster = ["--cluster", self.servers.map { "\($0.api)" }.joined(separator: ",")]
     let outcome = try await Program.run(
       words + (words[0] == "recover" ? [] : cluster),
-      within: .seconds(60).patient)
+      within: .seconds(60).scaled)
     #expect(outcome.ending == .exited(ending), "\(words): \(outcome.errors)")
     return outcome.output + outcome.errors
   }
 
   fileprivate func wait(for text: String, at server: ServerProcess<Int>) async throws {
-    let isThere = try await Program.await(within: .seconds(40).patient) {
+    let isThere = try await Program.await(within: .seconds(40).scaled) {
       await self.ask(server, "/readyz").contains(text)
     }
     try #require(isThere, "\(server.logTail)")
@@ -214,7 +214,7 @@ extension Trio {
   }
 
   fileprivate func stop() async throws {
-    for server in self.servers { try await server.stop(within: .seconds(30).patient) }
+    for server in self.servers { try await server.stop(within: .seconds(30).scaled) }
   }
 
   /// Changes a byte of the entry that sets this key.

@@ -27,7 +27,7 @@ struct ServerUnderTest: Sendable {
   {
     let request = HTTPRequest(
       body == nil ? .get : .post, path, headers: headers, body: Array((body ?? "").utf8))
-    return try await self.http.send(request, to: self.api, within: .seconds(20).patient)
+    return try await self.http.send(request, to: self.api, within: .seconds(20).scaled)
   }
 
   /// The text of a response that must have status 200.
@@ -59,7 +59,7 @@ struct ServerUnderTest: Sendable {
 
   /// Runs servers with these ids while the body runs.
   static func with(
-    _ ids: [NodeID], witnesses: [NodeID] = [], electionTimeout: Duration = .seconds(1).patient,
+    _ ids: [NodeID], witnesses: [NodeID] = [], electionTimeout: Duration = .seconds(1).scaled,
     outdated: [NodeID] = [],
     configure: @escaping @Sendable (inout ServeOptions) -> Void = { _ in },
     _ body: @Sendable ([ServerUnderTest]) async throws -> Void
@@ -77,11 +77,11 @@ struct ServerUnderTest: Sendable {
             id: id, api: ServedAddress(.loopback(port: 0)), raft: ServedAddress(.loopback(port: 0)))
           if outdated.contains(id) { options.configuration.machineVersionMax = 1 }
           options.configuration.role = witnesses.contains(id) ? .witness : .replica
-          options.configuration.heartbeatInterval = .milliseconds(100).patient
+          options.configuration.heartbeatInterval = .milliseconds(100).scaled
           options.configuration.electionTimeoutMin = electionTimeout
           options.configuration.electionTimeoutMax = electionTimeout * 2
-          options.configuration.readTimeout = .seconds(2).patient
-          options.configuration.appendTimeout = .seconds(10).patient
+          options.configuration.readTimeout = .seconds(2).scaled
+          options.configuration.appendTimeout = .seconds(10).scaled
           configure(&options)
           let server = KVServer(options: options, logger: NodeLogger { _ in })
           return await outcome { try await server.run(until: stop) { promise.fulfill($0) } }
@@ -90,7 +90,7 @@ struct ServerUnderTest: Sendable {
       var servers: [ServerUnderTest] = []
       for (promise, stop) in zip(ready, stops) {
         // Tests that calculate may have all threads for a while.
-        guard let announcement = await promise.value(within: .seconds(60).patient) else { break }
+        guard let announcement = await promise.value(within: .seconds(60).scaled) else { break }
         servers.append(ServerUnderTest(announcement: announcement, http: http, stop: stop))
       }
       var result = await outcome {

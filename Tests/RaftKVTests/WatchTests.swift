@@ -35,7 +35,7 @@ struct WatchTests {
         [server.api], http: server.http, timeout: .init(total: .milliseconds(20)))
       let response: KVClient.Reply<ChangeHistory.Page> = try await client.ask(
         "/watch", Array(#"{"since":0,"wait_ms":200}"#.utf8), isRepeatable: true,
-        wait: .seconds(60).patient
+        wait: .seconds(60).scaled
       ) { (error: WatchError) in .reject("\(error)") }
       #expect(response.value.changes.isEmpty)
     }

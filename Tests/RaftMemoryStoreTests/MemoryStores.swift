@@ -10,7 +10,7 @@ struct MemoryStores: StoreFactory {
     StorePair(log: MemoryLogStore(), snapshots: MemorySnapshotStore())
   }
 
-  func openStores(at index: StorePair) -> StorePair { index }
+  func openStores(at location: StorePair) -> StorePair { location }
 
-  func removePlace(_ index: StorePair) {}
+  func removePlace(_ location: StorePair) {}
 }

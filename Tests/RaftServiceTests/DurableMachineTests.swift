@@ -211,10 +211,10 @@ struct DurableMachineTests {
     try await BackupSite.with { site in
       let (first, second) = (Disk(), Disk())
       let hurried: (inout ServerOptions) -> Void = {
-        $0.configuration.snapshotTimeout = .seconds(1).patient
+        $0.configuration.snapshotTimeout = .seconds(1).scaled
         $0.configuration.entriesKeptForPeers = 1
         // The 24,000 bytes take longer than that timeout.
-        $0.transport.snapshotBytesPerSecondMax = Int(.seconds(16_000) / Duration.seconds(1).patient)
+        $0.transport.snapshotBytesPerSecondMax = Int(.seconds(16_000) / Duration.seconds(1).scaled)
         $0.transport.messageBytesMax = 4096
         $0.configuration.appendBytesMax = 1024
       }

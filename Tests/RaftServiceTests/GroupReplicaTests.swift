@@ -20,7 +20,7 @@ struct GroupReplicaTests {
 
   private struct WorkError: Error {}
 
-  private static let limit = Duration.seconds(30).patient
+  private static let limit = Duration.seconds(30).scaled
 
   /// Runs a single host with the group "g".
   private static func withGroup(

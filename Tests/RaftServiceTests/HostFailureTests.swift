@@ -69,7 +69,7 @@ struct HostFailureTests {
       try await hosts[1].group("a").backUp(to: path)
       let name = "broken at 2 and 3"
       await hosts.expect(.outcomeUnknown) {
-        try await hosts[1].createGroup(name, restoring: path, within: .seconds(5).patient)
+        try await hosts[1].createGroup(name, restoring: path, within: .seconds(5).scaled)
       }
       #expect(try await hosts[1].group(name).node.metrics.snapshot != nil)
     }

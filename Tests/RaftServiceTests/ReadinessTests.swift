@@ -134,8 +134,8 @@ struct ReadinessTests {
       let id = try #require(try group[0].node.leader?.id)
       let leader = try group[Int(id.rawValue) - 1]
       let others = ([1, 2, 3] as [NodeID]).filter { $0 != id }
-      async let first: Void? = try? leader.removeMember(others[0], within: .seconds(3).patient)
-      async let second: Void? = try? leader.removeMember(others[1], within: .seconds(3).patient)
+      async let first: Void? = try? leader.removeMember(others[0], within: .seconds(3).scaled)
+      async let second: Void? = try? leader.removeMember(others[1], within: .seconds(3).scaled)
       _ = await (first, second)
       try await leader.write(2, within: Self.limit)
       #expect(leader.node.voterIDs.count == 3)

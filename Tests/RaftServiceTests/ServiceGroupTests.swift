@@ -34,7 +34,7 @@ struct ServiceGroupTests {
           let start = ContinuousClock.now
           kill(getpid(), SIGTERM)
           try await end.value
-          #expect(start.duration(to: .now) < .seconds(1).patient)
+          #expect(start.duration(to: .now) < .seconds(1).scaled)
           try await trio.servers[1].node.wait(for: .anyLeader, within: Trio.limit)
         }
         let steps = [

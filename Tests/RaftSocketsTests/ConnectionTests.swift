@@ -96,7 +96,7 @@ struct ConnectionTests {
       let task = Task {
         while !Task.isCancelled { await Task.yield() }
         return await #expect(throws: SocketError.cancelled) {
-          try await AsyncConnection.connect(to: target, on: loop, within: .seconds(10).patient)
+          try await AsyncConnection.connect(to: target, on: loop, within: .seconds(10).scaled)
         }
       }
       task.cancel()
@@ -127,7 +127,7 @@ struct ConnectionTests {
     try await withLoop { loop in
       let listener = try await echoServer(on: loop)
       let connection = try await AsyncConnection.connect(
-        to: listener.address, on: loop, within: .seconds(10).patient, timeouts: timeouts)
+        to: listener.address, on: loop, within: .seconds(10).scaled, timeouts: timeouts)
       await #expect(throws: expected) { try await connection.read() }
       await #expect(throws: expected) { try await connection.write([1]) }
     }
@@ -141,7 +141,7 @@ struct ConnectionTests {
         connection.pauseReading()
       }
       let connection = try await AsyncConnection.connect(
-        to: deaf.address, on: loop, within: .seconds(10).patient,
+        to: deaf.address, on: loop, within: .seconds(10).scaled,
         timeouts: ConnectionTimeouts(write: .milliseconds(50)))
       let block = [UInt8](repeating: 1, count: 1 << 20)
       await #expect(throws: SocketError.timedOut(.write)) {
@@ -150,7 +150,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A full connection refuses bytes and reports when it has room")
+  @Test("A full connection rejects bytes and reports when it has room")
   func backPressure() async throws {
     try await withLoop { loop in
       let (accepted, arrivals) = AsyncStream.makeStream(of: AsyncConnection.self)
@@ -161,7 +161,7 @@ struct ConnectionTests {
       let confined = LoopConfined(waiting, to: loop)
       let bound = await withCheckedContinuation { continuation in
         loop.post {
-          ConnectOperation(to: listener.address, on: loop, within: .seconds(10).patient) { result in
+          ConnectOperation(to: listener.address, on: loop, within: .seconds(10).scaled) { result in
             guard case .success(let connection) = result else { preconditionFailure("\(result)") }
             confined.onLoop.fill(connection)
             continuation.resume(returning: connection.waitingBytes)
@@ -205,7 +205,7 @@ struct ConnectionTests {
       }
       let client = await withCheckedContinuation { continuation in
         loop.post {
-          ConnectOperation(to: listener.address, on: loop, within: .seconds(10).patient) { result in
+          ConnectOperation(to: listener.address, on: loop, within: .seconds(10).scaled) { result in
             guard case .success(let connection) = result else { preconditionFailure("\(result)") }
             connection.handler = SilentHandler()
             connection.pauseReading()
@@ -246,14 +246,14 @@ struct ConnectionTests {
       }
       let staleness = await withCheckedContinuation { continuation in
         loop.post {
-          _ = ConnectOperation(to: listener.address, on: loop, within: .seconds(10).patient) {
+          _ = ConnectOperation(to: listener.address, on: loop, within: .seconds(10).scaled) {
             result in
             guard case .success(let connection) = result else { preconditionFailure("\(result)") }
             connection.handler = SilentHandler()
             let before = connection.isStale
             connection.write([1])
             // This turn goes on until the other loop's thread has closed, so no event comes between.
-            let deadline = ContinuousClock.now + .seconds(10).patient
+            let deadline = ContinuousClock.now + .seconds(10).scaled
             while !connection.isStale, ContinuousClock.now < deadline {}
             continuation.resume(returning: [before, connection.isStale])
             connection.close()

@@ -24,7 +24,7 @@ func echoServer(on loop: EventLoop) async throws(SocketError) -> Listener {
 func connect(
   to address: SocketAddress, on loop: EventLoop
 ) async throws(SocketError) -> AsyncConnection {
-  try await AsyncConnection.connect(to: address, on: loop, within: .seconds(10).patient)
+  try await AsyncConnection.connect(to: address, on: loop, within: .seconds(10).scaled)
 }
 
 func readAll(_ connection: AsyncConnection) async throws(SocketError) -> [UInt8] {

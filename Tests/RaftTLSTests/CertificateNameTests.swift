@@ -68,7 +68,7 @@ struct CertificateNameTests {
             .text("")
           }
           let response = try await Curl(certificates: client, directory: client)
-            .send(HTTPRequest(.post, "/"), to: port.address, within: .seconds(30).patient)
+            .send(HTTPRequest(.post, "/"), to: port.address, within: .seconds(30).scaled)
           #expect(response.status == .unauthorized && response.text.contains("another cluster"))
         }
       }

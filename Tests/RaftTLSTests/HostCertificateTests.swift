@@ -12,7 +12,7 @@ import Testing
 
 @Suite("Members with ordinary certificates", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct HostCertificateTests {
-  private static let limit = Duration.seconds(60).patient
+  private static let limit = Duration.seconds(60).scaled
 
   private static func server(
     _ id: NodeID, at address: String, _ certificates: String, _ names: ConnectionSecurity.Names,
@@ -25,10 +25,10 @@ struct HostCertificateTests {
     options.allowsOperators = true
     options.logger = NodeLogger { _ in }
     // Handshakes must fit into the timeouts on a busy host, too.
-    options.configuration.heartbeatInterval = .milliseconds(500).patient
-    options.configuration.electionTimeoutMin = .seconds(3).patient
-    options.configuration.electionTimeoutMax = .seconds(5).patient
-    options.configuration.appendTimeout = .seconds(3).patient
+    options.configuration.heartbeatInterval = .milliseconds(500).scaled
+    options.configuration.electionTimeoutMin = .seconds(3).scaled
+    options.configuration.electionTimeoutMax = .seconds(5).scaled
+    options.configuration.appendTimeout = .seconds(3).scaled
     return try await RaftServer(
       id: id, machine: Sum(), logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
       options: options)

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Encrypted transports keep every rule", .realTime, .serialized, .timeLimit(.minutes(10)))
 final class EncryptedConformanceTests {
-  private static let limit = Duration.seconds(60).patient
+  private static let limit = Duration.seconds(60).scaled
 
   private let directory: TemporaryDirectory
 

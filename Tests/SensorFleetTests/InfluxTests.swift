@@ -56,7 +56,7 @@ struct InfluxTests {
       for (target, body, status) in bodies {
         let request = HTTPRequest(.post, target, headers: ["Content-Encoding": "gzip"], body: body)
         let response = try await rig.http.send(
-          request, to: server.api, within: .seconds(20).patient)
+          request, to: server.api, within: .seconds(20).scaled)
         #expect(response.status.code == status, "\(response.text)")
       }
     }

@@ -24,7 +24,7 @@ struct PageTests {
         "--headless", "--no-sandbox", "--disable-gpu", "--virtual-time-budget=2500",
         "--user-data-dir=\(directory)/browser", "--dump-dom", "http://\(address)",
       ], standardError: "\(directory)/browser-errors")
-    let ending = await child.end(within: .seconds(40).patient)
+    let ending = await child.end(within: .seconds(40).scaled)
     if ending == nil { child.signal(SIGKILL) }
     #expect(ending == .exited(0))
     return child.output

@@ -68,7 +68,7 @@ enum RigFixture {
     defer { directory.remove() }
     let errors = "\(directory.path)/errors"
     let child = try await ChildProcess.start(try Self.path(), words, standardError: errors)
-    let ending = await child.end(within: limit.patient)
+    let ending = await child.end(within: limit.scaled)
     if ending == nil { child.signal(signal) }
     return (ending, child.output, Self.text(of: errors))
   }
@@ -86,6 +86,6 @@ extension LocalFleet {
   ) async throws -> HTTPResponse {
     try await self.http.send(
       HTTPRequest(method, target, body: Array(text.utf8)), to: (server ?? self.all[0]).api,
-      within: .seconds(20).patient)
+      within: .seconds(20).scaled)
   }
 }

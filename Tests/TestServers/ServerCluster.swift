@@ -31,7 +31,7 @@ package final class ServerCluster<Server>: Sendable {
     let mayFail: Bool
   }
 
-  package static var limit: Duration { .seconds(30).patient }
+  package static var limit: Duration { .seconds(30).scaled }
 
   package let directory: String
   package let addresses: [String]

@@ -34,7 +34,7 @@ struct Workshop {
   /// The runner, and the crash test of the shared log.
   private static let runnerFiles =
     ["Mutants/Runner/Main.swift"]
-    + ["StoreModel", "Crashes/RandomSteps", "Shared/SharedLife"].map {
+    + ["StoreModel", "Crashes/RandomSteps", "Shared/SharedRun"].map {
       "Tests/RaftFileStoreTests/\($0).swift"
     }
 

@@ -96,8 +96,8 @@ final class DeferredParts {
     self.all.removeSubrange(mark.partCount...)
     self.all.append(
       Part(collection: collection, path: encoder.codingPath, fingerprint: fingerprint))
-    encoder.items.removeContainer(at: encoder.slot, from: mark.position)
-    try encoder.items.write(at: encoder.slot) {
+    encoder.items.removeContainer(at: encoder.reference, from: mark.position)
+    try encoder.items.write(at: encoder.reference) {
       $0.append(Self.placeholder, bits: UInt64(mark.partCount))
     }
   }

@@ -1,29 +1,29 @@
 /// Passes the parts of a `Codable` value to an ``ItemWriter``.
 struct ItemEncoder: Encoder {
   let items: ItemWriter
-  let slot: ItemWriter.SlotReference
+  let reference: ItemWriter.SlotReference
 
-  var codingPath: [any CodingKey] { self.items.path(to: self.slot) }
+  var codingPath: [any CodingKey] { self.items.path(to: self.reference) }
   var userInfo: [CodingUserInfoKey: Any] { [:] }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-    self.items.open(.map, at: self.slot)
+    self.items.open(.map, at: self.reference)
     // A wrapper can call a dictionary's `encode(to:)` itself.
     if self.items.isCanonical, type == SpecialTypes.dictionaryKey {
-      self.items.sort(self.slot, inGroupsOf: 1)
+      self.items.sort(self.reference, inGroupsOf: 1)
     }
-    return KeyedEncodingContainer(MapEncoder(items: self.items, slot: self.slot))
+    return KeyedEncodingContainer(MapEncoder(items: self.items, reference: self.reference))
   }
 
   func unkeyedContainer() -> any UnkeyedEncodingContainer {
-    self.items.open(.array, at: self.slot)
-    return ArrayEncoder(items: self.items, slot: self.slot)
+    self.items.open(.array, at: self.reference)
+    return ArrayEncoder(items: self.items, reference: self.reference)
   }
 
   func singleValueContainer() -> any SingleValueEncodingContainer { self }
 
   private func write(_ body: (inout [UInt8]) -> Void) throws {
-    try self.items.write(at: self.slot, body)
+    try self.items.write(at: self.reference, body)
   }
 
   private func integer(_ number: some FixedWidthInteger) throws {
@@ -92,32 +92,33 @@ extension ItemEncoder: SingleValueEncodingContainer {
     }
     try self.items.check()
     if self.items.isCanonical, let type = Value.self as? any UnorderedCollection.Type {
-      self.items.sort(self.slot, inGroupsOf: type.itemsPerMember)
+      self.items.sort(self.reference, inGroupsOf: type.itemsPerMember)
     }
-    if self.items.depth(at: self.slot) > ItemLayout.depthMax, Value.self is AnyObject.Type {
+    if self.items.depth(at: self.reference) > ItemLayout.depthMax, Value.self is AnyObject.Type {
       return try self.object(value)
     }
-    if let parts = self.items.parts, !(parts.isBatch && self.slot.slot == 0),
-      let collection = parts.collectionType(Value.self), self.items.canDefer(at: self.slot)
+    if let parts = self.items.parts, !(parts.isBatch && self.reference.slot == 0),
+      let collection = parts.collectionType(Value.self), self.items.canDefer(at: self.reference)
     {
       return try collection.encode(value, to: self, deferringTo: parts)
     }
     try value.encode(to: self)
-    self.items.noteNilLevel(of: value, at: self.slot)
+    self.items.noteNilLevel(of: value, at: self.reference)
   }
 }
 
 /// The elements of a map.
 private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
   let items: ItemWriter
-  let slot: ItemWriter.SlotReference
+  let reference: ItemWriter.SlotReference
 
-  var codingPath: [any CodingKey] { self.items.path(to: self.slot) }
+  var codingPath: [any CodingKey] { self.items.path(to: self.reference) }
 
   @inline(__always)
   private func element(_ key: some CodingKey, continues: Bool = false) -> ItemEncoder {
-    let slot = self.items.element(of: self.slot, named: key.stringValue, continues: continues)
-    return ItemEncoder(items: self.items, slot: slot)
+    let reference = self.items.element(
+      of: self.reference, named: key.stringValue, continues: continues)
+    return ItemEncoder(items: self.items, reference: reference)
   }
 
   func encodeNil(forKey key: Key) throws { try self.element(key).encodeNil() }
@@ -139,13 +140,13 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
   func encode(_ value: Int128, forKey key: Key) throws { try self.element(key).encode(value) }
   func encode(_ value: UInt128, forKey key: Key) throws { try self.element(key).encode(value) }
   func encode(_ value: some Encodable, forKey key: Key) throws {
-    try self.items.encode(value, asElement: self.element(key).slot)
+    try self.items.encode(value, asElement: self.element(key).reference)
   }
   func encodeIfPresent<Value: Encodable>(_ value: Value?, forKey key: Key) throws {
     guard let present = value else { return }
-    let slot = self.element(key).slot
-    try self.items.encode(present, asElement: slot)
-    self.items.noteNilLevel(of: value, at: slot)
+    let reference = self.element(key).reference
+    try self.items.encode(present, asElement: reference)
+    self.items.noteNilLevel(of: value, at: reference)
   }
   func nestedContainer<Nested: CodingKey>(
     keyedBy type: Nested.Type, forKey key: Key
@@ -162,20 +163,20 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
 /// The elements of an array.
 private struct ArrayEncoder: UnkeyedEncodingContainer {
   let items: ItemWriter
-  let slot: ItemWriter.SlotReference
+  let reference: ItemWriter.SlotReference
 
-  var codingPath: [any CodingKey] { self.items.path(to: self.slot) }
-  var count: Int { self.items.count(at: self.slot) }
+  var codingPath: [any CodingKey] { self.items.path(to: self.reference) }
+  var count: Int { self.items.count(at: self.reference) }
 
   private func element() -> ItemEncoder {
-    ItemEncoder(items: self.items, slot: self.items.element(of: self.slot))
+    ItemEncoder(items: self.items, reference: self.items.element(of: self.reference))
   }
 
   func encodeNil() throws { try self.element().encodeNil() }
   func encode(_ value: Int128) throws { try self.element().encode(value) }
   func encode(_ value: UInt128) throws { try self.element().encode(value) }
   func encode(_ value: some Encodable) throws {
-    try self.items.encode(value, asElement: self.element().slot)
+    try self.items.encode(value, asElement: self.element().reference)
   }
   func nestedContainer<Nested: CodingKey>(
     keyedBy type: Nested.Type

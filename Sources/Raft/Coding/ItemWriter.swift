@@ -84,7 +84,7 @@ final class ItemWriter {
         items.slots = []
       }
       do {
-        try ItemEncoder(items: items, slot: .root).encode(value)
+        try ItemEncoder(items: items, reference: .root).encode(value)
         items.finishFrame()
         if let fault = items.fault { throw fault }
       } catch {
@@ -288,7 +288,7 @@ final class ItemWriter {
       self.frame = Frame(base: reference.slot)
       defer { self.frame = outer }
       do {
-        try ItemEncoder(items: self, slot: reference).encode(value)
+        try ItemEncoder(items: self, reference: reference).encode(value)
       } catch {
         self.bytes.removeSubrange(self.slots[reference.slot].key.lowerBound...)
         self.slots.removeSubrange(reference.slot...)

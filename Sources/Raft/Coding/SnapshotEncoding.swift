@@ -9,17 +9,17 @@ package final class SnapshotEncoding: Sendable {
   let writesLegacyEncoding: Bool
   let failure = Guarded<String?>(nil)
 
-  private init(writesReleasedForm: Bool) {
-    self.writesLegacyEncoding = writesReleasedForm
+  private init(writesLegacyEncoding: Bool) {
+    self.writesLegacyEncoding = writesLegacyEncoding
   }
 
   /// Runs `freeze`, or `write(to:)` of its result.
   ///
   /// - Throws: What the body throws, or `EncodingError` if any writer failed to encode a value.
   package static func checking<Value>(
-    writesReleasedForm: Bool = false, _ body: () async throws -> Value
+    writesLegacyEncoding: Bool = false, _ body: () async throws -> Value
   ) async throws -> Value {
-    let encoding = SnapshotEncoding(writesReleasedForm: writesReleasedForm)
+    let encoding = SnapshotEncoding(writesLegacyEncoding: writesLegacyEncoding)
     let value = try await Self.current.withValue(encoding) { try await body() }
     if let failure = encoding.failure.withLock({ $0 }) { throw EncodingError.unwritable(failure) }
     return value

@@ -185,7 +185,7 @@ private final class Batch<Elements: StreamedCollection>: Encodable {
     let mark = parts.mark(in: encoder.items)
     self.rest = self.start
     self.isFull = try self.collection.encodeBatch(from: &self.rest, to: encoder, parts)
-    self.endIndex = encoder.items.count(at: encoder.slot)
+    self.endIndex = encoder.items.count(at: encoder.reference)
     if parts.firstIndex == 0 {
       self.fingerprint = parts.fingerprint(of: encoder.items, since: mark)
     }

@@ -50,7 +50,7 @@ extension StreamedCollection {
     -> Bool
   {
     let mark = parts.mark(in: encoder.items)
-    encoder.items.open(Self.isMap ? .map : .array, at: encoder.slot)
+    encoder.items.open(Self.isMap ? .map : .array, at: encoder.reference)
     return try self.encode(from: &index, to: encoder) { parts.isFull(encoder.items, since: mark) }
   }
 
@@ -160,7 +160,7 @@ private struct MapName: CodingKey {
 
 extension ItemEncoder {
   fileprivate func append(_ value: some Encodable, named name: String? = nil) throws {
-    try self.items.encode(value, asElement: self.items.element(of: self.slot, named: name))
+    try self.items.encode(value, asElement: self.items.element(of: self.reference, named: name))
   }
 
   fileprivate func append<Key: Encodable & Equatable>(

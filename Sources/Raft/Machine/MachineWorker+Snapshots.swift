@@ -18,7 +18,7 @@ extension MachineWorker {
     func write(to writer: any SnapshotWriter) async throws {
       var sink = SnapshotSink(writer)
       sink.writesLegacyEncoding = self.meta.needsLegacyEncoding
-      try await SnapshotEncoding.checking(writesReleasedForm: sink.writesLegacyEncoding) {
+      try await SnapshotEncoding.checking(writesLegacyEncoding: sink.writesLegacyEncoding) {
         try await self.state.write(to: sink)
       }
     }
@@ -37,7 +37,8 @@ extension MachineWorker {
 
   /// Freezes the whole state.
   func freeze(as meta: SnapshotMeta) async throws -> Frozen {
-    let state = try await SnapshotEncoding.checking(writesReleasedForm: meta.needsLegacyEncoding) {
+    let state = try await SnapshotEncoding.checking(writesLegacyEncoding: meta.needsLegacyEncoding)
+    {
       try await self.initialStates.run { try await self.machine.freeze() }
     }
     return Frozen(state, as: meta)

@@ -29,12 +29,12 @@ public enum ReadPolicy: Hashable, Sendable {
   func options(within limit: Duration) -> ReadOptions {
     switch self {
     case .readIndex:
-      ReadOptions(ageMax: nil, isAsking: true, timeout: limit.nanoseconds)
+      ReadOptions(ageMax: nil, requestsQuorum: true, timeout: limit.nanoseconds)
     case .lease:
-      ReadOptions(ageMax: .max, isAsking: true, timeout: limit.nanoseconds)
+      ReadOptions(ageMax: .max, requestsQuorum: true, timeout: limit.nanoseconds)
     case .custom(let ageMax, let action, let limit):
       ReadOptions(
-        ageMax: max(0, ageMax.nanoseconds), isAsking: action == .ask,
+        ageMax: max(0, ageMax.nanoseconds), requestsQuorum: action == .ask,
         timeout: max(0, limit.nanoseconds))
     }
   }

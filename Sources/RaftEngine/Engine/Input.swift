@@ -44,9 +44,9 @@ package struct ReadOptions: Hashable, Sendable {
   /// How long to wait, in nanoseconds.
   package var timeout: Int64
 
-  package init(ageMax: Int64?, isAsking: Bool, timeout: Int64) {
+  package init(ageMax: Int64?, requestsQuorum: Bool, timeout: Int64) {
     self.ageMax = ageMax
-    self.requestsQuorum = isAsking
+    self.requestsQuorum = requestsQuorum
     self.timeout = timeout
   }
 }

@@ -94,24 +94,24 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     }
     let id = try id ?? options.server.nodeID(in: path)
     let own = try await FileStore.open(directory: path, node: id)
-    let directory = try await RaftServer(
+    let registry = try await RaftServer(
       id: id, machine: GroupRegistry(), logStore: own.log, snapshotStore: own.snapshots,
       options: options.server)
     do {
       self.nodes = try NodeHost(
-        id: id, on: directory.executor, clock: options.server.clock,
+        id: id, on: registry.executor, clock: options.server.clock,
         memoryBytesMax: options.memoryBytesMax, flightRecords: options.configuration.flightRecords)
       self.store = try await SharedStore.open(
         directory: FilePath.joining(root, "groups"), node: id, sizeMax: options.logBytesMax,
         configuration: options.store, fileSystem: options.fileSystem)
     } catch {
-      await directory.shutdown()
+      await registry.shutdown()
       throw error
     }
-    (self.options, self.registry, self.makeNode) = (options, directory, makeNode)
-    self.network = GroupNetwork(over: directory.transport, for: self.nodes)
+    (self.options, self.registry, self.makeNode) = (options, registry, makeNode)
+    self.network = GroupNetwork(over: registry.transport, for: self.nodes)
     self.health = HostHealth(
-      directory.node, self.store, limit: options.configuration.diskStallLimit)
+      registry.node, self.store, limit: options.configuration.diskStallLimit)
     self.heartbeats = HostHeartbeats(
       self.nodes, caller: self.network.view(of: GroupNetwork.hostGroup),
       timeout: options.configuration.electionTimeoutMax
@@ -202,8 +202,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     -> GroupRegistry.Group
   {
     try Self.check(name)
-    return try await self.registry.read(within: limit) { directory in
-      Result { () throws(ClusterError) in try directory.group(name) }
+    return try await self.registry.read(within: limit) { registry in
+      Result { () throws(ClusterError) in try registry.group(name) }
     }.get()
   }
 

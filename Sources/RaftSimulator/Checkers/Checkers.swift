@@ -96,14 +96,15 @@ struct Checkers {
 
   /// A node stands for election.
   private mutating func campaigned(_ node: SimulatedNode, because input: Input) throws(Finding) {
-    let isAsking =
+    let requestsQuorum =
       switch input {
       case .elapsed, .electionRequested, .preVoteResponded: true
       default: false
       }
     try self.campaignValidity.campaigned(
       node.id, for: node.engine.vote,
-      asked: isAsking && node.engine.switches.contains(.preVote) ? node.engine.effective : nil)
+      asked: requestsQuorum && node.engine.switches.contains(.preVote) ? node.engine.effective : nil
+    )
   }
 
   /// A node says whether it would vote for a candidate.

@@ -177,11 +177,12 @@ extension World {
   private func drawReadOptions() -> ReadOptions {
     let timeout = 300 * milliseconds
     return switch self.random.below(4) {
-    case 0...1: ReadOptions(ageMax: nil, isAsking: true, timeout: timeout)
-    case 2: ReadOptions(ageMax: .max, isAsking: true, timeout: timeout)
+    case 0...1: ReadOptions(ageMax: nil, requestsQuorum: true, timeout: timeout)
+    case 2: ReadOptions(ageMax: .max, requestsQuorum: true, timeout: timeout)
     default:
       ReadOptions(
-        ageMax: self.random.duration(upTo: 200 * milliseconds), isAsking: self.random.isHeads(),
+        ageMax: self.random.duration(upTo: 200 * milliseconds),
+        requestsQuorum: self.random.isHeads(),
         timeout: self.random.isHeads() ? timeout : 0)
     }
   }

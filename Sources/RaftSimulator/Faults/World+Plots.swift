@@ -259,7 +259,7 @@ extension World {
 
   /// A read for which no lease will do.
   private static let askingEveryone = ReadOptions(
-    ageMax: nil, isAsking: true, timeout: 300 * milliseconds)
+    ageMax: nil, requestsQuorum: true, timeout: 300 * milliseconds)
 
   // MARK: A leadership that is handed on
 

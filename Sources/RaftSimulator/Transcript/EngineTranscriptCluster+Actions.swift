@@ -80,7 +80,8 @@ extension EngineTranscriptCluster {
     let requestID = self.register(for: call, .read(call: number, floor: floor), on: other)
     self.step(
       other,
-      .readRequested(.init(ageMax: nil, isAsking: true, timeout: 1000 * milliseconds), requestID))
+      .readRequested(
+        .init(ageMax: nil, requestsQuorum: true, timeout: 1000 * milliseconds), requestID))
     self.report()
   }
 

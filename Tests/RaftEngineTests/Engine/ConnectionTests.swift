@@ -8,7 +8,7 @@ import Testing
 struct ConnectionTests {
   private static let leader = LeaderID.led(1, by: 2)
 
-  private static let patient: EngineConfiguration = {
+  private static let slow: EngineConfiguration = {
     var configuration = EngineConfiguration()
     configuration.heartbeatInterval = 100 * milliseconds
     configuration.promise = 300 * milliseconds
@@ -20,7 +20,7 @@ struct ConnectionTests {
 
   private static func follower(
     of membership: Membership = .voters(1, 2, 3),
-    configuration: EngineConfiguration = ConnectionTests.patient
+    configuration: EngineConfiguration = ConnectionTests.slow
   ) -> Fixture {
     var follower = Fixture.follower(of: membership, configuration: configuration)
     follower.time += 3000
@@ -72,12 +72,12 @@ struct ConnectionTests {
     #expect(follower.step(.connectionEnded(with: 3)) == [])
     #expect(follower.engine == before)
 
-    var leader = Fixture.leader(configuration: Self.patient.withoutPreVote)
+    var leader = Fixture.leader(configuration: Self.slow.withoutPreVote)
     let leading = leader.engine
     for peer in [1, 2] as [NodeID] { #expect(leader.step(.connectionEnded(with: peer)) == []) }
     #expect(leader.engine == leading)
 
-    var candidate = Fixture.candidate(configuration: Self.patient.withoutPreVote)
+    var candidate = Fixture.candidate(configuration: Self.slow.withoutPreVote)
     let campaigning = candidate.engine
     for peer in [1, 2] as [NodeID] { #expect(candidate.step(.connectionEnded(with: peer)) == []) }
     #expect(candidate.engine == campaigning)
@@ -117,15 +117,15 @@ struct ConnectionTests {
 
   @Test("A node that lets others stand first, or would not ask first, does not hurry")
   func unhurried() {
-    var reluctant = Self.patient
+    var reluctant = Self.slow
     reluctant.electionPriority = .reluctant
-    var never = Self.patient
+    var never = Self.slow
     never.electionPriority = .never
-    var unelected = Self.patient
+    var unelected = Self.slow
     unelected.isElectionEnabled = false
-    var timeless = Self.patient
+    var timeless = Self.slow
     timeless.isTickEnabled = false
-    let configurations = [reluctant, never, unelected, timeless, Self.patient.withoutPreVote]
+    let configurations = [reluctant, never, unelected, timeless, Self.slow.withoutPreVote]
     for configuration in configurations {
       var follower = Self.follower(configuration: configuration)
       let due = follower.engine.deadline
@@ -153,10 +153,10 @@ struct ConnectionTests {
 
   @Test("A learner and a witness do not campaign")
   func withoutCandidacy() {
-    var witnessing = Self.patient
+    var witnessing = Self.slow
     witnessing.role = .witness
     for (membership, configuration) in [
-      (.voters(2, 3, learners: [1]), Self.patient),
+      (.voters(2, 3, learners: [1]), Self.slow),
       (.withWitness(1, voters: [1, 2, 3]), witnessing),
     ] as [(Membership, EngineConfiguration)] {
       var member = Self.follower(of: membership, configuration: configuration)

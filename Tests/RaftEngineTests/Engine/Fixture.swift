@@ -339,8 +339,8 @@ extension EngineConfiguration {
 }
 
 extension ReadOptions {
-  static let readIndex = ReadOptions(ageMax: nil, isAsking: true, timeout: 300 * milliseconds)
-  static let lease = ReadOptions(ageMax: .max, isAsking: true, timeout: 300 * milliseconds)
+  static let readIndex = ReadOptions(ageMax: nil, requestsQuorum: true, timeout: 300 * milliseconds)
+  static let lease = ReadOptions(ageMax: .max, requestsQuorum: true, timeout: 300 * milliseconds)
 }
 
 /// Nanoseconds in a millisecond.

@@ -168,15 +168,16 @@ struct LeaseTests {
     var leader = self.idleLeader()
     _ = leader.acknowledge(2)
     leader.time += 20
-    let young = ReadOptions(ageMax: 30 * milliseconds, isAsking: false, timeout: 0)
+    let young = ReadOptions(ageMax: 30 * milliseconds, requestsQuorum: false, timeout: 0)
     let end = leader.now.advanced(byNanoseconds: 10 * milliseconds)
     #expect(self.ask(&leader, young).responses == [.readable(from: Self.own.at(1), while: end)])
     leader.time += 10
     #expect(self.ask(&leader, young).responses == [.readRejected(.noQuorum(responders: [1]))])
-    let patient = ReadOptions(
-      ageMax: 30 * milliseconds, isAsking: false, timeout: 100 * milliseconds)
-    #expect(self.ask(&leader, patient) == [])
-    let asking = ReadOptions(ageMax: 30 * milliseconds, isAsking: true, timeout: 100 * milliseconds)
+    let slow = ReadOptions(
+      ageMax: 30 * milliseconds, requestsQuorum: false, timeout: 100 * milliseconds)
+    #expect(self.ask(&leader, slow) == [])
+    let asking = ReadOptions(
+      ageMax: 30 * milliseconds, requestsQuorum: true, timeout: 100 * milliseconds)
     #expect(self.ask(&leader, asking).count == 2)
   }
 

@@ -191,7 +191,7 @@ struct MaintenanceTests {
 
   // MARK: Removal
 
-  @Test("A refusal to a node that is no member says which membership leaves it out")
+  @Test("A rejection of a node that is no member says which membership leaves it out")
   func rejectionNamesMembership() throws {
     var voter = Fixture.follower(of: .voters(1, 2))
     let response = try #require(voter.askVote(.led(1, by: 3), last: nil).responses.firstVote)

@@ -131,15 +131,6 @@ struct TidyTests {
     #expect(Self.impurity(of: file.code[0], in: file) == nil)
   }
 
-  @Test("ARCHITECTURE.md names every target")
-  func architectureNamesTargets() throws {
-    guard SourceTree.exists("ARCHITECTURE.md") else { return }
-    let map = try SourceTree.text(of: "ARCHITECTURE.md")
-    for target in try Self.targets().keys {
-      #expect(map.contains(target), "ARCHITECTURE.md does not say what \(target) is for")
-    }
-  }
-
   /// What of a line of the engine depends on more than its inputs; `nil` if nothing does.
   private static func impurity(of line: String, in file: SourceFile) -> String? {
     let words = SourceWords(line)
@@ -187,7 +178,7 @@ struct TidyTests {
 
   private static let directories = ["Sources", "Tools", "Examples/SensorFleet", "Tests"]
 
-  private static func swift() throws -> [SourceFile] {
+  static func swift() throws -> [SourceFile] {
     try self.directories.flatMap { try SourceTree.files(in: $0) }
   }
 

@@ -10,7 +10,7 @@ import Testing
 
 @Suite("What becomes of a message that is sent", .realTime, .serialized)
 struct ConnectionTests {
-  private static let limit = Duration.seconds(5).patient
+  private static let limit = Duration.seconds(5).scaled
 
   private static func vote(_ connection: any PeerConnection) async throws(TransportError)
     -> VoteResponse

@@ -11,7 +11,7 @@ import Testing
 @Suite("Sending snapshots in pieces", .realTime, .serialized)
 struct SnapshotSendingTests {
   private static let content = (0..<10_000).map { UInt8(truncatingIfNeeded: $0 &* 7) }
-  private static let limit = Duration.seconds(120).patient
+  private static let limit = Duration.seconds(120).scaled
 
   /// What becomes of a message.
   private enum Fate {

@@ -60,11 +60,11 @@ private struct SimulatedStores: FailingStoreFactory {
     return server
   }
 
-  func openStores(at index: NodeServer) -> StorePair {
-    StorePair(log: SimulatedLogStore(index), snapshots: SimulatedSnapshotStore(index))
+  func openStores(at location: NodeServer) -> StorePair {
+    StorePair(log: SimulatedLogStore(location), snapshots: SimulatedSnapshotStore(location))
   }
 
-  func removePlace(_ index: NodeServer) {}
+  func removePlace(_ location: NodeServer) {}
 
   func breakDevice(of location: NodeServer) {
     location.disk.failsNextFlush = true

@@ -50,7 +50,7 @@ struct RecordedRunTests {
     for node in nodes {
       try await node.wait(
         for: WaitCondition("applied its first entries") { $0.applied != nil },
-        within: .seconds(20).patient)
+        within: .seconds(20).scaled)
     }
     let recordings = try nodes.map { try $0.flightRecording() }
     for node in nodes { await node.shutdown() }

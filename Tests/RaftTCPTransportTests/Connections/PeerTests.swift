@@ -145,7 +145,7 @@ struct PeerTests {
       for _ in 0..<3 {
         await #expect(throws: TransportError.unsupported("messages of the kind readIndex")) {
           try await staged.connection.readBarrier(
-            ReadBarrierRequest(), contact: Sample.contact, within: .seconds(20).patient)
+            ReadBarrierRequest(), contact: Sample.contact, within: .seconds(20).scaled)
         }
         try await staged.vote()
       }
@@ -172,7 +172,7 @@ struct PeerTests {
       func ask(_ acceptsLease: Bool) async throws -> ReadBarrierResponse {
         try await staged.connection.readBarrier(
           ReadBarrierRequest(acceptsLease: acceptsLease), contact: Sample.contact,
-          within: .seconds(20).patient)
+          within: .seconds(20).scaled)
       }
       let received = [try await ask(false), try await ask(true), try await ask(false)]
       #expect(received == [.granted(barrier), .notLeader(Sample.vote), .unconfirmed])

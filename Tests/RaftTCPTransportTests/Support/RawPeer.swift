@@ -13,7 +13,7 @@ struct RawPeer {
   /// Connects without a word.
   init(to port: RaftPort, on loop: EventLoop) async throws {
     self.connection = try await AsyncConnection.connect(
-      to: try SocketAddress(parsing: port.address), on: loop, within: .seconds(10).patient)
+      to: try SocketAddress(parsing: port.address), on: loop, within: .seconds(10).scaled)
   }
 
   /// Connects and comes to speak frames.

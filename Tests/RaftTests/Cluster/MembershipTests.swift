@@ -143,7 +143,7 @@ struct MembershipTests {
         try await group.waitForAll()
       }
       for node in nodes {
-        try await node.wait(for: .anyLeader, within: .seconds(20).patient)
+        try await node.wait(for: .anyLeader, within: .seconds(20).scaled)
         #expect(node.metrics.cluster == id)
       }
     }

@@ -84,7 +84,7 @@ struct ReadingBackTests {
         return writer.bytes
       }
     }
-    let released = try await SnapshotEncoding.checking(writesReleasedForm: true) {
+    let released = try await SnapshotEncoding.checking(writesLegacyEncoding: true) {
       try CodingFixture.bytes(Int??.some(nil))
     }
     #expect(released == [1, 0xF6])

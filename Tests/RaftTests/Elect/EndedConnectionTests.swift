@@ -5,7 +5,7 @@ import Testing
 @Suite("Ended connections of nodes", .timeLimit(.minutes(5)))
 struct EndedConnectionTests {
   /// An election timeout that no test waits for.
-  private static let patient: Configuration = {
+  private static let slow: Configuration = {
     var configuration = TestCluster.configuration
     configuration.electionTimeoutMin = .seconds(30)
     configuration.electionTimeoutMax = .seconds(60)
@@ -14,7 +14,7 @@ struct EndedConnectionTests {
 
   @Test("Followers whose connections to the leader ended elect another before their timeout")
   func replaced() async throws {
-    try await withLeader(of: [1, 2, 3], Self.patient) { cluster, leader in
+    try await withLeader(of: [1, 2, 3], Self.slow) { cluster, leader in
       let last = try await leader.write([1])
       let followers = others(than: leader.id)
       for id in followers { try await cluster.node(id).until(.applied(atLeast: last)) }
@@ -29,7 +29,7 @@ struct EndedConnectionTests {
 
   @Test("A healthy leader stays, whatever connections end")
   func stays() async throws {
-    try await withLeader(of: [1, 2, 3], Self.patient) { cluster, leader in
+    try await withLeader(of: [1, 2, 3], Self.slow) { cluster, leader in
       let term = leader.metrics.term
       for value in 1...20 as ClosedRange<UInt8> {
         let last = try await leader.write([value])

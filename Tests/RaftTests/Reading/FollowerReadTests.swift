@@ -13,7 +13,7 @@ struct FollowerReadTests {
   }
 
   /// Enough time for an election, or for a busy machine.
-  private static func patient(_ configuration: Configuration) -> Configuration {
+  private static func slow(_ configuration: Configuration) -> Configuration {
     var configuration = configuration
     configuration.readTimeout = TestCluster.limit
     configuration.isHandoverAtShutdownEnabled = false
@@ -53,7 +53,7 @@ struct FollowerReadTests {
         return response
       }
     }
-    try await withCluster(Self.patient(TestCluster.steady), through: slowly) { cluster in
+    try await withCluster(Self.slow(TestCluster.steady), through: slowly) { cluster in
       let leader = try await cluster.form([1, 2, 3])
       let follower = cluster.node(others(than: leader.id)[0])
       _ = try await leader.write([1])
@@ -80,7 +80,7 @@ struct FollowerReadTests {
 
   @Test("A read follows the next leader")
   func nextLeader() async throws {
-    try await withCluster(Self.patient(TestCluster.configuration)) { cluster in
+    try await withCluster(Self.slow(TestCluster.configuration)) { cluster in
       let leader = try await cluster.form([1, 2, 3])
       _ = try await leader.write([1])
       await cluster.stop(leader.id)
@@ -128,7 +128,7 @@ struct FollowerReadTests {
         throw .unsupported("reads of followers")
       }
     }
-    try await withCluster(Self.patient(TestCluster.steady), through: never) { cluster in
+    try await withCluster(Self.slow(TestCluster.steady), through: never) { cluster in
       let leader = try await cluster.form([1, 2, 3])
       _ = try await leader.write([1])
       for id in others(than: leader.id) {
@@ -176,7 +176,7 @@ struct FollowerReadTests {
   @available(macOS 26, *)
   @Test("A witness has nothing to read, and a stopped node says that it has stopped")
   func noState() async throws {
-    try await withLeader(of: [1, 2], Self.patient(TestCluster.configuration)) { cluster, leader in
+    try await withLeader(of: [1, 2], Self.slow(TestCluster.configuration)) { cluster, leader in
       let witness = try cluster.start(3, as: .witness)
       try await leader.addLearner(TestCluster.witness(3))
       for consistency in [ReadConsistency.linearizable, .linearizable(.lease), .local] {

@@ -13,7 +13,7 @@ struct WaitingReadsTests {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
       let read = LinearizableRead(
-        options: ReadOptions(ageMax: acceptsLease ? .max : nil, isAsking: true, timeout: 1),
+        options: ReadOptions(ageMax: acceptsLease ? .max : nil, requestsQuorum: true, timeout: 1),
         deadline: Instant(nanoseconds: deadline), reply: continuation)
       body(read)
       read.fail(.witness)
@@ -104,13 +104,14 @@ struct WaitingReadsTests {
 
   @Test("The lease is enough for a request if it is for all of its reads")
   func lease() async {
-    await Self.withRead(until: 10, acceptsLease: true) { patient in
+    await Self.withRead(until: 10, acceptsLease: true) { slow in
       var reads = WaitingReads()
-      reads.add(patient)
+      reads.add(slow)
       #expect(reads.ask(Self.leadership, at: Instant(nanoseconds: 0))?.request.acceptsLease == true)
       let strict = LinearizableRead(
-        options: ReadOptions(ageMax: nil, isAsking: true, timeout: 1), deadline: patient.deadline,
-        reply: patient.reply)
+        options: ReadOptions(ageMax: nil, requestsQuorum: true, timeout: 1),
+        deadline: slow.deadline,
+        reply: slow.reply)
       reads.add(strict)
       let next = LeaderID(term: 3, node: 1)
       #expect(reads.ask(next, at: Instant(nanoseconds: 0))?.request.acceptsLease == false)

@@ -69,7 +69,7 @@ struct EngineRun {
       let requestID = cluster.ask()
       try cluster.deliver(
         leader,
-        .readRequested(ReadOptions(ageMax: age, isAsking: true, timeout: timeout), requestID))
+        .readRequested(ReadOptions(ageMax: age, requestsQuorum: true, timeout: timeout), requestID))
     }
   }
 

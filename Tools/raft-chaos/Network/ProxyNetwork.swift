@@ -13,7 +13,7 @@ final class ProxyNetwork: Network {
   let explanation: String
   private let relay: Relay
   private struct State {
-    var indices: [Int: NetworkLocation] = [:]
+    var locations: [Int: NetworkLocation] = [:]
     var relays: [DirectedLink: [(from: UInt16, to: UInt16)]] = [:]
   }
   private let state = Guarded(State())
@@ -28,17 +28,17 @@ final class ProxyNetwork: Network {
 
   func add(_ server: Int) async throws(Failure) -> NetworkLocation {
     let location = NetworkLocation(api: try .freePort(), raft: try .freePort())
-    for (other, theirs) in self.state.withLock({ $0.indices }) where other != server {
+    for (other, theirs) in self.state.withLock({ $0.locations }) where other != server {
       try self.open(DirectedLink(from: server, to: other), theirs)
       try self.open(DirectedLink(from: other, to: server), location)
     }
-    self.state.withLock { $0.indices[server] = location }
+    self.state.withLock { $0.locations[server] = location }
     return location
   }
 
-  private func open(_ way: DirectedLink, _ index: NetworkLocation) throws(Failure) {
+  private func open(_ way: DirectedLink, _ location: NetworkLocation) throws(Failure) {
     var pairs: [(from: UInt16, to: UInt16)] = []
-    for port in [index.raft.port, index.api.port] {
+    for port in [location.raft.port, location.api.port] {
       pairs.append((port, try self.relay.listen(for: way, to: port)))
     }
     self.state.withLock { $0.relays[way] = pairs }
@@ -46,7 +46,7 @@ final class ProxyNetwork: Network {
 
   func remove(_ server: Int) async {
     self.state.withLock { state in
-      state.indices[server] = nil
+      state.locations[server] = nil
       state.relays = state.relays.filter { $0.key.from != server && $0.key.to != server }
     }
     self.relay.stopListening { $0.from == server || $0.to == server }
