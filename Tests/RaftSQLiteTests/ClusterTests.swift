@@ -14,25 +14,19 @@ struct ClusterTests {
   ]
   private static let insert: SQL = "INSERT INTO t DEFAULT VALUES"
 
-  private static func start(
-    _ name: String, at index: Int, _ site: BackupSite, restoring backup: String? = nil
-  ) async throws -> RaftServer<SQLMachine> {
-    try await site.start(
-      SQLMachine(in: site.directory(name, at: index)), in: name, at: index, of: 3
-    ) {
-      $0.configuration.snapshotAfter = 5
-      $0.configuration.entriesKept = 0
-      $0.configuration.purgeBatch = 1
-      $0.restore = backup
-    }.server
-  }
-
   private static func cluster(_ name: String, _ site: BackupSite, restoring backup: String? = nil)
     async throws -> [RaftServer<SQLMachine>]
   {
     var servers: [RaftServer<SQLMachine>] = []
     for index in 0..<3 {
-      servers.append(try await Self.start(name, at: index, site, restoring: backup))
+      let machine = SQLMachine(in: site.directory(name, at: index))
+      let started = try await site.start(machine, in: name, at: index, of: 3) {
+        $0.configuration.snapshotAfter = 5
+        $0.configuration.entriesKept = 0
+        $0.configuration.purgeBatch = 1
+        $0.restore = backup
+      }
+      servers.append(started.server)
     }
     for server in servers { try await server.waitUntilReady(within: Self.limit) }
     return servers

@@ -11,23 +11,11 @@ struct BackupFormatTests {
     let meta: SnapshotMeta
     let content: [UInt8]
 
-    func read() -> any SnapshotReader { Pieces(self.content) }
+    func read() -> any SnapshotReader { PieceReader(self.content, size: 100_003) }
   }
 
-  private final class Pieces: SnapshotReader, @unchecked Sendable {
-    private var rest: ArraySlice<UInt8>
-
-    init(_ bytes: [UInt8]) { self.rest = bytes[...] }
-
-    func next() -> [UInt8]? {
-      defer { self.rest = self.rest.dropFirst(100_003) }
-      return self.rest.isEmpty ? nil : Array(self.rest.prefix(100_003))
-    }
-  }
-
-  private static let golden: [UInt8] = {
-    let digits = Array(
-      """
+  private static let golden = [UInt8](
+    hex: """
       f542414b010100007c01000000000000020000000000000008000000000000005461706500000000
       00000000000000000000000000000000000000000000000000000000000000000000000000000000
       0000000000000000000000000000000042de8d34f5534e500100000001000000ad00000000000000
@@ -38,11 +26,7 @@ struct BackupFormatTests {
       00000000000000000000000000000000000000000000000000020000000300000001000000defcea
       80b73f4b36b6f126c4616263030000001800000002000000defcea80cefac543a3c786ae03000000
       00000000990977adf52cbc440100000000000000
-      """.filter(\.isHexDigit))
-    return stride(from: 0, to: digits.count, by: 2).map {
-      UInt8(String(digits[$0..<$0 + 2]), radix: 16) ?? 0
-    }
-  }()
+      """)
 
   private static func source(_ content: [UInt8]) async throws -> BackupSource {
     let membership = try Membership(

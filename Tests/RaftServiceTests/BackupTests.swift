@@ -65,10 +65,9 @@ struct BackupTests {
       for _ in 0..<4 {
         _ = try await server.respondToBackup([UInt8](encoding: Backup.Request.begin(isLocal: true)))
       }
-      let error = await #expect(throws: ClusterError.self) {
+      await site.expect(.overloaded) {
         try await Backup.download(to: site.file, call: server.respondToBackup)
       }
-      #expect(error?.kind == .overloaded)
       await #expect(throws: (any Error).self) { try await server.respondToBackup([0xFF, 1]) }
     }
   }

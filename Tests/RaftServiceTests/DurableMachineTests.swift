@@ -101,11 +101,16 @@ struct DurableMachineTests {
     return (server, end, try #require(store))
   }
 
-  private static func mark(_ server: Server) async throws {
+  private static func mark(_ server: RaftServer<some StateMachine>) async throws {
     try await server.read(within: Self.limit) { _ in }
     let applied = try #require(server.node.metrics.applied)
     server.node.triggers.buildSnapshot()
     try await server.node.wait(for: .snapshot(atLeast: applied.index), within: Self.limit)
+  }
+
+  private static func storageError(of end: Task<Void, any Error>) async throws -> StorageError {
+    do { try await end.value } catch NodeFailure.storage(let error) { return error }
+    throw ClusterError(.invalid, "the server did not stop for its storage")
   }
 
   private static func write(
@@ -159,12 +164,7 @@ struct DurableMachineTests {
           #expect(
             try await server.write(number, key: "\(number)", within: Self.limit) == number + 1)
         }
-        if run > 0 {
-          try await server.read(within: Self.limit) { _ in }
-          let applied = try #require(server.node.metrics.applied)
-          server.node.triggers.buildSnapshot()
-          try await server.node.wait(for: .snapshot(atLeast: applied.index), within: Self.limit)
-        }
+        if run > 0 { try await Self.mark(server) }
         await site.stopAll()
       }
       #expect(disk.numbers == [0, 1, 2, 3])
@@ -181,10 +181,7 @@ struct DurableMachineTests {
       try await Self.mark(server)
       await site.stopAll()
       let end = try await Self.start(Disk(), at: site).end
-      guard case .failure(NodeFailure.storage(let error)) = await end.result else {
-        Issue.record("the server did not stop for its storage")
-        return
-      }
+      let error = try await Self.storageError(of: end)
       #expect(error.kind == .corrupted && error.message.contains("was synced through"))
     }
   }
@@ -198,10 +195,7 @@ struct DurableMachineTests {
         await site.stopAll()
       }
       let end = try await site.start(Numbers(disk: disks[1]), in: "one").end
-      guard case .failure(NodeFailure.storage(let error)) = await end.result else {
-        Issue.record("the server did not stop for its storage")
-        return
-      }
+      let error = try await Self.storageError(of: end)
       #expect(error.kind == .foreign)
     }
   }

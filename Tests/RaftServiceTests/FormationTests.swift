@@ -15,10 +15,7 @@ struct FormationTests {
       for index in [3, 2, 0] { try await group.start(index) }
       try await group.expect(0, isNotReady: "waiting for peers: \(group.addresses[1])")
       #expect(try group[0].liveness.passes)
-      let error = await #expect(throws: ClusterError.self) {
-        try await group[0].write(1, within: .milliseconds(50))
-      }
-      #expect(error?.kind == .unavailable)
+      await group.expect(.unavailable) { try await group[0].write(1, within: .milliseconds(50)) }
 
       try await group.start(1)
       for index in 0...3 {

@@ -39,16 +39,6 @@ struct GroupRecoveryTests {
       within: Self.limit)
   }
 
-  private static func corrupt(_ text: String, at id: Int, _ hosts: HostGroup) throws {
-    let (files, logs) = (SystemFileSystem(), "\(hosts.directory)/\(id)/groups/log")
-    for path in try files.names(in: logs).map({ "\(logs)/\($0)" }) {
-      var bytes = try files.readFile(at: path)
-      guard let range = bytes.firstRange(of: text.utf8) else { continue }
-      bytes[range.lowerBound] ^= 1
-      try files.replaceFile(at: path, with: bytes)
-    }
-  }
-
   @Test("The survivor's unapplied entries and keys are kept, and a local backup counts them")
   func survivor() async throws {
     try await HostGroup.with(5) {
@@ -161,7 +151,7 @@ struct GroupRecoveryTests {
       try await hosts[1].group("a").backUp(to: path)
       for id in [2, 3] { _ = try await hosts.read("a", at: id) }
       for id in [2, 3] { try await hosts.stop(id) }
-      for id in [2, 3] { try Self.corrupt("to be corrupted", at: id, hosts) }
+      for id in [2, 3] { try hosts.corrupt("to be corrupted", at: id) }
       for id in [2, 3] { try await hosts.start(id) }
       try await PeerGroup.until { hosts.count(ofMessage: "waiting for a majority") == 2 }
       #expect(hosts.count(ofMessage: "rebuilding after corruption") == 0)

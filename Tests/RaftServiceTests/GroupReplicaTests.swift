@@ -1,7 +1,5 @@
 import RaftCluster
-import RaftCommandLine
 import RaftConcurrency
-import RaftServing
 import TestPace
 import Testing
 
@@ -9,32 +7,15 @@ import Testing
 
 @Suite("The replica of a group can be run like a server", .realTime, .timeLimit(.minutes(5)))
 struct GroupReplicaTests {
-  private struct Sum: StateMachine, Codable {
-    var total = 0
-
-    mutating func apply(_ number: Int, in context: ApplyContext) -> Int {
-      self.total += number
-      return self.total
-    }
-  }
-
   private struct WorkError: Error {}
 
   private static let limit = Duration.seconds(30).scaled
 
   /// Runs a single host with the group "g".
   private static func withGroup(
-    _ body: @escaping @Sendable (RaftHost<Sum>, RaftServer<Sum>) async throws -> Void
+    _ body: @escaping @Sendable (RaftHost<Entries>, RaftServer<Entries>) async throws -> Void
   ) async throws {
-    let directory = try TemporaryDirectory(prefix: "raft-replica-tests-")
-    defer { directory.remove() }
-    let address = "\(try ServerLocation(data: "").raft)"
-    let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { _ in
-      Sum()
-    } configure: {
-      $0.server.logger = NodeLogger { _ in }
-    }
-    try await host.run {
+    try await withSingleHost { host in
       try await host.createGroup("g", within: Self.limit)
       try await body(host, host.group("g", within: Self.limit))
     }
@@ -65,7 +46,7 @@ struct GroupReplicaTests {
       running.cancel()
       try await running.value
       await #expect(throws: WorkError.self) { try await group.run { throw WorkError() } }
-      #expect(try await group.write(2, within: Self.limit) == 2)
+      #expect(try await group.write(2, within: Self.limit) == 1)
     }
   }
 

@@ -1,7 +1,5 @@
 import RaftCluster
-import RaftCommandLine
 import RaftConcurrency
-import RaftServing
 import TestPace
 import Testing
 
@@ -77,15 +75,11 @@ struct HostFailureTests {
 
   @Test("Work that outlasts the drain timeout does not hold up the groups")
   func slowWork() async throws {
-    let directory = try TemporaryDirectory(prefix: "raft-host-tests-")
-    defer { directory.remove() }
-    let address = "\(try ServerLocation(data: "").raft)"
-    let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { _ in
+    try await withSingleHost { _ in
       Entries()
     } configure: {
       $0.server.drainTimeout = .milliseconds(50)
-    }
-    try await host.run {
+    } body: { host in
       try await host.createGroup("a", within: Self.limit)
       let node = try await host.group("a", within: Self.limit).node
       await host.shutdown()

@@ -1,4 +1,7 @@
+import RaftCommandLine
 import RaftFileStore
+import RaftFiles
+import RaftServing
 import Testing
 
 @testable import RaftService
@@ -64,12 +67,26 @@ extension HostGroup {
     }
   }
 
+  /// Flips a bit of this text in the log files of a stopped host.
+  func corrupt(_ text: String, at id: Int) throws {
+    let (files, logs) = (SystemFileSystem(), "\(self.directory)/\(id)/groups/log")
+    for path in try files.names(in: logs).map({ "\(logs)/\($0)" }) {
+      var bytes = try files.readFile(at: path)
+      guard let range = bytes.firstRange(of: text.utf8) else { continue }
+      bytes[range.lowerBound] ^= 1
+      try files.replaceFile(at: path, with: bytes)
+    }
+  }
+
   func untilWellAndQuiescent(sourceLocation: SourceLocation = #_sourceLocation) async throws {
     try await self.until(sourceLocation: sourceLocation) {
       $0.allSatisfy { $0.readiness.passes && $0.problemCount == 0 && $0.awakeCount == 0 }
     }
   }
+}
 
+extension ServerCluster {
+  /// Expects that the body throws a `ClusterError` of this kind.
   func expect(
     _ kind: ClusterError.Kind, sourceLocation: SourceLocation = #_sourceLocation,
     _ body: () async throws -> Void
@@ -79,4 +96,18 @@ extension HostGroup {
     }
     #expect(error?.kind == kind, sourceLocation: sourceLocation)
   }
+}
+
+/// Runs the body as the work of a single host, which shuts down after it.
+func withSingleHost(
+  _ machine: @escaping @Sendable (HostedReplica) throws -> Entries = { _ in Entries() },
+  configure: (inout RaftHostOptions) -> Void = { $0.server.logger = NodeLogger { _ in } },
+  body: @escaping @Sendable (RaftHost<Entries>) async throws -> Void
+) async throws {
+  let directory = try TemporaryDirectory(prefix: "raft-host-tests-")
+  defer { directory.remove() }
+  let address = "\(try ServerLocation(data: "").raft)"
+  let host = try await RaftHost(
+    at: address, in: directory.path, peers: [address], machine: machine, configure: configure)
+  try await host.run { try await body(host) }
 }

@@ -1,8 +1,6 @@
 import RaftCluster
-import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
-import RaftServing
 import TestPace
 import Testing
 
@@ -52,11 +50,12 @@ struct HostRetryTests {
   @Test("A founder whose machine cannot be made at first starts its group, and is logged once")
   func notCreated() async throws {
     let (attempts, errors) = (Guarded(0), Guarded(0))
-    try await Self.withHost { _ in
+    try await withSingleHost { _ in
       let attempt = attempts.withLock { exchange(&$0, with: $0 + 1) }
       if attempt < 3 { throw CancellationError() }
-    } log: { record in
-      if record.level == .error { errors.withLock { $0 += 1 } }
+      return Entries()
+    } configure: {
+      $0.server.logger = NodeLogger { if $0.level == .error { errors.withLock { $0 += 1 } } }
     } body: { host in
       try await host.createGroup("a", within: Self.limit)
       try await PeerGroup.until { (try? await host.group("a")) != nil }
@@ -83,10 +82,11 @@ struct HostRetryTests {
   @Test("Files that cannot be removed with their replica are removed later")
   func leftovers() async throws {
     let (files, directory) = (SystemFileSystem(), Promise<String>())
-    try await Self.withHost { replica in
+    try await withSingleHost { replica in
       // A file in the place of the replica's directory cannot be listed.
       directory.fulfill(FilePath.parent(of: replica.directory))
       try files.replaceFile(at: FilePath.parent(of: replica.directory), with: [])
+      return Entries()
     } body: { host in
       try await host.createGroup("a", within: Self.limit)
       let path = await directory.wait()
@@ -117,23 +117,5 @@ struct HostRetryTests {
       #expect(pauses(.storage(StorageError(kind, ""))).isEmpty)
     }
     #expect(pauses(.shutdown).isEmpty)
-  }
-
-  /// Runs a single host, which calls `prepare` before it makes a machine.
-  private static func withHost(
-    _ prepare: @escaping @Sendable (HostedReplica) throws -> Void,
-    log: @escaping @Sendable (NodeLogger.Record) -> Void = { _ in },
-    body: @escaping @Sendable (RaftHost<Entries>) async throws -> Void
-  ) async throws {
-    let directory = try TemporaryDirectory(prefix: "raft-host-tests-")
-    defer { directory.remove() }
-    let address = "\(try ServerLocation(data: "").raft)"
-    let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { replica in
-      try prepare(replica)
-      return Entries()
-    } configure: {
-      $0.server.logger = NodeLogger { log($0) }
-    }
-    try await host.run { try await body(host) }
   }
 }

@@ -1,7 +1,6 @@
 import RaftCluster
 import RaftConcurrency
 import RaftFileStore
-import RaftFiles
 import RaftServing
 import RaftTCPTransport
 import TestPace
@@ -238,13 +237,7 @@ struct HostTests {
       try await hosts.write(1, to: "a", at: 3, key: "to be corrupted")
       try await hosts.write(2, to: "b", at: 3)
       try await hosts.stop(3)
-      let (files, logs) = (SystemFileSystem(), "\(hosts.directory)/3/groups/log")
-      for path in try files.names(in: logs).map({ "\(logs)/\($0)" }) {
-        var bytes = try files.readFile(at: path)
-        guard let range = bytes.firstRange(of: "to be corrupted".utf8) else { continue }
-        bytes[range.lowerBound] ^= 1
-        try files.replaceFile(at: path, with: bytes)
-      }
+      try hosts.corrupt("to be corrupted", at: 3)
       try await hosts.start(3)
       #expect(try await hosts.read("b", at: 3) == [2])
       try await PeerGroup.until { (try? await hosts.read("a", at: 3)) == [1] }

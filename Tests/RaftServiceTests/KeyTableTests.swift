@@ -13,12 +13,7 @@ struct KeyTableTests {
     .init(expiry: .init(time: time, index: index ?? time), fingerprint: 7, response: response)
   }
 
-  private static func bytes(_ text: String) -> [UInt8] {
-    let digits = text.compactMap(\.hexDigitValue)
-    return stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] << 4 | digits[$0 + 1]) }
-  }
-
-  private static func meta() throws -> SnapshotMeta {
+  static func meta() throws -> SnapshotMeta {
     var terms = Membership.Terms()
     terms.allowEnvelopes()
     let position = LogID(term: 1, node: 1, index: 9)
@@ -27,20 +22,21 @@ struct KeyTableTests {
       lastLogID: position, membership: LoggedMembership(logID: position, membership: membership))
   }
 
-  private static func stored(_ write: (SnapshotSink) async throws -> Void) async throws -> [UInt8] {
+  static func stored(_ write: (SnapshotSink) async throws -> Void) async throws
+    -> any SnapshotReader
+  {
     let writer = try await MemorySnapshotStore().begin(Self.meta())
     try await write(SnapshotSink(writer))
-    return try await writer.commit().read().readToEnd().bytes
+    return try await writer.commit().read()
   }
 
   private static func bytes(of state: ServiceState) async throws -> [UInt8] {
-    try await Self.stored(ServiceState.Frozen(state: state, machine: RecordingMachine()).write)
+    let frozen = ServiceState.Frozen(state: state, machine: RecordingMachine())
+    return try await Self.stored(frozen.write).readToEnd().bytes
   }
 
   private static func state(_ bytes: [UInt8]) async throws -> ServiceState {
-    let writer = try await MemorySnapshotStore().begin(Self.meta())
-    try await writer.write(bytes)
-    return try await ServiceState.read(from: Self.meta(), writer.commit().read()).state
+    try await ServiceState.read(from: Self.meta(), Self.stored { try await $0.write(bytes) }).state
   }
 
   @Test(
@@ -103,7 +99,7 @@ struct KeyTableTests {
     state.keys.removeExpired(atMost: .max)
     #expect(state.keys.byteCount == 0)
 
-    let read = try await Self.state(Self.stored(frozen.write)).keys
+    let read = try await Self.state(Self.stored(frozen.write).readToEnd().bytes).keys
     #expect(read.count == count && read.record(of: key(1), at: .epoch) != nil)
   }
 
@@ -129,12 +125,12 @@ struct KeyTableTests {
     let (state, long) = (ServiceState(), String(repeating: "k", count: 37))
     let locks = try await Self.bytes(of: state).dropFirst(9).dropLast(4)
     let golden =
-      Self.bytes("f69d454e564c50c1 02 03000000") + locks
-      + Self.bytes(
-        """
-        32000000 11000000 ff a0024fd10b1611f45208a3c5e47d8b1b
-        0500000000000000 0600000000000000 0700000000000000 01000000 01 00000000
-        """)
+      [UInt8](hex: "f69d454e564c50c1 02 03000000") + locks
+      + [UInt8](
+        hex: """
+          32000000 11000000 ff a0024fd10b1611f45208a3c5e47d8b1b
+          0500000000000000 0600000000000000 0700000000000000 01000000 01 00000000
+          """)
     state.keys.keysMax = 3
     state.keys.add(Self.record(until: 5, index: 6), for: long)
     #expect(try await Self.bytes(of: state) == golden)
@@ -153,17 +149,17 @@ struct KeyTableTests {
     ])
   func digest(length: Int, hash: String) {
     let key = [UInt8](repeating: UInt8(ascii: "k"), count: length)
-    #expect(key.withUnsafeBytes(KeyDigest.of) == Self.bytes("ff" + hash))
+    #expect(key.withUnsafeBytes(KeyDigest.of) == [UInt8](hex: "ff" + hash))
   }
 
   @Test("An envelope with a limit has flag 8, which needs a key and a limit in range")
   func envelope() throws {
     func bytes(flags: String, limit: String) -> [UInt8] {
-      Self.bytes(
-        """
-        f69d454e564c50c1 \(flags) 0100000000000000 0200000000000000
-        01000000 6b 0300000000000000 0400000000000000 \(limit)
-        """)
+      [UInt8](
+        hex: """
+          f69d454e564c50c1 \(flags) 0100000000000000 0200000000000000
+          01000000 6b 0300000000000000 0400000000000000 \(limit)
+          """)
     }
     let envelope = WriteEnvelope(
       origin: 1, serial: 2, key: .init(text: "k", fingerprint: 3, lifetime: 4, keysMax: 5))
@@ -183,7 +179,7 @@ struct KeyTableTests {
     enum Plain: Error { case no }
     func check<Value>(_ value: Value, _ golden: String) throws {
       let coder = ResponseCoder<Value>.make()
-      var (writer, reader) = (PayloadWriter(), PayloadReader(Self.bytes(golden)))
+      var (writer, reader) = (PayloadWriter(), PayloadReader([UInt8](hex: golden)))
       #expect(coder.encode(value, &writer) && writer.bytes == reader.bytes)
       #expect(try coder.decode(&reader).map { "\($0 as Any)" } == "\(value as Any)")
     }

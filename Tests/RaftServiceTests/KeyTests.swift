@@ -97,10 +97,9 @@ struct KeyTests {
         try await group[index].write(index, key: "\(index)", within: Self.limit)
       }
       for index in 0...2 {
-        let error = await #expect(throws: ClusterError.self) {
+        await group.expect(.overloaded) {
           try await group[index].write(3, key: "3", within: Self.limit)
         }
-        #expect(error?.kind == .overloaded)
         #expect(try await group[index].write(0, key: "0", within: Self.limit) == 1)
         let text = try await group[index].prometheusText
         for line in ["keys 3", "keys_max 3", "keys_used_percent 100"] {
@@ -109,8 +108,7 @@ struct KeyTests {
       }
       try await group.stop(2)
       try await group.start(2) { $0.keyCountMax = 0 }
-      let error = await #expect(throws: ClusterError.self) { try await group[2].write(3, key: "3") }
-      #expect(error?.kind == .unsupported)
+      await group.expect(.unsupported) { try await group[2].write(3, key: "3") }
       try await group.stop(2)
       try await group.start(2) { $0.keyCountMax = .max }
       try await group[2].read(within: Self.limit) { _ in }
@@ -151,10 +149,7 @@ struct KeyTests {
       try await PeerGroup.until { keys.hasConfirmed(3) }
       try await group.stop(2)
       try await group[0].write(0, key: "0", within: Self.limit)
-      let error = await #expect(throws: ClusterError.self) {
-        try await group[0].write(1, key: "1", within: Self.limit)
-      }
-      #expect(error?.kind == .overloaded)
+      await group.expect(.overloaded) { try await group[0].write(1, key: "1", within: Self.limit) }
     }
   }
 

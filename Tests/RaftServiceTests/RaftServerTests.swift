@@ -19,19 +19,19 @@ struct RaftServerTests {
     try await body(directory.path)
   }
 
+  private static func open(
+    _ id: NodeID, at address: String = "127.0.0.1:0", in directory: String
+  ) async throws -> RaftServer<RecordingMachine> {
+    try await RaftServer(id: id, machine: RecordingMachine(), at: address, in: directory)
+  }
+
   /// Runs the body beside a server, and shuts it down.
   private static func with(
     _ server: RaftServer<RecordingMachine>,
     _ body: (RaftNode<RecordingMachine>) async throws -> Void
   ) async throws {
     async let end: Void = server.run()
-    do {
-      try await body(server.node)
-    } catch {
-      await server.shutdown()
-      throw error
-    }
-    await server.shutdown()
+    try await withCleanup({ try await body(server.node) }, cleanup: { await server.shutdown() })
     try await end
   }
 
@@ -167,14 +167,11 @@ struct RaftServerTests {
   @Test("If its port is in use, its directory is free again")
   func rejected() async throws {
     try await Self.withDirectory { directory in
-      let first = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: "\(directory)/1")
+      let first = try await Self.open(1, in: "\(directory)/1")
       await #expect(throws: (any Error).self) {
-        _ = try await RaftServer(
-          id: 2, machine: RecordingMachine(), at: first.member.address, in: "\(directory)/2")
+        _ = try await Self.open(2, at: first.member.address, in: "\(directory)/2")
       }
-      let second = try await RaftServer(
-        id: 2, machine: RecordingMachine(), at: "127.0.0.1:0", in: "\(directory)/2")
+      let second = try await Self.open(2, in: "\(directory)/2")
       for server in [first, second] { try await Self.with(server) { _ in } }
     }
   }
@@ -182,12 +179,10 @@ struct RaftServerTests {
   @Test("A server that never ran frees its directory and its port by shutdown()")
   func neverRan() async throws {
     try await Self.withDirectory { directory in
-      let first = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory)
+      let first = try await Self.open(1, in: directory)
       await first.shutdown()
       try await first.run()
-      let second = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: first.member.address, in: directory)
+      let second = try await Self.open(1, at: first.member.address, in: directory)
       #expect(second.member.address == first.member.address)
       await second.shutdown()
     }
@@ -196,13 +191,12 @@ struct RaftServerTests {
   @Test("A server advertises the host name that it was given, not the resolved address")
   func name() async throws {
     try await Self.withDirectory { directory in
-      let server = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: "localhost:0", in: directory)
+      let server = try await Self.open(1, at: "localhost:0", in: directory)
       await server.shutdown()
       #expect(server.member.address.hasPrefix("localhost:"))
       #expect(server.member.address != "localhost:0")
       let error = await #expect(throws: TCPTransportError.self) {
-        _ = try await RaftServer(id: 1, machine: RecordingMachine(), at: "0.0.0.0:0", in: directory)
+        _ = try await Self.open(1, at: "0.0.0.0:0", in: directory)
       }
       #expect(error?.description.contains("advertising") == true)
       let open = try await RaftServer(
@@ -218,8 +212,7 @@ struct RaftServerTests {
   func terminated() async {
     await #expect(processExitsWith: .exitCode(7)) {
       try await Self.withDirectory { directory in
-        let server = try await RaftServer(
-          id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory)
+        let server = try await Self.open(1, in: directory)
         let signals = Task { await terminate() }
         try await server.runUntilTerminated()
         await signals.value
@@ -228,8 +221,7 @@ struct RaftServerTests {
     }
     await #expect(processExitsWith: .signal(SIGTERM)) {
       try await Self.withDirectory { directory in
-        let server = try await RaftServer(
-          id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory)
+        let server = try await Self.open(1, in: directory)
         let signals = Task { await terminate() }
         try await server.runUntilTerminated()
         await signals.value

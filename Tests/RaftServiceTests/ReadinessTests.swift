@@ -42,10 +42,9 @@ struct ReadinessTests {
 
       try await group.stop(2, losingDisk: true)
       let empty = try await group.start(2)
-      let error = await #expect(throws: ClusterError.self) {
-        try await empty.read(.local, within: .milliseconds(300)) { $0.numbers }
+      await group.expect(.unavailable) {
+        _ = try await empty.read(.local, within: .milliseconds(300)) { $0.numbers }
       }
-      #expect(error?.kind == .unavailable)
     }
   }
 
@@ -62,10 +61,7 @@ struct ReadinessTests {
       #expect(result.description.hasSuffix("the servers [3] are not ready"))
       #expect(try await group[1].canStop(3, within: Self.limit).passes)
       try await PeerGroup.until { try group[0].failuresTolerated == 0 }
-      let error = await #expect(throws: ClusterError.self) {
-        try await group[1].canStop(9, within: Self.limit)
-      }
-      #expect(error?.kind == .notFound)
+      await group.expect(.notFound) { _ = try await group[1].canStop(9, within: Self.limit) }
     }
   }
 

@@ -1,17 +1,11 @@
 import Raft
 import RaftCoordination
-import RaftMemoryStore
 import Testing
 
 @testable import RaftCluster
 
 @Suite("Envelopes, idempotency keys and coded values")
 struct ServiceFormatTests {
-  private static func bytes(_ text: String) -> [UInt8] {
-    let digits = text.compactMap(\.hexDigitValue)
-    return stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] << 4 | digits[$0 + 1]) }
-  }
-
   private static func record(until time: UInt64, bytes: Int = 1) -> KeyTable.Record {
     KeyTable.Record(
       expiry: .init(time: time, index: time), fingerprint: 7,
@@ -20,11 +14,11 @@ struct ServiceFormatTests {
 
   @Test("An envelope has the bytes of version 1, and none of its prefixes is one")
   func envelope() throws {
-    let golden = Self.bytes(
-      """
-      f69d454e564c50c1 03 0100000000000000 0200000000000000
-      01000000 6b 0300000000000000 0400000000000000 01000000 6c 0500000000000000
-      """)
+    let golden = [UInt8](
+      hex: """
+        f69d454e564c50c1 03 0100000000000000 0200000000000000
+        01000000 6b 0300000000000000 0400000000000000 01000000 6c 0500000000000000
+        """)
     let envelope = WriteEnvelope(
       origin: 1, serial: 2, key: .init(text: "k", fingerprint: 3, lifetime: 4),
       fence: .init(name: "l", token: 5))
@@ -40,36 +34,26 @@ struct ServiceFormatTests {
 
   @Test("A snapshot of version 1 has its locks and keys before the machine's bytes")
   func snapshot() async throws {
-    let golden = Self.bytes(
-      """
-      f69d454e564c50c1019700000001bf656c6f636b73bf656c6f636b739fbf646e616d65616c677065726d6974
-      730166636c61696d739fbf666e756d62657209656f776e6572616f656c656173651a3b9aca0063656e641a3b
-      9aca0065746f6b656e0affffffff6474696d6500646c6173740aff6474726565bf67656e74726965739fff67
-      686973746f72799fff687265766973696f6e0069666f72676f7474656e00ffff22000000010000006b050000
-      000000000005000000000000000700000000000000010000000100000000ab
-      """)
-    var terms = Membership.Terms()
-    terms.allowEnvelopes()
-    let position = LogID(term: 1, node: 1, index: 9)
-    let membership = try Membership(voters: [Member(id: 1, address: "a")], terms: terms)
-    let meta = SnapshotMeta(
-      lastLogID: position, membership: LoggedMembership(logID: position, membership: membership),
-      timestamp: .epoch)
-    func stored(_ write: (SnapshotSink) async throws -> Void) async throws -> any SnapshotReader {
-      let writer = try await MemorySnapshotStore().begin(meta)
-      try await write(SnapshotSink(writer))
-      return try await writer.commit().read()
-    }
-    let context = ApplyContext(logID: position, timestamp: .epoch)
+    let golden = [UInt8](
+      hex: """
+        f69d454e564c50c1019700000001bf656c6f636b73bf656c6f636b739fbf646e616d65616c677065726d6974
+        730166636c61696d739fbf666e756d62657209656f776e6572616f656c656173651a3b9aca0063656e641a3b
+        9aca0065746f6b656e0affffffff6474696d6500646c6173740aff6474726565bf67656e74726965739fff67
+        686973746f72799fff687265766973696f6e0069666f72676f7474656e00ffff22000000010000006b050000
+        000000000005000000000000000700000000000000010000000100000000ab
+        """)
+    let meta = try KeyTableTests.meta()
+    let context = ApplyContext(logID: meta.lastLogID, timestamp: .epoch)
     var (state, tape) = (ServiceState(), RecordingMachine())
     _ = state.coordination.apply(.acquire(.init("l", by: "o", lease: .seconds(1))), in: context)
     state.keys.add(Self.record(until: 5), for: "k")
     _ = tape.apply([0xAB], in: context)
-    let written = try await stored(ServiceState.Frozen(state: state, machine: tape).write)
+    let written = try await KeyTableTests.stored(
+      ServiceState.Frozen(state: state, machine: tape).write)
     #expect(try await written.readToEnd().bytes == golden)
 
     let (read, rest) = try await ServiceState.read(
-      from: meta, stored { try await $0.write(golden) })
+      from: meta, KeyTableTests.stored { try await $0.write(golden) })
     #expect(read.coordination.holders(of: "l", at: .epoch).map(\.owner) == ["o"])
     #expect(read.keys.record(of: "k", at: .epoch)?.response == [1])
     #expect(try await rest.readToEnd().bytes == [0xAB])
@@ -106,5 +90,12 @@ struct ServiceFormatTests {
     try check(ClusterError(.keyReused, "text"))
     #expect([UInt8](encoding: NodeID(7)) == [UInt8](encoding: UInt64(7)))
     #expect(throws: DecodingError.self) { try [UInt8](encoding: "x").decoded(as: ClusterID.self) }
+  }
+}
+
+extension [UInt8] {
+  init(hex: String) {
+    let digits = hex.compactMap(\.hexDigitValue)
+    self = stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] << 4 | digits[$0 + 1]) }
   }
 }

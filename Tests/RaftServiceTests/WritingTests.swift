@@ -158,10 +158,7 @@ struct WritingTests {
       }
       try await group[1].withLock("a", lease: Self.limit) { lock in
         #expect(lock.token > former.token)
-        let error = await #expect(throws: ClusterError.self) {
-          try await former.write(2, within: Self.limit)
-        }
-        #expect(error?.kind == .lockLost)
+        await group.expect(.lockLost) { try await former.write(2, within: Self.limit) }
         let response = try await lock.write(3, within: Self.limit)
         #expect(response == 2)
       }
