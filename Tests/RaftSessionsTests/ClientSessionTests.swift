@@ -1,4 +1,5 @@
 import Raft
+import RaftConcurrency
 import RaftSessions
 import RaftStoreTesting
 import TestNodes
@@ -86,34 +87,25 @@ struct ClientSessionTests {
 
   @Test("Servers that name each other as the leader are not flooded")
   func circularHints() async throws {
-    let requests = Counter()
+    let requests = Guarded(0)
     let session = ClientSession<Sum> { id, _ throws(WriteError) in
-      _ = await requests.next()
+      requests.withLock { $0 += 1 }
       throw .notLeader(LeaderHint(id: id == 1 ? 2 : 1, member: nil))
     }
     await #expect(throws: SessionError.self) { try await session.write(1, within: .seconds(1)) }
-    #expect(await requests.next() < 100)
+    #expect(requests.withLock { $0 } < 99)
   }
 
   @Test("An expired session is replaced, unless its command may have taken effect")
   func expired() async throws {
-    let opened = Counter()
+    let next = Guarded<UInt64>(1)
     let session = ClientSession<Sum> { _, command throws(WriteError) in
       switch command {
-      case .open: return .opened(SessionID(await opened.next()))
+      case .open: return .opened(SessionID(next.withLock { exchange(&$0, with: $0 + 1) }))
       case .once(let step, let location) where location.session == SessionID(2): return .done(step)
       default: return .refused(.unknownSession)
       }
     }
     #expect(try await session.write(7, within: .seconds(5)) == 7)
-  }
-
-  private actor Counter {
-    private var value: UInt64 = 0
-
-    func next() -> UInt64 {
-      self.value += 1
-      return self.value
-    }
   }
 }

@@ -6,6 +6,8 @@ import RaftSessions
 struct Replica<Machine: SynchronousStateMachine> where Machine.Response: Codable {
   var machine: SessionMachine<Machine>
   var featureLevel = 3
+  /// The time of the log, in nanoseconds.
+  var now: UInt64 = 1
   private var index: UInt64 = 0
 
   /// Opens the sessions 1 through `sessions`.
@@ -29,7 +31,7 @@ struct Replica<Machine: SynchronousStateMachine> where Machine.Response: Codable
       SessionMachine<Machine>.decode(PayloadReader(bytes)),
       in: ApplyContext(
         logID: LogID(term: 1, node: 1, index: LogIndex(self.index)),
-        timestamp: Timestamp(nanoseconds: 1), version: 1, featureLevel: self.featureLevel))
+        timestamp: Timestamp(nanoseconds: self.now), version: 1, featureLevel: self.featureLevel))
   }
 
   /// Applies a command of a session; returns `nil` if it gets the machine's response.
@@ -45,8 +47,8 @@ struct Replica<Machine: SynchronousStateMachine> where Machine.Response: Codable
     return rejection
   }
 
-  /// Restores a snapshot of the machine, or one with these bytes.
-  mutating func restart(from bytes: [UInt8]? = nil) async throws {
+  /// Stores a snapshot of the machine, or one with these bytes.
+  mutating func snapshot(of bytes: [UInt8]? = nil) async throws -> any StoredSnapshot {
     let writer = try await MemorySnapshotStore().begin(
       SnapshotMeta(lastLogID: LogID(term: 1, node: 1, index: 1), membership: .none))
     if let bytes {
@@ -54,7 +56,12 @@ struct Replica<Machine: SynchronousStateMachine> where Machine.Response: Codable
     } else {
       try await self.machine.freeze().write(to: SnapshotSink(writer))
     }
-    let snapshot = try await writer.commit()
+    return try await writer.commit()
+  }
+
+  /// Restores a snapshot of the machine, or one with these bytes.
+  mutating func restart(from bytes: [UInt8]? = nil) async throws {
+    let snapshot = try await self.snapshot(of: bytes)
     try await self.machine.restore(from: snapshot.meta, reading: snapshot.read())
   }
 }

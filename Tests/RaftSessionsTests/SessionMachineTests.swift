@@ -1,5 +1,4 @@
 import Raft
-import RaftMemoryStore
 import RaftStoreTesting
 import Testing
 
@@ -16,39 +15,28 @@ struct Sum: SynchronousStateMachine, Codable {
 }
 
 /// A machine that applies commands at chosen times.
-private struct Desk {
-  var machine = SessionMachine(Sum())
-  var index: UInt64 = 0
-  var now: UInt64 = 1_000_000_000_000
+private typealias Desk = Replica<Sum>
 
-  /// Applies a command as the log would deliver it.
-  mutating func apply(
-    _ command: SessionCommand<Int>, after time: Duration = .zero
-  ) throws -> SessionResponse<Int> {
-    self.index += 1
-    self.now += UInt64(time / .nanoseconds(1))
-    var writer = PayloadWriter()
-    SessionMachine<Sum>.encode(command, into: &writer)
-    return try self.machine.apply(
-      SessionMachine<Sum>.decode(PayloadReader(writer.bytes)),
-      in: ApplyContext(
-        logID: LogID(leader: LeaderID(term: 1, node: 1), index: LogIndex(self.index)),
-        timestamp: Timestamp(nanoseconds: self.now)))
+extension Replica<Sum> {
+  fileprivate init() throws {
+    try self.init(Sum(), sessions: 0)
+    self.now = 1_000_000_000_000
   }
 
-  mutating func open(_ lifetime: Duration = .seconds(60)) throws -> SessionID {
+  fileprivate mutating func open(_ lifetime: Duration = .seconds(60)) throws -> SessionID {
     guard case .opened(let session) = try self.apply(.open(lifetime: lifetime)) else {
       throw SessionError.notWritten("not opened")
     }
     return session
   }
 
-  mutating func once(
+  fileprivate mutating func once(
     _ step: Int, _ session: SessionID, _ serial: UInt64, settled: UInt64 = 0,
     after time: Duration = .zero
   ) throws -> String {
     let location = SessionCommand<Int>.Place(session, serial: serial, settled: settled)
-    switch try self.apply(.once(step, location), after: time) {
+    self.now += UInt64(time / .nanoseconds(1))
+    switch try self.apply(.once(step, location)) {
     case .done(let sum): return "\(sum)"
     case .refused(let rejection): return rejection.rawValue
     case .opened, .closed: return "?"
@@ -60,7 +48,7 @@ private struct Desk {
 struct SessionMachineTests {
   @Test("A repeated command gets its first response, and changes nothing")
   func repetition() throws {
-    var desk = Desk()
+    var desk = try Desk()
     let session = try desk.open()
     #expect(try desk.once(5, session, 0) == "5")
     #expect(try desk.once(7, session, 1) == "12")
@@ -73,7 +61,7 @@ struct SessionMachineTests {
 
   @Test("A command that cannot get a correct response is rejected, and not applied")
   func rejections() throws {
-    var desk = Desk()
+    var desk = try Desk()
     let session = try desk.open()
     #expect(try desk.once(1, session, 3, settled: 3) == "1")
     #expect(try desk.once(1, session, 2) == "alreadySettled")
@@ -88,7 +76,7 @@ struct SessionMachineTests {
 
   @Test("A session expires by the time of the log, and commands keep it alive")
   func expiry() throws {
-    var desk = Desk()
+    var desk = try Desk()
     let session = try desk.open(.seconds(10))
     for serial in 0..<5 as Range<UInt64> {
       #expect(try desk.once(1, session, serial, settled: serial, after: .seconds(10)) != "?")
@@ -100,7 +88,7 @@ struct SessionMachineTests {
 
   @Test("Expired sessions leave the memory, a few with each command")
   func manyExpired() throws {
-    var desk = Desk()
+    var desk = try Desk()
     for _ in 0..<5000 { _ = try desk.open(.seconds(10)) }
     desk.now += 60_000_000_000
     let session = try desk.open()
@@ -112,29 +100,20 @@ struct SessionMachineTests {
 
   @Test("A server that restored a snapshot has the same sessions as the others from then on")
   func sameEverywhere() async throws {
-    var one = Desk()
+    var one = try Desk()
     var sessions: [SessionID] = []
     for _ in 0..<50 { sessions.append(try one.open(.seconds(10))) }
     for session in sessions[..<30] { _ = try one.apply(.close(session)) }
-    let last = LogID(leader: LeaderID(term: 1, node: 1), index: LogIndex(one.index))
-    let writer = try await MemorySnapshotStore().begin(
-      SnapshotMeta(lastLogID: last, membership: .none))
-    try await one.machine.freeze().write(to: SnapshotSink(writer))
-    let snapshot = try await writer.commit()
+    let snapshot = try await one.snapshot()
     var other = one
     other.machine = SessionMachine(Sum())
     try await other.machine.restore(from: snapshot.meta, reading: snapshot.read())
     for step in 0..<100 {
       // Ten sessions are not used any more, and expire.
       let session = sessions[30 + step % 10]
-      for number in 0..<2 {
-        let serial = UInt64(step)
-        let time = Duration.milliseconds(300)
-        _ =
-          number == 0
-          ? try one.once(1, session, serial, settled: serial, after: time)
-          : try other.once(1, session, serial, settled: serial, after: time)
-      }
+      let (serial, time) = (UInt64(step), Duration.milliseconds(300))
+      _ = try one.once(1, session, serial, settled: serial, after: time)
+      _ = try other.once(1, session, serial, settled: serial, after: time)
       #expect(one.machine.sessionCount == other.machine.sessionCount)
     }
   }
@@ -170,43 +149,28 @@ struct SessionMachineTests {
       encoded(.once(7, .init(SessionID(1), serial: 3, settled: 2)))
         == mark + "02" + "0100000000000000" + "0300000000000000" + "0200000000000000" + "0107")
 
-    var desk = Desk()
+    var desk = try Desk()
     let session = try desk.open(.seconds(1))
     _ = try desk.once(7, session, 3, settled: 2)
-    let store = MemorySnapshotStore()
-    let last = LogID(leader: LeaderID(term: 1, node: 1), index: 2)
-    let meta = SnapshotMeta(lastLogID: last, membership: .none)
-    let writer = try await store.begin(meta)
-    try await desk.machine.freeze().write(to: SnapshotSink(writer))
-    let content = try await writer.commit().read()
-    var reader = try await content.readToEnd()
+    let content = try await desk.snapshot().read().readToEnd().bytes
     // One session: its number, lifetime, last use and lowest unsettled serial; a response.
     let piece =
       "0100000000000000" + "00ca9a3b00000000" + "0010a5d4e8000000" + "0200000000000000" + "01"
       + "0300000000000000" + "2c480aa63bcc7535" + "0107"
     #expect(
-      hex(try reader.read(count: reader.count))
-        == mark + "01" + "33000000" + piece + "00000000" + "01bf6576616c756507ff")
+      hex(content) == mark + "01" + "33000000" + piece + "00000000" + "01bf6576616c756507ff")
   }
 
   @Test("Until a session is opened, snapshots are those of the machine alone")
   func plainSnapshots() async throws {
-    func content(_ machine: inout SessionMachine<Sum>) async throws -> [UInt8] {
-      let last = LogID(leader: LeaderID(term: 1, node: 1), index: 2)
-      let writer = try await MemorySnapshotStore().begin(
-        SnapshotMeta(lastLogID: last, membership: .none))
-      try await machine.freeze().write(to: SnapshotSink(writer))
-      var reader = try await writer.commit().read().readToEnd()
-      return try reader.read(count: reader.count)
-    }
-    var desk = Desk()
+    var desk = try Desk()
     _ = try desk.apply(.plain(7))
     let plain = Array([0x01, 0xBF, 0x65] + "value".utf8 + [0x07, 0xFF])
-    #expect(try await content(&desk.machine) == plain)
+    #expect(try await desk.snapshot().read().readToEnd().bytes == plain)
     // That sessions were there is kept after the last of them.
     let session = try desk.open()
     _ = try desk.apply(.close(session))
-    #expect(try await content(&desk.machine).first == 0xF5)
+    #expect(try await desk.snapshot().read().readToEnd().bytes.first == 0xF5)
   }
 
   @Test("Messages can travel in any encoding")
