@@ -159,22 +159,17 @@ struct ConnectionTests {
       }
       let waiting = RoomHandler()
       let confined = LoopConfined(waiting, to: loop)
-      let bound = await withCheckedContinuation { continuation in
-        loop.post {
-          ConnectOperation(to: listener.address, on: loop, within: .seconds(10).scaled) { result in
-            guard case .success(let connection) = result else { preconditionFailure("\(result)") }
-            confined.onLoop.fill(connection)
-            continuation.resume(returning: connection.waitingBytes)
-          }
-        }
+      let bound = await connect(to: listener.address, on: loop) { connection in
+        confined.onLoop.fill(connection)
+        return connection.waitingBytes
       }
       #expect(bound >= 1 << 20 && bound < 1 << 20 + 100_000)
       var iterator = accepted.makeAsyncIterator()
       let receiver = try #require(await iterator.next())
       var received = 0
-      let total = await confined.onLoop(loop) { $0.taken }
+      let total = try await loop.run { confined.onLoop.taken }
       while received < total { received += try await receiver.read()?.count ?? 0 }
-      #expect(await confined.onLoop(loop) { $0.timesRoomed } == 1)
+      #expect(try await loop.run { confined.onLoop.timesRoomed } == 1)
       await receiver.close()
     }
   }
@@ -203,15 +198,10 @@ struct ConnectionTests {
         connection.pauseReading()
         connection.write([1])
       }
-      let client = await withCheckedContinuation { continuation in
-        loop.post {
-          ConnectOperation(to: listener.address, on: loop, within: .seconds(10).scaled) { result in
-            guard case .success(let connection) = result else { preconditionFailure("\(result)") }
-            connection.handler = SilentHandler()
-            connection.pauseReading()
-            continuation.resume(returning: LoopConfined(connection, to: loop))
-          }
-        }
+      let client = await connect(to: listener.address, on: loop) { connection in
+        connection.handler = SilentHandler()
+        connection.pauseReading()
+        return LoopConfined(connection, to: loop)
       }
       // Closed with a byte that was not read, a socket sends a reset.
       while try await !loop.run({ client.onLoop.isStale }) {}
@@ -244,21 +234,15 @@ struct ConnectionTests {
       let listener = try await Listener.bind(to: .loopback(port: 0), on: serving) { connection in
         connection.handler = CloseOnReceive()
       }
-      let staleness = await withCheckedContinuation { continuation in
-        loop.post {
-          _ = ConnectOperation(to: listener.address, on: loop, within: .seconds(10).scaled) {
-            result in
-            guard case .success(let connection) = result else { preconditionFailure("\(result)") }
-            connection.handler = SilentHandler()
-            let before = connection.isStale
-            connection.write([1])
-            // This turn goes on until the other loop's thread has closed, so no event comes between.
-            let deadline = ContinuousClock.now + .seconds(10).scaled
-            while !connection.isStale, ContinuousClock.now < deadline {}
-            continuation.resume(returning: [before, connection.isStale])
-            connection.close()
-          }
-        }
+      let staleness = await connect(to: listener.address, on: loop) { connection in
+        connection.handler = SilentHandler()
+        let before = connection.isStale
+        connection.write([1])
+        // This turn goes on until the other loop's thread has closed, so no event comes between.
+        let deadline = ContinuousClock.now + .seconds(10).scaled
+        while !connection.isStale, ContinuousClock.now < deadline {}
+        defer { connection.close() }
+        return [before, connection.isStale]
       }
       #expect(staleness == [false, true])
       await serving.shutdown()

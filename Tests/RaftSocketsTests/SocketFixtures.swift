@@ -27,26 +27,41 @@ func connect(
   try await AsyncConnection.connect(to: address, on: loop, within: .seconds(10).scaled)
 }
 
+/// Connects, and calls the body on the loop in the turn in which the connection is made.
+func connect<Value: Sendable>(
+  to address: SocketAddress, on loop: EventLoop,
+  then body: @escaping @Sendable (Connection) -> Value
+) async -> Value {
+  await withCheckedContinuation { continuation in
+    loop.post {
+      ConnectOperation(to: address, on: loop, within: .seconds(10).scaled) { result in
+        guard case .success(let connection) = result else { preconditionFailure("\(result)") }
+        continuation.resume(returning: body(connection))
+      }
+    }
+  }
+}
+
 func readAll(_ connection: AsyncConnection) async throws(SocketError) -> [UInt8] {
   var all: [UInt8] = []
   while let bytes = try await connection.read() { all += bytes }
   return all
 }
 
-/// Takes everything and does nothing with it.
-final class SilentHandler: ConnectionHandler {
+/// The handlers of these tests ignore the events that they do not implement.
+extension ConnectionHandler {
   func connection(_ connection: Connection, didReceive bytes: RawSpan) {}
   func connectionDidReachEnd(_ connection: Connection) {}
   func connectionHasRoom(_ connection: Connection) {}
   func connectionDidClose(_ connection: Connection, because reason: CloseReason) {}
 }
 
+/// Takes everything and does nothing with it.
+final class SilentHandler: ConnectionHandler {}
+
 /// Closes at the first byte.
 final class CloseOnReceive: ConnectionHandler {
   func connection(_ connection: Connection, didReceive bytes: RawSpan) { connection.close() }
-  func connectionDidReachEnd(_ connection: Connection) {}
-  func connectionHasRoom(_ connection: Connection) {}
-  func connectionDidClose(_ connection: Connection, because reason: CloseReason) {}
 }
 
 /// Reports why its connection was closed.
@@ -57,9 +72,6 @@ final class EndHandler: ConnectionHandler {
     self.closed = closed
   }
 
-  func connection(_ connection: Connection, didReceive bytes: RawSpan) {}
-  func connectionDidReachEnd(_ connection: Connection) {}
-  func connectionHasRoom(_ connection: Connection) {}
   func connectionDidClose(_ connection: Connection, because reason: CloseReason) {
     self.closed(reason)
   }
@@ -79,18 +91,4 @@ final class RoomHandler: ConnectionHandler {
   }
 
   func connectionHasRoom(_ connection: Connection) { self.timesRoomed += 1 }
-  func connection(_ connection: Connection, didReceive bytes: RawSpan) {}
-  func connectionDidReachEnd(_ connection: Connection) {}
-  func connectionDidClose(_ connection: Connection, because reason: CloseReason) {}
-}
-
-extension LoopConfined {
-  /// Reads something of the value on its loop.
-  func onLoop<Result: Sendable>(
-    _ loop: EventLoop, _ read: @escaping @Sendable (Value) -> Result
-  ) async -> Result {
-    await withCheckedContinuation { continuation in
-      loop.post { continuation.resume(returning: read(self.onLoop)) }
-    }
-  }
 }

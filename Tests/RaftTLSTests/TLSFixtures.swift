@@ -3,6 +3,7 @@ import Raft
 import RaftCommandLine
 import RaftPlatform
 import RaftHTTP
+import RaftServing
 import RaftTLS
 import TestPace
 
@@ -56,8 +57,7 @@ func withServer(
 ) async throws {
   let directory = try TemporaryDirectory(prefix: "raft-tls-")
   defer { directory.remove() }
-  let loop = try EventLoop.start(named: "test-tls")
-  try await withCleanup {
+  try await EventLoop.with { loop in
     let certificates = try Certificates(in: directory)
     var configuration = HTTPServer.Configuration()
     configuration.limits.bodyBytes = 32 << 20
@@ -74,8 +74,6 @@ func withServer(
           + (identity?.member.map(String.init) ?? "-"))
     }
     try await body(directory, certificates, loop, server.address)
-  } cleanup: {
-    await loop.shutdown()
   }
 }
 

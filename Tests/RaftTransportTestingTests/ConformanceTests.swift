@@ -17,16 +17,9 @@ struct ConformanceTests {
     try await rule.run(against: HTTPTransports(), waitingAtMost: Self.limit)
   }
 
-  @Test("The transport over TCP keeps the rule", arguments: TransportSuite.cases)
-  func tcp(_ rule: TransportCase) async throws {
-    try await rule.run(
-      against: TCPTransports(usesFrames: true), waitingAtMost: Self.limit)
-  }
-
-  @Test("The transport over TCP keeps the rule without frames", arguments: TransportSuite.cases)
-  func tcpWithoutFrames(_ rule: TransportCase) async throws {
-    try await rule.run(
-      against: TCPTransports(usesFrames: false), waitingAtMost: Self.limit)
+  @Test("The transport over TCP keeps the rule", arguments: TransportSuite.cases, [true, false])
+  func tcp(_ rule: TransportCase, usesFrames: Bool) async throws {
+    try await rule.run(against: TCPTransports(usesFrames: usesFrames), waitingAtMost: Self.limit)
   }
 
   /// The cases that need no server to start again: a relay has one server behind it.

@@ -20,23 +20,15 @@ final class EncryptedConformanceTests {
     self.directory.remove()
   }
 
-  @Test("The transport over TLS keeps the rule", arguments: TransportSuite.cases)
-  func frames(_ rule: TransportCase) async throws {
-    try await rule.run(against: self.transports(usesFrames: true), waitingAtMost: Self.limit)
-  }
-
-  @Test("The transport over TLS keeps the rule without frames", arguments: TransportSuite.cases)
-  func json(_ rule: TransportCase) async throws {
-    try await rule.run(against: self.transports(usesFrames: false), waitingAtMost: Self.limit)
-  }
-
-  private func transports(usesFrames: Bool) -> TCPTransports {
-    TCPTransports(usesFrames: usesFrames) { [path = self.directory.path] id in
+  @Test("The transport over TLS keeps the rule", arguments: TransportSuite.cases, [true, false])
+  func tls(_ rule: TransportCase, usesFrames: Bool) async throws {
+    let transports = TCPTransports(usesFrames: usesFrames) { [path = self.directory.path] id in
       let own = "\(path)/\(id)"
       try CertificateAuthority(in: path, for: "test")
         .issue(for: .member(id.rawValue), into: own)
       return try .tls(certificates: own)
     }
+    try await rule.run(against: transports, waitingAtMost: Self.limit)
   }
 }
 #endif

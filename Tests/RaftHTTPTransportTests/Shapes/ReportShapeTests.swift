@@ -19,6 +19,13 @@ struct ReportShapeTests {
     "heartbeat":null,"replication":null,"has_quorum_contact":false}
     """
 
+  /// Checks that the report's text ends like this, and is read back as the report.
+  private static func check(_ report: MetricsReport, endsWith tail: String) throws {
+    let text = String(decoding: report.jsonBytes(), as: UTF8.self)
+    #expect(text.hasSuffix(tail))
+    #expect(try read(MetricsReport.self, text) == report)
+  }
+
   @Test("A follower's metrics have no quorum and no peers")
   func follower() throws {
     let report = try read(MetricsReport.self, Self.follower)
@@ -117,13 +124,8 @@ struct ReportShapeTests {
     var report = try read(MetricsReport.self, Self.follower)
     #expect(report.divergences.isEmpty)
     report.divergences = [.init(id: 2, index: 512, explanation: "look into it")]
-    var writer = JSONWriter()
-    report.write(to: &writer)
-    let text = String(decoding: writer.finish(), as: UTF8.self)
-    #expect(
-      text.hasSuffix(
-        #","state_divergences":{"2":{"index":512,"explanation":"look into it"}}}"#))
-    #expect(try read(MetricsReport.self, text) == report)
+    try Self.check(
+      report, endsWith: #","state_divergences":{"2":{"index":512,"explanation":"look into it"}}}"#)
   }
 
   @Test("Metrics say to whom a leader hands over, if it does")
@@ -131,11 +133,7 @@ struct ReportShapeTests {
     var report = try read(MetricsReport.self, Self.follower)
     #expect(report.transferTarget == nil)
     report.transferTarget = 3
-    var writer = JSONWriter()
-    report.write(to: &writer)
-    let text = String(decoding: writer.finish(), as: UTF8.self)
-    #expect(text.hasSuffix(#","transfer_target":3}"#))
-    #expect(try read(MetricsReport.self, text) == report)
+    try Self.check(report, endsWith: #","transfer_target":3}"#)
   }
 
   @Test("Metrics say what makes the storage unfit to lead by, if anything does")
@@ -143,11 +141,7 @@ struct ReportShapeTests {
     var report = try read(MetricsReport.self, Self.follower)
     #expect(report.storageTrouble == nil)
     report.storageTrouble = "nearly full"
-    var writer = JSONWriter()
-    report.write(to: &writer)
-    let text = String(decoding: writer.finish(), as: UTF8.self)
-    #expect(text.hasSuffix(#","storage_trouble":"nearly full"}"#))
-    #expect(try read(MetricsReport.self, text) == report)
+    try Self.check(report, endsWith: #","storage_trouble":"nearly full"}"#)
   }
 
   @Test("Metrics say who lost its data, and where the node was removed, if there is such")
@@ -156,15 +150,11 @@ struct ReportShapeTests {
     report.id = 1
     report.removedAt = LogID(term: 1, node: 2, index: 3)
     report.peers = [.init(id: 2, matched: nil, acknowledgedAt: nil, replacedBy: Incarnation(7))]
-    var writer = JSONWriter()
-    report.write(to: &writer)
-    let text = String(decoding: writer.finish(), as: UTF8.self)
     let tail = """
       "removed_at":{"leader_id":{"term":1,"node_id":2},"index":3},\
       "replaced":{"2":"0000000000000007"}}
       """
-    #expect(text.hasSuffix(tail))
-    #expect(try read(MetricsReport.self, text) == report)
+    try Self.check(report, endsWith: tail)
   }
 
   @Test("A stopped node's metrics say why it stopped")

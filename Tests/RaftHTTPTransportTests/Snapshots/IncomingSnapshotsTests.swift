@@ -142,16 +142,10 @@ struct IncomingSnapshotsTests {
   @Test("Who waits for a piece stops when it is cancelled")
   func cancelled() async throws {
     let incoming = IncomingSnapshot(Self.snapshot)
-    let reading = Task { () async -> StorageError? in
-      do throws(StorageError) {
-        _ = try await incoming.next()
-        return nil
-      } catch {
-        return error
-      }
-    }
+    let reading = Task { try await incoming.next() }
     reading.cancel()
-    #expect(await reading.value?.kind == .closed)
+    let error = await #expect(throws: StorageError.self) { try await reading.value }
+    #expect(error?.kind == .closed)
     // The first piece waits for the node, the second for the first.
     _ = try await incoming.take(Self.piece(at: 0, [1]))
     let sending = Task { try await incoming.take(Self.piece(at: 1, [2])) }

@@ -35,11 +35,8 @@ struct PieceBodyTests {
   func changed() {
     var body = Self.piece(at: 2, [1, 2, 3]).bytes()
     body[body.count - 1] = 4
-    #expect {
-      try PieceBody(body: body)
-    } throws: { error in
-      (error as? MessageFault)?.reason.hasPrefix("the 3 bytes at 2 were changed in transit") == true
-    }
+    let error = #expect(throws: MessageFault.self) { try PieceBody(body: body) }
+    #expect(error?.reason.hasPrefix("the 3 bytes at 2 were changed in transit") == true)
   }
 
   @Test(

@@ -15,13 +15,13 @@ struct SnapshotSendingTests {
 
   /// What becomes of a message.
   private enum Fate {
-    case served, requestLost, responseLost
+    case requestLost, responseLost
   }
 
   /// A port that takes pieces, and a connection to it.
   private static func withReceiver(
     bytesPerSecondMax: Int? = nil, pieceTime: Duration = .seconds(60),
-    _ fate: @escaping @Sendable (Int) -> Fate,
+    fates: [Int: Fate] = [:],
     _ body: (HTTPPeerConnection, Guarded<[[UInt8]]>) async throws -> Void
   ) async throws {
     let receiver = IncomingSnapshotsTests.Receiver()
@@ -31,14 +31,10 @@ struct SnapshotSendingTests {
       let server = try await HTTPServer.bind(
         to: .loopback(port: 0), on: loop, .raftPort(bodyBytesMax: 4000)
       ) { request in
-        let number = count.withLock { count in
-          count += 1
-          return count
-        }
-        let fate = fate(number)
-        if fate == .requestLost { await Self.never() }
+        let fate = fates[count.withLock { exchange(&$0, with: $0 + 1) } + 1]
+        if fate == .requestLost { _ = await Promise<Void>().value() }
         let response = await Self.respond(to: request, incoming)
-        if fate == .responseLost { await Self.never() }
+        if fate == .responseLost { _ = await Promise<Void>().value() }
         return response
       }
       let client = HTTPClient(on: loop)
@@ -69,13 +65,6 @@ struct SnapshotSendingTests {
     }
   }
 
-  /// Ends when the task is cancelled.
-  private static func never() async {
-    let (stream, continuation) = AsyncStream.makeStream(of: Void.self)
-    for await _ in stream {}
-    continuation.finish()
-  }
-
   /// The content in pieces as a store would give them, of other sizes than those of the messages.
   private static func request(
     _ content: [UInt8] = Self.content, announced: Int? = nil
@@ -90,9 +79,7 @@ struct SnapshotSendingTests {
 
   @Test("All bytes arrive once, in order, in messages that are smaller than the snapshot")
   func whole() async throws {
-    try await Self.withReceiver { _ in
-      .served
-    } _: { connection, contents in
+    try await Self.withReceiver { connection, contents in
       let response = try await connection.installSnapshot(Self.request(), within: Self.limit)
       #expect(response == SnapshotResponse(vote: Sample.vote, incarnation: nil))
       #expect(contents.withLock { $0 } == [Self.content])
@@ -101,10 +88,11 @@ struct SnapshotSendingTests {
 
   @Test("After a lost message or response, only that piece is sent again")
   func lossy() async throws {
-    let fates: @Sendable (Int) -> Fate = { number in
-      [2: .requestLost, 4: .responseLost, 5: .requestLost, 12: .responseLost][number] ?? .served
-    }
-    try await Self.withReceiver(pieceTime: .milliseconds(500), fates) { connection, contents in
+    let fates: [Int: Fate] = [
+      2: .requestLost, 4: .responseLost, 5: .requestLost, 12: .responseLost,
+    ]
+    try await Self.withReceiver(pieceTime: .milliseconds(500), fates: fates) {
+      connection, contents in
       _ = try await connection.installSnapshot(Self.request(), within: Self.limit)
       #expect(contents.withLock { $0 } == [Self.content])
     }
@@ -112,9 +100,8 @@ struct SnapshotSendingTests {
 
   @Test("An attempt goes on where the one before it broke off")
   func resumed() async throws {
-    try await Self.withReceiver(pieceTime: .milliseconds(500)) { number in
-      number == 6 ? .requestLost : .served
-    } _: { connection, contents in
+    try await Self.withReceiver(pieceTime: .milliseconds(500), fates: [6: .requestLost]) {
+      connection, contents in
       await #expect(throws: TransportError.timedOut) {
         // The whole attempt ends before the sixth piece is sent again.
         try await connection.installSnapshot(Self.request(), within: .milliseconds(450))
@@ -127,10 +114,7 @@ struct SnapshotSendingTests {
 
   @Test("The pace holds for all snapshots together")
   func paced() async throws {
-    try await Self.withReceiver(bytesPerSecondMax: 20_000) { _ in
-      .served
-    } _: {
-      connection, contents in
+    try await Self.withReceiver(bytesPerSecondMax: 20_000) { connection, contents in
       let clock = ContinuousClock()
       let start = clock.now
       _ = try await connection.installSnapshot(Self.request(), within: Self.limit)
@@ -145,9 +129,7 @@ struct SnapshotSendingTests {
 
   @Test("A snapshot that is not what it says on this side is not sent to its end")
   func short() async throws {
-    try await Self.withReceiver { _ in
-      .served
-    } _: { connection, contents in
+    try await Self.withReceiver { connection, contents in
       for announced in [Self.content.count + 1, Self.content.count - 1] {
         await #expect(
           throws: TransportError.remote(

@@ -169,24 +169,24 @@ struct ClusterTests {
 
   @Test("A member that speaks JSON alone takes part, and gets frames when a newer one replaces it")
   func mixed() async throws {
-    try await withLoop { loop in
-      try await withServers(3, over: { $1.usesFrames = $0 != 3 }) { servers in
-        let relay = try await Relay(to: servers[2].member.address, on: loop)
-        let leader = servers[0].node
-        try await leader.bootstrap(
-          with: servers.prefix(2).map(\.member) + [Member(id: 3, address: relay.address)])
-        _ = try await leader.wait(for: .servingLeader, within: RaftServer.limit)
-        await servers[0].lines.next(with: "it does not support frames: messages are sent as JSON")
-        let commands = (0..<20).map { "line \($0)" }
-        for command in commands { _ = try await leader.write(command) }
-        #expect(try await servers[2].lines(caughtUpWith: leader) == commands)
+    try await withServers(3) {
+      $1.usesFrames = $0 != 3
+    } _: { servers in
+      let relay = try await Relay(to: servers[2].member.address, on: servers[0].loop)
+      let leader = servers[0].node
+      try await leader.bootstrap(
+        with: servers.prefix(2).map(\.member) + [Member(id: 3, address: relay.address)])
+      _ = try await leader.wait(for: .servingLeader, within: RaftServer.limit)
+      await servers[0].lines.next(with: "it does not support frames: messages are sent as JSON")
+      let commands = (0..<20).map { "line \($0)" }
+      for command in commands { _ = try await leader.write(command) }
+      #expect(try await servers[2].lines(caughtUpWith: leader) == commands)
 
-        await servers[2].stop()
-        try await servers[2].start()
-        await relay.nextUpgrade()
-        #expect(try await leader.write("last") == 21)
-        #expect(try await servers[2].lines(caughtUpWith: leader) == commands + ["last"])
-      }
+      await servers[2].stop()
+      try await servers[2].start()
+      await relay.nextUpgrade()
+      #expect(try await leader.write("last") == 21)
+      #expect(try await servers[2].lines(caughtUpWith: leader) == commands + ["last"])
     }
   }
 }

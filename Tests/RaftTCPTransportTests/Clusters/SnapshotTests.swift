@@ -50,18 +50,17 @@ struct SnapshotTests {
 
   @Test("A snapshot goes on where it was when its connection breaks")
   func resumed() async throws {
-    try await withLoop { loop in
-      try await withServers(
-        2, Self.configuration, over: { $1.messageBytesMax = Self.frameBytesMax }
-      ) { servers in
-        let leader = try await Self.foundAlone(servers[0])
-        // No connection carries more than a fifth of the snapshot.
-        let relay = try await Relay(to: servers[1].member.address, on: loop, cutAfter: 100_000)
-        try await leader.addLearner(Member(id: 2, address: relay.address))
-        try await Self.catchUp(servers[1], leader)
-        #expect(relay.cutCount >= 4)
-        #expect(servers[0].transport.troubleCount >= 4)
-      }
+    try await withServers(2, Self.configuration) {
+      $1.messageBytesMax = Self.frameBytesMax
+    } _: { servers in
+      let leader = try await Self.foundAlone(servers[0])
+      // No connection carries more than a fifth of the snapshot.
+      let relay = try await Relay(
+        to: servers[1].member.address, on: servers[0].loop, cutAfter: 100_000)
+      try await leader.addLearner(Member(id: 2, address: relay.address))
+      try await Self.catchUp(servers[1], leader)
+      #expect(relay.cutCount >= 4)
+      #expect(servers[0].transport.troubleCount >= 4)
     }
   }
 

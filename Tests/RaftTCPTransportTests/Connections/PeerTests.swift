@@ -70,21 +70,27 @@ struct PeerTests {
   ) async throws {
     var reader = FrameReader(bodyBytesMax: 1 << 20)
     while let bytes = try await connection.read() {
-      let frames = try bytes.withUnsafeBytes { (input) throws(CodecError) in
-        var frames: [Frame] = []
-        var offset = 0
-        while let (header, body) = try reader.next(in: input, at: &offset) {
-          frames.append(try Frame(header, body: body))
-        }
-        return frames
-      }
-      for frame in frames {
+      for frame in try reader.frames(in: bytes) {
         guard let message = try await response(frame) else { continue }
         var writer = ByteWriter()
         Frame(contact: frame.contact, exchange: frame.exchange, message: message)
           .encode(into: &writer)
         try await connection.write(writer.takeBytes())
       }
+    }
+  }
+
+  /// Runs the body with a peer that accepts frames, and responds to them.
+  private static func withPeer(
+    _ response: @escaping @Sendable (Frame, AsyncConnection) async throws -> WireMessage?,
+    _ body: (ScriptedPeer) async throws -> Void
+  ) async throws {
+    try await ScriptedPeer.with { connection in
+      _ = try await connection.read()
+      try await connection.write(ScriptedPeer.consent)
+      try await Self.serve(connection) { try await response($0, connection) }
+    } _: {
+      try await body($0)
     }
   }
 
@@ -105,17 +111,13 @@ struct PeerTests {
 
   @Test("A response of another kind, or an invalid one, is distinguished from a lost one")
   func wrongResponses() async throws {
-    try await ScriptedPeer.with { connection in
-      _ = try await connection.read()
-      try await connection.write(ScriptedPeer.consent)
-      try await Self.serve(connection) { frame in
-        switch frame.exchange {
-        case 1: return .snapshotProgress(0)
-        case 2: return .refusal(.overloaded)
-        default:
-          try await connection.write([UInt8](repeating: 7, count: 100))
-          return nil
-        }
+    try await Self.withPeer { frame, connection in
+      switch frame.exchange {
+      case 1: return .snapshotProgress(0)
+      case 2: return .refusal(.overloaded)
+      default:
+        try await connection.write([UInt8](repeating: 7, count: 100))
+        return nil
       }
     } _: { staged in
       await #expect(
@@ -133,14 +135,10 @@ struct PeerTests {
 
   @Test("A server from before reads of followers rejects the request, and stays connected")
   func readsOfFollowers() async throws {
-    try await ScriptedPeer.with { connection in
-      _ = try await connection.read()
-      try await connection.write(ScriptedPeer.consent)
-      try await Self.serve(connection) { frame in
-        // Servers respond like this to kinds that the format defines but they do not handle.
-        guard case .readIndex = frame.message else { return .voteReply(Self.granted) }
-        return .refusal(.unsupported("messages of the kind \(frame.message.kind)"))
-      }
+    try await Self.withPeer { frame, _ in
+      // Servers respond like this to kinds that the format defines but they do not handle.
+      guard case .readIndex = frame.message else { return .voteReply(Self.granted) }
+      return .refusal(.unsupported("messages of the kind \(frame.message.kind)"))
     } _: { staged in
       for _ in 0..<3 {
         await #expect(throws: TransportError.unsupported("messages of the kind readIndex")) {
@@ -160,14 +158,10 @@ struct PeerTests {
       .granted(barrier), .notLeader(Sample.vote), .unconfirmed, .granted(nil),
     ]
     let asked = Guarded<[ReadIndexRequest]>([])
-    try await ScriptedPeer.with { connection in
-      _ = try await connection.read()
-      try await connection.write(ScriptedPeer.consent)
-      try await Self.serve(connection) { frame in
-        guard case .readIndex(let request) = frame.message else { return nil }
-        asked.withLock { $0.append(request) }
-        return .readIndexReply(responses[Int(frame.exchange) - 1])
-      }
+    try await Self.withPeer { frame, _ in
+      guard case .readIndex(let request) = frame.message else { return nil }
+      asked.withLock { $0.append(request) }
+      return .readIndexReply(responses[Int(frame.exchange) - 1])
     } _: { staged in
       func ask(_ acceptsLease: Bool) async throws -> ReadBarrierResponse {
         try await staged.connection.readBarrier(
@@ -188,17 +182,13 @@ struct PeerTests {
   func order() async throws {
     let count = 200
     let arrived = Guarded<[UInt64]>([])
-    try await ScriptedPeer.with { connection in
-      _ = try await connection.read()
-      try await connection.write(ScriptedPeer.consent)
-      try await Self.serve(connection) { frame in
-        guard case .append(let message) = frame.message else { return nil }
-        arrived.withLock { $0.append(message.header.session) }
-        return .appendReply(
-          AppendReplyMessage(
-            session: 0, response: AppendResponse(outcome: .matched(through: nil), incarnation: nil))
-        )
-      }
+    try await Self.withPeer { frame, _ in
+      guard case .append(let message) = frame.message else { return nil }
+      arrived.withLock { $0.append(message.header.session) }
+      return .appendReply(
+        AppendReplyMessage(
+          session: 0, response: AppendResponse(outcome: .matched(through: nil), incarnation: nil))
+      )
     } _: { staged in
       guard let loop = staged.transport.executor as? EventLoop else { return }
       let (responses, responded) = AsyncStream.makeStream(of: Bool.self)

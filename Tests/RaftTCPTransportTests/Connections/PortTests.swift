@@ -13,16 +13,16 @@ struct PortTests {
   /// Runs the body beside a cluster of two, which must work afterwards.
   private static func besideCluster(
     over change: @Sendable (inout TCPTransport.Configuration) -> Void = { _ in },
-    _ body: (RaftServer, EventLoop) async throws -> Void
+    _ body: (RaftServer) async throws -> Void
   ) async throws {
-    try await withLoop { loop in
-      try await withServers(2, over: { $0 == 2 ? change(&$1) : () }) { servers in
-        let leader = try await found(servers)
-        _ = try await leader.write("before")
-        try await body(servers[1], loop)
-        #expect(try await leader.write("after") == 2)
-        #expect(servers.allSatisfy { $0.node.metrics.failure == nil })
-      }
+    try await withServers(2) {
+      $0 == 2 ? change(&$1) : ()
+    } _: { servers in
+      let leader = try await found(servers)
+      _ = try await leader.write("before")
+      try await body(servers[1])
+      #expect(try await leader.write("after") == 2)
+      #expect(servers.allSatisfy { $0.node.metrics.failure == nil })
     }
   }
 
@@ -51,9 +51,9 @@ struct PortTests {
 
   @Test("What is no message ends the connection", arguments: Broken.all)
   func broken(_ input: Broken) async throws {
-    try await Self.besideCluster { server, loop in
+    try await Self.besideCluster { server in
       let before = server.transport.troubleCount
-      let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
+      let peer = try await RawPeer(speakingFramesTo: server)
       try await peer.connection.write(input.bytes)
       let line = await server.lines.next(with: "node 1 at 127.0.0.1:")
       #expect(line?.contains(input.reason) == true, "\(line ?? "")")
@@ -65,9 +65,9 @@ struct PortTests {
 
   @Test("A frame that is cut ends with its connection")
   func cut() async throws {
-    try await Self.besideCluster { server, loop in
+    try await Self.besideCluster { server in
       for count in [3, FrameHeader.size, FrameHeader.size + 5] {
-        let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
+        let peer = try await RawPeer(speakingFramesTo: server)
         try await peer.connection.write(Array(RawFrame.bytes().prefix(count)))
         // One end alone is closed: the port closes the other.
         await peer.connection.finishWriting()
@@ -80,25 +80,23 @@ struct PortTests {
 
   @Test("Unfinished frames share a budget, beyond which a connection is closed")
   func unfinished() async throws {
-    try await withLoop { loop in
-      try await withServers(1) { servers in
-        var peers: [RawPeer] = []
-        // Each header announces 48 MiB, of which the first is allocated at once.
-        for _ in 0..<140 {
-          let peer = try await RawPeer(speakingFramesTo: servers[0].port, on: loop)
-          try await peer.connection.write(RawFrame.changed(19, to: 3))
-          peers.append(peer)
-        }
-        #expect(await servers[0].lines.next(with: "it ended within a message") != nil)
-        for peer in peers { await peer.connection.close() }
+    try await withServers(1) { servers in
+      var peers: [RawPeer] = []
+      // Each header announces 48 MiB, of which the first is allocated at once.
+      for _ in 0..<140 {
+        let peer = try await RawPeer(speakingFramesTo: servers[0])
+        try await peer.connection.write(RawFrame.changed(19, to: 3))
+        peers.append(peer)
       }
+      #expect(await servers[0].lines.next(with: "it ended within a message") != nil)
+      for peer in peers { await peer.connection.close() }
     }
   }
 
   @Test("A newer protocol and unknown messages are rejected, and the connection goes on")
   func newer() async throws {
-    try await Self.besideCluster { server, loop in
-      let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
+    try await Self.besideCluster { server in
+      let peer = try await RawPeer(speakingFramesTo: server)
       var contact = Sample.contact
       contact.protocolVersion = 2
       try await peer.connection.write(RawFrame.bytes(.snapshotProgress(0), contact))
@@ -128,24 +126,22 @@ struct PortTests {
   @Test(
     "Append responses carry the status only if the client asked for it", arguments: [true, false])
   func status(isRequested: Bool) async throws {
-    try await withLoop { loop in
-      try await withServers(2) { servers in
-        let peer = try await RawPeer(to: servers[1].port, on: loop)
-        try await peer.askForFrames(withStatus: isRequested)
-        let heartbeat = WireMessage.heartbeat(Sample.append([]).header)
-        try await peer.connection.write(
-          RawFrame.bytes(heartbeat, Contact(cluster: nil, sender: 1, receiver: 2)))
-        let response = try await peer.nextMessage()
-        #expect(response?.kind == (isRequested ? .appendReplyWithStatus : .appendReply))
-        await peer.connection.close()
-      }
+    try await withServers(2) { servers in
+      let peer = try await RawPeer(to: servers[1])
+      try await peer.askForFrames(withStatus: isRequested)
+      let heartbeat = WireMessage.heartbeat(Sample.append([]).header)
+      try await peer.connection.write(
+        RawFrame.bytes(heartbeat, Contact(cluster: nil, sender: 1, receiver: 2)))
+      let response = try await peer.nextMessage()
+      #expect(response?.kind == (isRequested ? .appendReplyWithStatus : .appendReply))
+      await peer.connection.close()
     }
   }
 
   @Test("A peer that never reads its responses is disconnected")
   func neverReads() async throws {
-    try await Self.besideCluster { server, loop in
-      let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
+    try await Self.besideCluster { server in
+      let peer = try await RawPeer(speakingFramesTo: server)
       let request = RawFrame.bytes(.snapshotProgress(0))
       let many = Array(repeatElement(request, count: 2000).joined())
       // The network holds some of the responses, and the port a mebibyte.
@@ -158,16 +154,16 @@ struct PortTests {
   @Test("A peer that says nothing is let go, and so is one that asks for frames wrongly")
   func silent() async throws {
     // Without a cluster, whose own connections would time out and use up the lines of a second.
-    try await withLoop { loop in
-      try await withServers(2, over: { $1.idleTimeout = .milliseconds(300) }) { servers in
-        let peer = try await RawPeer(speakingFramesTo: servers[1].port, on: loop)
-        await peer.waitForEnd()
-        await servers[1].lines.next(with: "it sent nothing for 0.3 seconds")
-        await peer.connection.close()
-      }
+    try await withServers(2) {
+      $1.idleTimeout = .milliseconds(300)
+    } _: { servers in
+      let peer = try await RawPeer(speakingFramesTo: servers[1])
+      await peer.waitForEnd()
+      await servers[1].lines.next(with: "it sent nothing for 0.3 seconds")
+      await peer.connection.close()
     }
-    try await Self.besideCluster { server, loop in
-      let anonymous = try await RawPeer(to: server.port, on: loop)
+    try await Self.besideCluster { server in
+      let anonymous = try await RawPeer(to: server)
       try await anonymous.connection.write(
         Array("GET /frames HTTP/1.1\r\nHost: x\r\nUpgrade: raft-frames\r\n\r\n".utf8))
       let response = try await anonymous.connection.read() ?? []
@@ -182,13 +178,13 @@ struct PortTests {
     let change: @Sendable (inout TCPTransport.Configuration) -> Void = {
       $0.idleTimeout = .milliseconds(1500)
     }
-    try await Self.besideCluster(over: change) { server, loop in
-      let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
+    try await Self.besideCluster(over: change) { server in
+      let peer = try await RawPeer(speakingFramesTo: server)
       // The idle time is the input; a longer one changes nothing.
       try await ContinuousClock().sleep(for: .milliseconds(900))
       await peer.connection.close()
       // The port notices the end before it accepts another connection.
-      let next = try await RawPeer(speakingFramesTo: server.port, on: loop)
+      let next = try await RawPeer(speakingFramesTo: server)
       _ = await server.node.hasLeaderContact
       let records = try FlightRecording(server.node.flightRecording()).entries.map(\.record)
       #expect(!records.contains { $0.input.kind == .connectionEnded })
@@ -198,23 +194,23 @@ struct PortTests {
 
   @Test("Connections beyond the limit wait for others to end")
   func tooMany() async throws {
-    try await withLoop { loop in
-      try await withServers(1, over: { $1.connectionsMax = 2 }) { servers in
-        _ = try await found(servers)
-        let first = try await RawPeer(speakingFramesTo: servers[0].port, on: loop)
-        let second = try await RawPeer(speakingFramesTo: servers[0].port, on: loop)
-        let third = try await RawPeer(to: servers[0].port, on: loop)
-        let consent = Task { try await third.askForFrames() }
-        // Both are served while the third one waits.
-        for peer in [first, second] {
-          try await peer.connection.write(RawFrame.bytes(.snapshotProgress(0)))
-          #expect(try await peer.nextMessage() != nil)
-        }
-        await first.connection.close()
-        try await consent.value
-        await second.connection.close()
-        await third.connection.close()
+    try await withServers(1) {
+      $1.connectionsMax = 2
+    } _: { servers in
+      _ = try await found(servers)
+      let first = try await RawPeer(speakingFramesTo: servers[0])
+      let second = try await RawPeer(speakingFramesTo: servers[0])
+      let third = try await RawPeer(to: servers[0])
+      let consent = Task { try await third.askForFrames() }
+      // Both are served while the third one waits.
+      for peer in [first, second] {
+        try await peer.connection.write(RawFrame.bytes(.snapshotProgress(0)))
+        #expect(try await peer.nextMessage() != nil)
       }
+      await first.connection.close()
+      try await consent.value
+      await second.connection.close()
+      await third.connection.close()
     }
   }
 }

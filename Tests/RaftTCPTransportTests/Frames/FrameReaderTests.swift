@@ -25,19 +25,7 @@ struct FrameReaderTests {
     _ parts: [ArraySlice<UInt8>], bodyBytesMax: Int = 1000
   ) throws -> [Frame] {
     var reader = FrameReader(bodyBytesMax: bodyBytesMax)
-    var frames: [Frame] = []
-    for part in parts {
-      let part = Array(part)
-      frames += try part.withUnsafeBytes { input in
-        var frames: [Frame] = []
-        var offset = 0
-        while let (header, body) = try reader.next(in: input, at: &offset) {
-          frames.append(try Frame(header, body: body))
-        }
-        #expect(offset == input.count)
-        return frames
-      }
-    }
+    let frames = try parts.flatMap { try reader.frames(in: Array($0)) }
     #expect(reader.isBetweenFrames)
     return frames
   }
@@ -86,6 +74,21 @@ struct FrameReaderTests {
         if let earlier { #expect(earlier.withUnsafeBufferPointer(\.baseAddress) == index) }
         earlier = blocks
       }
+    }
+  }
+}
+
+extension FrameReader {
+  /// The frames that these bytes complete.
+  mutating func frames(in bytes: [UInt8]) throws -> [Frame] {
+    try bytes.withUnsafeBytes { input in
+      var frames: [Frame] = []
+      var offset = 0
+      while let (header, body) = try self.next(in: input, at: &offset) {
+        frames.append(try Frame(header, body: body))
+      }
+      #expect(offset == input.count)
+      return frames
     }
   }
 }

@@ -48,6 +48,8 @@ final class RaftServer: Sendable {
 
   let id: NodeID
   let lines = Lines()
+  /// Only HTTP servers run on it, so that clients and relays of a test can use it.
+  let loop: EventLoop
   private let group: UInt64
   private let configuration: Configuration
   private let log = MemoryLogStore()
@@ -63,6 +65,7 @@ final class RaftServer: Sendable {
     _ id: NodeID, _ kind: Kind, _ configuration: Configuration, group: UInt64, on loop: EventLoop
   ) async throws {
     (self.id, self.group, self.configuration) = (id, group, configuration)
+    self.loop = loop
     guard kind == .http else {
       self.http = nil
       return

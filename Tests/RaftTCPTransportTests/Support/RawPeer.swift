@@ -11,14 +11,15 @@ struct RawPeer {
   let connection: AsyncConnection
 
   /// Connects without a word.
-  init(to port: RaftPort, on loop: EventLoop) async throws {
+  init(to server: RaftServer) async throws {
     self.connection = try await AsyncConnection.connect(
-      to: try SocketAddress(parsing: port.address), on: loop, within: .seconds(10).scaled)
+      to: try SocketAddress(parsing: server.port.address), on: server.loop,
+      within: .seconds(10).scaled)
   }
 
   /// Connects and comes to speak frames.
-  init(speakingFramesTo port: RaftPort, on loop: EventLoop) async throws {
-    try await self.init(to: port, on: loop)
+  init(speakingFramesTo server: RaftServer) async throws {
+    try await self.init(to: server)
     try await self.askForFrames()
   }
 
@@ -42,12 +43,7 @@ struct RawPeer {
   func nextMessage() async throws -> WireMessage? {
     var reader = FrameReader(bodyBytesMax: 1 << 20)
     while let bytes = try await self.connection.read() {
-      var offset = 0
-      let frame = try bytes.withUnsafeBytes { (input) throws(CodecError) -> Frame? in
-        guard let (header, body) = try reader.next(in: input, at: &offset) else { return nil }
-        return try Frame(header, body: body)
-      }
-      if let frame { return frame.message }
+      if let frame = try reader.frames(in: bytes).first { return frame.message }
     }
     return nil
   }

@@ -10,6 +10,11 @@ extension FaultyConnection {
       memory.streamCount += 1
       return memory.streamCount
     }
+    @Sendable func send(
+      _ handle: @escaping @Sendable (Result<AppendResponse, TransportError>) -> Void
+    ) {
+      self.base.stream(request, reply: AppendReply(report: handle))
+    }
     switch self.fault {
     case .swapsTwoAppends:
       let held = self.memory.withLock { memory in
@@ -20,50 +25,40 @@ extension FaultyConnection {
       self.base.stream(request, reply: reply)
       self.base.stream(held.0, reply: held.1)
     case .respondsToAppendsTwice:
-      self.base.stream(
-        request,
-        reply: AppendReply { result in
-          reply(result)
-          reply(result)
-        })
+      send { result in
+        reply(result)
+        reply(result)
+      }
     case .dropsTheResponseToAnAppend where number == 3:
-      self.base.stream(request, reply: AppendReply { _ in })
+      send { _ in }
     case .failsTwiceWhenThePeerIsDown:
-      self.base.stream(
-        request,
-        reply: AppendReply { result in
-          reply(result)
-          if case .failure = result { reply(result) }
-        })
+      send { result in
+        reply(result)
+        if case .failure = result { reply(result) }
+      }
     case .hidesWhyAStreamedAppendWasRejected:
-      self.base.stream(
-        request, reply: AppendReply { reply($0.mapError { .remote("\($0)") }) })
+      send { reply($0.mapError { .remote("\($0)") }) }
     case .forgetsAppendsWhenItCloses:
-      self.base.stream(
-        request, reply: AppendReply { if !self.memory.withLock({ $0.isClosed }) { reply($0) } })
+      send { if !self.memory.withLock({ $0.isClosed }) { reply($0) } }
     case .streamsHeartbeatsBehindAppends:
       let last = self.memory.withLock { $0.lastAppend }
       let sending = Task {
         await last?.value
         _ = await withCheckedContinuation { continuation in
-          self.base.stream(
-            request,
-            reply: AppendReply { result in
-              reply(result)
-              continuation.resume()
-            })
+          send { result in
+            reply(result)
+            continuation.resume()
+          }
         }
       }
       self.memory.withLock { $0.lastAppend = sending }
     case .waitsWhileItStreams:
       let responded = Monitor(false)
-      self.base.stream(
-        request,
-        reply: AppendReply { result in
-          reply(result)
-          responded.withLock { $0 = true }
-          responded.wake()
-        })
+      send { result in
+        reply(result)
+        responded.withLock { $0 = true }
+        responded.wake()
+      }
       _ = responded.wait(atMost: 3_000_000_000) { $0 ? true : nil }
     default:
       self.base.stream(request, reply: reply)

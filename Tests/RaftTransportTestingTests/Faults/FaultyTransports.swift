@@ -63,13 +63,8 @@ private struct FaultyTransport: Transport {
   let base: any Transport
   let fault: Fault?
   /// The member of the first connection.
-  private let first = Guarded<Member?>(nil)
-  private let slots = Guarded(50)
-
-  init(base: any Transport, fault: Fault?) {
-    self.base = base
-    self.fault = fault
-  }
+  let first = Guarded<Member?>(nil)
+  let slots = Guarded(50)
 
   func connection(to member: Member) -> any PeerConnection {
     let first = self.first.withLock { first in

@@ -1,7 +1,7 @@
 import Raft
-import RaftConcurrency
 import RaftSockets
 import RaftTransportTesting
+import TestPace
 
 /// Transports over sockets, with a relay before each port that can hold all bytes back.
 struct RelayedTransports<Base: TransportFactory>: CuttingTransportFactory
@@ -9,7 +9,7 @@ where Base.Network == Void {
   /// The thread of the relays, and the gate through which all bytes go.
   struct Network: Sendable {
     let loop: EventLoop
-    let gate = Gate()
+    let gate = Gate(isOpen: true)
   }
 
   let base: Base
@@ -64,16 +64,4 @@ where Base.Network == Void {
     await gate.pass()
     await target.close()
   }
-}
-
-/// Lets everything through, or makes it wait.
-final class Gate: Sendable {
-  /// Fulfilled when the gate opens; `nil` while it is open.
-  private let opening = Guarded<Promise<Void>?>(nil)
-
-  func close() { self.opening.withLock { $0 = $0 ?? Promise() } }
-
-  func open() { self.opening.withLock { $0.take() }?.fulfill(()) }
-
-  func pass() async { await self.opening.withLock { $0 }?.wait() }
 }
