@@ -49,12 +49,8 @@ struct InvocationTests {
       (["status", ","], "names no server"),
     ])
   func explains(_ words: [String], _ expected: String) {
-    #expect {
-      try Invocation(words)
-    } throws: {
-      guard let error = $0 as? UsageError else { return false }
-      return error.problem.contains(expected) && error.code == .usage
-    }
+    let error = #expect(throws: UsageError.self) { try Invocation(words) }
+    #expect(error?.problem.contains(expected) == true && error?.code == .usage)
   }
 
   @Test(

@@ -16,6 +16,10 @@ struct SubcommandTests {
     try await Invocation(words).perform()
   }
 
+  private static func json(_ words: String...) async throws -> JSON {
+    try await JSON(parsing: Invocation(words + ["--format", "json"]).perform().output)
+  }
+
   @Test("A log is shown with its owner, its vote, its entries and its files")
   func inspects() async throws {
     try await DirectoryUnderTest.with(Self.payloads) { directory in
@@ -24,10 +28,7 @@ struct SubcommandTests {
       for text in ["node 3", "T2-N3", "entries     13 entries: 0 to 12", "sealed", "active"] {
         #expect(table.output.contains(text), "\(text) in \(table.output)")
       }
-      let json = try JSON(
-        parsing: try await Self.report(
-          "log", "inspect", directory.path, "--format", "json"
-        ).output)
+      let json = try await Self.json("log", "inspect", directory.path)
       #expect(json["sound"] == true)
       #expect(json["node_id"] == 3)
       #expect(json["last_log_id"]?["index"] == 12)
@@ -49,8 +50,7 @@ struct SubcommandTests {
       #expect(corrupt.code == .failed)
       #expect(corrupt.output.contains("CORRUPT \(path), byte 192: "))
       #expect(corrupt.output.contains(StoreDamage.advice))
-      let json = try JSON(
-        parsing: try await Self.report("log", "verify", directory.path, "--format", "json").output)
+      let json = try await Self.json("log", "verify", directory.path)
       #expect(json["sound"] == false)
       #expect(json["damage"]?[0]?["path"] == JSON.string(path))
       #expect(json["damage"]?[0]?["offset"] == 192)
@@ -101,16 +101,11 @@ struct SubcommandTests {
     }
   }
 
-  /// What a dump writes on its way.
-  private final class Written {
-    var text = ""
-  }
-
   private func dump(_ words: String...) throws -> (text: String, report: Report) {
     guard case .dumpLog(let options) = try Invocation(words) else { return ("", Report()) }
-    let written = Written()
-    let report = try DumpSubcommand(options: options) { written.text += $0 }.dump()
-    return (written.text, report)
+    var text = ""
+    let report = try DumpSubcommand(options: options) { text += $0 }.dump()
+    return (text, report)
   }
 
   @Test("Snapshots are shown, and corrupt content is reported when it is read")
@@ -119,9 +114,7 @@ struct SubcommandTests {
       let sound = try await Self.report("snapshot", "inspect", directory.path, "--content")
       #expect(sound.code == .done && sound.output.contains("T2-N3.0  sound"))
       let path = "\(directory.path)/snapshots/00000000000000000001.snapshot"
-      let json = try JSON(
-        parsing: try await Self.report("snapshot", "inspect", directory.path, "--format=json")
-          .output)
+      let json = try await Self.json("snapshot", "inspect", directory.path)
       #expect(json[0]?["path"] == JSON.string(path))
       #expect(json[0]?["content_bytes"] == 3)
       let size = try #require(json[0]?["bytes"])

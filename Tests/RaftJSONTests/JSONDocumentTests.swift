@@ -77,28 +77,22 @@ struct JSONDocumentTests {
         #""\u12"#,
         #"at $ (byte 5): expected four hexadecimal digits after \u, found the end of the text"#
       ),
-      (
-        #""\uD83D""#,
-        "at $ (byte 1): expected both halves of a surrogate pair, found one half alone"
-      ),
-      (
-        #""\uD83D\n""#,
-        "at $ (byte 1): expected both halves of a surrogate pair, found one half alone"
-      ),
-      (
-        #""\uD83D\u0041""#,
-        "at $ (byte 1): expected both halves of a surrogate pair, found one half alone"
-      ),
-      (
-        #""a\uDE00""#,
-        "at $ (byte 2): expected both halves of a surrogate pair, found one half alone"
-      ),
     ])
   func rejects(_ text: String, _ message: String) {
     let error = #expect(throws: JSONError.self) { try JSONDocument(text) }
     #expect(error?.description == message)
     #expect(error?.reason == .malformed)
     #expect(!JSON.isWellFormed(Array(text.utf8)))
+  }
+
+  @Test(
+    "Half of a surrogate pair is rejected",
+    arguments: [
+      (#""\uD83D""#, 1), (#""\uD83D\n""#, 1), (#""\uD83D\u0041""#, 1), (#""a\uDE00""#, 2),
+    ])
+  func rejectsLoneSurrogates(_ text: String, _ offset: Int) {
+    self.rejects(
+      text, "at $ (byte \(offset)): expected both halves of a surrogate pair, found one half alone")
   }
 
   @Test(

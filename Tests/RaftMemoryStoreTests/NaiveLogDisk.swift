@@ -48,14 +48,13 @@ struct NaiveLogDisk: Sendable {
       return self.said()
     case .losesLastEntryWhenReopened:
       self.dropLast()
-      return self.said()
     case .truncationIsUndoneByReopening, .purgeIsUndoneByReopening:
       self.entries.merge(self.removed) { kept, _ in kept }
       self.findEnd()
-      return self.said()
     default:
-      return self.said()
+      break
     }
+    return self.said()
   }
 
   /// What a store makes of an entry whose bytes were changed.
@@ -249,7 +248,7 @@ extension LogFault {
     Self.entry(slice.run, bytes: slice.payload(at: slice.first).map { ~$0 })
   }
 
-  private static func entry(
+  static func entry(
     _ run: EntryRun, bytes: [UInt8], leader: LeaderID? = nil, kind: EntryKind? = nil,
     timestamp: Timestamp? = nil
   ) -> EntrySlice {

@@ -79,10 +79,7 @@ final class NaiveLogStore: LogStore {
   }
 
   func close() async {
-    let tasks = self.reporting.withLock { reporting in
-      defer { reporting.tasks = [] }
-      return reporting.tasks
-    }
+    let tasks = self.reporting.withLock { exchange(&$0.tasks, with: []) }
     for task in tasks { await task.value }
   }
 

@@ -84,13 +84,7 @@ extension NaiveLogDisk {
       return
     }
     let half = Array(entry.payload(at: last).prefix(entry.byteCount / 2))
-    let run = entry.run
-    self.entries[last] = EntrySlice(
-      EntryChunk(
-        run: EntryRun(
-          leader: run.leader, first: last, count: 1, byteCount: half.count, kind: run.kind,
-          timestamp: run.timestamp),
-        bytes: half, ends: [UInt32(half.count)]))
+    self.entries[last] = LogFault.entry(entry.run, bytes: half)
   }
 
   /// What was cut off is there again behind the end.

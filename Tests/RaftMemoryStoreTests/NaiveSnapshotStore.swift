@@ -144,7 +144,7 @@ final class NaiveSnapshotReader: SnapshotReader {
 
 /// A snapshot store that can be made with a fault.
 final class NaiveSnapshotStore: SnapshotStore {
-  private let disk: Guarded<NaiveSnapshotDisk>
+  fileprivate let disk: Guarded<NaiveSnapshotDisk>
 
   init(_ disk: Guarded<NaiveSnapshotDisk>) {
     self.disk = disk
@@ -167,7 +167,7 @@ final class NaiveSnapshotStore: SnapshotStore {
       disk.drafts[disk.nextDraft] = (meta, disk.drafts[disk.nextDraft]?.pieces ?? [])
       return disk.nextDraft
     }
-    return NaiveSnapshotWriter(number, meta, in: self, self.disk)
+    return NaiveSnapshotWriter(number, meta, in: self)
   }
 
   func faulty(_ snapshot: NaiveSnapshot, _ fault: SnapshotFault?) -> NaiveSnapshot {
@@ -182,24 +182,19 @@ final class NaiveSnapshotWriter: SnapshotWriter {
   private let number: Int
   private let meta: SnapshotMeta
   private let store: NaiveSnapshotStore
-  private let disk: Guarded<NaiveSnapshotDisk>
 
-  init(
-    _ number: Int, _ meta: SnapshotMeta, in store: NaiveSnapshotStore,
-    _ disk: Guarded<NaiveSnapshotDisk>
-  ) {
+  init(_ number: Int, _ meta: SnapshotMeta, in store: NaiveSnapshotStore) {
     self.number = number
     self.meta = meta
     self.store = store
-    self.disk = disk
   }
 
   func write(_ bytes: [UInt8]) async throws(StorageError) {
-    self.disk.withLock { $0.drafts[self.number]?.pieces.append(bytes) }
+    self.store.disk.withLock { $0.drafts[self.number]?.pieces.append(bytes) }
   }
 
   func commit() async throws(StorageError) -> any StoredSnapshot {
-    try self.disk.withLock { disk throws(StorageError) -> any StoredSnapshot in
+    try self.store.disk.withLock { disk throws(StorageError) -> any StoredSnapshot in
       let snapshot = disk.snapshot(self.meta, disk.drafts[self.number]?.pieces ?? [])
       if disk.isBroken {
         guard disk.fault == .commitsNothingInSilence else {
@@ -220,7 +215,7 @@ final class NaiveSnapshotWriter: SnapshotWriter {
   }
 
   func abandon() async {
-    self.disk.withLock { disk in
+    self.store.disk.withLock { disk in
       switch disk.fault {
       case .abandonCommits:
         disk.commit(disk.snapshot(self.meta, disk.drafts[self.number]?.pieces ?? []))
