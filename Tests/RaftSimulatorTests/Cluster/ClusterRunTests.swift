@@ -35,6 +35,7 @@ struct ClusterRunTests {
     await #expect(processExitsWith: .success) {
       var met = Self.run(2, .chaos, steps: 60_000).coverage
       met.add(Self.run(3, .chaos, steps: 20_000).coverage)
+      met.add(Self.run(9, .chaos, steps: 30_000).coverage)
       #expect(met.replacementsWhenReady > 0 && met.outsiders > 0 && met.refills > 0)
     }
   }
