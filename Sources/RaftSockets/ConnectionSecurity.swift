@@ -61,7 +61,7 @@ public struct ConnectionSecurity: Sendable {
   ///
   /// - Parameters:
   ///   - member: The member that must respond; `nil` for any server of this address.
-  ///   - isNeededAsCandidate: Whether to encrypt in the mode `allow`, too.
+  ///   - isNeeded: Whether to encrypt in the mode `allow`, too.
   package func connect(
     to address: SocketAddress, member: UInt64?, isNeeded: Bool = false
   ) -> (any SecureChannel)? {

@@ -214,7 +214,7 @@ struct CorruptionTests {
     #expect(try !disk.names(in: "/data/node/log").contains("00000000000000000001.log"))
   }
 
-  @Test("An entry corrupt after the log was loaded is rejected when it is read, the others are not")
+  @Test("An entry corrupted after the log was loaded is rejected when read, the others are not")
   func findsCorruptionWhenReading() async throws {
     let steps: [Step] = (1...3).map { _ in .append(term: 1, sizes: [60]) }
     let (disk, model) = try await Self.disk(after: steps)

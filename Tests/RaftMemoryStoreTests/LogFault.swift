@@ -86,7 +86,7 @@ enum LogFault: String, CaseIterable, Sendable {
   case failuresOfPurgesAreForgotten
   case goesOnAfterFailures
 
-  // What it does when its data was corrupt.
+  // What it does when its data is corrupt.
   case corruptionIsTakenForAnEnd
   case corruptionIsHandedOut
 

@@ -71,7 +71,7 @@ struct NaiveSnapshotDisk: Sendable {
     return left
   }
 
-  /// What a store finds whose newest snapshot was corrupt.
+  /// What a store finds whose newest snapshot is corrupt.
   func corruptNewest() throws(StorageError) -> NaiveSnapshot? {
     switch self.fault {
     case .corruptionIsTakenForAbsence: return nil

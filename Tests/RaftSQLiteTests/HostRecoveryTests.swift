@@ -92,7 +92,8 @@ struct HostRecoveryTests {
             within: Self.limit)
           #expect(!isCorrupt)
         } catch {
-          return #expect(isCorrupt && error.message.hasPrefix("this replica is corrupt"), "\(error)")
+          #expect(isCorrupt && error.message.hasPrefix("this replica is corrupt"), "\(error)")
+          return
         }
         try await Hosts.until { await hosts[2].status.problemCount == 0 }
         let server = try await hosts[2].group("a", within: Self.limit)

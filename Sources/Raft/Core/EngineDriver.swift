@@ -20,7 +20,7 @@ struct EngineDriver {
   var pendingRequests: [UInt64: PendingRequest] = [:]
   /// The request being handled; it moves to `pendingRequests` only if its response has to wait.
   var currentRequest: PendingRequest?
-  /// Its request ID, or 0; comparing `asked` with `nil` would copy the request.
+  /// Its request ID, or 0; comparing `currentRequest` with `nil` would copy the request.
   var currentRequestID: UInt64 = 0
   /// The engine's state as last reported to watchers of events.
   var eventBaseline = EventBaseline()

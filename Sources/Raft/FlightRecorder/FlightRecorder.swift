@@ -47,8 +47,7 @@ struct FlightRecorder {
   }
 
   /// Records a whole step of a group.
-  mutating func record(_ input: Input, _ engine: inout Engine, of group: UInt64, at time: Instant)
-  {
+  mutating func record(_ input: Input, _ engine: inout Engine, of group: UInt64, at time: Instant) {
     self.begin(FlightEvent(of: input), of: group, at: time)
     self.end(&engine)
   }

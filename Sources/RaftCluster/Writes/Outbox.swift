@@ -281,7 +281,7 @@ final class Outbox: Sendable {
   /// Wakes another sender if writes are left that can be sent, or that need an alarm.
   func wakeIfNeeded() { self.update { _ in } }
 
-  /// When queued writes that wait for a fuller batch are due; the caller must ``ring(at:)`` then.
+  /// When writes that wait for a fuller batch are due; pass it to ``waitForFlushTimer(at:)``.
   func takeFlushDeadline() -> Instant? {
     self.state.withLock { state in
       guard !state.hasFlushTimer, let leadership = state.leadership, leadership >= state.reached,

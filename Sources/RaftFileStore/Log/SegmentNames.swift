@@ -4,7 +4,7 @@ struct SegmentNames: Hashable, Sendable {
   let consecutive: [UInt64]
   /// The numbers of segments before a gap: they were purged, and a power cut undid their removal.
   ///
-  /// Whether `row` is complete is checked by the header of its first segment.
+  /// Whether `consecutive` is complete is checked by the header of its first segment.
   let forgotten: [UInt64]
   /// The names of spares.
   let spares: [String]

@@ -62,7 +62,7 @@ struct StoreOpening: Sendable {
 }
 
 extension RocksDBStore {
-  /// The node whose data is in a directory; `nil` if that cannot be read. It blocks.
+  /// The node whose data is in a directory; `nil` if that cannot be read; blocks.
   package static func node(in directory: String) -> NodeID? {
     guard let names = try? SystemFileSystem().names(in: directory), names.contains("CURRENT"),
       !names.contains("unfinished"), let lock = try? StoreDirectory(directory).claim()

@@ -152,7 +152,7 @@ extension World {
 
   /// A client asks for a read; its request waits in the queue of a node that stands still.
   ///
-  /// - Parameter options: What will do; drawn if it is `nil`, or if the request waits.
+  /// - Parameter options: Which read will do; drawn if it is `nil`, or if the request waits.
   func askRead(of node: SimulatedNode, _ options: ReadOptions? = nil) throws(Finding) {
     let call = self.call(.read, on: node)
     let floor = self.checkers.clientOracle.acknowledged

@@ -55,7 +55,7 @@ final class PeerContext {
 
   /// Counts and logs why a connection was rejected or ended.
   ///
-  /// - Parameter isSupportChanged: Whether to log it; otherwise it is only counted.
+  /// - Parameter isNews: Whether to log it; otherwise it is only counted.
   func report(_ reason: String, isNews: Bool = true) {
     self.shared.onLoop.log.note("the peer at \(self.address)", reason, isNews: isNews)
   }

@@ -113,7 +113,7 @@ struct ErrorShapeTests {
     try expect(Failure.stopped(.shutdown), is: #"{"Fatal":"Stopped"}"#)
   }
 
-  @Test("What witnesses reject, and what is rejected of them")
+  @Test("Errors that concern witnesses have their own shapes")
   func witnesses() throws {
     try expect(
       ReadError.witness,

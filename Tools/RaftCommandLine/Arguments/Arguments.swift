@@ -13,7 +13,7 @@ package struct Arguments {
   /// An error lists the known options if there are at most this many.
   private static let namedMax = 12
 
-  /// Parses the words by a subcommand's guide; `nil` if they ask for help.
+  /// Parses the words by a subcommand's help; `nil` if they ask for help.
   ///
   /// - Throws: ``UsageError`` for an unknown or repeated option, a missing value, or operands that
   ///   are missing or too many.

@@ -51,7 +51,7 @@ package struct Help: Sendable {
   /// Command lines to try.
   package let examples: [String]
 
-  /// Creates a guide.
+  /// Creates the help of a program or subcommand.
   package init(
     summary: String, operands: [String] = [], options: [Option] = [], text: String = "",
     examples: [String]

@@ -36,7 +36,7 @@ package struct PipedProcess: Sendable {
 
   /// Starts a program.
   ///
-  /// - Throws: ``Failure`` if the system rejects.
+  /// - Throws: ``Failure`` if the system cannot start the process.
   package init(
     _ program: String, _ arguments: [String], _ bond: Isolation
   ) throws(Failure) {

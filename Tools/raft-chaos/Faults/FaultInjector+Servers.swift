@@ -106,7 +106,7 @@ extension FaultInjector {
     self.tally.withLock { $0.count("bytes lost by power cuts", lost) }
   }
 
-  /// Has the disk of a server reject, fail or hang.
+  /// Makes the disk of a server reject writes, fail or hang.
   private func injectFault(
     _ server: ChaosServer, _ kind: FaultKind, _ random: inout SeededGenerator
   ) async throws(Failure) {

@@ -13,7 +13,7 @@ struct GroupsRound: Sendable {
 
   private var cluster: ChaosCluster { self.round.cluster }
 
-  /// Runs the round; see ``Round/play()``.
+  /// Runs the round; see ``Round/run()``.
   func run() async throws(Failure) -> Tally {
     let (round, tally, history, ledger) = (self.round, Guarded(Tally()), HistoryLog(), Ledger())
     try await self.cluster.found(Round.voters)

@@ -34,7 +34,7 @@ struct ServeOptions: Equatable, HostOptions {
   var store: Store
   /// The settings of the file store.
   var files = FileStoreConfiguration()
-  /// The API addresses of servers that are asked to add this one again after its data was corrupt;
+  /// The API addresses of servers that are asked to add this one again if its data is corrupt;
   /// without any, the server stops at corruption.
   var rebuildFrom: [SocketAddress] = []
   /// The raft addresses of the initial servers.

@@ -31,8 +31,8 @@ extension KVClient {
 
   /// Calls `body` with the changes after a revision, or from now on, until the task is cancelled.
   ///
-  /// - Throws: ``ClientError/refused(_:)`` if the servers have forgotten some of them, or none of the
-  ///   servers is current within the time limit.
+  /// - Throws: ``ClientError/rejected(_:)`` if the servers have forgotten some of them, or none of
+  ///   the servers is current within the time limit.
   func watch(
     under prefix: Key, since revision: UInt64?, _ body: (ChangeHistory.Change) -> Void
   ) async throws(ClientError) {

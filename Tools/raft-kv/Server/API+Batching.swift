@@ -17,7 +17,7 @@ extension API {
       || request.body.starts(with: "{\"CompareAndSet\":".utf8)
   }
 
-  /// Writes the commands; those that are invalid or rejected are left to ``answer(_:)``.
+  /// Writes the commands; those that are invalid or rejected are left to ``respond(_:)``.
   func respond(batch requests: [HTTPRequest]) async -> [HTTPResponse?] {
     var responses = [HTTPResponse?](repeating: nil, count: requests.count)
     var (commands, locations): ([KVReplica.Command], [Int]) = ([], [])

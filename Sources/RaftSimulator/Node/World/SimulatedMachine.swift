@@ -98,8 +98,7 @@ struct SimulatedMachine: SynchronousStateMachine {
     let isEffective = command.expected.map { $0 == found } ?? true
     if isEffective { self.registers[command.key] = command.value }
     self.add(Line(index: index, command: command, isEffective: isEffective))
-    if let stray = world.profile.stray, stray.node == server.id, stray.command == self.lines.count
-    {
+    if let stray = world.profile.stray, stray.node == server.id, stray.command == self.lines.count {
       // A planted fault: this machine takes the command for another one, and nobody sees it.
       self.fingerprint.add(1)
     }
