@@ -8,7 +8,7 @@ func serve(_ number: Int, of cluster: Cluster, in directory: String) async throw
     JobQueue(), at: cluster.peers[number - 1], in: directory, peers: cluster.peers)
   try await server.runUntilTerminated {
     try await HTTPServer.bind(to: "\(cluster.servers[number - 1])") {
-      await response($0, by: server)
+      await respond($0, by: server)
     }
     .serveUntilCancelled()
   }

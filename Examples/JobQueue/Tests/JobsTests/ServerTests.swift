@@ -31,7 +31,7 @@ struct ServerTests {
     try await server.node.wait(for: .servingLeader, within: .seconds(10))
 
     func post(_ body: String) async -> HTTPResponse {
-      await response(HTTPRequest(.post, "/commands", body: Array(body.utf8)), by: server)
+      await respond(HTTPRequest(.post, "/commands", body: Array(body.utf8)), by: server)
     }
     let take = #"{"take":{"worker":"a","milliseconds":60000}}"#
     let last = server.node.metrics.lastLogID
@@ -42,9 +42,9 @@ struct ServerTests {
     #expect(await post(take.replacing("a\"", with: "b\"")).text == #"{"empty":{}}"#)
     #expect(await post(#"{"add":{"name":"J","work":"w"}}"#).status == .badRequest)
     #expect(await post("{}").status == .badRequest)
-    #expect(await response(HTTPRequest(.get, "/"), by: server).status == .notFound)
+    #expect(await respond(HTTPRequest(.get, "/"), by: server).status == .notFound)
 
-    let list = await response(HTTPRequest(.get, "/jobs"), by: server)
+    let list = await respond(HTTPRequest(.get, "/jobs"), by: server)
     let jobs = try JSONDecoder().decode([JobQueue.Job].self, from: Data(list.body))
     #expect(jobs.map(\.lease?.worker) == ["a"])
     await server.shutdown()
