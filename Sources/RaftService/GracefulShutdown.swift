@@ -48,7 +48,7 @@ extension RaftNode: Service {
     let result: Result<Void, NodeFailure>
     do throws(NodeFailure) {
       result = .success(
-        try await heedingGracefulShutdown { () async throws(NodeFailure) in try await self.run() })
+        try await withGracefulShutdown { () async throws(NodeFailure) in try await self.run() })
     } catch {
       result = .failure(error)
     }
@@ -58,7 +58,7 @@ extension RaftNode: Service {
 }
 
 /// Runs the body, and cancels it when the service group shuts down gracefully.
-func heedingGracefulShutdown(
+func withGracefulShutdown(
   _ body: @escaping @Sendable () async throws(NodeFailure) -> Void
 ) async throws(NodeFailure) {
   let result = await cancelWhenGracefulShutdown { () async -> Result<Void, NodeFailure> in

@@ -121,7 +121,7 @@ public struct LeaderService<Machine: StateMachine>: Service {
 }
 
 /// Whether a node has rejected a request because it does not serve now.
-private func isPassing(_ error: any Error) -> Bool {
+private func isTransient(_ error: any Error) -> Bool {
   switch error {
   case WriteError.notLeader, WriteError.noQuorum, WriteError.transferring,
     WriteError.outcomeUnknown,
