@@ -16,6 +16,9 @@ final class ForeignServer: Transport, ServiceCaller, PeerConnection, @unchecked 
     case otherName
   }
 
+  /// What it is asked to write; the cluster's checkers do not get it.
+  static let command = SimulatedCommand(value: .max, key: 0, expected: nil)
+
   private let original: NodeServer
   private let cluster: NodeCluster
   private let kind: Kind
@@ -53,9 +56,11 @@ final class ForeignServer: Transport, ServiceCaller, PeerConnection, @unchecked 
     let formation = Formation(node, as: member, identity, caller: self, logger: NodeLogger { _ in })
     let server = SimulatedServer(node, formation, seed: self.world.next())
     Task { try? await node.run() }
-    let command = SimulatedCommand(value: .max, key: 0, expected: nil)
-    _ = try? await server.replica.forwarding.write(
-      command, key: nil, fence: nil, within: .seconds(1))
+    let response = try? await server.replica.forwarding.write(Self.command, within: .seconds(1))
+    // The copy of an only voter cannot be told from one that has moved, so it is a cluster of its own.
+    if response != nil, node.metrics.effectiveMembership.membership?.voters != [id] {
+      _ = self.intrusion("no request, but commits a write")
+    }
     try? await server.replica.administration.perform(.remove(id), within: .seconds(1))
     await node.shutdown()
     server.stop()

@@ -89,9 +89,11 @@ struct SimulatedMachine: SynchronousStateMachine {
     }
     self.checkOrder(context)
     world.fail(MachineVersionTracker.check(command, in: context, supported: self.supported))
-    world.noteApplied(
-      AppliedCommand(logID: context.logID, command: command, version: context.version),
-      on: server.id)
+    if command != ForeignServer.command {
+      world.noteApplied(
+        AppliedCommand(logID: context.logID, command: command, version: context.version),
+        on: server.id)
+    }
     world.note(.input, server.id, "applied (\(context.logID): \(command))")
     let index = context.logID.index
     let found = self.registers[command.key]
