@@ -256,6 +256,7 @@ final class Mailbox: Sendable {
   }
 
   /// How many more bytes of writes are accepted.
+  @inline(__always)
   private func room(_ state: inout State) throws(WriteError) -> Int {
     if let closed = state.closed { throw .stopped(closed) }
     let limit = min(self.pendingBytesMax, state.budget?.share ?? .max)
@@ -266,6 +267,7 @@ final class Mailbox: Sendable {
   }
 
   /// Encodes the commands; if one exceeds a limit, all commands of its writer are removed again.
+  @inline(__always)
   private func encode(
     _ count: Int, into writes: inout WriteBatch, room: Int,
     _ encode: (inout PayloadWriter, Int) -> Void

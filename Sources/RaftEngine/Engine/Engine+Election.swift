@@ -19,11 +19,14 @@ extension Engine {
     }
   }
 
-  @inline(__always)
+  /// The getter is mutating for the same reason.
   private var hasVote: Bool {
-    self.configuration.role == .replica && !self.isRemoved
-      && (self.hasVote(by: self.membership.effective)
-        || !self.membership.isEffectiveCommitted && self.hasVote(by: self.membership.committed))
+    mutating get {
+      guard self.configuration.role == .replica, !self.isRemoved else { return false }
+      if self.hasVote(by: self.membership.effective) { return true }
+      guard !self.membership.isEffectiveCommitted else { return false }
+      return self.hasVote(by: self.membership.committed)
+    }
   }
 
   @inline(__always)
