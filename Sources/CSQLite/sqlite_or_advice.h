@@ -2,7 +2,6 @@
 #pragma once
 
 #if __has_include(<sqlite3.h>)
-#define SQLITE_ENABLE_PREUPDATE_HOOK 1
 #include <sqlite3.h>
 #else
 #error "The trait SQLite needs SQLite's C library, which is not installed: on Debian and Ubuntu 'apt-get install libsqlite3-dev'; or build without --traits SQLite."
@@ -15,6 +14,36 @@ static inline int raft_sqlite_configure(sqlite3 *database, int option, int value
 static inline sqlite3_destructor_type raft_sqlite_transient(void) { return SQLITE_TRANSIENT; }
 
 static const int raft_sqlite_bad_checksum = SQLITE_IOERR_DATA;
+static const int raft_sqlite_failed_write = SQLITE_IOERR_WRITE;
+static const int raft_sqlite_no_temporary_file = SQLITE_IOERR_GETTEMPPATH;
+
+// The functions of the pre-update hook, which are null if the library was built without it.
+typedef struct {
+  void *(*install)(sqlite3 *,
+                   void (*)(void *, sqlite3 *, int, const char *, const char *, sqlite3_int64, sqlite3_int64),
+                   void *);
+  int (*count)(sqlite3 *);
+  int (*before)(sqlite3 *, int, sqlite3_value **);
+  int (*after)(sqlite3 *, int, sqlite3_value **);
+} raft_sqlite_preupdate;
+
+#ifdef __APPLE__
+// Apple's header omits them, and its linker rejects even a weak symbol that the SDK does not list.
+#include <dlfcn.h>
+#define RAFT_SQLITE_FIND(name) dlsym(RTLD_DEFAULT, #name)
+#else
+// Unlike dlsym, weak symbols also work in a static program.
+extern __typeof__(*((raft_sqlite_preupdate *)0)->install) sqlite3_preupdate_hook __attribute__((weak));
+extern int sqlite3_preupdate_count(sqlite3 *) __attribute__((weak));
+extern int sqlite3_preupdate_old(sqlite3 *, int, sqlite3_value **) __attribute__((weak));
+extern int sqlite3_preupdate_new(sqlite3 *, int, sqlite3_value **) __attribute__((weak));
+#define RAFT_SQLITE_FIND(name) name
+#endif
+
+static inline raft_sqlite_preupdate raft_sqlite_find_preupdate(void) {
+  return (raft_sqlite_preupdate){RAFT_SQLITE_FIND(sqlite3_preupdate_hook), RAFT_SQLITE_FIND(sqlite3_preupdate_count),
+                                 RAFT_SQLITE_FIND(sqlite3_preupdate_old), RAFT_SQLITE_FIND(sqlite3_preupdate_new)};
+}
 
 // Copies of the system's tables of functions, some of which are replaced.
 typedef struct {

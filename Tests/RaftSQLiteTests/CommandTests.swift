@@ -16,6 +16,10 @@ struct CommandTests {
     CREATE TRIGGER odd AFTER INSERT ON tag WHEN new.count < 0 BEGIN SELECT RAISE(ROLLBACK, 'negative'); END;
     INSERT INTO parent VALUES (1, 'one')
     """
+  /// With a deferred key, each change ends its transaction; without, a batch is one.
+  private static let schemas = [
+    Self.schema, SQL(text: Self.schema.text.replacing("DEFERRABLE INITIALLY DEFERRED", with: "")),
+  ]
   private static let endless = "WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)"
 
   private static let failures: [(String, SQLiteError.Kind)] = [
@@ -60,10 +64,11 @@ struct CommandTests {
     ("INSERT INTO tag VALUES (zeroblob(2000000), 1)", .limit), ("SELECT randomblob(1e10)", .limit),
   ]
 
-  @Test("A failed command is a response, has no effect, and leaves its batch alone")
-  func failing() async throws {
+  @Test(
+    "A failed command is a response, has no effect, and leaves its batch alone", arguments: 0..<2)
+  func failing(schema: Int) async throws {
     let replica = try Replica()
-    try replica.run(Self.schema)
+    try replica.run(Self.schemas[schema])
     for (number, (text, kind)) in Self.failures.enumerated() {
       try replica.run("INSERT INTO tag VALUES (\("before \(number)"), 0)")
       let digest = replica.machine.digest
@@ -100,11 +105,14 @@ struct CommandTests {
 
   @Test(
     "Replicas that batch, restart and restore differently end equal",
-    arguments: 0..<6 as Range<UInt64>)
+    arguments: 0..<8 as Range<UInt64>)
   func batching(seed: UInt64) async throws {
     var random = SeededGenerator(seed: seed)
     let replicas = try [Replica(), Replica(), Replica()]
-    for replica in replicas { try replica.run(Self.schema) }
+    for replica in replicas {
+      replica.version = seed < 4 ? 1 : 2
+      try replica.run(Self.schemas[Int(seed % 2)])
+    }
     for step in 0..<250 {
       let command = SQLCommand(
         (0...Int.random(in: 0...2, using: &random)).map { _ in Self.statement(&random) },

@@ -19,6 +19,8 @@ final class Replica: @unchecked Sendable {
   let directory: TemporaryDirectory
   private(set) var machine: SQLMachine
   private(set) var index: UInt64 = 0
+  /// The version of the machine in force.
+  var version = 1
   var position: LogID { LogID(term: 1, node: 1, index: LogIndex(self.index)) }
 
   init() throws {
@@ -38,7 +40,7 @@ final class Replica: @unchecked Sendable {
     SQLMachine.encode(command, into: &writer)
     return try self.machine.apply(
       SQLMachine.decode(PayloadReader(writer.bytes)),
-      in: ApplyContext(logID: self.position, timestamp: Self.time))
+      in: ApplyContext(logID: self.position, timestamp: Self.time, version: self.version))
   }
 
   @discardableResult

@@ -15,7 +15,7 @@ final class ChecksumVFS: @unchecked Sendable {
 
   /// The files whose functions are replaced.
   private enum Kind: Int, CaseIterable {
-    case database, log, temporary
+    case database, log, temporary, journal, query
   }
 
   static let pageSize = 4096
@@ -28,6 +28,9 @@ final class ChecksumVFS: @unchecked Sendable {
   var now: Int64 = 0
   /// Receives the growth of a temporary file of the writing connection; `false` forbids it.
   var admitsGrowth: (Int) -> Bool = { _ in true }
+  /// Whether the disk had no space for the writing connection; only its thread uses this.
+  var wasDiskFull = false
+  let temporaryFiles = TemporaryFiles()
   /// The checksums of the pages in the write-ahead log by their offsets, as far as this process
   /// wrote them.
   ///
@@ -36,6 +39,7 @@ final class ChecksumVFS: @unchecked Sendable {
   private let systems = UnsafeMutablePointer<raft_sqlite_vfs>.allocate(capacity: 2)
   private let methods = UnsafeMutablePointer<raft_sqlite_methods>.allocate(
     capacity: Kind.allCases.count)
+  private let methodsLock = Guarded(())
   /// The page that the writing connection is writing.
   private let page = UnsafeMutableRawBufferPointer.allocate(byteCount: pageSize, alignment: 8)
   private let observers = Monitor<[Observer]>([])
@@ -127,19 +131,24 @@ final class ChecksumVFS: @unchecked Sendable {
   ) -> Int32 {
     let own = Self.extended(vfs)
     let layer: ChecksumVFS = unretained(own.owner)
-    let code = own.system.pointee.xOpen(own.system, name, file, flags, result)
+    let code =
+      name == nil
+      ? layer.temporaryFiles.open(with: own.system, file, flags, result)
+      : own.system.pointee.xOpen(own.system, name, file, flags, result)
     // Journals of savepoints are left out: their size depends on the batch.
     let temporary = SQLITE_OPEN_TEMP_JOURNAL | SQLITE_OPEN_TRANSIENT_DB
     let kind: Kind? =
       switch flags {
       case _ where flags & SQLITE_OPEN_MAIN_DB != 0: .database
       case _ where flags & SQLITE_OPEN_WAL != 0: .log
-      default: flags & temporary != 0 && vfs == layer.base(0) ? .temporary : nil
+      case _ where vfs == layer.base(0): flags & temporary != 0 ? .temporary : .journal
+      default: name == nil ? .query : nil
       }
     guard code == SQLITE_OK, let kind, let system = file?.pointee.pMethods else { return code }
     let methods = layer.methods + kind.rawValue
-    // The writing connection is the first.
-    if methods.pointee.system == nil {
+    // Queries may come here at the same time.
+    layer.methodsLock.withLock { _ in
+      guard methods.pointee.system == nil else { return }
       methods.pointee = raft_sqlite_methods(base: system.pointee, system: system, owner: own.owner)
       // Version 3 could map the file into memory.
       methods.pointee.base.iVersion = min(2, system.pointee.iVersion)
@@ -151,6 +160,8 @@ final class ChecksumVFS: @unchecked Sendable {
         methods.pointee.base.xRead = { ChecksumVFS.readLog($0, $1, $2, $3) }
         methods.pointee.base.xWrite = { ChecksumVFS.writeLog($0, $1, $2, $3) }
       case .temporary: methods.pointee.base.xWrite = { ChecksumVFS.writeTemporary($0, $1, $2, $3) }
+      case .journal: methods.pointee.base.xWrite = { ChecksumVFS.writeThrough($0, $1, $2, $3) }
+      case .query: methods.pointee.base.xWrite = { ChecksumVFS.writeForQuery($0, $1, $2, $3) }
       }
     }
     file?.pointee.pMethods = UnsafeRawPointer(methods).assumingMemoryBound(
@@ -216,7 +227,7 @@ final class ChecksumVFS: @unchecked Sendable {
       let checksum = CRC32C.checksum(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
       (unretained(methods.owner) as ChecksumVFS).logChecksums.withLock { $0[offset] = checksum }
     }
-    return methods.system.pointee.xWrite(file, bytes, count, offset)
+    return Self.writeThrough(file, bytes, count, offset)
   }
 
   private static func writeTemporary(
@@ -228,6 +239,25 @@ final class ChecksumVFS: @unchecked Sendable {
     guard code == SQLITE_OK else { return code }
     guard end <= size || (unretained(methods.owner) as ChecksumVFS).admitsGrowth(Int(end - size))
     else { return SQLITE_FULL }
+    return Self.writeThrough(file, bytes, count, offset)
+  }
+
+  /// Writes for the writing connection, and notes a full disk: SQL can cause the same error.
+  private static func writeThrough(
+    _ file: File, _ bytes: UnsafeRawPointer?, _ count: Int32, _ offset: Int64
+  ) -> Int32 {
+    let methods = Self.extended(file)
+    let code = methods.system.pointee.xWrite(file, bytes, count, offset)
+    if code == SQLITE_FULL { (unretained(methods.owner) as ChecksumVFS).wasDiskFull = true }
+    return code
+  }
+
+  private static func writeForQuery(
+    _ file: File, _ bytes: UnsafeRawPointer?, _ count: Int32, _ offset: Int64
+  ) -> Int32 {
+    let methods = Self.extended(file)
+    let files = (unretained(methods.owner) as ChecksumVFS).temporaryFiles
+    guard files.admitsQueryFile(from: offset, to: offset + Int64(count)) else { return SQLITE_FULL }
     return methods.system.pointee.xWrite(file, bytes, count, offset)
   }
 }

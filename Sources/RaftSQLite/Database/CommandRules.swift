@@ -20,7 +20,11 @@ final class CommandRules: StatementRules {
   private(set) var hasChangedSchema = false
   /// Whether existing rows may violate a foreign key without SQLite having counted them.
   var needsKeyCheck = false
+  /// Whether the command runs with ``SQLiteCommand/sqlCorrectionsVersion`` in force.
+  private var isCorrected = false
   private unowned let connection: Connection
+  private unowned let layer: ChecksumVFS
+  private let preupdate = raft_sqlite_find_preupdate()
   private let functions: DeterministicFunctions
   private var work = 0
   private var workLimit = 0
@@ -28,7 +32,7 @@ final class CommandRules: StatementRules {
   private var running: [(steps: Int, lengthMax: Int32)] = []
 
   init(_ connection: Connection, _ layer: ChecksumVFS) throws(StorageError) {
-    self.connection = connection
+    (self.connection, self.layer) = (connection, layer)
     self.functions = try DeterministicFunctions(of: connection, layer)
     // Other virtual tables show the file or the connection, or write when a batch ends.
     try "json_each".withCString { each in
@@ -39,7 +43,7 @@ final class CommandRules: StatementRules {
         }
       }
     }.get()
-    sqlite3_preupdate_hook(
+    _ = self.preupdate.install(
       connection.handle,
       { context, _, operation, _, table, old, new in
         (unretained(context) as CommandRules).note(operation, in: table, old, new)
@@ -55,8 +59,17 @@ final class CommandRules: StatementRules {
   func begin(_ context: ApplyContext, workLimit: Int) {
     (self.verdict, self.digest, self.hasChangedSchema) = (nil, 0, false)
     (self.work, self.workLimit, self.needsKeyCheck) = (0, workLimit, false)
+    (self.isCorrected, self.layer.wasDiskFull) = (false, false)
     self.functions.begin(context)
     sqlite3_set_last_insert_rowid(self.connection.handle, 0)
+  }
+
+  /// Gives this command SQLite's own `changes()`, and lets it replace statistics.
+  func useCorrections() throws(StorageError) {
+    (self.isCorrected, self.functions.changes) = (true, nil)
+    guard sqlite3_changes(self.connection.handle) != 0 else { return }
+    // Only a statement resets the count.
+    try self.connection.runInternal("DELETE FROM _raft_notes WHERE 0")
   }
 
   private func add(work: Int) {
@@ -100,6 +113,11 @@ final class CommandRules: StatementRules {
         if action.code == SQLITE_INSERT || action.code == SQLITE_DELETE {
           traits.changesSchema = true
         }
+      } else if self.isCorrected, action.code == SQLITE_DELETE, table.hasPrefix("sqlite_stat"),
+        !action.isInTrigger
+      {
+        // ANALYZE removes the old statistics before it names itself to the authorizer.
+        traits.changesSchema = true
       } else if table.hasPrefix("sqlite_"), !isRead, !traits.changesSchema || action.isInTrigger,
         (action.code, table) != (SQLITE_DELETE, "sqlite_sequence")
       {
@@ -130,6 +148,7 @@ final class CommandRules: StatementRules {
       hash.update(with: Array(text.utf8))
       self.digest &+= hash.value
     }
+    errno = 0
     let length = traits.isRecursive ? Self.recursiveLengthMax : -1
     self.running.append((0, sqlite3_limit(self.connection.handle, SQLITE_LIMIT_LENGTH, length)))
   }
@@ -145,7 +164,7 @@ final class CommandRules: StatementRules {
     let statement = self.running.removeLast()
     sqlite3_limit(self.connection.handle, SQLITE_LIMIT_LENGTH, statement.lengthMax)
     self.add(work: max(0, steps - statement.steps))
-    if let changes { self.functions.changes = changes }
+    if let changes, !self.isCorrected { self.functions.changes = changes }
     if self.connection.isInDoubt { self.verdict = self.verdict ?? .contradiction }
     // ROLLBACK as the resolution of a conflict; further statements would run outside of a transaction.
     if !self.connection.isInTransaction, self.verdict == nil {
@@ -155,6 +174,32 @@ final class CommandRules: StatementRules {
   }
 
   func collect(_ byteCount: Int) { self.add(work: 4 * byteCount) }
+
+  /// A lack of disk space or memory at this server must stop it, since the others may succeed.
+  func judge(_ code: Int32) -> SQLiteError? {
+    switch code {
+    case SQLITE_FULL where !self.layer.wasDiskFull:
+      self.verdict =
+        self.verdict
+        ?? SQLiteError(
+          .limit,
+          "no rowid or page number is left; for AUTOINCREMENT, delete the table's row in sqlite_sequence"
+        )
+    case SQLITE_NOMEM where Self.hasMemory():
+      self.verdict = self.verdict ?? SQLiteError(.limit, "string or blob too big: it needs 2 GiB")
+    default: return nil
+    }
+    return self.verdict
+  }
+
+  /// Whether SQLite itself denied the memory, as it does everywhere for 2 GiB in one piece.
+  private static func hasMemory() -> Bool {
+    guard errno != ENOMEM else { return false }
+    // A later call may have changed errno. A value that grew so far had this much; it is not touched.
+    let trial = sqlite3_malloc64(1 << 30)
+    defer { sqlite3_free(trial) }
+    return trial != nil
+  }
 
   // MARK: Rows
 
@@ -169,9 +214,9 @@ final class CommandRules: StatementRules {
     hash.update(with: UnsafeRawBufferPointer(start: table, count: strlen(table)))
     add(Int64(operation))
     add(isRemoval ? old : new)
-    for index in 0..<sqlite3_preupdate_count(handle) {
+    for index in 0..<self.preupdate.count(handle) {
       var value: OpaquePointer?
-      _ = (isRemoval ? sqlite3_preupdate_old : sqlite3_preupdate_new)(handle, index, &value)
+      _ = (isRemoval ? self.preupdate.before : self.preupdate.after)(handle, index, &value)
       guard let value else { continue }
       switch sqlite3_value_type(value) {
       case SQLITE_INTEGER: add(sqlite3_value_int64(value))

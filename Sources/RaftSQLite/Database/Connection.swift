@@ -16,6 +16,12 @@ protocol StatementRules: AnyObject {
   func collect(_ byteCount: Int)
   /// Why no statement may go on.
   var verdict: SQLiteError? { get }
+  /// Called for an error code that can mean a failure of the server; returns the verdict if it does not.
+  func judge(_ code: Int32) -> SQLiteError?
+}
+
+extension StatementRules {
+  func judge(_ code: Int32) -> SQLiteError? { nil }
 }
 
 /// A connection to SQLite, for one thread at a time.
@@ -304,8 +310,8 @@ final class Connection {
       self.isInDoubt = true
       return SQLiteError.contradiction
     // SQLite also says "full" when rowids run out, or the rules allow no more temporary space.
-    case SQLITE_FULL: return verdict ?? self.storageError(code, message)
-    default: return self.storageError(code, message)
+    case SQLITE_FULL: return verdict ?? self.rules?.judge(code) ?? self.storageError(code, message)
+    default: return self.rules?.judge(code) ?? self.storageError(code, message)
     }
   }
 

@@ -20,8 +20,8 @@ final class DeterministicFunctions {
     ("date", 1), ("time", 1), ("datetime", 1), ("julianday", 1), ("unixepoch", 1), ("strftime", 2),
   ]
 
-  /// The result of `changes()`.
-  var changes = 0
+  /// The result of `changes()` as release 0.3.0 computes it; `nil` for SQLite's own.
+  var changes: Int? = 0
   private let layer: ChecksumVFS
   /// A connection with the original functions.
   private let original: Connection
@@ -31,7 +31,9 @@ final class DeterministicFunctions {
   init(of connection: Connection, _ layer: ChecksumVFS) throws(StorageError) {
     self.layer = layer
     self.original = try Connection(":memory:", vfs: layer.names.writer)
-    try self.replace("changes", 0...0, in: connection) { [unowned self] _ in self.changes.sqlValue }
+    try self.replace("changes", 0...0, in: connection) { [unowned self, unowned connection] _ in
+      (self.changes ?? Int(sqlite3_changes(connection.handle))).sqlValue
+    }
     try self.replace("random", 0...0, in: connection) { [unowned self] _ in
       // The lowest integer has no absolute value.
       .integer(max(-.max, Int64(bitPattern: self.next())))

@@ -20,12 +20,15 @@ final class Readers: Sendable {
     let isAbandoned = Atomic(false)
     let isInterrupted = Atomic(false)
     var byteCount = 0
+    /// What the query has run out of; SQLite may have ended its transaction then.
+    var shortage: SQLiteError?
 
     init(_ run: @escaping @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void) {
       self.run = run
     }
 
     var verdict: SQLiteError? {
+      if let shortage { return shortage }
       if self.byteCount > Self.bytesMax {
         return SQLiteError(.limit, "the rows exceed 64 MiB: add a LIMIT, or use forEach")
       }
@@ -48,6 +51,19 @@ final class Readers: Sendable {
       }
     }
 
+    /// A query writes only temporary files.
+    func judge(_ code: Int32) -> SQLiteError? {
+      switch code {
+      case SQLITE_NOMEM: self.shortage = SQLiteError(.limit, "the query needs too much memory")
+      case SQLITE_FULL, raft_sqlite_failed_write, raft_sqlite_no_temporary_file:
+        self.shortage = SQLiteError(
+          .limit, "the query has no room for temporary files: free some space, or set SQLITE_TMPDIR"
+        )
+      default: return nil
+      }
+      return self.shortage
+    }
+
     func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {}
     func collect(_ byteCount: Int) { self.byteCount += byteCount }
     func proceed() -> Bool {
@@ -59,6 +75,8 @@ final class Readers: Sendable {
   private final class Reader: @unchecked Sendable {
     let thread: WorkerThread
     var connection: Connection?
+    /// The number of schema changes before the connection was opened.
+    var schemaChanges = 0
 
     init() throws(StorageError) { self.thread = try WorkerThread(name: "raft-query") }
   }
@@ -76,6 +94,7 @@ final class Readers: Sendable {
   private let path: String
   private let layer: ChecksumVFS
   private let state = Monitor(State())
+  private let schemaChanges = Atomic(0)
 
   /// Creates readers that are paused.
   init(of path: String, _ layer: ChecksumVFS) { (self.path, self.layer) = (path, layer) }
@@ -117,7 +136,7 @@ final class Readers: Sendable {
   }
 
   private func run(_ job: Job, on reader: Reader) {
-    job.byteCount = 0
+    (job.byteCount, job.shortage) = (0, nil)
     var respond = job.run(Result { () throws(StorageError) in try self.begin(job, on: reader) })
     // The body may have caught it.
     if let failure = reader.connection?.failure { respond = job.run(.failure(failure)) }
@@ -142,6 +161,8 @@ final class Readers: Sendable {
   }
 
   private func begin(_ job: Job, on reader: Reader) throws(StorageError) -> SQLiteDatabase {
+    let changes = self.schemaChanges.load(ordering: .acquiring)
+    if exchange(&reader.schemaChanges, with: changes) != changes { reader.connection = nil }
     let connection =
       if let open = reader.connection { open } else {
         try Connection(self.path, vfs: self.layer.names.reader, isReadOnly: true)
@@ -152,6 +173,11 @@ final class Readers: Sendable {
   }
 
   // MARK: For the writer
+
+  /// Makes later queries load the schema and the statistics anew; call it after their commit.
+  ///
+  /// SQLite itself notices no new statistics, and a new schema only when a statement reads a table.
+  func noteSchemaChange() { self.schemaChanges.add(1, ordering: .releasing) }
 
   /// Starts no further query, and waits briefly for the running ones; `true` if they have ended.
   ///

@@ -26,6 +26,7 @@ final class Writer {
   private var repeats: [() -> Bool] = []
   private var committedDigest: UInt64 = 0
   private var isChecked = false
+  private var hasDeferredKeys = false
   private var logPages = 0
   private var nextCheckpoint = Writer.checkpointPages
 
@@ -95,9 +96,9 @@ final class Writer {
   ) throws(StorageError) -> Result<Output, SQLiteError> {
     let result = try self.attempt(context, workLimit, body)
     self.position = context.logID
-    if case .success = result, self.rules?.needsKeyCheck == true {
-      // SQLite's count of violations may be negative now, and only a commit resets it.
-      try self.commit(notes: [])
+    if case .success = result, let rules, self.endsTransaction(rules) {
+      try self.commitCommand()
+      if rules.hasChangedSchema { self.readers.noteSchemaChange() }
     } else if case .success = result {
       self.repeats.append { [unowned self] in
         (try? self.attempt(context, workLimit, body).get()) != nil
@@ -114,6 +115,22 @@ final class Writer {
       try self.commit(notes: [])
     }
     return result
+  }
+
+  /// Whether SQLite's count of deferred violations may be negative, which only a commit resets.
+  ///
+  /// A command that ends a violation which was not counted would hide one of the next in its batch.
+  private func endsTransaction(_ rules: CommandRules) -> Bool {
+    rules.needsKeyCheck || rules.hasChangedSchema || self.hasDeferredKeys && rules.digest != 0
+  }
+
+  private func commitCommand() throws(StorageError) {
+    do { try self.commit(notes: []) } catch {
+      guard self.connection.failure == nil, self.connection.isInTransaction else { throw error }
+      // Newer versions of SQLite commit no negative count, but have this way to reset it.
+      try self.connection.runInternal("PRAGMA defer_foreign_keys = 0")
+      try self.commit(notes: [])
+    }
   }
 
   private func attempt<Output>(
@@ -148,11 +165,14 @@ final class Writer {
     if self.connection.isInTransaction { try self.connection.runInternal("ROLLBACK") }
     guard !exchange(&self.isChecked, with: true) else { return }
     // Rows that violate a constraint are reported too, and are the same on every replica.
-    for case .text(let finding) in try self.connection.runInternal("PRAGMA quick_check").map({
-      $0[0]
-    })
-    where finding.hasPrefix("***") {
-      throw .corruption(self.path, finding)
+    do {
+      _ = try self.connection.run("PRAGMA quick_check", under: nil) { _, row in
+        guard let finding = row[0].text, finding.hasPrefix("***") else { return }
+        throw StorageError.corruption(self.path, finding)
+      }
+    } catch {
+      // Any other error is that of an expression in the schema.
+      if let failure = error as? StorageError { throw failure }
     }
   }
 
@@ -190,6 +210,9 @@ final class Writer {
   private func reloadSchema() throws(StorageError) {
     self.connection.clearCache()
     try self.connection.runInternal("PRAGMA writable_schema = RESET; SELECT 1 FROM _raft_state")
+    self.hasDeferredKeys = try !self.connection.runInternal(
+      "SELECT 1 FROM sqlite_master WHERE type = 'table' AND sql LIKE '%initially%deferred%' LIMIT 1"
+    ).isEmpty
   }
 
   // MARK: Batches

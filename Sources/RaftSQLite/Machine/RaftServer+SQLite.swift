@@ -5,6 +5,11 @@ public import RaftService
 
 /// The ready command for SQL that clients send: statements in one transaction, or migrations.
 public struct SQLCommand: SQLiteCommand, Hashable {
+  /// Version 2 differs only in its corrections; no command requires it.
+  public static var version: Int { 2 }
+  /// The corrections apply after `raiseMachineVersion(to: 2)`.
+  public static var sqlCorrectionsVersion: Int? { 2 }
+
   /// All migrations of the schema; see ``SQLiteDatabase/migrate(_:)``.
   public var migrations: [String]?
   /// The statements, which run after the migrations.

@@ -14,6 +14,13 @@ public protocol SQLiteCommand: Codable, Sendable {
   /// The fields that earlier versions wrote, as `StateMachine.retiredFields`; none by default.
   static var retiredFields: Set<String> { get }
 
+  /// The version from which two faults of release 0.3.0 are corrected; `nil`, the default, for never.
+  ///
+  /// Where every replica runs a command, `changes()` otherwise overlooks triggers and statements that
+  /// change no row, and `ANALYZE` works only once. Use 1 in a new application, and a new ``version``
+  /// in one that has a log.
+  static var sqlCorrectionsVersion: Int? { get }
+
   /// The lowest version that understands this command; 1 by default.
   var requiredVersion: Int { get }
 
@@ -38,6 +45,8 @@ extension SQLiteCommand {
   public static var version: Int { 1 }
   /// No field was removed.
   public static var retiredFields: Set<String> { [] }
+  /// Commands keep the effect that they have in release 0.3.0.
+  public static var sqlCorrectionsVersion: Int? { nil }
   /// Every version understands the command.
   public var requiredVersion: Int { 1 }
   /// A hundred million.
@@ -117,7 +126,10 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   {
     self.reportedVersions.withLock { SQLiteVersions.report(after: &$0, to: self.logger) }
     let result = try self.store.perform(context, workLimit: command.workLimit) {
-      try command.apply(to: $0, in: context)
+      if context.version >= Command.sqlCorrectionsVersion ?? .max {
+        try ($0.rules as? CommandRules)?.useCorrections()
+      }
+      return try command.apply(to: $0, in: context)
     }
     return switch result {
     case .success(let output): .success(output)

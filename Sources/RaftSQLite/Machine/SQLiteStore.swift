@@ -57,9 +57,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// Opens the database, and returns its position; one without a position is emptied.
   package func open() throws(StorageError) -> LogID? {
-    guard sqlite3_libversion_number() >= 3_035_000, sqlite3_threadsafe() != 0 else {
-      throw StorageError(.foreign, "SQLite 3.35 or later, with threads, is needed")
-    }
+    try SQLiteLibrary.check()
     try onDisk {
       try self.files.createDirectoryDurably(FilePath.parent(of: self.path))
       if try self.files.status(of: self.path + "-corrupt") != nil {
@@ -70,6 +68,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       // After a failed sync, the system's cache can have pages that the disk lacks.
       try? self.files.open(self.path + "-wal", .readOnly).dropCache()
     }
+    try self.layer.temporaryFiles.prepare(beside: self.path)
     let isNew = try onDisk { try self.files.status(of: self.path) == nil }
     if isNew { try self.removeDatabase() }
     try self.connect()
@@ -236,7 +235,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   package func restore(at position: LogID, reading content: any SnapshotReader) async throws {
     let reader = PiecewiseReader(content)
     guard let head = try await reader.peek(100), head.starts(with: Self.magic),
-      Int(head[16]) << 8 == ChecksumVFS.pageSize, head[20] == ChecksumVFS.reservedSize,
+      Int(head[16]) << 8 == ChecksumVFS.pageSize, head[20] >= ChecksumVFS.reservedSize,
       head[68..<72].reduce(0, { $0 << 8 | UInt64($1) }) == Writer.applicationID
     else { throw StorageError(.foreign, "the snapshot is no database of RaftSQLite") }
     try self.removeDatabase()
