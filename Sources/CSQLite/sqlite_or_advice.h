@@ -14,6 +14,7 @@ static inline int raft_sqlite_configure(sqlite3 *database, int option, int value
 static inline sqlite3_destructor_type raft_sqlite_transient(void) { return SQLITE_TRANSIENT; }
 
 static const int raft_sqlite_bad_checksum = SQLITE_IOERR_DATA;
+static const int raft_sqlite_short_read = SQLITE_IOERR_SHORT_READ;
 static const int raft_sqlite_failed_write = SQLITE_IOERR_WRITE;
 static const int raft_sqlite_no_temporary_file = SQLITE_IOERR_GETTEMPPATH;
 

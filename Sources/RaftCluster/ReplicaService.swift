@@ -40,7 +40,8 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   /// Names the lasting cause of a timeout, if the replica knows one.
   package func explained(_ error: ClusterError) -> ClusterError {
     guard error.kind == .unavailable || error.kind == .outcomeUnknown,
-      let cause = self.node.metrics.pause?.description ?? self.formation?.waitReason
+      let cause = self.node.metrics.pause?.description ?? self.forwarding.obstacle
+        ?? self.formation?.waitReason
     else { return error }
     return ClusterError(error.kind, cause)
   }
@@ -50,6 +51,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     if self.stopping.current != nil, self.node.metrics.failure == nil {
       return "the server is shutting down"
     }
+    if let obstacle = self.forwarding.obstacle { return obstacle }
     return await self.node.notReadyReason(self.formation, needsLeader: needsLeader)
   }
 

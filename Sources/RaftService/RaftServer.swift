@@ -237,7 +237,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
 
   var options: ServerOptions { self.shared.options }
   var transport: TCPTransport { self.shared.transport }
-  var forwarding: Forwarding<Machine> { self.replica.forwarding }
+  package var forwarding: Forwarding<Machine> { self.replica.forwarding }
   var formation: Formation<Machine>? { self.replica.formation }
 
   /// The host whose directory this server runs, while it does.

@@ -15,6 +15,7 @@ final class Replica: @unchecked Sendable {
 
   /// 2001-09-09 01:46:40 UTC.
   static let time = Timestamp(nanoseconds: 1_000_000_000_000_000_000)
+  private static let logger = NodeLogger { _ in }
 
   let directory: TemporaryDirectory
   private(set) var machine: SQLMachine
@@ -25,7 +26,7 @@ final class Replica: @unchecked Sendable {
 
   init() throws {
     self.directory = try TemporaryDirectory(prefix: "raft-sqlite-tests-")
-    self.machine = SQLMachine(in: self.directory.path)
+    self.machine = SQLMachine(in: self.directory.path, logger: Self.logger)
     _ = try self.machine.recover()
   }
 
@@ -56,6 +57,12 @@ final class Replica: @unchecked Sendable {
     return error
   }
 
+  func apply(part: [UInt8]) throws {
+    self.index += 1
+    let context = ApplyContext(logID: self.position, timestamp: Self.time)
+    try self.machine.effects?.apply(PayloadReader(part), in: context)
+  }
+
   func commit() throws { try self.machine.store.commit(through: self.position, notes: []) }
 
   func query<Row: Decodable & Sendable>(_ sql: SQL, as type: Row.Type) async throws -> [Row] {
@@ -68,8 +75,10 @@ final class Replica: @unchecked Sendable {
   func reopen(meanwhile: () throws -> Void = {}) throws -> LogID? {
     self.machine.store.close()
     try meanwhile()
-    self.machine = SQLMachine(in: self.directory.path)
-    return try self.machine.recover()
+    self.machine = SQLMachine(in: self.directory.path, logger: Self.logger)
+    let position = try self.machine.recover()
+    self.index = position?.index.rawValue ?? self.index
+    return position
   }
 
   static func content(of state: any FrozenState) async throws -> [UInt8] {

@@ -1,4 +1,5 @@
 import RaftConcurrency
+import Synchronization
 
 /// Owns a node's engine and carries out its instructions; ``TurnRunner`` runs its turns.
 ///
@@ -231,12 +232,15 @@ struct EngineDriver {
     if !self.batch.writes.ends.isEmpty, self.failure == nil { self.proposeWrites(of: core) }
   }
 
-  /// Reads whether the log store's disk is nearly full; returns whether that has changed.
+  /// Reads whether the log store's disk is nearly full; returns whether the engine was told of a change.
+  ///
+  /// The engine's only response is to avoid leading, so an unfit machine counts as a shortage there.
   private mutating func notesShortage(of core: RaftCore) -> Bool {
     let shortage = core.logStore.shortage
-    guard (shortage == nil) != (self.shortage == nil) else { return false }
-    self.shortage = shortage
-    self.step(.shortageChanged(isShort: shortage != nil))
+    if (shortage == nil) != (self.shortage == nil) { self.shortage = shortage }
+    let isShort = shortage != nil || core.isMachineUnfit.load(ordering: .relaxed)
+    guard isShort != self.engine.isLowOnDiskSpace else { return false }
+    self.step(.shortageChanged(isShort: isShort))
     return true
   }
 

@@ -138,7 +138,7 @@ final class Mailbox: Sendable {
 
   private let state = Guarded(State())
   private let pendingBytesMax: Int
-  private let writeBytesMax: Int
+  let writeBytesMax: Int
 
   init(pendingBytesMax: Int, writeBytesMax: Int) {
     self.pendingBytesMax = pendingBytesMax

@@ -24,6 +24,8 @@ final class RaftCore: Sendable {
   private let encodesAhead: Bool
   /// On a leader: the cluster's time minus the node's monotonic clock, in nanoseconds.
   let clusterOffset = Guarded<Int64?>(nil)
+  /// Whether the machine applies entries, but could not run a leader's commands.
+  let isMachineUnfit = Atomic(false)
   /// The logger for messages to the operator; `nil` for standard error.
   let warnings = Guarded<NodeLogger?>(nil)
   /// How many snapshots could not be built, and the last error.

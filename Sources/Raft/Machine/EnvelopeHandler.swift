@@ -63,6 +63,9 @@ extension MachineBox {
     let action: EnvelopeAction?
     do {
       action = try self.envelopes?.open(&payload, in: context)
+    } catch let error as StorageError {
+      // The handler has applied an effect to the machine's store.
+      throw error
     } catch {
       throw ApplyPause(at: context.logID.index, decoding: "envelope", error)
     }

@@ -16,6 +16,8 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @exclusivity(unchecked) @usableFromInline var envelopes: (any EnvelopeHandler)?
   /// Whether there is such a handler; cheaper to read for each write.
   @exclusivity(unchecked) @usableFromInline var acceptsEnvelopes = false
+  /// Set before the node runs, for an ``EffectMachine``.
+  @exclusivity(unchecked) @usableFromInline var diversion: (any CommandDiversion)?
   /// Whether the next entry may be an envelope.
   @exclusivity(unchecked) @usableFromInline var hasEnvelopes = false
 
@@ -269,7 +271,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     }
   }
 
-  private func reject(_ form: Writer.Form, _ token: ReplyToken, _ error: WriteError) {
+  func reject(_ form: Writer.Form, _ token: ReplyToken, _ error: WriteError) {
     switch form {
     case .single:
       token.continuation(for: Machine.Response.self).resume(returning: .failure(error))

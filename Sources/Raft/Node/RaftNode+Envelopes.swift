@@ -36,14 +36,21 @@ extension RaftNode {
     async throws(WriteError)
   {
     guard !envelopes.isEmpty else { return }
-    let core = self.core
-    _ = try await withUnsafeContinuation { (reply: Reply<LogID, WriteError>) in
-      let rejection = core.mailbox.propose(
-        count: envelopes.count, form: .barrier, token: ReplyToken(reply), boundTo: leadership,
-        version: version, opened: core.instruments.isTiming ? core.clock.now() : nil
-      ) { $0.write(envelopes[$1]) }
-      if let rejection { reply.resume(returning: .failure(rejection)) }
+    _ = try await withUnsafeContinuation {
+      self.core.propose(PreparedEntries(envelopes, version: version, as: leadership), $0)
     }.get()
+  }
+}
+
+extension RaftCore {
+  /// Proposes envelopes; the reply gets the position of the last one when it is applied here.
+  func propose(_ entries: PreparedEntries, _ reply: Reply<LogID, WriteError>) {
+    let rejection = self.mailbox.propose(
+      count: entries.envelopes.count, form: .barrier, token: ReplyToken(reply),
+      boundTo: entries.leadership, version: entries.version,
+      opened: self.instruments.isTiming ? self.clock.now() : nil
+    ) { $0.write(entries.envelopes[$1]) }
+    if let rejection { reply.resume(returning: .failure(rejection)) }
   }
 }
 

@@ -97,6 +97,11 @@ extension RaftNode {
         count: count, form: form, token: token, boundTo: leadership, version: version
       ) { $0.encode(command($1), of: Machine.self) }
     }
+    if let diversion = self.box.diversion, diversion.isActive {
+      return self.divert(
+        (0..<count).map(command), to: diversion, form: form, token: token, boundTo: leadership,
+        version: version)
+    }
     return self.core.propose(
       count: count, form: form, token: token, boundTo: leadership, version: version
     ) { writer, number in

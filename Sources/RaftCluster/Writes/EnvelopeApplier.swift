@@ -6,11 +6,15 @@ import Synchronization
 ///
 /// Use it only with exclusive access to the node's machine.
 final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
-  private(set) var state = ServiceState()
+  var state = ServiceState()
   let gauge = KeyService.Gauge()
   /// Called when the first key is stored, also after a time without any; set before the node runs.
   var onKeys: @Sendable () -> Void = {}
-  private let outbox: Outbox
+  let outbox: Outbox
+  /// Set before the node runs, if the machine has effects.
+  var effects: (store: any EffectStore, sequencer: EffectSequencer)?
+  /// The beginning of responses that are too long for one entry.
+  var responses: [UInt8] = []
   /// Returns the bytes of a response, or else the response itself if it stays in memory.
   private let encode: (any Sendable) -> (bytes: [UInt8], value: (any Sendable)?)
   /// The envelope whose command the machine is applying.
@@ -18,6 +22,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   /// Its serial instead, if it is this server's and has no other parts.
   private var plain: UInt64?
   private var journal: ResponseJournal?
+  /// The time of the last applied envelope.
+  private var time = Timestamp.epoch
 
   init(_ outbox: Outbox, encode: @escaping (any Sendable) -> ([UInt8], (any Sendable)?)) {
     (self.outbox, self.encode) = (outbox, encode)
@@ -42,6 +48,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction {
+    self.time = context.timestamp
     if self.state.keys.count > 0 {
       self.state.keys.expire(at: context.timestamp)
       self.measureKeys()
@@ -50,6 +57,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
       guard origin == self.outbox.origin else { return .apply }
       self.plain = serial
       return .applyAndFinish
+    }
+    if EffectEntry.isNext(in: payload) {
+      if let entry = try EffectEntry(from: &payload) { try self.apply(entry, in: context) }
+      return .skip
     }
     let envelope = try WriteEnvelope(from: &payload)
     let isOwn = envelope.origin == self.outbox.origin
@@ -72,17 +83,31 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
       if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
       if let earlier = self.state.keys.record(of: key.text, at: context.timestamp) {
         guard earlier.fingerprint != key.fingerprint else {
-          return earlier.value.map { .applied($0) } ?? .repeated(earlier.response)
+          return earlier.value.map { .applied($0) } ?? .encoded(earlier.response)
         }
-        return .failed(ClusterError(.keyReused, "the idempotency key belongs to another command"))
+        return .failed(.keyReused)
       }
-      guard !self.state.keys.isFull() else { return .failed(.tooManyKeys(self.state.keys.keysMax)) }
+    }
+    return self.rejection(of: envelope, at: context.timestamp).map { .failed($0) }
+  }
+
+  /// The record of a key that has not expired by the time of the last applied envelope.
+  func liveRecord(of key: WriteEnvelope.Key) -> KeyTable.Record? {
+    self.state.keys.record(of: key.text, at: self.time)
+  }
+
+  /// Why a write whose key is new, or that has none, must not take effect.
+  func rejection(of envelope: WriteEnvelope, at time: Timestamp) -> ClusterError? {
+    if let key = envelope.key, case let keysMax = key.keysMax ?? self.state.keys.keysMax,
+      self.state.keys.isFull(at: keysMax)
+    {
+      return .tooManyKeys(keysMax)
     }
     guard let fence = envelope.fence,
-      !self.state.coordination.holders(of: fence.name, at: context.timestamp)
+      !self.state.coordination.holders(of: fence.name, at: time)
         .contains(where: { $0.token == fence.token })
     else { return nil }
-    return .failed(ClusterError(.lockLost, "the lock '\(fence.name)' is no longer held"))
+    return ClusterError(.lockLost, "the lock '\(fence.name)' is no longer held")
   }
 
   func finish(with response: any Sendable) {
@@ -106,7 +131,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.keep(bytes ?? [], nil, for: key, in: context)
   }
 
-  private func keep(
+  func keep(
     _ response: [UInt8], _ value: (any Sendable)?, for key: WriteEnvelope.Key,
     in context: ApplyContext
   ) {
@@ -119,7 +144,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.measureKeys()
   }
 
-  func reach(_ leadership: LeaderID) { self.outbox.advanceLeadership(leadership) }
+  func reach(_ leadership: LeaderID) {
+    self.outbox.advanceLeadership(leadership)
+    self.effects?.sequencer.reach(leadership)
+  }
 
   func freeze(before machine: any FrozenState) -> any FrozenState {
     ServiceState.Frozen(state: self.state, machine: machine)
@@ -129,7 +157,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     -> any SnapshotReader
   {
     self.outbox.skipEntries(through: snapshot.lastLogID.leader)
-    self.state = ServiceState()
+    self.effects?.sequencer.reach(nil)
+    (self.state, self.responses) = (ServiceState(), [])
     let (state, rest) = try await ServiceState.read(from: snapshot, content)
     self.state = state
     self.measureKeys()
@@ -138,6 +167,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
 }
 
 extension ClusterError {
+  static let keyReused = ClusterError(.keyReused, "the idempotency key belongs to another command")
+
   fileprivate static func tooManyKeys(_ keysMax: Int?) -> ClusterError {
     ClusterError(
       .overloaded,

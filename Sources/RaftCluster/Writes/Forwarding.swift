@@ -20,7 +20,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let sweeper = Guarded<(task: Task<Void, Never>?, isClosed: Bool)>((nil, false))
   private let outbox: Outbox
   let applier: EnvelopeApplier
-  private let ledger = Guarded(BatchLedger())
+  /// `nil` unless the machine has effects.
+  let pipeline: EffectPipeline<Machine>?
+  let ledger = Guarded(BatchLedger())
 
   /// Lets the outbox call its owner without a reference cycle.
   private final class Sender: @unchecked Sendable {
@@ -48,13 +50,18 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     // Weak, since the service holds the node, which holds the applier.
     self.applier = EnvelopeApplier(self.outbox) { [coder, weak keys] in Self.encode($0, coder, keys)
     }
+    self.pipeline = node.takeEffectStore().map { [applier] in
+      EffectPipeline(node, $0, applier, on: executor)
+    }
     sender.forwarding = self
     if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }
     node.handleEnvelopes(with: self.applier)
     if isStateInMemory { self.outbox.allowState() }
     if node.configuration.role == .witness { self.close("a witness takes no writes") }
     node.hosting?.observe { [weak self] vote, pause in
-      if let pause { self?.outbox.close("\(pause)") } else { self?.follow(vote) }
+      guard let pause else { return self?.follow(vote) ?? () }
+      self?.outbox.close("\(pause)")
+      self?.pipeline?.close()
     }
   }
 
@@ -72,6 +79,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   private func close(_ reason: String) {
     self.outbox.close(reason)
+    self.pipeline?.close()
     self.stopSweeping(isClosed: true)
   }
 
@@ -93,6 +101,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   private func follow(_ vote: Vote) {
     self.outbox.setLeadership(vote.isCommitted ? vote.leader : nil)
+    self.pipeline?.noteLeadershipChange()
   }
 
   // MARK: Writers
@@ -196,7 +205,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     switch await self.outbox.submit(envelope, bytes, version: version, within: limit) {
     case .failed(let error): throw error
     case .applied(let response): if let response = response as? Response { return response }
-    case .repeated(let bytes):
+    case .encoded(let bytes):
       if Response.self == Void.self, let response = () as? Response { return response }
       var reader = PayloadReader(bytes)
       if let coder, case .success(let response?) = Result(catching: { try coder.decode(&reader) }) {
@@ -264,73 +273,5 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       await self.node.clock.sleep(for: Outbox.tick)
     } while !Task.isCancelled && self.outbox.shouldResend(batch.number, serials, after: waitReason)
     return nil
-  }
-
-  // MARK: Leading
-
-  /// Handles the batch of another server.
-  func respond(to request: ServiceRequest) async throws -> [UInt8] {
-    let (batch, metrics) = (try ForwardedBatch(request.body), self.node.metrics)
-    guard metrics.state == .leader, metrics.vote.leader == batch.leadership,
-      metrics.cluster ?? batch.cluster == batch.cluster,
-      request.sender ?? batch.sender == batch.sender,
-      let (reply, isNew) = self.ledger.withLock({ $0.note(batch) })
-    else { return ForwardedBatch.Reply.notLeading.bytes }
-    if isNew {
-      // Long commands are not decoded on the thread that sends heartbeats.
-      var rejection =
-        request.body.count > 1 << 16
-        ? await Task { Self.check(batch, metrics) }.value : Self.check(batch, metrics)
-      if rejection == nil {
-        self.node.expectWrites(forwardedBy: batch.sender)
-        rejection = await self.append(batch, metrics)
-      }
-      reply.fulfill(rejection.map { .rejected($0) } ?? .accepted)
-    }
-    return await reply.wait().bytes
-  }
-
-  /// Rejects what the sender would never see applied, and what this build could not apply.
-  private static func check(_ batch: ForwardedBatch, _ metrics: Metrics) -> ClusterError? {
-    guard metrics.effectiveMembership.membership?.member(batch.sender) != nil else {
-      return ClusterError(.unavailable, "node \(batch.sender) is not a member")
-    }
-    guard batch.version <= Machine.version else {
-      return ClusterError(.unsupportedVersion(.init(version: batch.version, members: [metrics.id])))
-    }
-    do {
-      for bytes in batch.envelopes {
-        var reader = PayloadReader(bytes).rejectingUnknownFields(of: Machine.self)
-        if try WriteEnvelope(from: &reader).coordination == nil { _ = try Machine.decode(reader) }
-      }
-      return nil
-    } catch {
-      return ClusterError(
-        .unsupported, "the leader cannot decode the command: \("\(error)".prefix(1000))")
-    }
-  }
-
-  /// Appends a batch; returns the reason if it never enters the log.
-  private func append(_ batch: ForwardedBatch, _ metrics: Metrics) async -> ClusterError? {
-    do throws(WriteError) {
-      if metrics.committedMembership.membership?.terms.hasEnvelopes != true {
-        let lacking = try await self.node.allowEnvelopes(as: batch.leadership)
-        guard lacking.isEmpty else { return .olderRelease(lacking) }
-      }
-      try await self.node.append(
-        envelopes: batch.envelopes, version: batch.version, as: batch.leadership)
-      return nil
-    } catch {
-      return error == .outcomeUnknown ? nil : ClusterError(error)
-    }
-  }
-}
-
-extension ClusterError {
-  fileprivate static func olderRelease(_ members: [NodeID]) -> ClusterError {
-    ClusterError(
-      .unsupported,
-      "forwarded writes, idempotency keys and locks need this release of the library on all members: "
-        + "upgrade, start or remove \(members.map { "node \($0)" }.joined(separator: ", "))")
   }
 }

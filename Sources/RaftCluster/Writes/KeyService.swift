@@ -3,7 +3,7 @@ import RaftConcurrency
 import Synchronization
 
 /// What the idempotency keys of a server, or of all groups of a host, share: the limit, warnings, gauges,
-/// and the knowledge whether all members can read version 2 of the state.
+/// and the knowledge whether all members can read the newest version of the state, and apply effects.
 package final class KeyService: Sendable {
   /// The size of one table, for any thread.
   final class Gauge: Sendable {
@@ -13,7 +13,7 @@ package final class KeyService: Sendable {
   }
 
   private struct State {
-    /// The members whose last response showed that they read version 2.
+    /// The members whose last response showed that they read the newest version.
     var confirmed: Set<NodeID> = []
     /// The last survey that a write has asked for, when it began, and its result.
     var survey: (task: Task<Bool, Never>, at: Instant)?
@@ -71,24 +71,30 @@ package final class KeyService: Sendable {
       self.keysMax < KeyTable.releasedKeysMax
         || table.count.load(ordering: .relaxed) >= KeyTable.releasedKeysMax / 2
     else { return nil }
+    let consequence = "the limit of idempotency keys stays at a million"
+    return await self.haveAllMembersUpgraded(or: consequence) ? self.keysMax : nil
+  }
+
+  /// Whether all members have confirmed the newest version; if not, it warns of the consequence.
+  func haveAllMembersUpgraded(or consequence: String) async -> Bool {
     let now = self.clock.now()
     let survey = self.state.withLock { state in
       if state.survey.map({ $0.at + .seconds(2) <= now }) ?? true {
-        state.survey = (Task { await self.decide() }, now)
+        state.survey = (Task { await self.decide(consequence) }, now)
       }
       // After a failure, writes do not wait for members that may be down.
       return state.verdict == false ? nil : state.survey?.task
     }
-    return await survey?.value == true ? self.keysMax : nil
+    return await survey?.value == true
   }
 
-  private func decide() async -> Bool {
+  private func decide(_ consequence: String) async -> Bool {
     let lacking = await self.survey(isComplete: true)
     self.state.withLock { $0.verdict = lacking?.isEmpty ?? $0.verdict }
     guard let lacking, !lacking.isEmpty else { return lacking != nil }
     self.warnOnce(
-      "the limit of idempotency keys stays at a million until these members are upgraded, started "
-        + "or removed", "members", lacking.map { "\($0)" }.joined(separator: ", "))
+      "\(consequence) until these members are upgraded, started or removed", "members",
+      lacking.map { "\($0)" }.joined(separator: ", "))
     return false
   }
 

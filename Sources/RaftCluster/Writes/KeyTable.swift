@@ -71,8 +71,10 @@ final class KeyTable: @unchecked Sendable {
   }
 
   /// Whether further keys are rejected, since forgetting one early could apply its command twice.
-  func isFull() -> Bool {
-    while self.count >= self.keysMax ?? Self.releasedKeysMax {
+  ///
+  /// - Parameter keysMax: A limit that the log has not named yet.
+  func isFull(at keysMax: Int? = nil) -> Bool {
+    while self.count >= keysMax ?? self.keysMax ?? Self.releasedKeysMax {
       guard self.removeExpired(atMost: 1) else { return true }
     }
     return false

@@ -11,8 +11,8 @@ import Synchronization
 final class Outbox: Sendable {
   enum Outcome: Sendable {
     case applied(any Sendable)
-    /// The key is known, with this encoded response.
-    case repeated([UInt8])
+    /// The response is that of a known key, or that which the leader has logged.
+    case encoded([UInt8])
     case failed(ClusterError)
   }
 

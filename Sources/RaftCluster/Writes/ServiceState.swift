@@ -5,9 +5,11 @@ import RaftCoordination
 package struct ServiceState: Sendable {
   var coordination = Coordination()
   let keys = KeyTable()
+  /// The number of the last applied ``EffectEntry``; 0 if there is none.
+  var lastEffect: UInt64 = 0
 
   /// The newest version of the state in snapshots.
-  package static let version: UInt8 = 2
+  package static let version: UInt8 = 3
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws
@@ -25,6 +27,12 @@ package struct ServiceState: Sendable {
     if version == 2 {
       var limit = PayloadReader(try await reader.read(4))
       state.keys.keysMax = Int(try limit.read(UInt32.self))
+    } else if version == 3 {
+      var fields = PayloadReader(try await reader.read(12))
+      if case let limit = Int(try fields.read(UInt32.self)), limit > 0 {
+        state.keys.keysMax = limit
+      }
+      state.lastEffect = try fields.read()
     }
     guard (1...Self.version).contains(version), var locks = try await reader.nextPiece() else {
       throw ApplyPause(
@@ -38,11 +46,12 @@ package struct ServiceState: Sendable {
   struct Frozen: FrozenState {
     let coordination: Coordination
     let keys: FrozenKeys
+    let lastEffect: UInt64
     let machine: any FrozenState
 
     init(state: ServiceState, machine: any FrozenState) {
       (self.coordination, self.keys) = (state.coordination, state.keys.freeze())
-      self.machine = machine
+      (self.lastEffect, self.machine) = (state.lastEffect, machine)
     }
 
     var form: SnapshotMeta.Form { self.machine.form }
@@ -50,8 +59,11 @@ package struct ServiceState: Sendable {
     func write(to sink: SnapshotSink) async throws {
       try await sink.write {
         $0.write(PayloadReader.envelopeMark)
-        $0.write(UInt8(self.keys.keysMax == nil ? 1 : 2))
-        if let keysMax = self.keys.keysMax { $0.write(UInt32(keysMax)) }
+        // The lowest version that suffices, so that older releases can read it for longer.
+        let version: UInt8 = self.lastEffect != 0 ? 3 : self.keys.keysMax != nil ? 2 : 1
+        $0.write(version)
+        if version >= 2 { $0.write(UInt32(self.keys.keysMax ?? 0)) }
+        if version >= 3 { $0.write(self.lastEffect) }
       }
       var locks = sink.makeWriter()
       locks.encode(self.coordination)

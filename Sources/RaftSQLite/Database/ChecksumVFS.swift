@@ -30,6 +30,8 @@ final class ChecksumVFS: @unchecked Sendable {
   var admitsGrowth: (Int) -> Bool = { _ in true }
   /// Whether the disk had no space for the writing connection; only its thread uses this.
   var wasDiskFull = false
+  /// Unless it is `nil`, collects the pages that the writing connection writes; only its thread uses this.
+  var changedPages: Set<Int>?
   let temporaryFiles = TemporaryFiles()
   /// The checksums of the pages in the write-ahead log by their offsets, as far as this process
   /// wrote them.
@@ -41,25 +43,20 @@ final class ChecksumVFS: @unchecked Sendable {
     capacity: Kind.allCases.count)
   private let methodsLock = Guarded(())
   /// The page that the writing connection is writing.
-  private let page = UnsafeMutableRawBufferPointer.allocate(byteCount: pageSize, alignment: 8)
+  private let page = Page()
   private let observers = Monitor<[Observer]>([])
 
   init() {
-    guard let system = sqlite3_vfs_find(nil) else { preconditionFailure("SQLite cannot start") }
     let owner = Unmanaged.passUnretained(self).toOpaque()
     self.names = ("raft-writer-\(owner)", "raft-reader-\(owner)")
     self.methods.initialize(repeating: raft_sqlite_methods(), count: Kind.allCases.count)
     for (index, name) in [self.names.writer, self.names.reader].enumerated() {
-      var vfs = raft_sqlite_vfs(base: system.pointee, system: system, owner: owner)
-      let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: name.utf8CString.count)
-      _ = copy.initialize(from: name.utf8CString)
-      (vfs.base.zName, vfs.base.pNext) = (UnsafePointer(copy.baseAddress), nil)
+      var vfs = raft_sqlite_vfs(named: name, owner: owner)
       vfs.base.xOpen = { ChecksumVFS.open($0, $1, $2, $3, $4) }
       if index == 0 {
         vfs.base.xCurrentTimeInt64 = { vfs, time in
-          let layer: ChecksumVFS = unretained(ChecksumVFS.extended(vfs).owner)
-          // SQLite counts from the beginning of the Julian period.
-          time?.pointee = layer.now + 210_866_760_000_000
+          let layer: ChecksumVFS = unretained(raft_sqlite_vfs(vfs).owner)
+          time?.pointee = julianMilliseconds(layer.now)
           return SQLITE_OK
         }
       }
@@ -75,11 +72,10 @@ final class ChecksumVFS: @unchecked Sendable {
     }
     self.systems.deallocate()
     self.methods.deallocate()
-    self.page.deallocate()
   }
 
   private func base(_ index: Int) -> UnsafeMutablePointer<sqlite3_vfs> {
-    UnsafeMutableRawPointer(self.systems + index).assumingMemoryBound(to: sqlite3_vfs.self)
+    (self.systems + index).base
   }
 
   // MARK: Checksums
@@ -89,6 +85,18 @@ final class ChecksumVFS: @unchecked Sendable {
     let content = UnsafeRawBufferPointer(rebasing: page.dropLast(Self.reservedSize))
     let number = UInt32(truncatingIfNeeded: offset / Self.pageSize)
     return (1 << 32 | UInt64(CRC32C.checksum(of: content, after: number))).littleEndian
+  }
+
+  /// Gives a page the trailer that it has in the database file.
+  static func addTrailer(to page: UnsafeMutableRawPointer, at offset: Int) {
+    let trailer = Self.pageTrailer(of: .init(start: page, count: Self.pageSize), at: offset)
+    page.storeBytes(of: trailer, toByteOffset: Self.pageSize - Self.reservedSize, as: UInt64.self)
+  }
+
+  /// Notes the checksum of a page that is written to the write-ahead log.
+  func noteLogPage(_ page: UnsafeRawBufferPointer, at offset: Int64) {
+    let checksum = CRC32C.checksum(of: page)
+    self.logChecksums.withLock { $0[offset] = checksum }
   }
 
   /// Whether a page has its checksum, or has none and is not all zeros.
@@ -117,10 +125,6 @@ final class ChecksumVFS: @unchecked Sendable {
 
   private typealias File = UnsafeMutablePointer<sqlite3_file>?
 
-  private static func extended(_ vfs: UnsafeMutablePointer<sqlite3_vfs>?) -> raft_sqlite_vfs {
-    UnsafeRawPointer(vfs)?.load(as: raft_sqlite_vfs.self) ?? raft_sqlite_vfs()
-  }
-
   private static func extended(_ file: File) -> raft_sqlite_methods {
     UnsafeRawPointer(file?.pointee.pMethods)?.load(as: raft_sqlite_methods.self) ?? .init()
   }
@@ -129,7 +133,7 @@ final class ChecksumVFS: @unchecked Sendable {
     _ vfs: UnsafeMutablePointer<sqlite3_vfs>?, _ name: UnsafePointer<CChar>?, _ file: File,
     _ flags: Int32, _ result: UnsafeMutablePointer<Int32>?
   ) -> Int32 {
-    let own = Self.extended(vfs)
+    let own = raft_sqlite_vfs(vfs)
     let layer: ChecksumVFS = unretained(own.owner)
     let code =
       name == nil
@@ -156,6 +160,7 @@ final class ChecksumVFS: @unchecked Sendable {
       case .database:
         methods.pointee.base.xRead = { ChecksumVFS.read($0, $1, $2, $3) }
         methods.pointee.base.xWrite = { ChecksumVFS.write($0, $1, $2, $3) }
+        methods.pointee.base.xTruncate = { ChecksumVFS.truncate($0, $1) }
       case .log:
         methods.pointee.base.xRead = { ChecksumVFS.readLog($0, $1, $2, $3) }
         methods.pointee.base.xWrite = { ChecksumVFS.writeLog($0, $1, $2, $3) }
@@ -199,11 +204,18 @@ final class ChecksumVFS: @unchecked Sendable {
     let layer: ChecksumVFS = unretained(methods.owner)
     for observer in layer.observers.withLock({ $0 }) { observer.file?.save(pageAt: Int(offset)) }
     let page = layer.page
-    page.copyMemory(from: UnsafeRawBufferPointer(start: bytes, count: page.count))
-    page.storeBytes(
-      of: Self.pageTrailer(of: UnsafeRawBufferPointer(page), at: Int(offset)),
-      toByteOffset: page.count - Self.reservedSize, as: UInt64.self)
-    return methods.system.pointee.xWrite(file, page.baseAddress, count, offset)
+    UnsafeMutableRawBufferPointer(start: page.start, count: Self.pageSize)
+      .copyMemory(from: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
+    Self.addTrailer(to: page.start, at: Int(offset))
+    return methods.system.pointee.xWrite(file, page.start, count, offset)
+  }
+
+  private static func truncate(_ file: File, _ size: Int64) -> Int32 {
+    let methods = Self.extended(file)
+    for observer in (unretained(methods.owner) as ChecksumVFS).observers.withLock({ $0 }) {
+      observer.file?.save(pagesFrom: Int(size))
+    }
+    return methods.system.pointee.xTruncate(file, size)
   }
 
   private static func readLog(
@@ -222,10 +234,11 @@ final class ChecksumVFS: @unchecked Sendable {
   private static func writeLog(
     _ file: File, _ bytes: UnsafeRawPointer?, _ count: Int32, _ offset: Int64
   ) -> Int32 {
-    let methods = Self.extended(file)
+    let layer: ChecksumVFS = unretained(Self.extended(file).owner)
     if count == Self.pageSize {
-      let checksum = CRC32C.checksum(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
-      (unretained(methods.owner) as ChecksumVFS).logChecksums.withLock { $0[offset] = checksum }
+      layer.noteLogPage(UnsafeRawBufferPointer(start: bytes, count: Self.pageSize), at: offset)
+    } else if count == WriteAheadLog.frameHeaderSize, let bytes {
+      layer.changedPages?.insert(Int(bytes.loadUnaligned(as: UInt32.self).bigEndian))
     }
     return Self.writeThrough(file, bytes, count, offset)
   }
@@ -261,4 +274,29 @@ final class ChecksumVFS: @unchecked Sendable {
     return methods.system.pointee.xWrite(file, bytes, count, offset)
   }
 }
+
+extension raft_sqlite_vfs {
+  /// Copies the system's functions; the owner frees the name.
+  init(named name: String, owner: UnsafeMutableRawPointer) {
+    guard let system = sqlite3_vfs_find(nil) else { preconditionFailure("SQLite cannot start") }
+    self.init(base: system.pointee, system: system, owner: owner)
+    let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: name.utf8CString.count)
+    _ = copy.initialize(from: name.utf8CString)
+    (self.base.zName, self.base.pNext) = (UnsafePointer(copy.baseAddress), nil)
+  }
+
+  /// Reads the structure that SQLite passes to a function.
+  init(_ vfs: UnsafeMutablePointer<sqlite3_vfs>?) {
+    self = UnsafeRawPointer(vfs)?.load(as: Self.self) ?? Self()
+  }
+}
+
+extension UnsafeMutablePointer<raft_sqlite_vfs> {
+  var base: UnsafeMutablePointer<sqlite3_vfs> {
+    UnsafeMutableRawPointer(self).assumingMemoryBound(to: sqlite3_vfs.self)
+  }
+}
+
+/// Converts milliseconds since 1970 to SQLite's time, which begins with the Julian period.
+func julianMilliseconds(_ milliseconds: Int64) -> Int64 { milliseconds + 210_866_760_000_000 }
 #endif

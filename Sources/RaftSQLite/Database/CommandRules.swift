@@ -8,7 +8,7 @@ import RaftPlatform
 ///
 /// Nothing may depend on the connection's past, on how commands are batched, or on the layout of the
 /// file. Work is counted in instructions and bytes, never in time.
-final class CommandRules: StatementRules {
+final class CommandRules: WritingRules {
   /// The library's tables begin with this.
   static let prefix = "_raft_"
   /// The longest value in a recursive statement, in which a growing one costs quadratic time.
@@ -18,7 +18,6 @@ final class CommandRules: StatementRules {
   /// The sum of a hash for each change of the command.
   private(set) var digest: UInt64 = 0
   private(set) var hasChangedSchema = false
-  /// Whether existing rows may violate a foreign key without SQLite having counted them.
   var needsKeyCheck = false
   /// Whether the command runs with ``SQLiteCommand/sqlCorrectionsVersion`` in force.
   private var isCorrected = false
@@ -136,10 +135,7 @@ final class CommandRules: StatementRules {
     }
     if traits.changesSchema {
       let text = String(cString: sqlite3_sql(statement))
-      // The authorizer is not notified of foreign keys and new names.
-      guard sqlite3_strlike("%\\_raft\\_%", text, UInt32(UInt8(ascii: "\\"))) != 0 else {
-        throw SQLiteError(.rejected, "names with '\(Self.prefix)' are reserved for the library")
-      }
+      try Self.checkNames(in: statement)
       self.hasChangedSchema = true
       if traits.altersTable, sqlite3_strlike("%references%", text, 0) == 0 {
         self.needsKeyCheck = true
@@ -151,6 +147,13 @@ final class CommandRules: StatementRules {
     errno = 0
     let length = traits.isRecursive ? Self.recursiveLengthMax : -1
     self.running.append((0, sqlite3_limit(self.connection.handle, SQLITE_LIMIT_LENGTH, length)))
+  }
+
+  /// The authorizer is not notified of foreign keys and new names.
+  static func checkNames(in statement: OpaquePointer) throws {
+    let escape = UInt32(UInt8(ascii: "\\"))
+    guard sqlite3_strlike("%\\_raft\\_%", sqlite3_sql(statement), escape) == 0 else { return }
+    throw SQLiteError(.rejected, "names with '\(Self.prefix)' are reserved for the library")
   }
 
   func proceed() -> Bool {
@@ -179,12 +182,7 @@ final class CommandRules: StatementRules {
   func judge(_ code: Int32) -> SQLiteError? {
     switch code {
     case SQLITE_FULL where !self.layer.wasDiskFull:
-      self.verdict =
-        self.verdict
-        ?? SQLiteError(
-          .limit,
-          "no rowid or page number is left; for AUTOINCREMENT, delete the table's row in sqlite_sequence"
-        )
+      self.verdict = self.verdict ?? .noRowIDLeft
     case SQLITE_NOMEM where Self.hasMemory():
       self.verdict = self.verdict ?? SQLiteError(.limit, "string or blob too big: it needs 2 GiB")
     default: return nil

@@ -6,6 +6,8 @@ import Raft
 protocol StatementRules: AnyObject {
   /// Judges an action of a statement that is being compiled, with a result of SQLite's authorizer.
   func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32
+  /// Whether a statement is left out here.
+  func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) throws -> Bool
   /// Called before a statement runs.
   func begin(_ statement: OpaquePointer, _ traits: Connection.Traits) throws
   /// Called after it has run, with its number of instructions.
@@ -21,6 +23,7 @@ protocol StatementRules: AnyObject {
 }
 
 extension StatementRules {
+  func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) -> Bool { false }
   func judge(_ code: Int32) -> SQLiteError? { nil }
 }
 
@@ -42,6 +45,9 @@ final class Connection {
     var isRecursive = false
     var createsTable = false
     var altersTable = false
+    var isVacuum = false
+    /// What `PRAGMA foreign_keys` would set.
+    var enforcesForeignKeys: Bool?
     /// Why it is not allowed.
     var rejectionReason: String?
   }
@@ -214,6 +220,7 @@ final class Connection {
       return sqlite3_prepare_v2(self.handle, start + offset, -1, &pointer, &tail)
     }
     guard code == SQLITE_OK else { throw self.error(code) }
+    self.traits.isVacuum = pointer.map(Self.isVacuum) ?? false
     return pointer.map { Statement(pointer: $0, traits: self.traits) }
   }
 
@@ -254,6 +261,7 @@ final class Connection {
   {
     let (pointer, rules) = (statement.pointer, self.rules)
     self.traits = statement.traits
+    if try rules?.skips(pointer, statement.traits) == true { return SQLResult() }
     try rules?.begin(pointer, statement.traits)
     var (result, changes) = (SQLResult(), Int?.none)
     let total = sqlite3_total_changes(self.handle)
@@ -291,6 +299,13 @@ final class Connection {
   func check(_ code: Int32) throws(StorageError) {
     guard code != SQLITE_OK else { return }
     throw self.storageError(code, String(cString: sqlite3_errstr(code)))
+  }
+
+  /// The error of a statement that has rolled the whole transaction back.
+  var rollbackError: SQLiteError {
+    let code = sqlite3_extended_errcode(self.handle)
+    let kind: SQLiteError.Kind = code & 0xFF == SQLITE_CONSTRAINT ? .constraint : .limit
+    return SQLiteError(kind, String(cString: sqlite3_errmsg(self.handle)))
   }
 
   /// Says why the running statement is about to fail.
@@ -355,6 +370,9 @@ extension SQLiteError {
     .invalid,
     "SQLite found a contradiction in the database: a command may have changed rows that it was "
       + "still reading, or an index may need REINDEX")
+  static let noRowIDLeft = SQLiteError(
+    .limit,
+    "no rowid or page number is left; for AUTOINCREMENT, delete the table's row in sqlite_sequence")
   static let rowIDsExhausted = SQLiteError(
     .rejected, "the rowid \(Int64.max) is not allowed: SQLite would choose the next ones at random")
 }

@@ -3,7 +3,7 @@ import Raft
 import RaftConcurrency
 import RaftFiles
 
-/// The database file as it was after a complete checkpoint.
+/// The database file as it was at one position, with all of its write-ahead log.
 ///
 /// Later checkpoints go on: a page is copied to a temporary file before it is first overwritten. So
 /// the write-ahead log stays short, and a frozen state costs at most the pages that change.
@@ -20,42 +20,55 @@ final class FrozenFile: FrozenState {
   private let file: any File
   private let path: String
   private let size: Int
+  private let suffix: (file: any File, size: Int)?
   private let onCorruption: @Sendable (StorageError) -> Void
   private let state = Monitor(State())
 
   /// Freezes a file through a descriptor that stays open: closing it would release SQLite's locks.
-  init(_ file: any File, at path: String, onCorruption: @escaping @Sendable (StorageError) -> Void)
-    throws(StorageError)
-  {
-    (self.file, self.path, self.onCorruption) = (file, path, onCorruption)
-    self.size = try onDisk { try file.size() }
+  ///
+  /// - Parameter suffix: A file that is only appended to, whose present bytes follow the pages.
+  init(
+    _ file: any File, pageCount: Int, followedBy suffix: (file: any File, size: Int)?,
+    at path: String,
+    onCorruption: @escaping @Sendable (StorageError) -> Void
+  ) {
+    (self.file, self.size, self.suffix) = (file, pageCount * Page.size, suffix)
+    (self.path, self.onCorruption) = (path, onCorruption)
   }
 
   /// Copies a page that is about to change; a failure ends only this frozen state.
   func save(pageAt offset: Int) {
+    self.save(at: offset) { try self.file.read(upTo: Page.size, at: offset) }
+  }
+
+  /// Copies the pages that are about to be cut off.
+  func save(pagesFrom offset: Int) {
+    for offset in stride(from: offset, to: self.size, by: Page.size) { self.save(pageAt: offset) }
+  }
+
+  /// Takes a page that the file does not have yet.
+  func save(_ page: Page, at offset: Int) {
+    ChecksumVFS.addTrailer(to: page.start, at: offset)
+    self.save(at: offset) { Array(page.bytes) }
+  }
+
+  private func save(at offset: Int, _ read: () throws -> [UInt8]) {
     guard offset < self.size else { return }
     self.state.withLock { state in
       guard state.failure == nil, state.indices[offset] == nil else { return }
       do throws(StorageError) {
         try onDisk {
-          let copies = try state.copies ?? self.createTemporaryFile()
+          let copies = try state.copies ?? createUnnamedFile(at: self.path + "-frozen")
           let index = state.indices.count * ChecksumVFS.pageSize
           state.copies = copies
-          try copies.write(self.file.read(exactly: ChecksumVFS.pageSize, at: offset), at: index)
+          let page = try read()
+          try copies.write(page + repeatElement(0, count: Page.size - page.count), at: index)
           state.indices[offset] = index
         }
       } catch {
         state = State(failure: error)
       }
     }
-  }
-
-  /// Creates a file without a name, which no crash leaves behind.
-  private func createTemporaryFile() throws -> any File {
-    let (files, path) = (SystemFileSystem(), self.path + "-frozen")
-    let file = try files.open(path, .createIfMissing)
-    try files.remove(path)
-    return file
   }
 
   func close() {
@@ -67,6 +80,14 @@ final class FrozenFile: FrozenState {
     for start in stride(from: 0, to: self.size, by: Self.pieceSize) {
       try await sink.write(self.piece(at: start))
     }
+    for start in stride(from: 0, to: self.suffix?.size ?? 0, by: Self.pieceSize) {
+      try await sink.write(self.pieceOfSuffix(at: start))
+    }
+  }
+
+  private func pieceOfSuffix(at start: Int) throws(StorageError) -> [UInt8] {
+    guard let (file, size) = self.suffix else { return [] }
+    return try onDisk { try file.read(exactly: min(Self.pieceSize, size - start), at: start) }
   }
 
   private func piece(at start: Int) throws(StorageError) -> [UInt8] {
@@ -82,7 +103,9 @@ final class FrozenFile: FrozenState {
     try self.state.withLock { (state) throws(StorageError) in
       if let failure = state.failure { throw failure }
       return try onDisk {
-        var bytes = try self.file.read(exactly: range.count, at: range.lowerBound)
+        // Pages beyond the end of the file have copies.
+        var bytes = try self.file.read(upTo: range.count, at: range.lowerBound)
+        bytes += repeatElement(0, count: range.count - bytes.count)
         for start in stride(from: 0, to: range.count, by: ChecksumVFS.pageSize) {
           guard let index = state.indices[range.lowerBound + start], let copies = state.copies
           else {
@@ -110,6 +133,14 @@ extension ChecksumVFS {
       throw .corruption(name, "the page at byte \(offset + wrong) has a wrong checksum")
     }
   }
+}
+
+/// Creates a file without a name, which no crash leaves behind.
+func createUnnamedFile(at path: String) throws -> any File {
+  let files = SystemFileSystem()
+  let file = try files.open(path, .createIfMissing)
+  try files.remove(path)
+  return file
 }
 
 /// Runs file operations, and turns their error into a `StorageError`.

@@ -10,10 +10,6 @@ final class Readers: Sendable {
   /// One query, and the rules of its statements.
   private final class Job: StatementRules, @unchecked Sendable {
     static let bytesMax = 64 << 20
-    private static let pragmas: Set<String> = [
-      "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
-      "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
-    ]
 
     /// Runs the query, and returns what gives its caller the result.
     let run: @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void
@@ -37,9 +33,13 @@ final class Readers: Sendable {
 
     func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32 {
       switch action.code {
-      case SQLITE_PRAGMA where Self.pragmas.contains(action.first): return SQLITE_OK
+      // Without an argument, a pragma only reads its setting, or the statement is rejected as a write.
+      case SQLITE_PRAGMA where action.second.isEmpty && action.first != "wal_checkpoint":
+        return SQLITE_OK
+      case SQLITE_PRAGMA where Readers.inspectingPragmas.contains(action.first): return SQLITE_OK
       case SQLITE_PRAGMA, SQLITE_ATTACH, SQLITE_DETACH, SQLITE_TRANSACTION, SQLITE_SAVEPOINT:
-        traits.rejectionReason = "ATTACH, transactions and most pragmas are not allowed in a query"
+        traits.rejectionReason =
+          "ATTACH, transactions and pragmas that set a value are not allowed in a query"
         return SQLITE_DENY
       default: return SQLITE_OK
       }
@@ -89,15 +89,23 @@ final class Readers: Sendable {
     var failure: StorageError?
   }
 
+  /// The pragmas that take an argument and only read.
+  static let inspectingPragmas: Set<String> = [
+    "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
+    "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
+  ]
   private static let (countMax, waitingMax) = (8, 10_000)
 
   private let path: String
   private let layer: ChecksumVFS
+  private let extensions: SQLExtensions
   private let state = Monitor(State())
   private let schemaChanges = Atomic(0)
 
   /// Creates readers that are paused.
-  init(of path: String, _ layer: ChecksumVFS) { (self.path, self.layer) = (path, layer) }
+  init(of path: String, _ layer: ChecksumVFS, _ extensions: SQLExtensions) {
+    (self.path, self.layer, self.extensions) = (path, layer, extensions)
+  }
 
   /// Runs the body in a read transaction; again, if the writer has to interrupt it.
   func query<Value: Sendable>(
@@ -167,6 +175,7 @@ final class Readers: Sendable {
       if let open = reader.connection { open } else {
         try Connection(self.path, vfs: self.layer.names.reader, isReadOnly: true)
       }
+    if reader.connection == nil { try self.extensions.add(to: connection.handle) }
     reader.connection = connection
     try connection.runInternal("BEGIN")
     return SQLiteDatabase(connection: connection, rules: job)

@@ -51,7 +51,7 @@ public struct SQLiteDatabase {
   /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place.
   @discardableResult
   public func migrate(_ migrations: [String]) throws -> Int {
-    guard let rules = self.rules as? CommandRules else { throw SQLiteError.readOnly }
+    guard let rules = self.rules as? any WritingRules else { throw SQLiteError.readOnly }
     let done = try self.connection.runInternal("SELECT sql FROM _raft_migrations ORDER BY number")
     for (number, (old, new)) in zip(1..., zip(done, migrations))
     where Self.words(old[0].text ?? "") != Self.words(new) {

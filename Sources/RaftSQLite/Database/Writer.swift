@@ -2,8 +2,9 @@
 import CSQLite
 import Raft
 
-/// The open database file with its only writing connection: a transaction for each batch, and a
-/// savepoint for each command.
+/// The open database file with its only writing connection, and a transaction for each batch.
+///
+/// In format 1, it runs each command in a savepoint. In format 2, ``pages`` applies effects instead.
 final class Writer {
   static let format: UInt64 = 1
   /// "Raft", as the `application_id` in the file's header.
@@ -12,19 +13,32 @@ final class Writer {
   private static let checkpointPages = 8192
   /// With so many, queries that prevent it are interrupted.
   private static let logPagesMax = 65_536
+  /// When the write-ahead log begins anew, it is cut to this size.
+  static let logBytesKept = 50_000_000
+  /// Creates the library's tables.
+  static let schema = """
+    PRAGMA application_id = \(Writer.applicationID);
+    CREATE TABLE _raft_state (format INTEGER, term INTEGER, node INTEGER, log_index INTEGER, digest INTEGER);
+    CREATE TABLE _raft_notes (log_index INTEGER PRIMARY KEY, part BLOB);
+    CREATE TABLE IF NOT EXISTS _raft_migrations (number INTEGER PRIMARY KEY, sql TEXT);
+    INSERT INTO _raft_state VALUES (\(Writer.format), NULL, NULL, NULL, 0)
+    """
 
   let connection: Connection
+  let log: WriteAheadLog
+  /// `nil` in format 1.
+  private(set) var pages: PageWriter?
   /// The position of the last command or batch, even if its transaction is still open.
   var position: LogID?
   /// The sum of a hash for each change that commands have made.
-  private(set) var digest: UInt64 = 0
+  private var changeSum: UInt64 = 0
   private let path: String
   private let layer: ChecksumVFS
   private let readers: Readers
   private var rules: CommandRules?
   /// Repeats the commands of the open transaction that had an effect; `false` if one fails now.
   private var repeats: [() -> Bool] = []
-  private var committedDigest: UInt64 = 0
+  private var committedSum: UInt64 = 0
   private var isChecked = false
   private var hasDeferredKeys = false
   private var logPages = 0
@@ -34,15 +48,20 @@ final class Writer {
   init(_ path: String, _ layer: ChecksumVFS, _ readers: Readers) throws(StorageError) {
     (self.path, self.layer, self.readers) = (path, layer, readers)
     self.connection = try Connection(path, vfs: layer.names.writer)
+    // This skips what it cannot parse: a schema in format 2 may be that of a newer SQLite.
+    _ = raft_sqlite_configure(self.connection.handle, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1)
     var reserved = Int32(ChecksumVFS.reservedSize)
     try self.connection.runInternal("PRAGMA page_size = \(SQL(text: "\(ChecksumVFS.pageSize)"))")
     sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved)
     try self.connection.runInternal(
       """
       PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA journal_mode = WAL;
-      PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 50000000; PRAGMA cache_size = -16384;
-      PRAGMA secure_delete = 0; PRAGMA recursive_triggers = 0; PRAGMA temp_store = FILE
+      PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = \(SQL(text: "\(Self.logBytesKept)"));
+      PRAGMA cache_size = -16384; PRAGMA secure_delete = 0; PRAGMA recursive_triggers = 0;
+      PRAGMA temp_store = FILE
       """)
+    let isEmpty = try self.connection.runInternal("SELECT 1 FROM sqlite_master LIMIT 1").isEmpty
+    self.log = try WriteAheadLog(self.connection, layer)
     // This also ends automatic checkpoints.
     sqlite3_wal_hook(
       self.connection.handle,
@@ -50,28 +69,20 @@ final class Writer {
         (unretained(context) as Writer).logPages = Int(pages)
         return SQLITE_OK
       }, Unmanaged.passUnretained(self).toOpaque())
-    if try self.connection.runInternal("SELECT 1 FROM sqlite_master LIMIT 1").isEmpty {
-      try self.create()
-    }
+    if isEmpty { try self.connection.runInternal(SQL(text: "BEGIN; \(Self.schema); COMMIT")) }
     try self.load()
   }
 
-  private func create() throws(StorageError) {
-    try self.connection.runInternal(
-      """
-      BEGIN; PRAGMA application_id = \(SQL(text: "\(Self.applicationID)"));
-      CREATE TABLE _raft_state (format INTEGER, term INTEGER, node INTEGER, log_index INTEGER, digest INTEGER);
-      CREATE TABLE _raft_notes (log_index INTEGER PRIMARY KEY, part BLOB);
-      CREATE TABLE _raft_migrations (number INTEGER PRIMARY KEY, sql TEXT);
-      INSERT INTO _raft_state VALUES (\(Self.format), NULL, NULL, NULL, 0); COMMIT
-      """)
-  }
+  var digest: UInt64 { self.pages?.state.checksum ?? self.changeSum }
+
+  var isInTransaction: Bool { self.connection.isInTransaction || self.log.isInTransaction }
 
   private func load() throws(StorageError) {
-    guard
-      try self.connection.runInternal("PRAGMA application_id").first?[0].bits == Self.applicationID,
-      let state = try self.connection.runInternal("SELECT * FROM _raft_state").first?.map(\.bits),
-      state[0] == Self.format
+    let rows =
+      try self.connection.runInternal("PRAGMA application_id").first?[0].bits == Self.applicationID
+      ? self.connection.runInternal("SELECT * FROM _raft_state") : []
+    guard let state = rows.first?.map(\.bits),
+      state[0] == Self.format || state[0] == UInt64(StatePage.format)
     else {
       throw StorageError(.foreign, "\(self.path) is of another application, or of a newer format")
     }
@@ -79,8 +90,16 @@ final class Writer {
       self.position = LogID(
         leader: LeaderID(term: Term(term), node: NodeID(node)), index: LogIndex(index))
     }
-    self.digest = state[4] ?? 0
-    self.committedDigest = self.digest
+    self.changeSum = state[4] ?? 0
+    self.committedSum = self.changeSum
+    guard state[0] != Self.format else {
+      _ = raft_sqlite_configure(self.connection.handle, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 0)
+      return try self.reloadSchema()
+    }
+    let notes: [UInt8] = if case .blob(let bytes)? = rows.last?[4] { bytes } else { [] }
+    self.pages = try PageWriter(
+      self.log, at: self.path, statePage: self.connection.statePage(), checksum: self.changeSum,
+      notes: notes)
   }
 
   // MARK: Commands
@@ -105,7 +124,7 @@ final class Writer {
       }
     } else if !self.connection.isInTransaction {
       // SQLite has rolled back the whole batch, which differs between replicas.
-      self.digest = self.committedDigest
+      self.changeSum = self.committedSum
       try self.reloadSchema()
       for again in self.repeats where !again() {
         throw self.connection.failure
@@ -151,7 +170,7 @@ final class Writer {
     guard self.connection.isInTransaction else { return result }
     if case .success = result, let flaw = try self.violation(rules) { result = .failure(flaw) }
     if case .success = result {
-      self.digest &+= rules.digest
+      self.changeSum &+= rules.digest
     } else {
       try self.connection.runInternal("ROLLBACK TO command")
     }
@@ -190,20 +209,7 @@ final class Writer {
     // SQLite would find it only at the end of the batch.
     guard violations == 0 else { return SQLiteError(.constraint, "FOREIGN KEY constraint failed") }
     // A later command that ends such a violation would make SQLite's count negative for the batch.
-    if rules.needsKeyCheck {
-      do {
-        _ = try self.connection.run("PRAGMA foreign_key_check", under: nil) { _, row in
-          throw SQLiteError(.constraint, "FOREIGN KEY constraint failed in \(row[0].text ?? "")")
-        }
-      } catch {
-        if let failure = self.connection.failure { throw failure }
-        return error as? SQLiteError
-      }
-    }
-    guard rules.hasChangedSchema,
-      try !self.connection.runInternal("SELECT 1 FROM sqlite_temp_master").isEmpty
-    else { return nil }
-    return SQLiteError(.rejected, "temporary objects must be dropped before the command ends")
+    return try self.connection.violation(after: rules)
   }
 
   /// Gives the connection the schema and statistics that a new one would have.
@@ -219,26 +225,52 @@ final class Writer {
 
   /// Ends the batch, and makes a checkpoint if one is due.
   func commit(notes: [UInt8]) throws(StorageError) {
+    if let pages, let position {
+      self.logPages = try pages.commit(through: position, notes: notes)
+    } else {
+      try self.commitCommands(notes: notes)
+    }
+    guard self.logPages >= self.nextCheckpoint else { return }
+    _ = try self.checkpoint(isUrgent: self.logPages >= Self.logPagesMax)
+  }
+
+  private func commitCommands(notes: [UInt8]) throws(StorageError) {
     try self.begin()
     let (leader, index) = (self.position?.leader, self.position?.index.rawValue)
     try self.connection.runInternal(
       """
       UPDATE _raft_state SET term = \(SQLValue(bits: leader?.term.rawValue)),
         node = \(SQLValue(bits: leader?.node.rawValue)), log_index = \(index),
-        digest = \(SQLValue(bits: self.digest))
+        digest = \(SQLValue(bits: self.changeSum))
       """)
     if !notes.isEmpty, notes.count < Connection.lengthMax - 64 {
       try self.connection.runInternal("REPLACE INTO _raft_notes VALUES (\(index), \(notes))")
     }
     try self.connection.runInternal("COMMIT")
-    (self.repeats, self.committedDigest) = ([], self.digest)
-    guard self.logPages >= self.nextCheckpoint else { return }
-    _ = try self.checkpoint(isUrgent: self.logPages >= Self.logPagesMax)
+    (self.repeats, self.committedSum) = ([], self.changeSum)
+  }
+
+  /// The notes of each batch.
+  func notes() throws(StorageError) -> [[UInt8]] {
+    if let pages { return pages.notes.isEmpty ? [] : [pages.notes] }
+    return try self.connection.runInternal("SELECT part FROM _raft_notes").compactMap {
+      if case .blob(let bytes) = $0[0] { bytes } else { nil }
+    }
+  }
+
+  /// Removes the notes of the batches up to an index, or all.
+  func discardNotes(through index: LogIndex? = nil) throws(StorageError) {
+    if let pages {
+      if index == nil { pages.notes = [] }
+      return
+    }
+    let last = index?.rawValue ?? UInt64(Int64.max)
+    try self.connection.runInternal("DELETE FROM _raft_notes WHERE log_index <= \(last)")
   }
 
   /// Syncs the write-ahead log, which makes all committed batches durable.
   func sync() throws(StorageError) {
-    if self.connection.isInTransaction { try self.commit(notes: []) }
+    if self.isInTransaction { try self.commit(notes: []) }
     var log: UnsafeMutablePointer<sqlite3_file>?
     try self.connection.check(
       sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log))
@@ -251,7 +283,7 @@ final class Writer {
   /// No other connection does this: beside a write, it can corrupt the database before SQLite
   /// 3.51.3.
   func checkpoint(isUrgent: Bool) throws(StorageError) -> Bool {
-    if self.connection.isInTransaction { try self.commit(notes: []) }
+    if self.isInTransaction { try self.commit(notes: []) }
     // Most pages are copied while queries go on. The log restarts only if none still reads from it.
     _ = try self.copyLog()
     let isAlone = self.readers.pause(isUrgent: isUrgent)

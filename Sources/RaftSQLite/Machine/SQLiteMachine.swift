@@ -62,6 +62,13 @@ public enum SQLiteResponse<Output: Codable & Sendable>: Codable, Sendable {
   /// The command had no effect.
   case failure(SQLiteError)
 
+  init(_ result: Result<Output, SQLiteError>) {
+    switch result {
+    case .success(let output): self = .success(output)
+    case .failure(let error): self = .failure(error)
+    }
+  }
+
   /// Returns the output, or throws the error.
   public func get() throws(SQLiteError) -> Output {
     switch self {
@@ -77,17 +84,26 @@ extension SQLiteResponse: Equatable where Output: Equatable {}
 public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   /// The database, for queries.
   public let store: SQLiteStore
-  private let logger: NodeLogger
   private let reportedVersions = Guarded(0)
 
   /// Creates a machine; its node opens the database.
   ///
   /// - Parameters:
   ///   - directory: The server's directory, so that the database moves with its log.
-  ///   - logger: Receives warnings about servers with another version of SQLite.
+  ///   - logger: Receives warnings, such as those about the version of SQLite.
   public init(in directory: String, logger: NodeLogger = .standardError()) {
-    self.store = SQLiteStore(in: directory)
-    self.logger = logger
+    self.init(in: directory, functions: [], collations: [], logger: logger)
+  }
+
+  /// Creates a machine whose SQL can use functions and collations of the application.
+  ///
+  /// Commands can use them only where they run once, under a `RaftServer`.
+  public init(
+    in directory: String, functions: [SQLFunction] = [], collations: [SQLCollation] = [],
+    logger: NodeLogger = .standardError()
+  ) {
+    let extensions = SQLExtensions(functions: functions, collations: collations)
+    self.store = SQLiteStore(in: directory, extensions, logger: logger)
   }
 
   /// The database.
@@ -124,17 +140,14 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   public func apply(_ command: Command, in context: ApplyContext) throws
     -> SQLiteResponse<Command.Output>
   {
-    self.reportedVersions.withLock { SQLiteVersions.report(after: &$0, to: self.logger) }
+    self.reportedVersions.withLock { SQLiteVersions.report(after: &$0, to: self.store.logger) }
     let result = try self.store.perform(context, workLimit: command.workLimit) {
       if context.version >= Command.sqlCorrectionsVersion ?? .max {
         try ($0.rules as? CommandRules)?.useCorrections()
       }
       return try command.apply(to: $0, in: context)
     }
-    return switch result {
-    case .success(let output): .success(output)
-    case .failure(let error): .failure(error)
-    }
+    return SQLiteResponse(result)
   }
 
   /// Returns the database file as it is now.
@@ -152,6 +165,10 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
 
     func apply(_ command: Command, in context: ApplyContext) {}
   }
+}
+
+extension SQLiteMachine: EffectMachine {
+  package var effects: (any EffectStore)? { SQLiteEffects<Command>(self.store) }
 }
 
 /// The versions of SQLite at the servers that wrote commands; a process has one library.

@@ -1,6 +1,7 @@
 #if SQLite
 import CSQLite
 public import Raft
+import RaftCluster
 import RaftConcurrency
 import RaftFiles
 
@@ -19,19 +20,27 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// The path of the database file.
   public let path: String
-  private let files = SystemFileSystem()
-  private let layer = ChecksumVFS()
-  private let readers: Readers
+  let files = SystemFileSystem()
+  let layer = ChecksumVFS()
+  let readers: Readers
+  let extensions: SQLExtensions
+  let logger: NodeLogger
+  let effects = EffectState()
   private let health = Guarded(Health())
   /// Only whoever has the node's machine uses these two; `nil` while the database is closed.
-  private var writer: Writer?
-  private var file: (any File)?
+  private(set) var writer: Writer?
+  private(set) var file: (any File)?
 
-  package init(in directory: String) {
+  package convenience init(in directory: String) {
+    self.init(in: directory, SQLExtensions(), logger: .standardError())
+  }
+
+  init(in directory: String, _ extensions: SQLExtensions, logger: NodeLogger) {
+    (self.extensions, self.logger) = (extensions, logger)
     // SQLite would take a relative path that begins with "file:" for a URI.
     let path = FilePath.joining(directory, Self.fileName)
     self.path = path.hasPrefix("file:") ? "./" + path : path
-    self.readers = Readers(of: self.path, self.layer)
+    self.readers = Readers(of: self.path, self.layer, extensions)
     self.readers.reject(with: .storeClosed)
   }
 
@@ -42,11 +51,15 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// It sees one state, which has at least what the machine had applied before the call. It may run
   /// more than once: a snapshot, or 256 MiB of writes, interrupt it and let it begin again.
   ///
-  /// - Throws: What the body throws; ``SQLiteError`` after the limit; `StorageError`.
+  /// - Throws: What the body throws; ``SQLiteError`` after the limit; `StorageError`; `ClusterError` if
+  ///   this server's SQLite is too old for the schema.
   public func query<Value: Sendable>(
     within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value {
+    if let obstacle = self.effects.status.withLock({ $0.obstacle }) {
+      throw ClusterError(.unavailable, obstacle)
+    }
     do { return try await self.readers.query(within: limit, body) } catch {
       if let error = error as? StorageError, error.kind == .corrupted { self.fail(error) }
       throw error
@@ -64,7 +77,13 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
         let reason = try self.files.readFile(at: self.path + "-corrupt")
         throw StorageError(.corrupted, String(decoding: reason, as: UTF8.self))
       }
-      try self.remove("-new")
+      try self.installNext()
+      for name in try self.files.names(in: FilePath.parent(of: self.path))
+      where ["-new", BaseImage.suffix, DatabaseImport.suffix].contains(where: {
+        name.hasPrefix(Self.fileName + $0)
+      }) {
+        try self.remove(String(name.dropFirst(Self.fileName.count)))
+      }
       // After a failed sync, the system's cache can have pages that the disk lacks.
       try? self.files.open(self.path + "-wal", .readOnly).dropCache()
     }
@@ -82,12 +101,15 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     try self.connect()
   }
 
-  private func connect() throws(StorageError) {
+  func connect() throws(StorageError) {
     try self.guarded {
       let writer = try Writer(self.path, self.layer, self.readers)
       self.writer = writer
       self.file = try self.files.open(self.path, .readOnly)
+      self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
       try self.files.syncDirectory(FilePath.parent(of: self.path))
+      self.discardPending()
+      try self.checkSchema()
       self.readers.reject(with: nil)
       // The log of an earlier process may not be synced.
       _ = try writer.checkpoint(isUrgent: false)
@@ -97,23 +119,24 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   private func disconnect() {
     self.readers.disconnect()
     self.layer.closeFrozenFiles()
-    self.writer = nil
+    (self.writer, self.effects.parts, self.effects.image) = (nil, nil, nil)
+    self.discardPending()
     // Closing any descriptor of the file releases the locks of all connections.
     self.file.take()?.close()
   }
 
   /// Removes the database before its log, which must never meet another file.
-  private func removeDatabase() throws(StorageError) {
+  func removeDatabase() throws(StorageError) {
     self.disconnect()
     try onDisk {
-      for suffixes in [[""], ["-wal", "-shm", "-journal"]] {
+      for suffixes in [[""], ["-wal", "-shm", "-journal", PartsFile.suffix, BaseImage.suffix]] {
         for suffix in suffixes { try self.remove(suffix) }
         try self.files.syncDirectory(FilePath.parent(of: self.path))
       }
     }
   }
 
-  private func remove(_ suffix: String) throws {
+  func remove(_ suffix: String) throws {
     guard try self.files.status(of: self.path + suffix) != nil else { return }
     try self.files.remove(self.path + suffix)
   }
@@ -123,7 +146,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     self.readers.reject(with: .storeClosed)
     self.readers.disconnect()
     _ = try? self.use {
-      try !$0.connection.isInTransaction && $0.copyLog(SQLITE_CHECKPOINT_TRUNCATE)
+      try !$0.isInTransaction && $0.copyLog(SQLITE_CHECKPOINT_TRUNCATE)
     }
     self.disconnect()
   }
@@ -136,7 +159,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   }
 
   /// Ends all use of the database; corruption is remembered beyond a restart.
-  private func fail(_ error: StorageError) {
+  func fail(_ error: StorageError) {
     let (isFirst, handler) = self.health.withLock { health in
       defer { health.failure = health.failure ?? error }
       return (health.failure == nil, health.handler)
@@ -149,7 +172,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     handler?(error)
   }
 
-  private func guarded<Value>(_ body: () throws -> Value) throws(StorageError) -> Value {
+  func guarded<Value>(_ body: () throws -> Value) throws(StorageError) -> Value {
     if let failure = self.health.withLock({ $0.failure }) { throw failure }
     do { return try onDisk(body) } catch {
       self.fail(error)
@@ -157,21 +180,27 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
   }
 
-  private func use<Value>(_ body: (Writer) throws -> Value) throws(StorageError) -> Value {
+  func use<Value>(_ body: (Writer) throws -> Value) throws(StorageError) -> Value {
     guard let writer else { throw self.health.withLock { $0.failure } ?? .storeClosed }
     return try self.guarded { try body(writer) }
   }
 
   // MARK: Commands
 
-  /// The sum of a hash for each change that commands have made.
+  /// The checksum of the pages; in format 1, the sum of a hash for each change of a row.
   var digest: UInt64? { self.writer?.digest }
 
   /// Runs an application's command, which has no effect if it fails.
   func perform<Output>(
     _ context: ApplyContext, workLimit: Int, _ body: @escaping (SQLiteDatabase) throws -> Output
   ) throws(StorageError) -> Result<Output, SQLiteError> {
-    try self.use { try $0.perform(context, workLimit: workLimit, body) }
+    try self.use { writer in
+      guard writer.pages == nil else { return .failure(.commandInLog) }
+      try self.effects.parts?.breakSeal(at: context.logID)
+      // A command may commit the batch.
+      try self.effects.parts?.sync()
+      return try writer.perform(context, workLimit: workLimit, body)
+    }
   }
 
   /// Runs SQL that is known to be deterministic on the writing connection; any error is fatal.
@@ -192,8 +221,13 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Commits the batch's transaction.
   public func commit(through position: LogID, notes: [UInt8]) throws(StorageError) {
     try self.use { writer in
+      try self.effects.parts?.sync()
       writer.position = position
       try writer.commit(notes: notes)
+      if let leadership = self.effects.parts?.leadership, leadership != position.leader {
+        try self.removeParts(after: position)
+      }
+      if exchange(&self.effects.hasChangedSchema, with: false) { try self.checkSchema() }
     }
   }
 
@@ -203,70 +237,20 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Syncs the write-ahead log.
   public func sync(discardingNotesThrough index: LogIndex?) throws(StorageError) {
     try self.use { writer in
-      try writer.connection.runInternal(
-        "DELETE FROM _raft_notes WHERE log_index <= \(index?.rawValue)")
+      if let index { try writer.discardNotes(through: index) }
       try writer.sync()
     }
   }
 
   /// The notes of each batch.
   public func notes() throws(StorageError) -> [[UInt8]] {
-    try self.use { try $0.connection.runInternal("SELECT part FROM _raft_notes") }.compactMap {
-      if case .blob(let bytes) = $0[0] { bytes } else { nil }
-    }
+    try self.use { try $0.notes() }
   }
+}
 
-  // MARK: Snapshots
-
-  /// The database file as it is now.
-  package func freeze() throws(StorageError) -> any FrozenState {
-    guard try self.use({ try $0.checkpoint(isUrgent: true) }), let file else {
-      throw StorageError(.locked, "a reader of \(self.path) does not end its transaction")
-    }
-    let frozen = try FrozenFile(file, at: self.path) { [weak self] in self?.fail($0) }
-    self.layer.add(frozen)
-    return frozen
-  }
-
-  /// Replaces the database by the file in a snapshot.
-  ///
-  /// The old file is removed first, to save its space. After a crash there is no database, or one
-  /// at an earlier position, so the node restores its stored snapshot again.
-  package func restore(at position: LogID, reading content: any SnapshotReader) async throws {
-    let reader = PiecewiseReader(content)
-    guard let head = try await reader.peek(100), head.starts(with: Self.magic),
-      Int(head[16]) << 8 == ChecksumVFS.pageSize, head[20] >= ChecksumVFS.reservedSize,
-      head[68..<72].reduce(0, { $0 << 8 | UInt64($1) }) == Writer.applicationID
-    else { throw StorageError(.foreign, "the snapshot is no database of RaftSQLite") }
-    try self.removeDatabase()
-    let file = try onDisk { try self.files.open(self.path + "-new", .createNew) }
-    defer { try? self.remove("-new") }
-    var (offset, pending) = (0, [UInt8]())
-    func write(_ count: Int) throws(StorageError) {
-      let rest = Array(pending[count...])
-      pending.removeLast(rest.count)
-      try ChecksumVFS.verify(pending, at: offset, of: "the snapshot of \(self.path)")
-      try onDisk {
-        try file.write(pending, at: offset)
-        // A sync of the log may have to wait for what is written here.
-        if (offset + count) >> 24 != offset >> 24 { try file.sync() }
-      }
-      (offset, pending) = (offset + count, rest)
-    }
-    while let piece = try await reader.next() {
-      try Task.checkCancellation()
-      pending += piece
-      try write(pending.count - pending.count % ChecksumVFS.pageSize)
-    }
-    try write(pending.count)
-    try onDisk {
-      try file.sync()
-      file.close()
-      try self.files.rename(self.path + "-new", to: self.path)
-    }
-    try self.connect()
-    _ = try self.use { try $0.connection.runInternal("DELETE FROM _raft_notes") }
-    try self.commit(through: position, notes: [])
-  }
+extension SQLiteError {
+  fileprivate static let commandInLog = SQLiteError(
+    .rejected,
+    "the command reached the log while the cluster began to run SQL only once: send it again")
 }
 #endif

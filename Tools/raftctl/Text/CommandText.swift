@@ -12,6 +12,9 @@ enum CommandText {
     _ payload: ArraySlice<UInt8>, byteLimit: Int, other: (ArraySlice<UInt8>) -> String
   ) -> String? {
     var wrapper = PayloadReader(payload)
+    if wrapper.isEnvelope, EffectEntry.isNext(in: wrapper) {
+      return Self.effect(&wrapper, other)
+    }
     if wrapper.isEnvelope, let envelope = try? WriteEnvelope(from: &wrapper) {
       // Envelopes are not nested, however the command begins.
       let command = payload.suffix(wrapper.count)
@@ -24,6 +27,19 @@ enum CommandText {
       return "\(parts.compactMap { $0 }.joined(separator: ", ")): \(text)"
     }
     return Self.unwrapped(payload, byteLimit, other)
+  }
+
+  private static func effect(_ reader: inout PayloadReader, _ other: (ArraySlice<UInt8>) -> String)
+    -> String?
+  {
+    guard let entry = try? EffectEntry(from: &reader) else {
+      return reader.isAtEnd ? "placeholder of a write in the next effect" : nil
+    }
+    let keys = entry.writes.compactMap(\.envelope.key).map {
+      ", key \(other(Array($0.text.utf8)[...]))"
+    }
+    return "effect of \(entry.writes.count) writes, \(entry.part.count) bytes"
+      + keys.prefix(3).joined()
   }
 
   private static func unwrapped(

@@ -1,0 +1,89 @@
+/// A state machine whose commands can run once, on the leader; the log then carries their *effects*.
+///
+/// Its responses are `Codable`. Without a `RaftServer`, and in old entries, every replica applies the
+/// commands themselves.
+package protocol EffectMachine: StateMachine {
+  /// It is read once, before the node runs; `nil` if this instance has no effects.
+  var effects: (any EffectStore)? { get }
+}
+
+/// Computes and applies the effects of an ``EffectMachine``.
+///
+/// An effect is *pending* from ``run(_:in:)`` until it is applied or discarded. Later commands see pending
+/// effects, and nothing else does. Only the thread that has the machine may call the methods. If one throws
+/// a ``StorageError`` of the kind `full`, the store is intact; after any other, it has stopped its node.
+package protocol EffectStore: AnyObject, Sendable {
+  /// For any thread.
+  var status: EffectStatus { get }
+
+  /// Calls the function whenever ``EffectStatus/obstacle`` may have changed.
+  func observeStatus(_ observer: @escaping @Sendable () -> Void)
+
+  /// Whether all replicas have a common base, so that effects take the place of commands.
+  var takesEffects: Bool { get }
+
+  /// Returns the effect that gives all replicas this one's state as their common base.
+  func copyBase() throws(StorageError) -> any Effect
+
+  /// Runs an encoded command, and returns its encoded response; empty if that cannot be encoded.
+  func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8]
+
+  /// Returns the effect of the commands since the last call; `nil` if they have changed nothing.
+  ///
+  /// No command may run until its last part is taken.
+  func takeEffect() throws(StorageError) -> (any Effect)?
+
+  /// Forgets all pending effects, and a copy of the base.
+  func discardPending()
+
+  /// Applies a part of an effect, unless the store had applied its entry before the start.
+  ///
+  /// The state changes only with the last part. The earlier ones are kept until then, also in snapshots.
+  func apply(_ part: PayloadReader, in context: ApplyContext) throws
+}
+
+/// What other threads know of an ``EffectStore``.
+package struct EffectStatus: Sendable {
+  /// Whether a command that is appended to the log now can expect to be applied.
+  package var takesCommands = false
+  /// Why this replica can neither run commands nor serve reads, although it applies effects.
+  package var obstacle: String?
+
+  package init() {}
+}
+
+/// An effect on its way into the log, in parts that each fit into an entry.
+package protocol Effect: AnyObject {
+  /// Whether commands may enter the log before the next part; only a copy of the base allows that.
+  var admitsCommands: Bool { get }
+
+  /// Whether all parts so far must be applied before the next part is taken, or a command runs.
+  var needsAppliedLog: Bool { get }
+
+  /// Returns the next part, which exceeds the given size by a few kilobytes at most.
+  func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool)
+}
+
+/// Takes the commands of ``RaftNode/write(_:)`` while the log takes only effects.
+@usableFromInline
+package protocol CommandDiversion: AnyObject, Sendable {
+  /// Whether commands must go this way.
+  var isActive: Bool { get }
+
+  /// Runs encoded commands together and in order; returns the reason if they are rejected at once.
+  func divert(
+    _ commands: [[UInt8]], version: Int, as leadership: LeaderID,
+    completion: @escaping @Sendable (Result<AppliedCommands, WriteError>) -> Void
+  ) -> WriteError?
+}
+
+/// The encoded responses of commands, and the entry that has applied their effect.
+@usableFromInline
+package struct AppliedCommands: Sendable {
+  package let logID: LogID
+  package let responses: [[UInt8]]
+
+  package init(at logID: LogID, responses: [[UInt8]] = []) {
+    (self.logID, self.responses) = (logID, responses)
+  }
+}

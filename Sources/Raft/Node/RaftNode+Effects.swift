@@ -1,0 +1,116 @@
+import RaftConcurrency
+import Synchronization
+
+/// Envelopes that are appended together, and only by this leadership.
+package struct PreparedEntries: Sendable {
+  package var envelopes: [[UInt8]]
+  package var version: Int
+  package var leadership: LeaderID
+
+  package init(_ envelopes: [[UInt8]], version: Int, as leadership: LeaderID) {
+    (self.envelopes, self.version, self.leadership) = (envelopes, version, leadership)
+  }
+}
+
+extension RaftNode {
+  /// Returns the store of an ``EffectMachine``, whose obstacles then keep the node from leading; call
+  /// it before the node runs.
+  package func takeEffectStore() -> (any EffectStore)? {
+    guard let store = (self.box.machine as? any EffectMachine)?.effects else { return nil }
+    store.observeStatus { [weak core = self.core, weak store] in
+      core?.isMachineUnfit.store(store?.status.obstacle != nil, ordering: .relaxed)
+      core?.post(.watched)
+    }
+    return store
+  }
+
+  /// Sets where ``write(_:)`` and its variants go instead of the log; call it before the node runs.
+  package func divertCommands(to diversion: any CommandDiversion) {
+    self.box.diversion = diversion
+  }
+
+  /// The length of the longest entry that this node appends.
+  package var entryBytesMax: Int { self.core.mailbox.writeBytesMax }
+
+  /// Prepares envelopes with access to the machine, appends them, and waits until they are applied here.
+  ///
+  /// They enter the log in the order in which they were prepared.
+  ///
+  /// - Parameter prepare: Gets the context of the last applied entry, if there is one.
+  /// - Returns: The tag and the position of the last envelope; `nil` if none was prepared.
+  /// - Throws: ``WriteError/stopped(_:)`` if the machine is no longer used.
+  package func append<Tag: Sendable>(
+    prepared prepare: @escaping @Sendable (ApplyContext?) -> (entries: PreparedEntries, tag: Tag)?
+  ) async throws(WriteError) -> (tag: Tag, result: Result<LogID, WriteError>)? {
+    let (core, prepared) = (self.core, Guarded<Tag??>(nil))
+    let result = await withUnsafeContinuation { (reply: Reply<LogID, WriteError>) in
+      let reject: @Sendable () -> Void = { reply.resume(returning: .failure(.stopped(.shutdown))) }
+      let lend: @Sendable () -> Void = {
+        let position = core.worker.workerState.position
+        let version = position.membership.membership?.terms.machineVersion ?? 1
+        let next = prepare(
+          position.applied.map {
+            ApplyContext(logID: $0, timestamp: position.timestamp, version: version)
+          })
+        prepared.withLock { $0 = .some(next?.tag) }
+        if let next { core.propose(next.entries, reply) } else { reject() }
+      }
+      if !core.worker.add(.lend(.init(lend: lend, reject: reject))) { reject() }
+    }
+    guard let tag = prepared.withLock({ $0 }) else { throw .stopped(.shutdown) }
+    return tag.map { ($0, result) }
+  }
+
+  /// Passes valid commands to the diversion, and responds to their writer as the machine would.
+  @usableFromInline
+  func divert(
+    _ commands: [Machine.Command], to diversion: any CommandDiversion, form: Writer.Form,
+    token: ReplyToken, boundTo bound: LeaderID?, version: Int
+  ) -> WriteError? {
+    let metrics = self.metrics
+    if let failure = metrics.failure { return .stopped(failure) }
+    guard let leadership = metrics.leadership, bound ?? leadership == leadership else {
+      let membership = metrics.effectiveMembership.membership
+      return .notLeader(metrics.leader.map { LeaderHint(id: $0, member: membership?.member($0)) })
+    }
+    var encoded: [[UInt8]] = []
+    for command in commands {
+      do { encoded.append(try self.encodeEntry { $0.encode(command, of: Machine.self) }) } catch {
+        return error
+      }
+    }
+    return diversion.divert(encoded, version: version, as: leadership) { [box = self.box] result in
+      box.complete(form, token, with: result)
+    }
+  }
+}
+
+extension MachineBox {
+  /// Responds to the writer of diverted commands.
+  fileprivate func complete(
+    _ form: Writer.Form, _ token: ReplyToken, with result: Result<AppliedCommands, WriteError>
+  ) {
+    guard case .success(let applied) = result else {
+      if case .failure(let error) = result { self.reject(form, token, error) }
+      return
+    }
+    let responses = applied.responses.compactMap { bytes in
+      var reader = PayloadReader(bytes)
+      return (Machine.Response.self as? any Decodable.Type).flatMap { try? reader.decode($0) }
+        as? Machine.Response
+    }
+    guard responses.count == applied.responses.count else {
+      return self.reject(form, token, .outcomeUnknown)
+    }
+    switch form {
+    case .single:
+      token.continuation(for: Machine.Response.self).resume(returning: .success(responses[0]))
+    case .several:
+      token.continuation(for: [Machine.Response].self).resume(returning: .success(responses))
+    case .submission:
+      self.commitNotice(token)(applied.logID)
+      self.report(token, .success(responses[0]))
+    case .barrier, .fireAndForget: break
+    }
+  }
+}

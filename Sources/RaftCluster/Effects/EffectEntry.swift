@@ -1,0 +1,110 @@
+package import Raft
+
+/// An entry that carries what the leader has computed, instead of commands; FORMATS.md has the layout.
+///
+/// The entries of a leader form a chain, since each was computed from the state after the one before. If one
+/// is missing from the log, all replicas skip those that follow it.
+package struct EffectEntry: Hashable, Sendable {
+  /// What became of one write.
+  package struct Write: Hashable, Sendable {
+    package enum Kind: UInt8, Sendable {
+      /// Its command has run, and the response is that of the machine.
+      case ran
+      /// Its key was known, and the response is the earlier one.
+      case repeated
+      /// Its command has not run, and the response is a ``ClusterError``.
+      case failed
+      /// It is a command of coordination, which every replica applies; it has no response here.
+      case coordination
+    }
+
+    package var envelope: WriteEnvelope
+    package var kind: Kind
+    package var responseLength: Int
+
+    package init(_ envelope: WriteEnvelope, _ kind: Kind, responseLength: Int = 0) {
+      (self.envelope, self.kind, self.responseLength) = (envelope, kind, responseLength)
+    }
+  }
+
+  /// Takes the place of an envelope's flags.
+  private static let flag: UInt8 = 16
+
+  /// An entry without content. Each write but the last has one, so that each has a log index of its own.
+  static let placeholder: [UInt8] = {
+    var writer = PayloadWriter()
+    writer.write(PayloadReader.envelopeMark)
+    writer.write(Self.flag)
+    return writer.bytes
+  }()
+
+  /// Not 0, and above the numbers of all entries that were applied when this one was computed.
+  package var number: UInt64
+  /// The number of the entry that must be the last applied one; 0 if the leader had applied all earlier ones.
+  package var previous: UInt64
+  /// A part of the machine's effect, or nothing.
+  package var part: [UInt8] = []
+  /// The responses of the writes, one after another; they may begin in earlier entries of the chain.
+  package var responses: [UInt8] = []
+  /// Only the entry that completes an effect has writes.
+  package var writes: [Write] = []
+
+  package init(number: UInt64, previous: UInt64) {
+    (self.number, self.previous) = (number, previous)
+  }
+
+  /// Whether an envelope is such an entry, or a placeholder.
+  package static func isNext(in reader: PayloadReader) -> Bool {
+    reader.withUnsafeBytes { $0.count > 8 && $0[8] == Self.flag }
+  }
+
+  /// Reads an entry; `nil` for a placeholder.
+  package init?(from reader: inout PayloadReader) throws {
+    let unknown = ClusterError(.unsupported, "the entry with an effect has an unknown form")
+    guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,
+      try reader.read(UInt8.self) == Self.flag
+    else { throw unknown }
+    guard !reader.isAtEnd else { return nil }
+    try self.init(number: reader.read(), previous: reader.read())
+    self.part = try reader.read(count: Int(reader.read(UInt32.self)))
+    self.responses = try reader.read(count: Int(reader.read(UInt32.self)))
+    while !reader.isAtEnd {
+      guard let kind = Write.Kind(rawValue: try reader.read()) else { throw unknown }
+      let length = Int(try reader.read(UInt32.self))
+      let envelope: WriteEnvelope
+      if kind == .coordination {
+        // Such a command extends to the end of its bytes.
+        var own = PayloadReader(try reader.read(count: length))
+        envelope = try WriteEnvelope(from: &own)
+      } else {
+        envelope = try WriteEnvelope(from: &reader)
+      }
+      guard (kind == .coordination) == (envelope.coordination != nil) else { throw unknown }
+      self.writes.append(Write(envelope, kind, responseLength: kind == .coordination ? 0 : length))
+    }
+  }
+
+  package var bytes: [UInt8] {
+    var writer = PayloadWriter()
+    writer.write(Self.placeholder)
+    writer.write(self.number)
+    writer.write(self.previous)
+    for content in [self.part, self.responses] {
+      writer.write(UInt32(content.count))
+      writer.write(content)
+    }
+    for write in self.writes {
+      writer.write(write.kind.rawValue)
+      guard write.kind == .coordination else {
+        writer.write(UInt32(write.responseLength))
+        write.envelope.write(to: &writer)
+        continue
+      }
+      var own = PayloadWriter()
+      write.envelope.write(to: &own)
+      writer.write(UInt32(own.bytes.count))
+      writer.write(own.bytes)
+    }
+    return writer.bytes
+  }
+}

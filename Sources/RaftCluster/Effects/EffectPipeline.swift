@@ -1,0 +1,93 @@
+import Raft
+import RaftConcurrency
+
+/// Takes the writes of a leader whose machine has effects, and has an ``EffectSequencer`` turn them into
+/// entries on the machine's thread.
+///
+/// Each proposal has a task that waits for its outcome, so several are in flight, and an idle replica has
+/// no task.
+final class EffectPipeline<Machine: StateMachine>: Sendable {
+  let store: any EffectStore
+  private let node: RaftNode<Machine>
+  private let queue: EffectQueue
+  private let sequencer: EffectSequencer
+  private let executor: (any TaskExecutor)?
+
+  /// Keeps the node, which holds this, from holding the pipeline.
+  private final class Diversion: CommandDiversion, @unchecked Sendable {
+    let queue: EffectQueue
+    let store: any EffectStore
+    weak var pipeline: EffectPipeline?
+
+    init(_ pipeline: EffectPipeline) {
+      (self.queue, self.store, self.pipeline) = (pipeline.queue, pipeline.store, pipeline)
+    }
+
+    var isActive: Bool { !self.store.status.takesCommands }
+
+    func divert(
+      _ commands: [[UInt8]], version: Int, as leadership: LeaderID,
+      completion: @escaping @Sendable (Result<AppliedCommands, WriteError>) -> Void
+    ) -> WriteError? {
+      let job = EffectJob(.commands(commands), version: version, as: leadership, completion)
+      defer { self.pipeline?.wake() }
+      return self.queue.add(job)
+    }
+  }
+
+  /// Creates it before the node runs.
+  init(
+    _ node: RaftNode<Machine>, _ store: any EffectStore, _ applier: EnvelopeApplier,
+    on executor: (any TaskExecutor)?
+  ) {
+    (self.node, self.store, self.executor) = (node, store, executor)
+    let pendingBytesMax = node.configuration.pendingBytesMax
+    self.queue = EffectQueue(bytesMax: pendingBytesMax)
+    self.sequencer = EffectSequencer(
+      self.queue, store, applier,
+      partBytes: max(1, min(1 << 18, node.entryBytesMax / 8, pendingBytesMax / 32)))
+    applier.effects = (store, self.sequencer)
+    self.sequencer.wake = { [weak self] in self?.wake() }
+    node.divertCommands(to: Diversion(self))
+  }
+
+  /// Does a job, and waits until it is applied here.
+  ///
+  /// - Parameter mayCopyBase: Whether all members are known to apply effects.
+  @discardableResult
+  func perform(
+    _ work: EffectJob.Work, version: Int, as leadership: LeaderID, mayCopyBase: Bool
+  ) async throws(WriteError) -> AppliedCommands {
+    let reply = Promise<Result<AppliedCommands, WriteError>>()
+    var job = EffectJob(work, version: version, as: leadership) { reply.fulfill($0) }
+    job.mayCopyBase = mayCopyBase
+    if let rejection = self.queue.add(job) { throw rejection }
+    self.wake()
+    return try await reply.wait().get()
+  }
+
+  /// Rejects the jobs that wait for a leadership that has ended.
+  func noteLeadershipChange() { if self.queue.first != nil { self.wake() } }
+
+  /// Fails all present and future jobs.
+  func close() { self.queue.close(.stopped(self.node.metrics.failure ?? .shutdown)) }
+
+  /// Lets the sequencer look at the queue again, unless it is about to.
+  func wake() {
+    guard self.queue.requestTurn() else { return }
+    Task.detached(executorPreference: self.executor) { await self.propose() }
+  }
+
+  private func propose() async {
+    let (node, sequencer) = (self.node, self.sequencer)
+    do throws(WriteError) {
+      let outcome = try await node.append {
+        sequencer.prepare(after: $0, as: node.metrics.leadership, at: node.clusterTime)
+      }
+      guard let (proposal, result) = outcome, proposal.finish(with: result) else { return }
+      self.wake()
+    } catch {
+      self.close()
+    }
+  }
+}

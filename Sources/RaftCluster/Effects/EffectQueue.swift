@@ -1,0 +1,136 @@
+package import Raft
+import RaftCollections
+import RaftConcurrency
+
+/// Writes that take effect together or not at all, and only under one leadership.
+package struct EffectJob: Sendable {
+  package enum Work: Sendable {
+    /// The envelopes of a forwarded batch, with their commands.
+    case envelopes([[UInt8]])
+    /// The commands of a writer at the node itself.
+    case commands([[UInt8]])
+    /// Returns an effect that replaces the whole state, or `nil`; it is called while no effect is pending.
+    case replacement(@Sendable () throws(StorageError) -> (any Effect)?)
+  }
+
+  let work: Work
+  let version: Int
+  let leadership: LeaderID
+  let byteCount: Int
+  let complete: @Sendable (Result<AppliedCommands, WriteError>) -> Void
+  /// Whether all members were known to apply effects when the job came.
+  var mayCopyBase = false
+
+  init(
+    _ work: Work, version: Int, as leadership: LeaderID,
+    _ complete: @escaping @Sendable (Result<AppliedCommands, WriteError>) -> Void
+  ) {
+    (self.work, self.version, self.leadership, self.complete) = (
+      work, version, leadership, complete
+    )
+    self.byteCount =
+      switch work {
+      case .envelopes(let items), .commands(let items): items.reduce(0) { $0 + $1.count + 64 }
+      case .replacement: 0
+      }
+  }
+}
+
+/// Jobs that share one effect; each gets its result once, from whichever thread knows it first.
+final class JobGroup: Sendable {
+  private let jobs: Guarded<[(job: EffectJob, responses: [[UInt8]])]>
+
+  init(_ jobs: [(job: EffectJob, responses: [[UInt8]])] = []) { self.jobs = Guarded(jobs) }
+
+  func complete(with result: Result<LogID, WriteError>) {
+    for (job, responses) in self.jobs.withLock({ exchange(&$0, with: []) }) {
+      job.complete(result.map { AppliedCommands(at: $0, responses: responses) })
+    }
+  }
+
+  /// Removes the jobs that have no result yet, so that they can run again.
+  func takeJobs() -> [EffectJob] { self.jobs.withLock { exchange(&$0, with: []) }.map(\.job) }
+}
+
+/// The jobs that wait for the ``EffectSequencer``; any thread may use it.
+final class EffectQueue: Sendable {
+  private struct State {
+    var jobs = Deque<EffectJob>()
+    var byteCount = 0
+    /// The jobs whose effect is only partly proposed, so that no task may be waiting for it.
+    var unfinished: JobGroup?
+    var isTurnRequested = false
+    var closed: WriteError?
+  }
+
+  private let bytesMax: Int
+  private let state = Guarded(State())
+
+  init(bytesMax: Int) { self.bytesMax = bytesMax }
+
+  var first: EffectJob? { self.state.withLock { $0.jobs.first } }
+
+  /// Adds a job; returns the reason if it is rejected.
+  func add(_ job: EffectJob) -> WriteError? {
+    self.state.withLock { state in
+      if let closed = state.closed { return closed }
+      guard state.byteCount < self.bytesMax else { return .overloaded }
+      state.jobs.append(job)
+      state.byteCount += job.byteCount
+      return nil
+    }
+  }
+
+  /// Removes the first job if it meets the condition.
+  func take(if isWanted: (EffectJob) -> Bool) -> EffectJob? {
+    // Only the sequencer changes the front of the queue, unless that is closed.
+    guard self.first.map(isWanted) == true else { return nil }
+    return self.state.withLock { state in
+      let job = state.jobs.popFirst()
+      state.byteCount -= job?.byteCount ?? 0
+      return job
+    }
+  }
+
+  /// Puts jobs back in front of the others.
+  func putBack(_ jobs: [EffectJob]) {
+    let closed = self.state.withLock { state in
+      guard state.closed == nil, !jobs.isEmpty else { return state.closed }
+      let others = exchange(&state.jobs, with: Deque())
+      for job in jobs + others { state.jobs.append(job) }
+      state.byteCount += jobs.reduce(0) { $0 + $1.byteCount }
+      return nil
+    }
+    if let closed { for job in jobs { job.complete(.failure(closed)) } }
+  }
+
+  func noteUnfinished(_ group: JobGroup?) {
+    let isClosed = self.state.withLock { state in
+      state.unfinished = group
+      return state.closed != nil
+    }
+    if isClosed { group?.complete(with: .failure(.outcomeUnknown)) }
+  }
+
+  /// Returns `false` if a turn of the sequencer is requested already, and has not begun.
+  func requestTurn() -> Bool {
+    self.state.withLock { $0.closed == nil && !exchange(&$0.isTurnRequested, with: true) }
+  }
+
+  func beginTurn() { self.state.withLock { $0.isTurnRequested = false } }
+
+  /// Fails the jobs that wait.
+  func rejectAll(_ error: WriteError) {
+    while let job = self.take(if: { _ in true }) { job.complete(.failure(error)) }
+  }
+
+  /// Fails all present and future jobs.
+  func close(_ error: WriteError) {
+    let (jobs, unfinished) = self.state.withLock { state in
+      state.closed = state.closed ?? error
+      return (exchange(&state.jobs, with: Deque()), state.unfinished.take())
+    }
+    for job in jobs { job.complete(.failure(error)) }
+    unfinished?.complete(with: .failure(.outcomeUnknown))
+  }
+}

@@ -1,0 +1,54 @@
+import Raft
+import RaftCoordination
+
+// Applies the entries in which a leader has logged effects and responses.
+extension EnvelopeApplier {
+  /// Applies an entry if it continues the chain, which every replica decides alike.
+  func apply(_ entry: EffectEntry, in context: ApplyContext) throws {
+    guard let effects else { throw ClusterError(.unsupported, "the state machine has no effects") }
+    guard entry.previous == 0 || entry.previous == self.state.lastEffect else { return }
+    if !entry.part.isEmpty { try effects.store.apply(PayloadReader(entry.part), in: context) }
+    self.state.lastEffect = entry.number
+    if entry.previous == 0 { self.responses = [] }
+    self.responses += entry.responses
+    if !entry.writes.isEmpty { self.finish(entry.writes, in: context) }
+    effects.sequencer.noteApplied(entry.number, at: context.logID)
+  }
+
+  /// Stores the keys of the writes, and responds to those of this server.
+  private func finish(_ writes: [EffectEntry.Write], in last: ApplyContext) {
+    var responses = exchange(&self.responses, with: [])[...]
+    // A snapshot may have replaced the entries with the beginning of long responses.
+    let areComplete = responses.count == writes.reduce(0) { $0 + $1.responseLength }
+    for (offset, write) in writes.enumerated() {
+      let (envelope, response) = (write.envelope, responses.prefix(write.responseLength))
+      responses = responses.dropFirst(write.responseLength)
+      let isOwn = envelope.origin == self.outbox.origin
+      guard isOwn || envelope.flags != 0 else { continue }
+      // The entry follows one placeholder for each of its other writes.
+      let index =
+        last.logID.index.rawValue
+        - min(last.logID.index.rawValue, UInt64(writes.count - 1 - offset))
+      let context = ApplyContext(
+        logID: LogID(leader: last.logID.leader, index: LogIndex(index)), timestamp: last.timestamp,
+        version: last.version, featureLevel: last.featureLevel)
+      let outcome = self.finish(write, with: areComplete ? Array(response) : [], in: context)
+      if isOwn { self.outbox.complete(envelope.serial, with: outcome) }
+    }
+  }
+
+  private func finish(_ write: EffectEntry.Write, with response: [UInt8], in context: ApplyContext)
+    -> Outbox.Outcome
+  {
+    if let command = write.envelope.coordination {
+      return .applied(self.state.coordination.apply(command, in: context))
+    }
+    if let key = write.envelope.key {
+      if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
+      if write.kind == .ran { self.keep(response, nil, for: key, in: context) }
+    }
+    guard write.kind == .failed else { return .encoded(response) }
+    var reader = PayloadReader(response)
+    return .failed((try? reader.decode()) ?? ClusterError(.unavailable, "the leader rejected it"))
+  }
+}

@@ -1,0 +1,147 @@
+import Raft
+import RaftCollections
+
+/// Runs writes on the leader: it decides keys and fences, also against writes in flight, and lets the store
+/// run the commands that remain.
+struct WriteEvaluator {
+  /// The writes that share an effect.
+  struct Batch {
+    var jobs: [(job: EffectJob, responses: [[UInt8]])] = []
+    var writes: [EffectEntry.Write] = []
+    var responses: [UInt8] = []
+    /// These take effect after the writes, whose fences were decided without them.
+    var coordination: [EffectEntry.Write] = []
+    var byteCount = 0
+  }
+
+  /// What writes will add to the keys and locks when their entry is applied.
+  private struct Additions {
+    var keys: [[UInt8]] = []
+    var hasCoordination = false
+  }
+
+  private let store: any EffectStore
+  private unowned let applier: EnvelopeApplier
+  /// The keys of all writes that have run and are not applied yet.
+  private var keys: [[UInt8]: (fingerprint: UInt64, response: [UInt8])] = [:]
+  private var proposed = Deque<(number: UInt64, additions: Additions)>()
+  private var unproposed = Additions()
+  /// The time of the last command, which the next one must not precede.
+  private var time = Timestamp.epoch
+
+  init(_ store: any EffectStore, _ applier: EnvelopeApplier) {
+    (self.store, self.applier) = (store, applier)
+  }
+
+  /// Whether the applied keys and locks suffice to decide the job's writes.
+  func canRun(_ job: EffectJob, at now: Timestamp) -> Bool {
+    guard case .envelopes(let envelopes) = job.work else {
+      guard case .commands = job.work else { return false }
+      return true
+    }
+    return envelopes.allSatisfy { bytes in
+      var reader = PayloadReader(bytes)
+      guard WriteEnvelope.readPlain(from: &reader) == nil,
+        let envelope = try? WriteEnvelope(from: &reader)
+      else { return true }
+      // Who holds a lock after a command in flight depends on that entry's index and time.
+      let isLockInDoubt =
+        self.unproposed.hasCoordination || self.proposed.contains { $0.additions.hasCoordination }
+      guard envelope.fence == nil || !isLockInDoubt else { return false }
+      // A key can be used again only when the log's time says that it has expired.
+      guard let key = envelope.key, let record = self.applier.liveRecord(of: key) else {
+        return true
+      }
+      return record.expiry.time > now.nanoseconds
+    }
+  }
+
+  /// Runs a job, and adds it to the batch even if that throws.
+  ///
+  /// - Parameter first: The context of the batch's first write.
+  mutating func run(_ job: EffectJob, into batch: inout Batch, from first: ApplyContext)
+    throws(StorageError)
+  {
+    batch.jobs.append((job, []))
+    batch.byteCount += job.byteCount
+    self.time = max(self.time, first.timestamp)
+    let (items, hasEnvelopes) =
+      switch job.work {
+      case .envelopes(let items): (items, true)
+      case .commands(let items): (items, false)
+      case .replacement: ([], false)
+      }
+    for bytes in items {
+      var reader = PayloadReader(bytes)
+      // The envelopes were checked before they were accepted.
+      guard let envelope = hasEnvelopes ? try? WriteEnvelope(from: &reader) : WriteEnvelope() else {
+        continue
+      }
+      guard envelope.coordination == nil else {
+        batch.coordination.append(.init(envelope, .coordination))
+        self.unproposed.hasCoordination = true
+        continue
+      }
+      let context = ApplyContext(
+        logID: LogID(leader: first.logID.leader, index: first.logID.index + batch.writes.count),
+        timestamp: self.time, version: max(first.version, job.version))
+      let (kind, response) = try self.run(reader, in: envelope, context)
+      batch.writes.append(.init(envelope, kind, responseLength: response.count))
+      batch.responses += response
+      batch.byteCount += response.count
+      if !hasEnvelopes { batch.jobs[batch.jobs.count - 1].responses.append(response) }
+    }
+  }
+
+  private mutating func run(
+    _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext
+  ) throws(StorageError) -> (EffectEntry.Write.Kind, response: [UInt8]) {
+    func failure(_ error: ClusterError) -> (EffectEntry.Write.Kind, [UInt8]) {
+      var writer = PayloadWriter()
+      writer.encode(error)
+      return (.failed, writer.bytes)
+    }
+    if let key = envelope.key,
+      let earlier = self.keys[Array(key.text.utf8)]
+        ?? self.applier.liveRecord(of: key).map({ ($0.fingerprint, $0.response) })
+    {
+      guard earlier.fingerprint == key.fingerprint else { return failure(.keyReused) }
+      return (.repeated, earlier.response)
+    }
+    if let error = self.applier.rejection(of: envelope, at: context.timestamp) {
+      return failure(error)
+    }
+    let response: [UInt8]
+    do { response = try self.store.run(command, in: context) } catch let error as StorageError {
+      throw error
+    } catch {
+      return failure(ClusterError(.invalid, "\("\(error)".prefix(1000))"))
+    }
+    if let key = envelope.key {
+      self.keys[Array(key.text.utf8)] = (key.fingerprint, response)
+      self.unproposed.keys.append(Array(key.text.utf8))
+    }
+    return (.ran, response)
+  }
+
+  /// Notes the number of the entry that has the writes since the last call.
+  mutating func noteProposed(as number: UInt64) {
+    let additions = exchange(&self.unproposed, with: Additions())
+    if !additions.keys.isEmpty || additions.hasCoordination {
+      self.proposed.append((number, additions))
+    }
+  }
+
+  /// Forgets the writes that will not be proposed.
+  mutating func forgetUnproposed() {
+    for key in exchange(&self.unproposed, with: Additions()).keys { self.keys[key] = nil }
+  }
+
+  /// Forgets the writes of the entries up to this number; all writes, if it is the highest.
+  mutating func forget(through number: UInt64) {
+    if number == .max { self.forgetUnproposed() }
+    while let first = self.proposed.first, first.number <= number {
+      for key in self.proposed.removeFirst().additions.keys { self.keys[key] = nil }
+    }
+  }
+}

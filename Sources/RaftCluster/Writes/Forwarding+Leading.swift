@@ -1,0 +1,115 @@
+package import Raft
+import RaftConcurrency
+
+// Appends the batches of all servers on the leader.
+extension Forwarding {
+  /// Handles the batch of another server.
+  func respond(to request: ServiceRequest) async throws -> [UInt8] {
+    let (batch, metrics) = (try ForwardedBatch(request.body), self.node.metrics)
+    guard metrics.state == .leader, metrics.vote.leader == batch.leadership,
+      metrics.cluster ?? batch.cluster == batch.cluster,
+      request.sender ?? batch.sender == batch.sender,
+      let (reply, isNew) = self.ledger.withLock({ $0.note(batch) })
+    else { return ForwardedBatch.Reply.notLeading.bytes }
+    if isNew {
+      // Long commands are not decoded on the thread that sends heartbeats.
+      var rejection =
+        request.body.count > 1 << 16
+        ? await Task { Self.check(batch, metrics) }.value : Self.check(batch, metrics)
+      if rejection == nil {
+        self.node.expectWrites(forwardedBy: batch.sender)
+        rejection = await self.append(batch, metrics)
+      }
+      reply.fulfill(rejection.map { .rejected($0) } ?? .accepted)
+    }
+    return await reply.wait().bytes
+  }
+
+  /// Rejects what the sender would never see applied, and what this build could not apply.
+  private static func check(_ batch: ForwardedBatch, _ metrics: Metrics) -> ClusterError? {
+    guard metrics.effectiveMembership.membership?.member(batch.sender) != nil else {
+      return ClusterError(.unavailable, "node \(batch.sender) is not a member")
+    }
+    guard batch.version <= Machine.version else {
+      return ClusterError(.unsupportedVersion(.init(version: batch.version, members: [metrics.id])))
+    }
+    do {
+      for bytes in batch.envelopes {
+        var reader = PayloadReader(bytes).rejectingUnknownFields(of: Machine.self)
+        if try WriteEnvelope(from: &reader).coordination == nil { _ = try Machine.decode(reader) }
+      }
+      return nil
+    } catch {
+      return ClusterError(
+        .unsupported, "the leader cannot decode the command: \("\(error)".prefix(1000))")
+    }
+  }
+
+  /// Appends a batch; returns the reason if it never enters the log.
+  func append(_ batch: ForwardedBatch, _ metrics: Metrics) async -> ClusterError? {
+    do throws(WriteError) {
+      if metrics.committedMembership.membership?.terms.hasEnvelopes != true {
+        let lacking = try await self.node.allowEnvelopes(as: batch.leadership)
+        guard lacking.isEmpty else { return .olderRelease(lacking) }
+      }
+      if let pipeline {
+        try await pipeline.perform(
+          .envelopes(batch.envelopes), version: batch.version, as: batch.leadership,
+          mayCopyBase: await self.mayCopyBase(pipeline))
+      } else {
+        try await self.node.append(
+          envelopes: batch.envelopes, version: batch.version, as: batch.leadership)
+      }
+      return nil
+    } catch {
+      return error == .outcomeUnknown ? nil : ClusterError(error)
+    }
+  }
+
+  /// Whether the replicas still run commands themselves, although all of them could apply effects.
+  private func mayCopyBase(_ pipeline: EffectPipeline<Machine>) async -> Bool {
+    guard pipeline.store.status.takesCommands else { return true }
+    return await self.keys?.haveAllMembersUpgraded(
+      or: "SQL commands run on every replica") ?? true
+  }
+
+  /// Why this replica can neither lead nor serve reads; `nil` if its machine has no such obstacle.
+  package var obstacle: String? { self.pipeline?.store.status.obstacle }
+
+  /// Replaces the state of a machine with effects; this server must lead.
+  ///
+  /// - Parameter makeEffect: Is called with access to the machine, while no effect is pending.
+  package func replaceState(
+    by makeEffect: @escaping @Sendable () throws(StorageError) -> (any Effect)?
+  )
+    async throws(ClusterError)
+  {
+    guard let pipeline, let leadership = self.node.metrics.leadership else {
+      throw ClusterError(WriteError.notLeader(nil))
+    }
+    let lacking: [NodeID]
+    do { lacking = try await self.node.allowEnvelopes(as: leadership) } catch {
+      throw ClusterError(error)
+    }
+    guard lacking.isEmpty, await self.mayCopyBase(pipeline) else {
+      throw ClusterError(
+        .unsupported, "this needs this release of the library on all members: upgrade or start them"
+      )
+    }
+    do {
+      try await pipeline.perform(
+        .replacement(makeEffect), version: 1, as: leadership, mayCopyBase: true)
+    } catch {
+      throw ClusterError(error)
+    }
+  }
+}
+
+extension ClusterError {
+  static func olderRelease(_ members: [NodeID]) -> ClusterError {
+    ClusterError(
+      .unsupported,
+      "forwarded writes, idempotency keys and locks need this release of the library on all members: "
+        + "upgrade, start or remove \(members.map { "node \($0)" }.joined(separator: ", "))")
+  }
+}

@@ -1,0 +1,58 @@
+#if SQLite
+import Raft
+
+/// Applies effects to a database whose pages are equal on all replicas; it runs no SQL.
+final class PageWriter {
+  private(set) var state: PageState
+  /// Only the notes that name the cluster are kept, since the log has the responses.
+  var notes: [UInt8]
+  private let log: WriteAheadLog
+  private let path: String
+  private let reserved: Int
+  private let page = Page()
+
+  init(_ log: WriteAheadLog, at path: String, statePage: Int, checksum: UInt64, notes: [UInt8])
+    throws(StorageError)
+  {
+    try log.read(1, into: self.page)
+    self.state = PageState(
+      pageCount: self.page[header: .pageCount], statePage: statePage, checksum: checksum)
+    (self.log, self.path, self.notes, self.reserved) = (log, path, notes, Int(self.page.bytes[20]))
+  }
+
+  /// Adds an effect to the batch's transaction, which must not be committed if this throws.
+  ///
+  /// - Parameter forEachPart: Passes each part of the effect to its argument, in order.
+  func apply(_ end: EffectPart.End, forEachPart: ((EffectPart) throws -> Void) throws -> Void)
+    throws
+  {
+    let (old, new, page) = (self.state, end.state, self.page)
+    guard old.checksum == end.checksumBefore else {
+      throw StorageError.corruption(self.path, "it is not in the state that the leader has changed")
+    }
+    var checksum = try old.checksum &- old.hashOfPages(missingIn: new, from: self.log, using: page)
+    try forEachPart { part in
+      try part.forEachPage(using: page) { number in
+        guard old.has(number) else { return page.clear() }
+        try self.log.read(number, into: page)
+        checksum &-= page.hash(as: number)
+      } store: { number in
+        checksum &+= page.hash(as: number)
+        try self.log.write(page, as: number)
+      }
+    }
+    guard checksum == new.checksum else {
+      throw StorageError.corruption(self.path, "a page differs from that of the leader")
+    }
+    self.state = new
+  }
+
+  /// Commits the transaction, and returns the number of pages in the write-ahead log.
+  func commit(through position: LogID, notes: [UInt8]) throws(StorageError) -> Int {
+    if (1...StatePage.notesMax).contains(notes.count) { self.notes = notes }
+    StatePage.write(
+      position, self.state.checksum, notes: self.notes, reserved: self.reserved, to: self.page)
+    return try self.log.commit(self.page, as: self.state.statePage, pageCount: self.state.pageCount)
+  }
+}
+#endif

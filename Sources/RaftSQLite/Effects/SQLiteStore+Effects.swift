@@ -1,0 +1,267 @@
+#if SQLite
+import CSQLite
+import Raft
+import RaftConcurrency
+import RaftFiles
+
+/// The effects of a ``SQLiteMachine``: the pages that its commands change on the leader.
+final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
+  private let store: SQLiteStore
+
+  init(_ store: SQLiteStore) { self.store = store }
+
+  var status: EffectStatus { self.store.effects.status.withLock { $0 } }
+
+  func observeStatus(_ observer: @escaping @Sendable () -> Void) {
+    self.store.effects.observer.withLock { $0 = observer }
+  }
+
+  var takesEffects: Bool { self.store.writer?.pages != nil }
+
+  func copyBase() throws(StorageError) -> any Effect { try self.store.copyBase() }
+
+  func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8] {
+    let command = try SQLiteMachine<Command>.decode(command)
+    let result = try self.store.evaluate { (evaluator) throws(StorageError) in
+      try evaluator.run(context, workLimit: command.workLimit) {
+        try command.apply(to: $0, in: context)
+      }
+    }
+    var writer = PayloadWriter()
+    writer.encode(SQLiteResponse(result))
+    return (try? writer.checked()) ?? []
+  }
+
+  func takeEffect() throws(StorageError) -> (any Effect)? {
+    guard self.store.effects.evaluator != nil else { return nil }
+    return try self.store.evaluate { (evaluator) throws(StorageError) in try evaluator.takeEffect()
+    }
+    .map { WatchedEffect($0, self.store) }
+  }
+
+  func discardPending() { self.store.discardPending() }
+
+  func apply(_ part: PayloadReader, in context: ApplyContext) throws {
+    try self.store.apply(EffectPart(part), bytes: part, at: context.logID)
+  }
+}
+
+/// Stops the node if the pages of an effect cannot be read.
+final class WatchedEffect: Effect {
+  private let effect: any Effect
+  private let store: SQLiteStore
+
+  init(_ effect: any Effect, _ store: SQLiteStore) { (self.effect, self.store) = (effect, store) }
+
+  var admitsCommands: Bool { self.effect.admitsCommands }
+  var needsAppliedLog: Bool { self.effect.needsAppliedLog }
+
+  func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool) {
+    try self.store.failingUnlessFull { () throws(StorageError) in
+      try self.effect.nextPart(bytes: bytes)
+    }
+  }
+}
+
+/// The pages of the store's database; unlike its log, this does not keep a connection open.
+private final class AppliedPages: PageSource {
+  private weak var store: SQLiteStore?
+
+  init(store: SQLiteStore) { self.store = store }
+
+  func read(_ number: Int, into page: Page) throws(StorageError) {
+    guard let log = self.store?.writer?.log else { throw .storeClosed }
+    try log.read(number, into: page)
+  }
+}
+
+extension SQLiteStore {
+  /// What a store needs for effects; but for the first two, only whoever has the machine uses it.
+  final class EffectState {
+    let status = Guarded(EffectStatus())
+    let observer = Guarded<@Sendable () -> Void>({})
+    var evaluator: Evaluator?
+    var parts: PartsFile?
+    var image: BaseImage?
+    /// Whether the open batch changes the schema.
+    var hasChangedSchema = false
+  }
+
+  /// The complete copy of a base, which replaces the database even if the process ends meanwhile.
+  static let nextSuffix = "-next"
+
+  // MARK: On the leader
+
+  /// Stops the node at any error but a lack of temporary space, which leaves the database intact.
+  func failingUnlessFull<Value>(_ body: () throws(StorageError) -> Value) throws(StorageError)
+    -> Value
+  {
+    do { return try body() } catch {
+      self.effects.evaluator = nil
+      if error.kind != .full { self.fail(error) }
+      throw error
+    }
+  }
+
+  func evaluate<Value>(_ body: (Evaluator) throws(StorageError) -> Value) throws(StorageError)
+    -> Value
+  {
+    let evaluator = try self.use { writer in
+      guard let pages = writer.pages else { throw StorageError.storeClosed }
+      return self.effects.evaluator
+        ?? Evaluator(on: AppliedPages(store: self), in: pages.state, at: self.path, self.extensions)
+    }
+    self.effects.evaluator = evaluator
+    return try self.failingUnlessFull { () throws(StorageError) in try body(evaluator) }
+  }
+
+  func copyBase() throws(StorageError) -> any Effect {
+    try self.checkRoom(forBaseOf: Int(self.byteCount))
+    let copy = try self.use { _ in
+      self.layer.changedPages = []
+      let live = BaseCopy.Live { [layer = self.layer] in
+        exchange(&layer.changedPages, with: []) ?? []
+      } willSeal: { [status = self.effects.status] in
+        status.withLock { $0.takesCommands = false }
+      }
+      return try BaseCopy(of: AppliedPages(store: self), live: live) { () throws(StorageError) in
+        try self.use { try $0.connection.statePage() }
+      }
+    }
+    return WatchedEffect(copy, self)
+  }
+
+  /// A replica has the parts of a base, and the file that they make up, beside its database.
+  func checkRoom(forBaseOf byteCount: Int) throws(StorageError) {
+    let needed = 3 * byteCount
+    guard let available = try? self.files.availableBytes(at: FilePath.parent(of: self.path)),
+      available < needed
+    else { return }
+    self.logger.log(
+      .warning, "a database cannot be copied to the replicas",
+      [
+        "reason":
+          "each server needs \(needed >> 20) MiB of free space, and this has \(available >> 20)"
+      ])
+    throw StorageError(.full, "the disk of \(self.path) needs \(needed >> 20) MiB of free space")
+  }
+
+  func discardPending() {
+    (self.effects.evaluator, self.layer.changedPages) = (nil, nil)
+    let takesCommands = self.writer.map { $0.pages == nil } ?? false
+    self.effects.status.withLock { $0.takesCommands = takesCommands }
+  }
+
+  // MARK: On every replica
+
+  func apply(_ part: EffectPart, bytes: PayloadReader, at logID: LogID) throws {
+    guard logID.index > self.writer?.position?.index ?? 0 else { return }
+    let isComplete = try self.use { writer in
+      guard let parts = self.effects.parts else { throw StorageError.storeClosed }
+      if part.number == 0 {
+        // The leader has given the earlier effect up. Its own first entry comes before any part.
+        let before = LogID(leader: logID.leader, index: LogIndex(logID.index.rawValue - 1))
+        try self.removeParts(after: before)
+      }
+      guard part.number == parts.partCount else {
+        throw StorageError.corruption(self.path, "earlier parts of a large change are missing")
+      }
+      guard let end = part.end else {
+        try parts.append(bytes.bytes, flags: part.flags, at: logID)
+        if part.flags.contains(.base) { _ = try self.updateImage(parts) }
+        return false
+      }
+      guard !part.flags.contains(.base) else {
+        return try self.finishImage(with: part, end, at: logID, parts, writer)
+      }
+      guard let pages = writer.pages else {
+        throw StorageError.corruption(self.path, "it lacks the common base of the replicas")
+      }
+      try pages.apply(end) { body in
+        var offset = 0
+        try parts.forEachPart(from: &offset, body)
+        try body(part)
+      }
+      if part.flags.contains(.schema) { self.effects.hasChangedSchema = true }
+      if self.effects.evaluator?.noteApplied(end.state) == false { self.effects.evaluator = nil }
+      try self.removeParts(after: logID)
+      return false
+    }
+    guard isComplete else { return }
+    let wasShared = self.writer?.pages != nil
+    try self.guarded { try self.installNext() }
+    try self.connect()
+    if !wasShared { self.logger.log(.info, "SQL commands now run only on the leader", [:]) }
+  }
+
+  private func updateImage(_ parts: PartsFile) throws -> BaseImage {
+    let image = try self.effects.image ?? BaseImage(beside: self.path)
+    self.effects.image = image
+    var offset = image.offset
+    try parts.forEachPart(from: &offset, image.add)
+    image.offset = offset
+    return image
+  }
+
+  /// Makes a base the next database; returns `false` if it lacks a command, and so is dropped.
+  private func finishImage(
+    with part: EffectPart, _ end: EffectPart.End, at logID: LogID, _ parts: PartsFile,
+    _ writer: Writer
+  ) throws -> Bool {
+    guard writer.pages != nil || parts.isSealed else {
+      try self.removeParts(after: logID)
+      self.discardPending()
+      return false
+    }
+    let image = try self.updateImage(parts)
+    try image.add(part)
+    try image.finish(as: end.state, at: logID)
+    try self.files.rename(self.path + BaseImage.suffix, to: self.path + Self.nextSuffix)
+    try self.files.syncDirectory(FilePath.parent(of: self.path))
+    return true
+  }
+
+  /// Replaces the database by the next one, if there is one.
+  func installNext() throws {
+    guard try self.files.status(of: self.path + Self.nextSuffix) != nil else { return }
+    try self.removeDatabase()
+    try self.files.rename(self.path + Self.nextSuffix, to: self.path)
+    try self.files.syncDirectory(FilePath.parent(of: self.path))
+  }
+
+  /// Makes the database durable at a position from which it needs no parts, and then removes them.
+  func removeParts(after position: LogID) throws {
+    guard let parts = self.effects.parts, parts.content != nil, let writer else { return }
+    try parts.sync()
+    writer.position = position
+    try writer.commit(notes: [])
+    try writer.sync()
+    try parts.remove()
+    self.effects.image = nil
+    try self.remove(BaseImage.suffix)
+  }
+
+  /// Lets queries see a new schema, and notes whether this version of SQLite can read it.
+  func checkSchema() throws(StorageError) {
+    self.readers.noteSchemaChange()
+    let connection = try Connection(self.path, vfs: self.layer.names.reader, isReadOnly: true)
+    let code = sqlite3_exec(connection.handle, "SELECT 1 FROM _raft_state", nil, nil, nil)
+    var obstacle: String?
+    if code & 0xFF == SQLITE_CORRUPT || code == SQLITE_ERROR {
+      obstacle =
+        "SQLite \(String(cString: sqlite3_libversion())) cannot read the schema, so this server only "
+        + "replicates until its SQLite is upgraded: \(String(cString: sqlite3_errmsg(connection.handle)))"
+    } else {
+      try connection.check(code)
+    }
+    guard self.effects.status.withLock({ exchange(&$0.obstacle, with: obstacle) }) != obstacle
+    else {
+      return
+    }
+    if let obstacle {
+      self.logger.log(.error, "this server serves no queries", ["reason": obstacle])
+    }
+    self.effects.observer.withLock { $0 }()
+  }
+}
+#endif

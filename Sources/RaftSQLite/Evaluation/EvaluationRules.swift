@@ -1,0 +1,159 @@
+#if SQLite
+import CSQLite
+import Raft
+
+/// The rules of a command that only the leader runs: its limits, and what cannot be replicated as pages.
+final class EvaluationRules: WritingRules {
+  /// By how much SQLite's memory may grow during a command.
+  private static let memoryMax: Int64 = 384 << 20
+  /// The pragmas that take an argument, and change only the database or nothing.
+  private static let pragmas = Readers.inspectingPragmas.union([
+    "user_version", "optimize", "incremental_vacuum", "defer_foreign_keys",
+  ])
+
+  private(set) var verdict: SQLiteError?
+  private(set) var hasChangedSchema = false
+  /// Whether the command has a `VACUUM`, which cannot run within its transaction.
+  private(set) var wantsVacuum = false
+  /// Whether the command has turned foreign keys off.
+  private(set) var ignoresForeignKeys = false
+  var needsKeyCheck = false
+  private unowned let connection: Connection
+  private unowned let files: PendingVFS
+  private var (work, workLimit) = (0, 0)
+  private var start = (size: 0, memory: Int64?.none, time: ContinuousClock.Instant?.none)
+  /// For each running statement, the instructions counted so far.
+  private var steps: [Int] = []
+
+  init(_ connection: Connection, _ files: PendingVFS) {
+    (self.connection, self.files) = (connection, files)
+  }
+
+  /// Forgets the last command.
+  func begin(workLimit: Int) {
+    (self.verdict, self.hasChangedSchema, self.needsKeyCheck) = (nil, false, false)
+    (self.wantsVacuum, self.ignoresForeignKeys) = (false, false)
+    (self.work, self.workLimit, self.files.temporaryBytes) = (0, workLimit, 0)
+    self.start = (self.files.database.size, nil, nil)
+  }
+
+  // MARK: Statements
+
+  func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32 {
+    var objection: String?
+    switch action.code {
+    case SQLITE_ATTACH, SQLITE_DETACH: objection = "ATTACH and DETACH are not allowed in a command"
+    // The command is the transaction, so a script with its own BEGIN and COMMIT works as it is.
+    case SQLITE_TRANSACTION where action.first != "rollback": return SQLITE_IGNORE
+    case SQLITE_TRANSACTION: objection = "the command has a ROLLBACK, so it has no effect"
+    case SQLITE_PRAGMA: return self.authorize(pragma: action.first, action.second, &traits)
+    case SQLITE_ALTER_TABLE, SQLITE_ANALYZE, SQLITE_REINDEX:
+      traits.changesSchema = true
+      // Statistics of the library's tables would differ from their local rows.
+      if action.code == SQLITE_ANALYZE, action.first.hasPrefix(CommandRules.prefix) {
+        return SQLITE_IGNORE
+      }
+    case SQLITE_READ, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE:
+      if action.first.hasPrefix(CommandRules.prefix) {
+        objection = "the library's tables are not allowed in a command"
+      } else if action.first == "sqlite_master" || action.first == "sqlite_temp_master" {
+        // The first use of a table-valued function looks like an update of the schema.
+        if action.code == SQLITE_INSERT || action.code == SQLITE_DELETE {
+          traits.changesSchema = true
+        }
+      }
+    default: break
+    }
+    guard let objection else { return SQLITE_OK }
+    traits.rejectionReason = objection
+    return SQLITE_DENY
+  }
+
+  private func authorize(pragma name: String, _ argument: String, _ traits: inout Connection.Traits)
+    -> Int32
+  {
+    if name == "optimize" { traits.changesSchema = true }
+    guard !argument.isEmpty, !Self.pragmas.contains(name) else { return SQLITE_OK }
+    guard name == "foreign_keys" else {
+      traits.rejectionReason =
+        "PRAGMA \(name) cannot be set, since the library sets up the database"
+      return SQLITE_DENY
+    }
+    // SQLite ignores it within a transaction, but a dump begins with it.
+    traits.enforcesForeignKeys = !["0", "off", "no", "false"].contains(argument)
+    return SQLITE_IGNORE
+  }
+
+  func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) throws -> Bool {
+    guard traits.isVacuum else { return false }
+    guard sqlite3_strlike("%vacuum%into%", sqlite3_sql(statement), 0) != 0 else {
+      throw SQLiteError(.rejected, "VACUUM INTO is not allowed in a command: make a backup")
+    }
+    self.wantsVacuum = true
+    return true
+  }
+
+  func begin(_ statement: OpaquePointer, _ traits: Connection.Traits) throws {
+    if traits.changesSchema {
+      try CommandRules.checkNames(in: statement)
+      self.hasChangedSchema = true
+    }
+    self.steps.append(0)
+  }
+
+  func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {
+    self.add(work: max(0, steps - self.steps.removeLast()))
+    if let isEnforced = traits.enforcesForeignKeys, !self.needsKeyCheck {
+      self.connection.enforceForeignKeys(isEnforced)
+      self.ignoresForeignKeys = !isEnforced
+    }
+    // SQLite has rolled the transaction back; further statements would run outside of one.
+    if !self.connection.isInTransaction, self.verdict == nil {
+      self.verdict = self.connection.rollbackError
+    }
+  }
+
+  // MARK: Limits
+
+  func proceed() -> Bool {
+    guard !self.steps.isEmpty else { return true }
+    self.steps[self.steps.count - 1] += Connection.progressSteps
+    self.add(work: Connection.progressSteps)
+    // Most commands end before the first call, and so read no clock.
+    let (memory, now) = (sqlite3_memory_used(), ContinuousClock.now)
+    (self.start.memory, self.start.time) = (self.start.memory ?? memory, self.start.time ?? now)
+    if memory - (self.start.memory ?? memory) > Self.memoryMax {
+      self.exceed("needs more than \(Self.memoryMax >> 20) MiB of memory: split it")
+    }
+    // An instruction on long values takes long, which the work does not show.
+    let seconds = max(30, self.workLimit / 3_000_000)
+    if now - (self.start.time ?? now) > .seconds(seconds) {
+      self.exceed("takes longer than \(seconds) s: split it, or raise its workLimit")
+    }
+    return self.verdict == nil
+  }
+
+  /// The files of the connection fail in another way, so these errors come from the SQL.
+  func judge(_ code: Int32) -> SQLiteError? {
+    switch code {
+    case SQLITE_NOMEM: self.exceed("needs too much memory")
+    case SQLITE_FULL: self.verdict = self.verdict ?? .noRowIDLeft
+    default: return nil
+    }
+    return self.verdict
+  }
+
+  func collect(_ byteCount: Int) { self.add(work: 4 * byteCount) }
+
+  private func add(work: Int) {
+    self.work += work
+    let growth = max(0, self.files.database.size - self.start.size)
+    guard self.work + self.files.temporaryBytes + growth / 4 > self.workLimit else { return }
+    self.exceed("exceeds its workLimit of \(self.workLimit): split it, or raise that")
+  }
+
+  private func exceed(_ reason: String) {
+    self.verdict = self.verdict ?? SQLiteError(.limit, "the command \(reason)")
+  }
+}
+#endif

@@ -1,0 +1,172 @@
+#if SQLite
+import Raft
+import RaftCollections
+
+/// The database file as the leader's commands see it: the applied pages, under those of pending effects.
+final class PendingDatabase: VirtualFile {
+  /// The pages that the commands of one effect have written.
+  fileprivate final class Layer {
+    /// The state before the effect, and after it; the latter's checksum is known with the last part.
+    let old: PageState
+    var new: PageState
+    /// Where each page is in the file.
+    var offsets: [Int: Int] = [:]
+    let file: ScratchFile
+
+    init(on state: PageState, beside path: String) {
+      (self.old, self.new, self.file) = (state, state, ScratchFile(beside: path))
+    }
+
+    /// Returns `false` if the page is as it was before the effect.
+    func read(_ number: Int, into page: Page) throws(StorageError) -> Bool {
+      if let offset = self.offsets[number] {
+        try self.file.read(into: page.start, count: Page.size, at: offset)
+      } else if number > self.old.pageCount {
+        page.clear()
+      } else {
+        return false
+      }
+      return true
+    }
+  }
+
+  /// The applied pages, under those of the effects that are on their way into the log.
+  fileprivate final class Proposed: PageSource {
+    let applied: any PageSource
+    var layers = Deque<Layer>()
+
+    init(_ applied: any PageSource) { self.applied = applied }
+
+    func read(_ number: Int, into page: Page) throws(StorageError) {
+      for layer in self.layers.reversed() where try layer.read(number, into: page) { return }
+      try self.applied.read(number, into: page)
+    }
+  }
+
+  /// Counts the writes.
+  private(set) var writeCount = 0
+  private let path: String
+  private let proposed: Proposed
+  /// The layer that commands write to, or whose parts are being taken.
+  private var top: Layer
+  private let page = Page()
+
+  init(on applied: any PageSource, in state: PageState, at path: String) {
+    (self.path, self.proposed) = (path, Proposed(applied))
+    self.top = Layer(on: state, beside: path)
+  }
+
+  var size: Int { self.top.new.pageCount * Page.size }
+
+  var hasChanges: Bool { !self.top.offsets.isEmpty || self.top.new != self.top.old }
+
+  func read(into bytes: UnsafeMutableRawPointer, count: Int, at offset: Int) throws(StorageError) {
+    var done = 0
+    while done < count {
+      let (index, start) = (offset + done).quotientAndRemainder(dividingBy: Page.size)
+      try self.read(index + 1)
+      // Here, SQLite uses a rollback journal, so that it writes each commit to this file.
+      if index == 0 { self.page.setHasLog(false) }
+      let length = min(count - done, Page.size - start)
+      (bytes + done).copyMemory(from: self.page.start + start, byteCount: length)
+      done += length
+    }
+  }
+
+  private func read(_ number: Int) throws(StorageError) {
+    guard try !self.top.read(number, into: self.page) else { return }
+    try self.proposed.read(number, into: self.page)
+  }
+
+  func write(_ bytes: UnsafeRawPointer, count: Int, at offset: Int) throws(StorageError) {
+    guard count == Page.size, offset.isMultiple(of: Page.size) else {
+      throw StorageError(.full, "SQLite wrote a part of a page")
+    }
+    self.writeCount += 1
+    self.page.start.copyMemory(from: bytes, byteCount: Page.contentSize)
+    if offset == 0 { self.page.setHasLog(true) }
+    try self.write(offset / Page.size + 1)
+  }
+
+  private func write(_ number: Int) throws(StorageError) {
+    let offset = self.top.offsets[number] ?? self.top.file.size
+    try self.top.file.write(self.page.start, count: Page.size, at: offset)
+    self.top.offsets[number] = offset
+    self.top.new.pageCount = max(self.top.new.pageCount, number)
+  }
+
+  func truncate(to size: Int) { self.top.new.pageCount = min(self.size, size) / Page.size }
+
+  // MARK: Effects
+
+  /// Returns the effect of the writes since the last one; nothing may be written until its last part is taken.
+  ///
+  /// - Parameter statePage: Where the table `_raft_state` is now, if the schema has changed.
+  func takeEffect(statePage: Int?) throws(StorageError) -> any Effect {
+    if let statePage, statePage != self.top.old.statePage {
+      // The former page is now replicated, so it must no longer change with the applied position.
+      if self.top.old.statePage <= self.top.new.pageCount {
+        try self.read(self.top.old.statePage)
+        try self.write(self.top.old.statePage)
+      }
+      self.top.new.statePage = statePage
+    }
+    return try Changes(of: self, flags: statePage == nil ? [] : .schema)
+  }
+
+  /// Drops the oldest pending effect if it has led to this applied state; `false` if it has not.
+  func noteApplied(_ state: PageState) -> Bool { self.proposed.layers.popFirst()?.new == state }
+
+  /// Compares the pages of the top layer with those below, and then begins a new layer.
+  private final class Changes: Effect {
+    let admitsCommands = false
+    let needsAppliedLog = false
+    private let database: PendingDatabase
+    private let flags: EffectPart.Flags
+    private let before = Page()
+    /// The pages that remain; the next one is last.
+    private var pages: [Int]
+    private var partCount = 0
+
+    init(of database: PendingDatabase, flags: EffectPart.Flags) throws(StorageError) {
+      (self.database, self.flags) = (database, flags)
+      let (old, new) = (database.top.old, database.top.new)
+      // SQLite does not write a new page that it has freed again.
+      self.pages = Array(stride(from: new.pageCount, to: old.pageCount, by: -1))
+      self.pages += database.top.offsets.keys.filter { $0 <= old.pageCount }.sorted(by: >)
+      database.top.new.checksum &-= try old.hashOfPages(
+        missingIn: new, from: database.proposed, using: self.before)
+    }
+
+    func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool) {
+      let (layer, after) = (self.database.top, self.database.page)
+      var records: [UInt8] = []
+      while records.count < bytes, let number = self.pages.popLast() {
+        guard layer.new.has(number) else { continue }
+        let isOld = layer.old.has(number)
+        if isOld {
+          try self.database.proposed.read(number, into: self.before)
+        } else {
+          self.before.clear()
+        }
+        try self.database.read(number)
+        guard
+          EffectPart.appendRecord(
+            of: number, from: self.before, to: after, isRequired: !isOld, to: &records)
+        else { continue }
+        layer.new.checksum &+= after.hash(as: number) &- (isOld ? self.before.hash(as: number) : 0)
+      }
+      defer { self.partCount += 1 }
+      guard self.pages.isEmpty else {
+        return (EffectPart.bytes(self.flags, number: self.partCount, records: records), false)
+      }
+      self.database.proposed.layers.append(layer)
+      self.database.top = Layer(on: layer.new, beside: self.database.path)
+      let end = EffectPart.End(checksumBefore: layer.old.checksum, state: layer.new)
+      return (
+        EffectPart.bytes(self.flags, number: self.partCount, end: end, records: records), true
+      )
+    }
+  }
+}
+#endif

@@ -1,0 +1,102 @@
+#if SQLite
+import Raft
+import RaftFiles
+import RaftPlatform
+
+/// A file as SQLite uses it.
+protocol VirtualFile: AnyObject {
+  var size: Int { get }
+  /// Reads bytes that the file has.
+  func read(into bytes: UnsafeMutableRawPointer, count: Int, at offset: Int) throws(StorageError)
+  func write(_ bytes: UnsafeRawPointer, count: Int, at offset: Int) throws(StorageError)
+  func truncate(to size: Int)
+}
+
+/// Temporary bytes: the first ones in memory, and the others in a file without a name.
+///
+/// Its errors have the kind `full`, since none of them harms the database.
+final class ScratchFile: VirtualFile {
+  private static let memoryMax = 4 << 20
+
+  private(set) var size = 0
+  private let path: String
+  private var memory: (start: UnsafeMutableRawPointer?, capacity: Int) = (nil, 0)
+  private var file: (any File)?
+  /// The size up to which the disk is known to have room.
+  private var checkedSize = ScratchFile.memoryMax
+
+  init(beside database: String) { self.path = database + "-scratch" }
+  deinit { free(self.memory.start) }
+
+  func read(into bytes: UnsafeMutableRawPointer, count: Int, at offset: Int) throws(StorageError) {
+    let head = max(0, min(count, Self.memoryMax - offset))
+    if head > 0, let start = self.memory.start {
+      bytes.copyMemory(from: start + offset, byteCount: head)
+    }
+    guard head < count, let file else { return }
+    try Self.onScratchDisk {
+      let rest = try file.read(exactly: count - head, at: offset + head - Self.memoryMax)
+      (bytes + head).copyMemory(from: rest, byteCount: rest.count)
+    }
+  }
+
+  func write(_ bytes: UnsafeRawPointer, count: Int, at offset: Int) throws(StorageError) {
+    let (head, used) = (
+      max(0, min(count, Self.memoryMax - offset)), min(offset + count, Self.memoryMax)
+    )
+    if used > self.memory.capacity {
+      let capacity = min(Self.memoryMax, max(used, 2 * self.memory.capacity, 16 << 10))
+      guard let start = realloc(self.memory.start, capacity) else {
+        throw StorageError(.full, "there is no memory for a temporary file")
+      }
+      self.memory = (start, capacity)
+    }
+    if let start = self.memory.start {
+      if self.size < min(offset, used) {
+        memset(start + self.size, 0, min(offset, used) - self.size)
+      }
+      if head > 0 { (start + offset).copyMemory(from: bytes, byteCount: head) }
+    }
+    if head < count {
+      try self.checkRoom(for: offset + count)
+      try Self.onScratchDisk {
+        let file = try self.file ?? createUnnamedFile(at: self.path)
+        self.file = file
+        let rest = UnsafeRawBufferPointer(start: bytes + head, count: count - head)
+        try file.write(rest, at: offset + head - Self.memoryMax)
+      }
+    }
+    self.size = max(self.size, offset + count)
+  }
+
+  func truncate(to size: Int) {
+    self.size = min(self.size, size)
+    guard size <= Self.memoryMax else { return }
+    (self.file, self.checkedSize) = (nil, Self.memoryMax)
+    guard size == 0, self.memory.capacity > 256 << 10 else { return }
+    free(exchange(&self.memory, with: (nil, 0)).start)
+  }
+
+  /// Keeps room for the copies that a replica makes of an effect: in its log, its parts, and the database
+  /// with its write-ahead log.
+  private func checkRoom(for size: Int) throws(StorageError) {
+    guard size > self.checkedSize else { return }
+    let size = size + Self.memoryMax
+    let available = try Self.onScratchDisk {
+      try SystemFileSystem().availableBytes(at: FilePath.parent(of: self.path))
+    }
+    guard available >= 4 * size else {
+      throw StorageError(
+        .full, "the leader's disk has too little room for \(size >> 20) MiB of changes")
+    }
+    self.checkedSize = size
+  }
+
+  private static func onScratchDisk<Value>(_ body: () throws -> Value) throws(StorageError) -> Value
+  {
+    do { return try body() } catch {
+      throw StorageError(.full, "a temporary file failed: \(error)")
+    }
+  }
+}
+#endif

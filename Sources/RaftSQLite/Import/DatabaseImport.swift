@@ -1,0 +1,204 @@
+#if SQLite
+import CSQLite
+import Raft
+import RaftFiles
+
+/// Turns a database file or a dump into a file with the library's pages and tables, beside the database.
+final class DatabaseImport: PageSource, @unchecked Sendable {
+  static let suffix = "-import"
+  /// The longest statement of a dump: a row of the longest length, in hexadecimal digits.
+  private static let statementBytesMax = 2 * Int(Connection.lengthMax) + (1 << 20)
+
+  private(set) var statePage = 0
+  private let files = SystemFileSystem()
+  private let source: String
+  private let path: String
+  private let extensions: SQLExtensions
+  private var file: (any File)?
+
+  /// Makes the file, which is removed with this object; this takes long, and blocks.
+  ///
+  /// - Parameter proceed: Gets the share of a dump that is read; an error ends the import.
+  init(
+    of source: String, beside database: String, _ extensions: SQLExtensions,
+    proceed: (Double) throws -> Void
+  ) throws {
+    (self.source, self.extensions) = (source, extensions)
+    self.path = database + Self.suffix + "-\(UInt32.random(in: 0 ... .max))"
+    let (head, size) = try self.reading {
+      let file = try self.files.open(source, .readOnly)
+      return try (file.read(upTo: 100, at: 0), file.size())
+    }
+    guard size > 0 else { throw self.error("it is empty") }
+    guard !head.prefix(2).contains(0xFE), !head.prefix(2).contains(0) else {
+      throw self.error("it is neither a database nor text in UTF-8; convert a dump from UTF-16")
+    }
+    if head.starts(with: SQLiteStore.magic) { try self.copyDatabase() }
+    try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) { handle in
+      try self.run("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF", on: handle)
+      if !head.starts(with: SQLiteStore.magic) { try self.runDump(of: size, on: handle, proceed) }
+    }
+    // A new connection sees the virtual tables of a dump, and has none of its settings.
+    try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE, self.finish)
+    self.file = try self.reading { try self.files.open(self.path, .readOnly) }
+  }
+
+  deinit {
+    for suffix in ["", "-journal"] { try? self.files.remove(self.path + suffix) }
+  }
+
+  func read(_ number: Int, into page: Page) throws(StorageError) {
+    page.clear()
+    do {
+      let bytes = try self.file?.read(upTo: Page.contentSize, at: (number - 1) * Page.size) ?? []
+      page.start.copyMemory(from: bytes, byteCount: bytes.count)
+    } catch {
+      throw StorageError(.full, "\(error)")
+    }
+    if number == 1 { page.setHasLog(true) }
+  }
+
+  private func copyDatabase() throws {
+    // Unlike a plain VACUUM, this keeps all rowids. It includes what is in the file's write-ahead log.
+    try self.withConnection(to: self.source, SQLITE_OPEN_READONLY) { handle in
+      guard try self.run("PRAGMA encoding", on: handle) == ["UTF-8"] else {
+        throw self.error(
+          "its texts are in UTF-16: import the output of `sqlite3 FILE .dump` instead")
+      }
+      let quoted = self.path.split(separator: "'", omittingEmptySubsequences: false).joined(
+        separator: "''")
+      try self.run("VACUUM INTO '\(quoted)'", on: handle)
+    }
+  }
+
+  /// Runs the statements of a dump, reading one at a time.
+  private func runDump(of size: Int, on handle: OpaquePointer, _ proceed: (Double) throws -> Void)
+    throws
+  {
+    sqlite3_limit(handle, SQLITE_LIMIT_ATTACHED, 0)
+    // The pages must keep their size, and without a journal nothing can be rolled back.
+    sqlite3_set_authorizer(
+      handle,
+      { _, code, name, _, _, _ in
+        guard code == SQLITE_PRAGMA || code == SQLITE_TRANSACTION, let name else {
+          return SQLITE_OK
+        }
+        let word = String(cString: name).lowercased()
+        if ["page_size", "journal_mode", "encoding"].contains(word) { return SQLITE_IGNORE }
+        return word == "rollback" ? SQLITE_DENY : SQLITE_OK
+      }, nil)
+    let file = try self.reading { try self.files.open(self.source, .readOnly) }
+    var (text, offset, lines) = ([UInt8](), 0, (first: 1, last: 1))
+    func runText() throws {
+      guard !text.contains(0) else { throw self.error("line \(lines.first) has a zero byte") }
+      let code = (text + [0]).withUnsafeBytes {
+        sqlite3_exec(handle, $0.bindMemory(to: CChar.self).baseAddress, nil, nil, nil)
+      }
+      if code == SQLITE_AUTH {
+        throw self.error("line \(lines.first): the dump ends with ROLLBACK")
+      }
+      try self.check(code, of: handle, "line \(lines.first): ")
+      text.removeAll(keepingCapacity: true)
+      lines.first = lines.last
+    }
+    while case let piece = try self.reading({ try file.read(upTo: 1 << 18, at: offset) }),
+      !piece.isEmpty
+    {
+      // SQLite skips a byte order mark by itself.
+      for (index, line) in piece.split(separator: 10, omittingEmptySubsequences: false).enumerated()
+      {
+        if index > 0 {
+          let isEnd = text.last { $0 > 32 } == UInt8(ascii: ";")
+          text.append(10)
+          lines.last += 1
+          if isEnd, Self.isComplete(text) { try runText() }
+        }
+        text += line
+      }
+      guard text.count <= Self.statementBytesMax else {
+        throw self.error("the statement in line \(lines.first) does not end within 129 MiB")
+      }
+      offset += piece.count
+      try proceed(Double(offset) / Double(max(offset, size)))
+    }
+    try runText()
+    guard sqlite3_get_autocommit(handle) != 0 else { throw self.error("it ends before its COMMIT") }
+  }
+
+  private static func isComplete(_ text: [UInt8]) -> Bool {
+    (text + [0]).withUnsafeBytes {
+      sqlite3_complete($0.bindMemory(to: CChar.self).baseAddress) != 0
+    }
+  }
+
+  /// Adds the library's tables; the state that was extracted from a backup keeps its migrations.
+  private func finish(_ handle: OpaquePointer) throws {
+    try self.run(
+      """
+      PRAGMA synchronous = OFF; DROP TABLE IF EXISTS _raft_state; DROP TABLE IF EXISTS _raft_notes;
+      \(Writer.schema)
+      """, on: handle)
+    if let finding = try self.run("PRAGMA quick_check(1)", on: handle).first,
+      finding.hasPrefix("***")
+    {
+      throw self.error("it is corrupt: \(finding)")
+    }
+    self.statePage =
+      try self.run(Connection.statePageQuery, on: handle).first.flatMap { Int($0) } ?? 0
+  }
+
+  // MARK: SQLite
+
+  /// Opens a connection whose new databases get the library's size of pages, and room for their checksums.
+  private func withConnection(
+    to path: String, _ mode: Int32, _ body: (OpaquePointer) throws -> Void
+  ) throws {
+    var opened: OpaquePointer?
+    defer { sqlite3_close(opened) }
+    let code = sqlite3_open_v2(path.hasPrefix("file:") ? "./" + path : path, &opened, mode, nil)
+    guard let handle = opened else { throw self.error("SQLite has no memory") }
+    try self.check(code, of: handle)
+    try self.extensions.add(to: handle)
+    sqlite3_busy_timeout(handle, 10_000)
+    for (option, value) in [
+      (SQLITE_DBCONFIG_DEFENSIVE, 0), (SQLITE_DBCONFIG_DQS_DDL, 1), (SQLITE_DBCONFIG_DQS_DML, 1),
+    ] as [(Int32, Int32)] {
+      _ = raft_sqlite_configure(handle, option, value)
+    }
+    try self.run("PRAGMA page_size = \(Page.size)", on: handle)
+    var reserved = Int32(ChecksumVFS.reservedSize)
+    sqlite3_file_control(handle, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved)
+    try body(handle)
+  }
+
+  /// Runs statements, and returns the first column of their rows.
+  @discardableResult
+  private func run(_ text: String, on handle: OpaquePointer) throws -> [String] {
+    var rows: [String] = []
+    let code = withUnsafeMutablePointer(to: &rows) { rows in
+      sqlite3_exec(
+        handle, text,
+        { rows, _, values, _ in
+          let value = values?.pointee.map { String(cString: $0) } ?? ""
+          rows?.assumingMemoryBound(to: [String].self).pointee.append(value)
+          return SQLITE_OK
+        }, rows, nil)
+    }
+    try self.check(code, of: handle)
+    return rows
+  }
+
+  private func check(_ code: Int32, of handle: OpaquePointer, _ prefix: String = "") throws {
+    guard code != SQLITE_OK else { return }
+    throw self.error(prefix + String(cString: sqlite3_errmsg(handle)))
+  }
+
+  private func reading<Value>(_ body: () throws -> Value) throws -> Value {
+    do { return try body() } catch { throw self.error("\(error)") }
+  }
+
+  private func error(_ reason: String) -> SQLiteError {
+    SQLiteError(.invalid, "cannot import \(self.source): \(reason)")
+  }
+}
+#endif

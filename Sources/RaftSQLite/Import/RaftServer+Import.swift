@@ -1,0 +1,87 @@
+#if SQLite
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFiles
+public import RaftService
+import Synchronization
+
+extension RaftServer {
+  /// Makes a SQLite database file, or the output of `sqlite3 .dump`, the state of the cluster.
+  ///
+  /// Call it on one voter that has the file. That server takes over the leadership, and sends the pages through
+  /// the log in bounded memory. Writes wait meanwhile, and queries see the former state until the import takes
+  /// effect as a whole. Each server needs three times the size of the database as free space.
+  ///
+  /// - Parameters:
+  ///   - path: The file, which is not changed.
+  ///   - replacing: Whether to replace a state that has tables. Idempotency keys and locks stay.
+  ///   - progress: Gets the share of the work that is done, from 0 to 1; it must be quick.
+  /// - Returns: `false` if the cluster has tables already, and they were not to be replaced.
+  /// - Throws: ``SQLiteError`` if the file cannot be imported; `ClusterError`.
+  @discardableResult
+  public func importDatabase<Command>(
+    from path: String, replacing: Bool = false,
+    progress: @escaping @Sendable (Double) -> Void = { _ in }
+  ) async throws -> Bool where Machine == SQLiteMachine<Command> {
+    let store = try await self.read(within: .seconds(60)) { $0.store }
+    if !replacing, try await store.query({ try $0.connection.hasTables() }) { return false }
+    let thread = try BackgroundThread(named: "raft-import")
+    let copy = try await withTaskExecutorPreference(thread) {
+      try await DatabaseImport.make(of: path, for: store) { progress($0 / 2) }
+    }
+    let isKept = Guarded(false)
+    let deadline = self.node.clock.now() + .seconds(60)
+    while true {
+      do throws(ClusterError) {
+        if !self.node.isLeader { try await self.transferLeadership(to: self.node.id) }
+        try await self.forwarding.replaceState { () throws(StorageError) in
+          let effect = try store.replacement(by: copy, onlyIfEmpty: !replacing) {
+            progress(0.5 + $0 / 2)
+          }
+          isKept.withLock { $0 = effect == nil }
+          return effect
+        }
+        return isKept.withLock { !$0 }
+      } catch {
+        guard error.kind == .unavailable, self.node.clock.now() < deadline else { throw error }
+      }
+      try Task.checkCancellation()
+      await self.node.clock.sleep(for: .milliseconds(100))
+    }
+  }
+}
+
+extension DatabaseImport {
+  /// Runs on the task's preferred executor, whatever the caller's isolation.
+  @concurrent
+  fileprivate static func make(
+    of path: String, for store: SQLiteStore, progress: @Sendable (Double) -> Void
+  ) async throws -> DatabaseImport {
+    try DatabaseImport(of: path, beside: store.path, store.extensions) {
+      try Task.checkCancellation()
+      progress($0)
+    }
+  }
+}
+
+extension SQLiteStore {
+  fileprivate func replacement(
+    by copy: DatabaseImport, onlyIfEmpty: Bool, progress: @escaping (Double) -> Void
+  ) throws(StorageError) -> (any Effect)? {
+    if onlyIfEmpty, try self.use({ try $0.connection.hasTables() }) { return nil }
+    let page = Page()
+    try copy.read(1, into: page)
+    try self.checkRoom(forBaseOf: page[header: .pageCount] * Page.size)
+    return try BaseCopy(of: copy, progress: progress) { copy.statePage }
+  }
+}
+
+extension Connection {
+  fileprivate func hasTables() throws(StorageError) -> Bool {
+    try !self.runInternal(
+      "SELECT 1 FROM sqlite_master WHERE tbl_name NOT GLOB '_raft_*' AND tbl_name NOT GLOB 'sqlite_*' LIMIT 1"
+    ).isEmpty
+  }
+}
+#endif

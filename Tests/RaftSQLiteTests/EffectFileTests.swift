@@ -1,0 +1,246 @@
+#if SQLite
+import RaftCommandLine
+import RaftFiles
+import RaftPlatform
+import RaftSQLite
+import TestPace
+import Testing
+
+@Suite("The files of replicas that apply effects", .timeLimit(.minutes(5)))
+struct EffectFileTests {
+  private static let fill: SQL = "\(numbers(300)) INSERT INTO t SELECT x, randomblob(1000) FROM n"
+  private static let count: SQL = "SELECT count(*) FROM t"
+  private let files = SystemFileSystem()
+
+  private static func log() throws -> EffectLog {
+    let log = try EffectLog()
+    try log.execute("CREATE TABLE t (x, body)")
+    return log
+  }
+
+  /// A replica with the files of another, as a crash of the process would leave them.
+  private func crashed(_ replica: Replica) throws -> Replica {
+    let copy = try Replica()
+    try copy.reopen {
+      for name in try self.files.names(in: copy.directory.path) {
+        try self.files.remove("\(copy.directory.path)/\(name)")
+      }
+      for name in try self.files.names(in: replica.directory.path) where !name.hasSuffix("-shm") {
+        let content = try self.files.readFile(at: "\(replica.directory.path)/\(name)")
+        try self.files.replaceFile(at: "\(copy.directory.path)/\(name)", with: content)
+      }
+    }
+    return copy
+  }
+
+  @Test("An effect that does not fit is never applied, and stops its replica")
+  func misfit() async throws {
+    let log = try Self.log()
+    var effects: [[UInt8]] = []
+    for _ in 0..<2 {
+      try log.run(["INSERT INTO t VALUES (1, 2)"])
+      effects += try log.takeParts()
+    }
+    var changed = effects[0]
+    changed[changed.count - 3] ^= 1
+    for part in [effects[1], changed] {
+      let replica = try self.crashed(log.follower)
+      let error = #expect(throws: StorageError.self) { try replica.apply(part: part) }
+      #expect(error?.kind == .corrupted)
+      replica.machine.store.close()
+      try self.files.remove(replica.machine.store.path + "-corrupt")
+      try replica.reopen()
+      #expect(try await replica.query(Self.count, as: Int.self) == [0])
+    }
+  }
+
+  @Test("A large effect is atomic, also across a crash or a snapshot after any of its parts")
+  func parts() async throws {
+    let log = try Self.log()
+    try log.run([Self.fill])
+    let parts = try log.takeParts()
+    #expect(parts.count > 4)
+    var others: [Replica] = []
+    for part in parts {
+      #expect(try await log.rows(Self.count) == [[.integer(0)]])
+      let refilled = try Replica()
+      try await refilled.restore(
+        Replica.content(of: log.leader.machine.freeze()), at: log.leader.position)
+      others += [refilled, try self.crashed(log.follower)]
+      try log.append(.part(part))
+    }
+    for replica in others {
+      try log.catchUp(replica)
+      log.follower = replica
+      #expect(try await log.rows(Self.count) == [[.integer(300)]])
+      #expect(try self.files.status(of: replica.machine.store.path + "-parts") == nil)
+    }
+  }
+
+  @Test(
+    "Parts that were not committed are applied again, and those of a given-up effect are removed")
+  func abandonedParts() async throws {
+    let log = try Self.log()
+    try log.run([Self.fill])
+    let parts = try log.takeParts()
+    try log.append(.part(parts[0]))
+    try log.follower.apply(part: parts[1])
+    log.follower = try self.crashed(log.follower)
+    try log.append(.part(parts[1]))
+    try log.leader.effects.discardPending()
+    try log.execute("INSERT INTO t VALUES (1, 2)")
+    #expect(try await log.rows(Self.count) == [[.integer(1)]])
+
+    try log.run([Self.fill])
+    try log.append(.part(log.takeParts()[0]))
+    let path = log.follower.machine.store.path + "-parts"
+    #expect(try self.files.status(of: path) != nil)
+    try log.follower.machine.store.commit(through: LogID(term: 2, node: 1, index: 100), notes: [])
+    #expect(try self.files.status(of: path) == nil)
+  }
+
+  @Test("SQLite recovers the write-ahead log after a crash, also when that has begun anew")
+  func recovery() async throws {
+    let log = try Self.log()
+    for round in 1...3 {
+      // More pages than one region of the log's index has, and a checkpoint in each second round.
+      try log.execute("INSERT INTO t VALUES (\(round), zeroblob(18000000))")
+      try log.execute("DELETE FROM t WHERE x < \(round)")
+      let copy = try self.crashed(log.follower)
+      #expect(
+        copy.position == log.follower.position && copy.machine.digest == log.leader.machine.digest)
+      #expect(try await copy.query("SELECT x FROM t", as: Int.self) == [round])
+      #expect(try await copy.query("PRAGMA integrity_check", as: String.self) == ["ok"])
+    }
+  }
+
+  @Test("A frozen state survives a VACUUM that shrinks the file")
+  func frozenBeforeVacuum() async throws {
+    let log = try Self.log()
+    try log.execute(Self.fill)
+    let frozen = try log.leader.machine.freeze()
+    let before = try await Replica.content(of: frozen)
+    try log.execute("DELETE FROM t; VACUUM")
+    #expect(try await Replica.content(of: log.leader.machine.freeze()).count < before.count / 10)
+    let isUnchanged = try await Replica.content(of: frozen) == before
+    #expect(isUnchanged)
+  }
+
+  @Test("Another process reads whole effects, and its open transaction blocks no snapshot")
+  func outsideReader() async throws {
+    let log = try Self.log()
+    try log.execute("INSERT INTO t VALUES (0, 0)")
+    // The shell waits at this pipe, within its transaction.
+    let pipe = log.leader.directory.path + "/pipe"
+    try #require(mkfifo(pipe, 0o600) == 0)
+    let shell = try await ChildProcess.start(
+      "/usr/bin/env",
+      [
+        "stdbuf", "-oL", "sqlite3", "-readonly", log.leader.machine.store.path,
+        "BEGIN; SELECT count(*) FROM t", ".read \(pipe)",
+      ], standardError: "/dev/null")
+    defer { shell.signal(SIGKILL) }
+    #expect(await shell.line(within: .seconds(30).scaled) == "1")
+    for sql in [Self.fill, "DELETE FROM t WHERE x > 100; VACUUM"] {
+      try log.execute(sql)
+      try await log.rows()
+    }
+    #expect(shell.ended == nil)
+    #expect(try await log.rows(Self.count) == [[.integer(101)]])
+  }
+
+  @Test("The base replaces files that differ, while commands go on")
+  func base() async throws {
+    let log = try EffectLog(before: [
+      "CREATE TABLE t (x, body)", "\(numbers(1500)) INSERT INTO t SELECT x, zeroblob(3000) FROM n",
+    ])
+    try log.follower.machine.store.runUnchecked(isChange: true) {
+      _ = try $0.execute("DELETE FROM t")
+    }
+    log.partBytes = 8000
+    let copy = try log.leader.effects.copyBase()
+    var commands = 0
+    try log.append(copy) {
+      if commands == 3 { log.follower = try self.crashed(log.follower) }
+      guard copy.admitsCommands else { return }
+      commands += 1
+      try log.append(
+        .command("UPDATE t SET x = 0 WHERE rowid = \(commands); INSERT INTO t VALUES (0, 0)"))
+    }
+    #expect(commands > 3)
+    #expect(try log.leader.effects.takesEffects && log.follower.effects.takesEffects)
+    #expect(try await log.rows("SELECT count(*) FROM t WHERE x = 0") == [[(2 * commands).sqlValue]])
+    try log.execute("CREATE VIRTUAL TABLE f USING fts5(body)")
+    try await log.rows()
+    #expect(try log.follower.error("DELETE FROM t")?.kind == .rejected)
+  }
+
+  @Test("A base is dropped if a command follows its seal, also on a replica that restarts")
+  func brokenSeal() async throws {
+    let log = try EffectLog(before: ["CREATE TABLE t (x, body)"])
+    let copy = try log.leader.effects.copyBase()
+    try log.append(.part(copy.nextPart(bytes: 1 << 20).bytes))
+    #expect(try !log.leader.effects.status.takesCommands)
+    let last = try copy.nextPart(bytes: 1 << 20)
+    try log.append(.command("INSERT INTO t VALUES (1, 2)"))
+    log.follower = try self.crashed(log.follower)
+    try log.append(.part(last.bytes))
+    #expect(
+      try last.isLast && log.leader.effects.status.takesCommands
+        && !log.follower.effects.takesEffects)
+    try log.append(log.leader.effects.copyBase())
+    #expect(try await log.rows(Self.count) == [[.integer(1)]])
+  }
+
+  @Test("A complete base replaces the database although the process ended before that")
+  func interruptedReplacement() async throws {
+    let (log, old) = try (Self.log(), Replica())
+    let next = try await Replica.content(of: log.leader.machine.freeze())
+    try old.run("CREATE TABLE other (x)")
+    try old.commit()
+    try old.reopen { try self.files.replaceFile(at: old.machine.store.path + "-next", with: next) }
+    #expect(old.position == log.leader.position)
+    #expect(try await old.query(Self.count, as: Int.self) == [0])
+  }
+
+  @Test("A replica that cannot parse the schema says why it serves nothing, and is not corrupt")
+  func newerSchema() async throws {
+    let log = try EffectLog(before: ["CREATE TABLE t (x, body)"])
+    let copy = try log.leader.effects.copyBase()
+    try log.append(.part(copy.nextPart(bytes: 1 << 20).bytes))
+    let base = try copy.nextPart(bytes: 1 << 20).bytes
+    let word = try #require(base.indices.first { base[$0...].starts(with: "TABLE t ".utf8) })
+    var unknown = base
+    unknown[word] = UInt8(ascii: "C")
+    try log.append(.part(unknown))
+    for replica in [log.follower, try self.crashed(log.follower)] {
+      #expect(try replica.effects.status.obstacle?.contains("cannot read the schema") == true)
+      let error = await #expect(throws: ClusterError.self) {
+        try await replica.query(Self.count, as: Int.self)
+      }
+      #expect(error?.kind == .unavailable)
+      try await replica.restore(
+        Replica.content(of: log.leader.machine.freeze()), at: log.leader.position)
+    }
+    let readable = try Self.log().leader
+    try await log.follower.restore(
+      Replica.content(of: readable.machine.freeze()), at: readable.position)
+    #expect(try log.follower.effects.status.obstacle == nil)
+  }
+
+  @Test("A database and an effect of format 2 are read")
+  func fixture() async throws {
+    let directory = FilePath.parent(of: #filePath) + "/Fixtures"
+    let replica = try Replica()
+    try replica.reopen {
+      try self.files.remove(replica.machine.store.path + "-wal")
+      try self.files.replaceFile(
+        at: replica.machine.store.path, with: self.files.readFile(at: directory + "/state-2.sqlite")
+      )
+    }
+    #expect(try replica.effects.takesEffects && replica.machine.store.notes() == [[1, 2, 3]])
+    try replica.apply(part: self.files.readFile(at: directory + "/effect-1"))
+    #expect(try await replica.query("SELECT body FROM t", as: String.self) == ["é"])
+  }
+}
+#endif
