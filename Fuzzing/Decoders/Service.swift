@@ -18,6 +18,12 @@ extension Decoder {
           return try WriteEnvelope(from: &reader)
         }),
       Decoder(
+        "effect-entries", effectEntries, write: { $0?.bytes ?? EffectEntry.placeholder },
+        read: { bytes in
+          var reader = PayloadReader(bytes)
+          return try EffectEntry(from: &reader)
+        }),
+      Decoder(
         "forwarded-batches",
         oneOf: [
           Decoder("batch", batches, write: { $0.bytes }, read: { try ForwardedBatch($0) }),
@@ -100,6 +106,15 @@ extension Decoder {
       WriteEnvelope(key: .init(text: "order-2", fingerprint: 3, lifetime: 4, keysMax: 5)),
       WriteEnvelope(coordination: .release(name: "job", claim: 6)),
     ]
+  }
+
+  private static var effectEntries: [EffectEntry?] {
+    var entry = EffectEntry(number: 9, previous: 7)
+    (entry.part, entry.responses) = ([1, 2], [3, 4, 5])
+    entry.writes = Self.envelopes.map {
+      $0.coordination == nil ? .init($0, .ran, responseLength: 1) : .init($0, .coordination)
+    }
+    return [nil, EffectEntry(number: 1, previous: 0), entry]
   }
 
   private static func bytes(of envelope: WriteEnvelope) -> [UInt8] {

@@ -49,6 +49,8 @@ enum Main {
       self.perform(bench.run)
     case .serve(let server):
       server.run(as: Invocation.program)
+    case .serveSQL(let server):
+      server.run()
     case .engine(let options):
       let report = try EngineBench(options: options).run()
       Output.write(options.format == .json ? report.json : report.text)

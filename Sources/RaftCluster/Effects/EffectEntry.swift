@@ -30,7 +30,7 @@ package struct EffectEntry: Hashable, Sendable {
   /// Takes the place of an envelope's flags.
   private static let flag: UInt8 = 16
 
-  /// An entry without content. Each write but the last has one, so that each has a log index of its own.
+  /// An entry without content, which gives a write of the next effect a log index of its own.
   static let placeholder: [UInt8] = {
     var writer = PayloadWriter()
     writer.write(PayloadReader.envelopeMark)

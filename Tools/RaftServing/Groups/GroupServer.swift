@@ -67,10 +67,7 @@ package struct GroupServer: Sendable {
   /// Reads the options of ``help(of:)``.
   package init(_ arguments: Arguments) throws(UsageError) {
     self.id = try arguments.number("id", in: 0...UInt64.max).map { NodeID($0) }
-    self.location = ServerLocation(
-      api: try arguments.address(arguments.required("api-addr"), of: "--api-addr"),
-      raft: try arguments.address(arguments.required("raft-addr"), of: "--raft-addr"),
-      data: try arguments.required("data"))
+    self.location = try ServerLocation(arguments)
     self.advertised = arguments.value("advertise-raft-addr")
     self.peers = [try arguments.required("peers")]
     self.clusterName = arguments.value("cluster-name")

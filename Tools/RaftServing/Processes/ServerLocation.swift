@@ -17,6 +17,14 @@ package struct ServerLocation: Sendable {
     (self.api, self.raft, self.data) = (api, raft, data)
   }
 
+  /// Reads the options `--api-addr`, `--raft-addr` and `--data`.
+  init(_ arguments: Arguments) throws(UsageError) {
+    self.init(
+      api: try arguments.address(arguments.required("api-addr"), of: "--api-addr"),
+      raft: try arguments.address(arguments.required("raft-addr"), of: "--raft-addr"),
+      data: try arguments.required("data"))
+  }
+
   /// Creates a location on free loopback ports.
   package init(data: String) throws(Failure) {
     self.init(api: try .freePort(), raft: try .freePort(), data: data)

@@ -68,16 +68,17 @@ extension Help {
     examples: ["raft-bench embedded --clients 1,64,256"])
 
   static let state = Help(
-    summary: "Measures three servers of raft-kv with a large state in SQLite.",
+    summary: "Measures three servers with a large state in SQLite.",
     options: [
       Option("sizes", "LIST", "The sizes of the database in bytes. Default: 500m,5000m."),
       Option("seconds", "N", "How long rates of inserts are measured. Default: 10."),
-      Option("server", "PATH", "The server program, built with the trait SQLite."),
+      Option("server", "PATH", "Measure this raft-kv with --store sqlite instead."),
       Option("directory", "DIR", "Where the data is put: six times the last size. Default: ."),
       .format,
     ],
     text: """
-      64 clients insert rows of 256 bytes under random keys; so does dqlite-benchmark, if it is
+      Each server turns a request into one call of RaftServer.execute, so the build needs the trait
+      SQLite. 64 clients insert rows of 256 bytes under random keys; so does dqlite-benchmark, if it is
       installed. Rows of 2000 bytes then fill the database. At each size it reports disk, memory, and
       the medians of five snapshots and of five restarts after SIGKILL. Last, a new member joins under
       load.

@@ -10,7 +10,7 @@ struct ServerGroup: Sendable {
   let system: ServerSystem
   private let locations: [ServerLocation]
   /// The addresses at which the servers reach each other: their own, or those of the relay.
-  private let peers: [SocketAddress]
+  let peers: [SocketAddress]
   /// How connections to the servers are encrypted; `nil` for plain ones.
   let security: ConnectionSecurity?
   private let http: HTTPClient

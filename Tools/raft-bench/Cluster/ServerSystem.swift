@@ -24,6 +24,10 @@ enum ServerSystem: String, CaseIterable, Sendable {
   ) throws(Failure) -> [String] {
     let advertised = peers[id - 1]
     switch self {
+    case _ where options.servesSQL:
+      var words = location.serve(try CurrentExecutable.path(), id: id)
+      words[1] = "serve-sql"
+      return words + ["--peers", peers.prefix(options.servers).map { "\($0)" }.joined(separator: ",")]
     case .raftKV, .encrypted, .sessions, .followers:
       let security =
         self == .encrypted

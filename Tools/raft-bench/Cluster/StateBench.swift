@@ -6,7 +6,7 @@ import RaftJSON
 import RaftPlatform
 import RaftServing
 
-/// What a large state costs three servers of `raft-kv --store sqlite`.
+/// What a large state costs three servers of an application on SQLite, or of `raft-kv --store sqlite`.
 struct StateBench: Sendable {
   private static let writers = 64
   private static let rowBytes = 256
@@ -21,6 +21,7 @@ struct StateBench: Sendable {
     var options = try ClusterOptions(arguments)
     options.seconds = try arguments.magnitude("seconds", in: 1...3600) ?? 10
     options.serverOptions += ["--store", "sqlite"]
+    options.servesSQL = options.program == nil
     self.options = options
     self.sizes =
       try ClusterOptions.list("sizes", of: arguments, in: 1_000_000...100_000_000_000)?.sorted()
@@ -115,13 +116,14 @@ struct StateBench: Sendable {
     let before = try await self.insert(into: group, on: loop).operationsPerSecond
     let location = try ServerLocation(data: "\(directory)/new")
     let command = try ServerSystem.raftKV.command(
-      of: 4, at: location, peers: Array(repeating: location.raft, count: 4), directory: directory,
+      of: 4, at: location, peers: group.peers + [location.raft], directory: directory,
       self.options)
     let server = ServerProcess(4, at: location) { _ in command }
     group.servers.add(server)
     try await server.start()
     let leader = try await group.leader()
     let member = #"{"node_id":4,"api_addr":"\#(location.api)","raft_addr":"\#(location.raft)"}"#
+    // An application joins by itself, and does not know this request.
     async let _ = group.ask(leader, "/add-learner", member)
     var (operations, seconds, end) = (0, 0.0, UInt64.max)
     // It has caught up when it is less than a second behind.

@@ -54,7 +54,7 @@ extension FaultInjector {
   private func interruptTransfer(to server: ChaosServer, _ random: inout SeededGenerator)
     async throws(Failure)
   {
-    guard self.cluster.launch.arguments.contains("sqlite") else {
+    guard self.cluster.launch.arguments.contains("sqlite"), self.cluster.launch.groups == nil else {
       return
     }
     let (files, deadline) = (SystemFileSystem(), ContinuousClock.now + .seconds(2))

@@ -76,7 +76,8 @@ struct ChaosHarness: Sendable {
 
   private static func launch(_ options: ChaosOptions) throws(Failure) -> ChaosServer.Launch {
     let (server, library) = try Self.programs(options)
-    var arguments = Self.serverArguments + ["--store", options.store.rawValue]
+    let store = ["--store", options.store.rawValue]
+    var arguments = Self.serverArguments + store
     if options.store == .sqlite {
       arguments += ["--snapshot-rate", "1m"]
       guard SystemTool.path(of: "sqlite3") != nil else {
@@ -84,7 +85,7 @@ struct ChaosHarness: Sendable {
       }
     }
     return ChaosServer.Launch(
-      program: server, library: library, arguments: options.groups == nil ? arguments : [],
+      program: server, library: library, arguments: options.groups == nil ? arguments : store,
       syncsLie: options.syncsLie, isSelfHealing: options.isSelfHealing, groups: options.groups)
   }
 

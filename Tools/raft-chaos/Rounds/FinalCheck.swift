@@ -1,6 +1,7 @@
 import Raft
 import RaftCommandLine
 import RaftConcurrency
+import RaftFiles
 import RaftHTTP
 import RaftHTTPTransport
 import RaftServing
@@ -119,21 +120,21 @@ struct FinalCheck: Sendable {
     }
   }
 
-  /// Lets SQLite check the database of each server.
-  func databases(_ tally: Guarded<Tally>) async -> [String] {
+  /// Lets SQLite check the databases of each server.
+  static func databases(of cluster: ChaosCluster, _ tally: Guarded<Tally>) async -> [String] {
     var findings: [String] = []
-    for server in self.cluster.servers {
-      let child = try? await ChildProcess.start(
-        SystemTool.path(of: "sqlite3") ?? "",
-        [
-          "-readonly", "-cmd", ".timeout 5000", server.data + "/state.sqlite",
-          "PRAGMA integrity_check",
-        ],
-        standardError: server.directory + "/sqlite-log")
-      let verdict = await child?.line(within: ChaosCluster.stepTimeout)
-      tally.withLock { $0.count("databases checked") }
-      if verdict != "ok" {
-        findings.append("integrity_check at server \(server.id): \(verdict ?? "failed")")
+    for server in cluster.servers {
+      let replicas = server.data + "/groups/snapshots"
+      let names = (try? SystemFileSystem().names(in: replicas)) ?? []
+      for directory in cluster.launch.groups == nil ? [server.data] : names.map({ "\(replicas)/\($0)" }) {
+        let path = directory + "/state.sqlite"
+        let child = try? await ChildProcess.start(
+          SystemTool.path(of: "sqlite3") ?? "",
+          ["-readonly", "-cmd", ".timeout 5000", path, "PRAGMA integrity_check"],
+          standardError: server.directory + "/sqlite-log")
+        let verdict = await child?.line(within: ChaosCluster.stepTimeout)
+        tally.withLock { $0.count("databases checked") }
+        if verdict != "ok" { findings.append("integrity_check of \(path): \(verdict ?? "failed")") }
       }
     }
     return findings

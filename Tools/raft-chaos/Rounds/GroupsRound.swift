@@ -39,6 +39,9 @@ struct GroupsRound: Sendable {
       if Round.unexpectedEvents(self.cluster).isEmpty {
         try await self.recover()
         findings = try await self.compare(history, ledger, tally)
+        if round.options.store == .sqlite {
+          findings += await FinalCheck.databases(of: self.cluster, tally)
+        }
       }
     } catch {
       guard error.code != .interrupted, !Task.isCancelled else { throw error }

@@ -78,7 +78,9 @@ struct Round: Sendable {
     if findings.isEmpty { findings += await check.compare(tally) }
     findings += retryingClients.findings
     if findings.isEmpty { findings += await watcher.finish() }
-    if findings.isEmpty, self.options.store == .sqlite { findings += await check.databases(tally) }
+    if findings.isEmpty, self.options.store == .sqlite {
+      findings += await FinalCheck.databases(of: self.cluster, tally)
+    }
     if findings.isEmpty { findings += await backups?.restore() ?? [] }
     for (effect, count) in retryingClients.counts + watcher.counts {
       tally.withLock { $0.count(effect, count) }

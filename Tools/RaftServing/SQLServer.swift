@@ -1,0 +1,96 @@
+import Raft
+package import RaftCommandLine
+import RaftConcurrency
+import RaftHTTP
+import RaftJSON
+import RaftService
+
+#if SQLite
+import RaftSQLite
+#endif
+
+/// An application on `SQLMachine` in a process of its own, for benchmarks.
+///
+/// It takes those requests of raft-kv that they need, and turns each write into one statement.
+package struct SQLServer: Sendable {
+  /// The help of the subcommand `serve-sql`.
+  package static let help = Help(
+    summary: "Runs one server of an application on SQLite; the subcommand state starts these.",
+    options: [
+      .init("id", "N", "The node ID."), .init("data", "DIR", "The data directory."),
+      .init("api-addr", "HOST:PORT", "The address of the HTTP API."),
+      .init("raft-addr", "HOST:PORT", "The address for peers."),
+      .init("peers", "ADDRS", "The addresses of all servers for peers."), .parent,
+    ],
+    examples: [
+      "raft-bench serve-sql --id 1 --data d --api-addr [::1]:1 --raft-addr [::1]:2 --peers [::1]:2"
+    ])
+
+  private let id: NodeID
+  private let location: ServerLocation
+  private let peers: String
+  private let parent: Int32?
+
+  /// Reads the options of ``help``.
+  package init(_ arguments: Arguments) throws(UsageError) {
+    self.id = NodeID(try arguments.number("id", in: 0...UInt64.max) ?? 1)
+    self.location = try ServerLocation(arguments)
+    self.peers = try arguments.required("peers")
+    self.parent = try arguments.number("parent", in: 1...Int32.max)
+  }
+
+  /// Runs the server until a signal arrives, and exits.
+  package func run() -> Never {
+    ProgramRun("raft-bench").perform(parent: self.parent, .stopsInOrder) { stop in
+      await LogOptions().report(of: self.id, in: self.location.data) {
+        try await self.serve(logger: $0, until: stop)
+      }
+    }
+  }
+
+  #if SQLite
+  private func serve(logger: NodeLogger, until stop: Promise<ExitCode>) async throws {
+    let server = try await RaftServer(
+      SQLMachine(in: self.location.data, logger: logger), id: self.id, at: "\(self.location.raft)",
+      in: self.location.data, peers: [self.peers]
+    ) { $0.logger = logger }
+    guard let loop = server.executor as? EventLoop else { return }
+    var settings = HTTPServer.Configuration()
+    settings.handlerExecutor = loop
+    let port = try await HTTPServer.bind(to: self.location.api, on: loop, settings) {
+      do { return .json(#"{"Ok":\#(try await Self.perform($0, at: server))}"#) } catch {
+        return .text("\(error)\n", .serviceUnavailable)
+      }
+    }
+    try await server.run {
+      Announcement(member: server.member, apiAddress: self.location.api).print()
+      _ = await stop.value()
+      await port.shutdown(within: .seconds(4))
+    }
+  }
+
+  /// Returns the result as JSON.
+  private static func perform(_ request: HTTPRequest, at server: RaftServer<SQLMachine>) async throws -> String {
+    switch request.path {
+    case "/init":
+      try await server.migrate(["CREATE TABLE kv (key TEXT PRIMARY KEY, value TEXT)"])
+    case "/write":
+      // Clients look for the leader in this way.
+      guard server.node.isLeader else { throw WriteError.notLeader(nil) }
+      let row = try JSONDocument(request.body).root["Set"]
+      try await server.execute("REPLACE INTO kv VALUES (\(row["key"].string()), \(row["value"].string()))")
+    case "/metrics":
+      let metrics = server.node.metrics
+      let (applied, snapshot) = (metrics.applied?.index ?? 0, metrics.snapshot?.index ?? 0)
+      return #"{"last_applied":{"index":\#(applied)},"snapshot":{"index":\#(snapshot)}}"#
+    case "/trigger/snapshot": server.node.triggers.buildSnapshot()
+    default: throw Failure(.usage, "no such request")
+    }
+    return "null"
+  }
+  #else
+  private func serve(logger: NodeLogger, until stop: Promise<ExitCode>) async throws {
+    throw Failure(.unusable, "this needs a build with the trait SQLite")
+  }
+  #endif
+}
