@@ -199,7 +199,7 @@ let package = Package(
       "RaftSQLite",
       on: [
         "RaftPlatform", "Raft", "RaftService", "RaftCluster", "RaftCodec", "RaftCollections",
-        "RaftFiles", "RaftConcurrency", .sqlite("CSQLite"),
+        "RaftFiles", "RaftConcurrency", "RaftJSON", .sqlite("CSQLite"),
       ]),
     // Products for tests.
     module(

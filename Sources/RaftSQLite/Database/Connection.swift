@@ -315,12 +315,13 @@ final class Connection {
     let message = String(cString: sqlite3_errmsg(self.handle))
     let verdict = self.rules?.verdict
     switch code & 0xFF {
-    case SQLITE_CONSTRAINT: return verdict ?? SQLiteError(.constraint, message)
-    case SQLITE_TOOBIG: return verdict ?? SQLiteError(.limit, message + self.lengthHint)
+    case SQLITE_CONSTRAINT: return verdict ?? SQLiteError(.constraint, message, extendedCode: code)
+    case SQLITE_TOOBIG:
+      return verdict ?? SQLiteError(.limit, message + self.lengthHint, extendedCode: code)
     case SQLITE_ERROR, SQLITE_AUTH, SQLITE_MISMATCH, SQLITE_RANGE, SQLITE_LOCKED, SQLITE_INTERRUPT,
       SQLITE_ABORT, SQLITE_SCHEMA:
       return verdict ?? self.traits.rejectionReason.map { SQLiteError(.rejected, $0) }
-        ?? SQLiteError(.invalid, message)
+        ?? SQLiteError(.invalid, message, extendedCode: code)
     case SQLITE_CORRUPT where self.rules != nil:
       self.isInDoubt = true
       return SQLiteError.contradiction

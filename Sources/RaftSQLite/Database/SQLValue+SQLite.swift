@@ -2,12 +2,18 @@
 import CSQLite
 
 extension SQLValue {
-  /// Copies a value of SQLite.
+  /// Copies a value of SQLite; a text that is not UTF-8 becomes a blob, which keeps its bytes.
   init(_ value: OpaquePointer?) {
     switch sqlite3_value_type(value) {
     case SQLITE_INTEGER: self = .integer(sqlite3_value_int64(value))
     case SQLITE_FLOAT: self = .real(sqlite3_value_double(value))
-    case SQLITE_TEXT: self = .text(String(decoding: Self.bytes(of: value), as: UTF8.self))
+    case SQLITE_TEXT:
+      let bytes = Self.bytes(of: value)
+      if let text = String(validating: bytes, as: UTF8.self) {
+        self = .text(text)
+      } else {
+        self = Self.isLenient ? .text(String(decoding: bytes, as: UTF8.self)) : .blob(Array(bytes))
+      }
     case SQLITE_BLOB: self = .blob(Array(Self.bytes(of: value)))
     default: self = .null
     }

@@ -13,6 +13,7 @@ public struct SQLiteDatabase {
   /// Runs one or more statements, and returns the result of the last one.
   @discardableResult
   public func execute(_ sql: SQL) throws -> SQLResult {
+    try sql.validate()
     var rows: [[SQLValue]] = []
     var result = try self.connection.run(sql, under: self.rules) {
       rows = []
@@ -33,6 +34,7 @@ public struct SQLiteDatabase {
   public func forEach<Row: Decodable>(
     _ sql: SQL, as type: Row.Type = Row.self, _ body: (Row) throws -> Void
   ) throws {
+    try sql.validate()
     _ = try self.connection.run(sql, under: self.rules) {
       try body(RowDecoder(columns: $0, values: $1).decode(type))
     }
@@ -64,7 +66,8 @@ public struct SQLiteDatabase {
     rules.needsKeyCheck = true
     for (number, migration) in zip(1..., migrations).dropFirst(done.count) {
       do { try self.execute(SQL(text: migration)) } catch let error as SQLiteError {
-        throw SQLiteError(error.kind, "migration \(number): \(error)")
+        throw SQLiteError(
+          error.kind, "migration \(number): \(error)", extendedCode: error.extendedCode)
       }
       _ = try self.connection.run(
         "INSERT INTO _raft_migrations VALUES (\(number), \(migration))", under: nil

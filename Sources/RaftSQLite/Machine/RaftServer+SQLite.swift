@@ -22,10 +22,21 @@ public struct SQLCommand: SQLiteCommand, Hashable {
     (self.statements, self.migrations, self.workLimit) = (statements, migrations, workLimit)
   }
 
+  /// Rejects a parameter that SQLite would change; see ``SQL/validate()``.
+  public func validate() throws {
+    for statement in self.statements { try statement.validate() }
+  }
+
   /// Runs the migrations and statements, and returns a result for each statement.
   public func apply(to database: SQLiteDatabase, in context: ApplyContext) throws -> [SQLResult] {
     if let migrations { try database.migrate(migrations) }
-    return try self.statements.map(database.execute)
+    return try self.statements.map { statement in
+      guard statement.parameters.contains(where: \.isNaN) else {
+        return try database.execute(statement)
+      }
+      // Only release 0.3.0 has let NaN into a log, where it means NULL.
+      return try SQLValue.$isLenient.withValue(true) { try database.execute(statement) }
+    }
   }
 }
 
@@ -40,7 +51,9 @@ extension RaftServer {
   public func execute<Command>(
     _ command: Command, key: String? = nil, within limit: Duration = .seconds(10)
   ) async throws -> Command.Output where Machine == SQLiteMachine<Command> {
-    try await self.write(command, key: key, within: limit).get()
+    // A write would report it as a `ClusterError`.
+    try (command as? SQLCommand)?.validate()
+    return try await self.write(command, key: key, within: limit).get()
   }
 
   /// Runs the body on this server's database, beside writes; see ``SQLiteStore/query(within:_:)``.

@@ -1,19 +1,27 @@
 #if SQLite
+import RaftJSON
+
 /// Decodes a row by the names of its columns, or its only column as a value.
 struct RowDecoder: Decoder, SingleValueDecodingContainer {
   let columns: [String]
   let values: [SQLValue]
   var codingPath: [any CodingKey] = []
   var userInfo: [CodingUserInfoKey: Any] { [:] }
+  /// Set while it is open whether the only column is a property of the value, or its JSON.
+  var usage: Usage?
+
+  final class Usage {
+    var isRead = false
+  }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
-    guard self.codingPath.isEmpty else { throw self.mismatch([String: Any].self) }
-    return KeyedDecodingContainer(Columns(row: self))
+    guard !self.codingPath.isEmpty else { return KeyedDecodingContainer(Columns(row: self)) }
+    return try self.json(for: [String: Any].self).container(keyedBy: type)
   }
 
   func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
-    guard case .blob(let bytes) = try self.value else { throw self.mismatch([UInt8].self) }
-    return Bytes(row: self, bytes: bytes)
+    if case .blob(let bytes) = try self.value { return Bytes(row: self, bytes: bytes) }
+    return try self.json(for: [Any].self).unkeyedContainer()
   }
 
   func singleValueContainer() -> any SingleValueDecodingContainer { self }
@@ -28,21 +36,60 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
       if case .text(let text) = try self.value { found = text } else { found = nil }
     } else if type == [UInt8].self {
       if case .blob(let bytes) = try self.value { found = bytes } else { found = nil }
-    } else if type == Double.self || type == Float.self {
-      found = try self.real.map { type == Float.self ? Float($0) as Any : $0 }
+    } else if type == Double.self {
+      found = try self.number(Double.self)
+    } else if type == Float.self {
+      found = try self.number(Float.self)
     } else if type == Bool.self {
-      found = try self.real.map { $0 != 0 }
+      found = try self.value.nearestReal.map { $0 != 0 }
     } else if let integer = type as? any FixedWidthInteger.Type {
       switch try self.value {
       case .integer(let number): found = integer.init(exactly: number)
+      case .real(let number) where abs(number) >= 0x1p53 && !SQLValue.isLenient:
+        throw self.mismatch(type, "a real number of this size may be a rounded integer")
       case .real(let number): found = integer.init(exactly: number)
       case .null, .text, .blob: found = nil
       }
+    } else if let known = FoundationType(type) {
+      return try self.decode(type, known)
     } else {
-      return try Value(from: self)
+      return try self.decodeParts(type)
     }
     guard let found, let value = found as? Value else { throw self.mismatch(type) }
     return value
+  }
+
+  private func decode<Value: Decodable>(_ type: Value.Type, _ known: FoundationType) throws -> Value
+  {
+    let stored = try self.value
+    var value = known.value(type, of: stored)
+    if let number = stored.nearestReal {
+      // Only a program's own conformance can say that numbers are seconds since 2001, or cents.
+      func bound(_ value: Value?) -> Double? {
+        value.flatMap { ($0 as? any SQLBindable)?.sqlValue.nearestReal }
+      }
+      if known == .date, let date = try? Value(from: self),
+        bound(date) == number || SQLValue.isLenient
+      {
+        return date
+      }
+      if let other = bound(value), other != number { value = nil }
+    }
+    guard let value else { throw self.mismatch(type, known.expectation) }
+    return value
+  }
+
+  /// Decodes properties from columns; from the JSON in the only column if that is no property.
+  private func decodeParts<Value: Decodable>(_ type: Value.Type) throws -> Value {
+    guard self.codingPath.isEmpty, self.usage == nil, self.values.count == 1,
+      self.values[0].text?.utf8.first(where: { $0 > UInt8(ascii: " ") }) == UInt8(ascii: "{")
+    else { return try Value(from: self) }
+    var row = self
+    row.usage = Usage()
+    let result = Result { try Value(from: row) }
+    guard row.usage?.isRead == false else { return try result.get() }
+    if SQLValue.isLenient, case .success(let value) = result { return value }
+    return try self.json(for: type).decode(type)
   }
 
   private var value: SQLValue {
@@ -50,24 +97,32 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
       guard self.values.count == 1 else {
         throw self.error("one column is expected, not \(self.values.count)")
       }
+      self.usage?.isRead = true
       return self.values[0]
     }
   }
 
-  private var real: Double? {
-    get throws {
-      switch try self.value {
-      case .integer(let number): Double(number)
-      case .real(let number): number
-      case .null, .text, .blob: nil
-      }
+  /// An integer only if it is exact; a real number is rounded, but not to infinity or 0.
+  private func number<Number: BinaryFloatingPoint>(_: Number.Type) throws -> Number? {
+    guard let real = try self.value.nearestReal, case let number = Number(real) else { return nil }
+    var isClose = number.isFinite == real.isFinite && number.isZero == real.isZero
+    if case .integer(let whole) = try self.value { isClose = Int64(exactly: number) == whole }
+    return isClose || SQLValue.isLenient ? number : nil
+  }
+
+  private func json(for type: Any.Type) throws -> JSONValueDecoder {
+    guard let text = try self.value.text else { throw self.mismatch(type) }
+    do throws(JSONError) {
+      return JSONValueDecoder(json: try JSON(parsing: text), codingPath: self.codingPath)
+    } catch {
+      throw self.mismatch(type, "it takes JSON; \(error)")
     }
   }
 
-  private func mismatch(_ type: Any.Type) -> DecodingError {
+  private func mismatch(_ type: Any.Type, _ hint: String? = nil) -> DecodingError {
     let found = self.values.first.map { "\($0)".prefix(60) } ?? ""
-    let reason = "the column '\(self.columns.first ?? "")' has \(found), which is no \(type)"
-    return .typeMismatch(type, .init(codingPath: self.codingPath, debugDescription: reason))
+    return .mismatch(
+      type, "the column '\(self.columns.first ?? "")' has \(found)", hint, at: self.codingPath)
   }
 
   private func error(_ reason: String) -> DecodingError {
@@ -91,6 +146,7 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
         let reason = "there is no column '\(key.stringValue)' among \(self.row.columns)"
         throw DecodingError.keyNotFound(key, .init(codingPath: [], debugDescription: reason))
       }
+      self.row.usage?.isRead = true
       return RowDecoder(
         columns: [self.row.columns[index]], values: [self.row.values[index]], codingPath: [key])
     }
@@ -143,6 +199,17 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
 
     func nestedUnkeyedContainer() throws -> any UnkeyedDecodingContainer {
       throw self.row.mismatch([Any].self)
+    }
+  }
+}
+
+extension SQLValue {
+  /// The nearest real number; `nil` for what is no number.
+  fileprivate var nearestReal: Double? {
+    switch self {
+    case .integer(let number): Double(number)
+    case .real(let number): number
+    case .null, .text, .blob: nil
     }
   }
 }

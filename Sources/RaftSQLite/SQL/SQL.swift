@@ -6,6 +6,8 @@
 /// ```swift
 /// let statement: SQL = "UPDATE seats SET owner = \(name) WHERE number = \(number)"
 /// ```
+///
+/// A value that SQLite would change, such as NaN, makes the statement fail; see ``validate()``.
 public struct SQL: Hashable, Sendable, Codable, ExpressibleByStringInterpolation {
   /// Collects the text and the parameters of a literal.
   public struct StringInterpolation: StringInterpolationProtocol {
@@ -24,6 +26,7 @@ public struct SQL: Hashable, Sendable, Codable, ExpressibleByStringInterpolation
     public mutating func appendInterpolation(_ value: some SQLBindable) {
       self.sql.text += "?"
       self.sql.parameters.append(value.sqlValue)
+      self.sql.checkParameters(from: self.sql.parameters.count - 1)
     }
 
     /// Adds a parameter, which is `NULL` for `nil`.
@@ -33,26 +36,89 @@ public struct SQL: Hashable, Sendable, Codable, ExpressibleByStringInterpolation
 
     /// Adds a parameter for each value, separated by commas, as in `IN (\(each: numbers))`.
     public mutating func appendInterpolation(each values: some Collection<some SQLBindable>) {
-      self.sql.text += values.map { _ in "?" }.joined(separator: ",")
-      self.sql.parameters += values.map(\.sqlValue)
+      self.appendList(values) { $0.appendInterpolation($1) }
+    }
+
+    /// Adds a parameter as ``SQLValue/init(encoding:)`` makes it, such as a `Date` or JSON.
+    @_disfavoredOverload
+    public mutating func appendInterpolation(_ value: some Encodable) {
+      do throws(SQLiteError) {
+        self.appendInterpolation(try SQLValue(encoding: value, allowsArray: !self.isAtList))
+      } catch {
+        self.sql.reject(parameter: self.sql.parameters.count, error.message)
+        self.appendInterpolation(SQLValue.unstorable)
+      }
+    }
+
+    /// Adds such a parameter, which is `NULL` for `nil`.
+    @_disfavoredOverload
+    public mutating func appendInterpolation(_ value: (some Encodable)?) {
+      guard let value else { return self.appendInterpolation(SQLValue.null) }
+      self.appendInterpolation(value)
+    }
+
+    /// Adds a text.
+    @_disfavoredOverload
+    public mutating func appendInterpolation(_ value: Substring) {
+      self.appendInterpolation(String(value))
+    }
+
+    /// Adds a parameter for each value as ``SQLValue/init(encoding:)`` makes it, separated by commas.
+    @_disfavoredOverload
+    public mutating func appendInterpolation(each values: some Collection<some Encodable>) {
+      self.appendList(values) { $0.appendInterpolation($1) }
     }
 
     /// Adds other SQL with its parameters.
     public mutating func appendInterpolation(_ part: SQL) {
       self.sql.text += part.text
+      if let rejection = part.rejection {
+        self.sql.reject(parameter: self.sql.parameters.count + rejection.index, rejection.reason)
+      }
       self.sql.parameters += part.parameters
     }
+
+    private mutating func appendList<Value>(
+      _ values: some Collection<Value>, _ append: (inout Self, Value) -> Void
+    ) {
+      for (index, value) in values.enumerated() {
+        if index > 0 { self.sql.text += "," }
+        append(&self, value)
+      }
+    }
+
+    /// Whether the text ends with `IN (`, where an array as JSON would silently match nothing.
+    private var isAtList: Bool {
+      let rest = self.sql.text.utf8.reversed().drop { $0 <= UInt8(ascii: " ") }
+      guard rest.first == UInt8(ascii: "(") else { return false }
+      let word = rest.dropFirst().drop { $0 <= UInt8(ascii: " ") }
+        .prefix { $0 >= UInt8(ascii: "A") }
+      return word.map { $0 | 0x20 }.elementsEqual("ni".utf8)
+    }
+  }
+
+  /// A parameter that has no exact form in SQLite.
+  private struct Rejection: Hashable {
+    let index: Int
+    let reason: String
+  }
+
+  private enum CodingKeys: CodingKey {
+    case text, parameters
   }
 
   /// The statements, separated by semicolons.
   public var text: String
   /// The values of the placeholders, in their order through all statements.
   public var parameters: [SQLValue]
+  /// The first such parameter since the SQL was created; decoded SQL has none.
+  private var rejection: Rejection?
 
   /// Creates SQL from a text that is no literal; it must not be built from untrusted input.
   public init(text: String, parameters: [SQLValue] = []) {
     self.text = text
     self.parameters = parameters
+    self.checkParameters(from: 0)
   }
 
   /// Creates SQL without parameters.
@@ -60,6 +126,38 @@ public struct SQL: Hashable, Sendable, Codable, ExpressibleByStringInterpolation
 
   /// Creates SQL whose interpolated values are its parameters.
   public init(stringInterpolation: StringInterpolation) { self = stringInterpolation.sql }
+
+  /// Throws if a parameter has no exact form in SQLite.
+  ///
+  /// Running the SQL checks this too, as does encoding it, so that it never enters a log.
+  public func validate() throws(SQLiteError) {
+    var checked = self
+    if let index = self.rejection?.index, self.parameters.dropFirst(index).first?.isNaN != true {
+      // The parameters have been replaced.
+      checked.rejection = nil
+    }
+    checked.checkParameters(from: 0)
+    guard let rejection = checked.rejection else { return }
+    throw SQLiteError(.invalid, "parameter \(rejection.index + 1): \(rejection.reason)")
+  }
+
+  /// Encodes the text and the parameters.
+  public func encode(to encoder: any Encoder) throws {
+    if self.rejection != nil { try self.validate() }
+    var parts = encoder.container(keyedBy: CodingKeys.self)
+    try parts.encode(self.text, forKey: .text)
+    try parts.encode(self.parameters, forKey: .parameters)
+  }
+
+  private mutating func checkParameters(from start: Int) {
+    guard let index = self.parameters[start...].firstIndex(where: \.isNaN), !SQLValue.isLenient
+    else { return }
+    self.reject(parameter: index, SQLValue.unstorableReason)
+  }
+
+  private mutating func reject(parameter index: Int, _ reason: String) {
+    if self.rejection == nil { self.rejection = Rejection(index: index, reason: reason) }
+  }
 }
 
 /// What SQL has returned and changed; of several statements, the last one.
@@ -75,43 +173,12 @@ public struct SQLResult: Hashable, Sendable, Codable {
 
   /// Decodes the rows: into properties with the names of the columns, or one column into a value.
   ///
+  /// A column holds its value as ``SQLValue/init(encoding:)`` writes it. One that could be misread,
+  /// such as a number for a `Date`, is an error.
+  ///
   /// - Throws: `DecodingError`.
   public func decode<Row: Decodable>(as type: Row.Type = Row.self) throws -> [Row] {
     try self.rows.map { try RowDecoder(columns: self.columns, values: $0).decode(type) }
   }
-}
-
-/// A statement or command has failed, and the database is intact.
-///
-/// A command fails in the same way on every replica, and has no effect.
-public struct SQLiteError: Error, Hashable, Sendable, Codable, CustomStringConvertible {
-  /// The kind of an error.
-  @nonexhaustive
-  public enum Kind: String, Sendable, Codable {
-    /// A constraint is violated.
-    case constraint
-    /// The SQL or its parameters are wrong, or do not fit the schema.
-    case invalid
-    /// The SQL is not allowed here, for example because replicas could differ.
-    case rejected
-    /// A limit of work, size or time is exceeded.
-    case limit
-    /// The command has thrown an error of its own.
-    case application
-  }
-
-  /// The kind of the error.
-  public let kind: Kind
-  /// What happened.
-  public let message: String
-
-  /// Creates an error, which a command can throw.
-  public init(_ kind: Kind, _ message: String) {
-    self.kind = kind
-    self.message = message
-  }
-
-  /// The message.
-  public var description: String { self.message }
 }
 #endif

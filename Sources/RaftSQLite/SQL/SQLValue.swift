@@ -13,6 +13,44 @@ public enum SQLValue: Hashable, Sendable {
   case blob([UInt8])
 }
 
+extension SQLValue {
+  /// Whether conversions change values as release 0.3.0 did, instead of rejecting them.
+  ///
+  /// A command that every replica runs must have the same effect on that release and on this one.
+  @TaskLocal static var isLenient = false
+
+  /// Stands for a value that SQLite cannot store; unlike a flag, it survives being passed on.
+  static let unstorable = SQLValue.real(.nan)
+  static let unstorableReason =
+    "SQLite cannot store NaN, or an integer beyond Int64: bind nil, a text, or Int64(bitPattern:)"
+
+  var isNaN: Bool { if case .real(let number) = self { number.isNaN } else { false } }
+
+  /// Converts a value as an interpolation does.
+  ///
+  /// A conformance to ``SQLBindable`` comes first. `Date`, `UUID`, `URL` and `Decimal` become texts,
+  /// and `Data` a blob. A type that encodes a single value becomes that, and any other JSON.
+  ///
+  /// - Throws: ``SQLiteError`` if the value would not come back the same.
+  public init(encoding value: some Encodable) throws(SQLiteError) {
+    try self.init(encoding: value, allowsArray: true)
+  }
+
+  init(encoding value: some Encodable, allowsArray: Bool) throws(SQLiteError) {
+    let encoder = ValueEncoder()
+    do {
+      try encoder.encode(value)
+      self = try encoder.scalar ?? .text(encoder.json())
+    } catch {
+      throw error as? SQLiteError ?? SQLiteError(.invalid, "\(error)")
+    }
+    guard !self.isNaN else { throw SQLiteError(.invalid, Self.unstorableReason) }
+    guard allowsArray || encoder.elements == nil else {
+      throw SQLiteError(.invalid, #"a collection is one value in JSON: write IN (\(each: values))"#)
+    }
+  }
+}
+
 extension SQLValue: Codable {
   private enum Kind: UInt8, Codable {
     case null, integer, real, text, blob
@@ -52,7 +90,8 @@ extension SQLValue: Codable {
 
 /// A type that can be a parameter of a statement.
 ///
-/// An enumeration with a raw value only has to declare the conformance.
+/// An enumeration with a raw value only has to declare the conformance. An `Encodable` type needs
+/// none, unless it is to be bound otherwise than by ``SQLValue/init(encoding:)``.
 public protocol SQLBindable {
   /// The value that is bound.
   var sqlValue: SQLValue { get }
@@ -64,8 +103,11 @@ extension SQLBindable where Self: RawRepresentable, RawValue: SQLBindable {
 }
 
 extension SQLBindable where Self: BinaryInteger {
-  /// An integer; above `Int64.max` a real number, as for a literal in SQL.
-  public var sqlValue: SQLValue { Int64(exactly: self).map { .integer($0) } ?? .real(Double(self)) }
+  /// An integer; beyond `Int64` it is NaN, which no statement accepts.
+  public var sqlValue: SQLValue {
+    if let number = Int64(exactly: self) { return .integer(number) }
+    return SQLValue.isLenient ? .real(Double(self)) : .unstorable
+  }
 }
 
 extension Int: SQLBindable {}
