@@ -1,0 +1,50 @@
+#if SQLite
+@testable import RaftSQLite
+
+/// A value with each kind of JSON.
+private indirect enum Column: Codable, Hashable {
+  case scalars(Int8, UInt64, Double, Float, Bool, String?)
+  case list([Column?])
+  case map([String: Column])
+}
+
+extension Decoder {
+  /// The texts in columns that become dates, decimals, bytes and nested values.
+  static var sql: [Decoder] {
+    let scalars = Column.scalars(-1, .max, 2.5e300, 0.1, true, "é\n")
+    let choices = [
+      Self.column(
+        "date", [0, -0.25, 8e8 + 0.1], write: DateText.text,
+        // An offset can lead beyond the years that have a text.
+        read: { DateText.seconds(of: $0).flatMap { DateText.text(of: $0) == nil ? nil : $0 } }),
+      Self.column(
+        "decimal", ["-19.99", "1e30"].compactMap(DecimalText.init),
+        write: { "\($0.isNegative ? "-" : "")0\($0.digits)e\($0.exponent)" },
+        read: { DecimalText($0).flatMap { Int16(exactly: $0.exponent) == nil ? nil : $0 } }),
+      Self.column("base64", [[], [1], [1, 2, 255]], write: Base64.text, read: Base64.bytes),
+      Self.column(
+        "json", [scalars, .list([nil, .map(["a": scalars])])],
+        write: { try? SQLValue(encoding: $0).text },
+        read: { try? RowDecoder(columns: ["c"], values: [.text($0)]).decode(Column.self) }),
+    ]
+    return [Decoder("sql-columns", oneOf: choices)]
+  }
+
+  private static func column<Value: Equatable>(
+    _ name: String, _ values: [Value], write: @escaping (Value) -> String?,
+    read: @escaping (String) -> Value?
+  ) -> Decoder {
+    Decoder(
+      name, values, write: { Array((write($0) ?? "").utf8) },
+      read: { bytes in
+        guard let value = read(String(decoding: bytes, as: UTF8.self)) else { throw Rejected() }
+        return value
+      })
+  }
+}
+#else
+extension Decoder {
+  /// There are none without the trait `SQLite`.
+  static var sql: [Decoder] { [] }
+}
+#endif
