@@ -152,7 +152,7 @@ struct TypeTests {
   }
 
   @Test("A column that could be misread is rejected")
-  func rejectedColumns() throws {
+  func rejectedColumns() async throws {
     for number in [SQLValue.integer(1_800_000_000), .real(2_461_000.5), .text("1800000000")] {
       #expect(self.rejects(number, as: Date.self)?.contains("unixepoch") == true)
     }
@@ -175,8 +175,8 @@ struct TypeTests {
       #expect(self.rejects(.text(text), as: [Int].self) != nil, "\(text)")
     }
     #expect(self.rejects(.text("[1e-999]"), as: [Double].self) != nil)
-    let latin = try Replica().run("SELECT CAST(x'E9' AS TEXT)")
-    #expect(latin.rows == [[.blob([0xE9])]])
+    let latin = try await Replica().query("SELECT CAST(x'E9' AS TEXT)", as: SQLValue.self)
+    #expect(latin == [.blob([0xE9])])
     #expect(try decoded(.real(0.1), as: Float.self) == 0.1)
     #expect(try decoded(.real(19.99), as: Decimal.self) == Decimal(string: "19.99"))
     #expect(try decoded(.integer(.min), as: Decimal.self) == Decimal(Int64.min))
