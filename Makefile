@@ -40,6 +40,7 @@ space := $() $()
 # These have the traits whose libraries are installed, unless the variable names others, or none.
 WITH_TRAITS := verify older-releases build released test examples interface upgrade $(PARTS)
 $(WITH_TRAITS): export SWIFT_RAFT_TRAITS ?= $(shell .ci/installed-traits)
+fuzz fuzz-smoke: export SWIFT_RAFT_TRAITS ?= $(findstring SQLite,$(shell .ci/installed-traits))
 
 # Commands for .ci/together. The upgrades use different ports; the other two use the same.
 UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade, \

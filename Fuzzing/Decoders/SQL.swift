@@ -1,4 +1,5 @@
 #if SQLite
+import Raft
 @testable import RaftSQLite
 
 /// A value with each kind of JSON.
@@ -27,7 +28,25 @@ extension Decoder {
         write: { try? SQLValue(encoding: $0).text },
         read: { try? RowDecoder(columns: ["c"], values: [.text($0)]).decode(Column.self) }),
     ]
-    return [Decoder("sql-columns", oneOf: choices)]
+    return [Decoder("sql-columns", oneOf: choices), Self.effects]
+  }
+
+  /// Only a leader writes the parts of effects, so the bytes stay as they are.
+  private static var effects: Decoder {
+    let page = Page()
+    var records: [UInt8] = []
+    page.setHasLog(true)
+    EffectPart.appendRecord(of: 1, from: Page(), to: page, isRequired: true, to: &records)
+    let end = EffectPart.End(
+      checksumBefore: 1, state: PageState(pageCount: 4, statePage: 2, checksum: 3))
+    let parts = [
+      EffectPart.bytes([.base, .seal], number: 0),
+      EffectPart.bytes(.schema, number: 1, end: end, records: records),
+    ]
+    return Decoder("sql-effects", parts, write: { $0 }) { bytes in
+      try EffectPart(PayloadReader(bytes)).forEachPage(using: page, load: { _ in }, store: { _ in })
+      return bytes
+    }
   }
 
   private static func column<Value: Equatable>(

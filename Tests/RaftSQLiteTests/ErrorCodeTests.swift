@@ -12,6 +12,7 @@ struct ErrorCodeTests {
       CREATE TABLE p (id INTEGER PRIMARY KEY); INSERT INTO p VALUES (1);
       CREATE TABLE u (mail UNIQUE NOT NULL, p REFERENCES p ON DELETE RESTRICT, age CHECK (age > 0));
       CREATE TRIGGER t BEFORE DELETE ON u BEGIN SELECT RAISE(ABORT, 'kept'); END;
+      CREATE TABLE d (p REFERENCES p DEFERRABLE INITIALLY DEFERRED);
       INSERT INTO u VALUES ('a', 1, 1)
       """)
     let cases: [(SQL, Int32, SQLiteError.Constraint?)] = [
@@ -21,6 +22,7 @@ struct ErrorCodeTests {
       ("INSERT INTO u VALUES ('b', 9, 1)", 787, .foreignKey), ("DELETE FROM p", 1811, .foreignKey),
       ("INSERT INTO u VALUES (NULL, 1, 1)", 1299, .notNull), ("DELETE FROM u", 1811, .trigger),
       ("INSERT INTO u VALUES ('b', 1, 0)", 275, .check), ("SELEKT", 1, nil),
+      ("INSERT INTO d VALUES (9)", 787, .foreignKey),
     ]
     for (sql, code, constraint) in cases {
       let error = try replica.error(sql)

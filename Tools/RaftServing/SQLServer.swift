@@ -70,7 +70,9 @@ package struct SQLServer: Sendable {
   }
 
   /// Returns the result as JSON.
-  private static func perform(_ request: HTTPRequest, at server: RaftServer<SQLMachine>) async throws -> String {
+  private static func perform(_ request: HTTPRequest, at server: RaftServer<SQLMachine>)
+    async throws -> String
+  {
     switch request.path {
     case "/init":
       try await server.migrate(["CREATE TABLE kv (key TEXT PRIMARY KEY, value TEXT)"])
@@ -78,7 +80,8 @@ package struct SQLServer: Sendable {
       // Clients look for the leader in this way.
       guard server.node.isLeader else { throw WriteError.notLeader(nil) }
       let row = try JSONDocument(request.body).root["Set"]
-      try await server.execute("REPLACE INTO kv VALUES (\(row["key"].string()), \(row["value"].string()))")
+      try await server.execute(
+        "REPLACE INTO kv VALUES (\(row["key"].string()), \(row["value"].string()))")
     case "/metrics":
       let metrics = server.node.metrics
       let (applied, snapshot) = (metrics.applied?.index ?? 0, metrics.snapshot?.index ?? 0)

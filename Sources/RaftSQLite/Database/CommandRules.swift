@@ -171,8 +171,7 @@ final class CommandRules: WritingRules {
     if self.connection.isInDoubt { self.verdict = self.verdict ?? .contradiction }
     // ROLLBACK as the resolution of a conflict; further statements would run outside of a transaction.
     if !self.connection.isInTransaction, self.verdict == nil {
-      self.verdict = SQLiteError(
-        .constraint, String(cString: sqlite3_errmsg(self.connection.handle)))
+      self.verdict = self.connection.rollbackError
     }
   }
 

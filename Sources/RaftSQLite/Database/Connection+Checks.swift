@@ -25,7 +25,7 @@ extension Connection {
     if rules.needsKeyCheck {
       do {
         _ = try self.run("PRAGMA foreign_key_check", under: nil) { _, row in
-          throw SQLiteError(.constraint, "FOREIGN KEY constraint failed in \(row[0].text ?? "")")
+          throw SQLiteError.foreignKey(" in \(row[0].text ?? "")")
         }
       } catch {
         if let failure = self.failure { throw failure }
@@ -56,6 +56,14 @@ extension Connection {
       }
     }
     return sqlite3_strnicmp(text, "vacuum", 6) == 0
+  }
+}
+
+extension SQLiteError {
+  /// The error that SQLite gives for a violated foreign key.
+  static func foreignKey(_ detail: String = "") -> SQLiteError {
+    let code = SQLITE_CONSTRAINT | 3 << 8
+    return SQLiteError(.constraint, "FOREIGN KEY constraint failed" + detail, extendedCode: code)
   }
 }
 #endif

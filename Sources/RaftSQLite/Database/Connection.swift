@@ -305,7 +305,7 @@ final class Connection {
   var rollbackError: SQLiteError {
     let code = sqlite3_extended_errcode(self.handle)
     let kind: SQLiteError.Kind = code & 0xFF == SQLITE_CONSTRAINT ? .constraint : .limit
-    return SQLiteError(kind, String(cString: sqlite3_errmsg(self.handle)))
+    return SQLiteError(kind, String(cString: sqlite3_errmsg(self.handle)), extendedCode: code)
   }
 
   /// Says why the running statement is about to fail.

@@ -72,7 +72,9 @@ struct SQLExtensions: Sendable {
         { call, count, values in
           let function: Box<SQLFunction> = unretained(sqlite3_user_data(call))
           do {
-            try function.value.body((0..<Int(count)).map { SQLValue(values?[$0]) }).give(to: call)
+            let result = try function.value.body((0..<Int(count)).map { SQLValue(values?[$0]) })
+            guard !result.isNaN else { throw SQLiteError(.invalid, SQLValue.unstorableReason) }
+            result.give(to: call)
           } catch {
             sqlite3_result_error(call, "\(function.value.name)(): \(error)", -1)
           }

@@ -159,7 +159,9 @@ final class Writer {
     try self.begin()
     try self.connection.runInternal("SAVEPOINT command")
     rules.begin(context, workLimit: workLimit)
-    var result = Result { try body(SQLiteDatabase(connection: self.connection, rules: rules)) }
+    let database = SQLiteDatabase(connection: self.connection, rules: rules)
+    // Old entries, and replicas of release 0.3.0, convert values as that release did.
+    var result = Result { try SQLValue.$isLenient.withValue(true) { try body(database) } }
       .mapError { $0 as? SQLiteError ?? SQLiteError(.application, "\($0)") }
     if let failure = self.connection.failure { throw failure }
     if let verdict = rules.verdict { result = .failure(verdict) }
@@ -207,7 +209,7 @@ final class Writer {
     var (violations, unused) = (Int32(0), Int32(0))
     sqlite3_db_status(self.connection.handle, SQLITE_DBSTATUS_DEFERRED_FKS, &violations, &unused, 0)
     // SQLite would find it only at the end of the batch.
-    guard violations == 0 else { return SQLiteError(.constraint, "FOREIGN KEY constraint failed") }
+    guard violations == 0 else { return .foreignKey() }
     // A later command that ends such a violation would make SQLite's count negative for the batch.
     return try self.connection.violation(after: rules)
   }

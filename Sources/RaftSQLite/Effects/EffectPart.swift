@@ -1,8 +1,8 @@
 #if SQLite
-package import Raft
+import Raft
 
 /// One entry's share of an effect: changed bytes of pages; FORMATS.md has the layout.
-package struct EffectPart {
+struct EffectPart {
   struct Flags: OptionSet {
     /// The part completes its effect, and has an ``End``.
     static let last = Flags(rawValue: 1)
@@ -30,7 +30,7 @@ package struct EffectPart {
   let end: End?
   private let records: PayloadReader
 
-  package init(_ bytes: PayloadReader) throws {
+  init(_ bytes: PayloadReader) throws {
     var reader = bytes
     guard try reader.read(UInt8.self) == Self.version, case let flags = try reader.read(UInt8.self),
       flags < 16
@@ -126,13 +126,6 @@ package struct EffectPart {
         try store(number)
       }
     }
-  }
-
-  /// Reads all records, and returns their number.
-  package func countPages() throws -> Int {
-    var count = 0
-    try self.forEachPage(using: Page(), load: { _ in }, store: { _ in count += 1 })
-    return count
   }
 }
 #endif

@@ -27,7 +27,9 @@ enum ServerSystem: String, CaseIterable, Sendable {
     case _ where options.servesSQL:
       var words = location.serve(try CurrentExecutable.path(), id: id)
       words[1] = "serve-sql"
-      return words + ["--peers", peers.prefix(options.servers).map { "\($0)" }.joined(separator: ",")]
+      return words + [
+        "--peers", peers.prefix(options.servers).map { "\($0)" }.joined(separator: ","),
+      ]
     case .raftKV, .encrypted, .sessions, .followers:
       let security =
         self == .encrypted

@@ -126,7 +126,9 @@ struct FinalCheck: Sendable {
     for server in cluster.servers {
       let replicas = server.data + "/groups/snapshots"
       let names = (try? SystemFileSystem().names(in: replicas)) ?? []
-      for directory in cluster.launch.groups == nil ? [server.data] : names.map({ "\(replicas)/\($0)" }) {
+      for directory in cluster.launch.groups == nil
+        ? [server.data] : names.map({ "\(replicas)/\($0)" })
+      {
         let path = directory + "/state.sqlite"
         let child = try? await ChildProcess.start(
           SystemTool.path(of: "sqlite3") ?? "",
