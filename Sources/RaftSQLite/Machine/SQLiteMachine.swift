@@ -3,7 +3,7 @@ import CSQLite
 public import Raft
 import RaftConcurrency
 
-/// A command of a ``SQLiteMachine``: one transaction, which every replica runs.
+/// A command of a ``SQLiteMachine``: one transaction.
 public protocol SQLiteCommand: Codable, Sendable {
   /// What the command returns.
   associatedtype Output: Codable & Sendable
@@ -26,17 +26,19 @@ public protocol SQLiteCommand: Codable, Sendable {
 
   /// How much work the command may do; 100 million by default, which takes a few seconds.
   ///
-  /// An instruction of SQLite counts 1, as does a byte that is written, and a byte that is returned 4.
-  /// Like the effect, it must not change for commands that are in a log.
+  /// An instruction of SQLite counts 1, as do a byte of a temporary file and four of a new page. A byte
+  /// that is returned counts 4. Where every replica runs the command, each byte of a new row counts 1,
+  /// and the limit must not change for commands that are in a log.
   var workLimit: Int { get }
 
   /// Checks the command before it enters the log; the default accepts it.
   func validate() throws
 
-  /// Reads and changes the database; it must depend on nothing else, and change nothing else.
+  /// Reads and changes the database, and nothing else.
   ///
   /// It may run more than once. If it throws, it has no effect, and the writer gets the error as a
-  /// ``SQLiteError``.
+  /// ``SQLiteError``. Under a `RaftServer` only the leader runs it; wherever every replica does, it must
+  /// depend only on the database and the context.
   func apply(to database: SQLiteDatabase, in context: ApplyContext) throws -> Output
 }
 
@@ -108,7 +110,7 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
 
   /// The database.
   public var durableStore: (any DurableStore)? { self.store }
-  /// The sum of a hash for each row that commands have ever changed.
+  /// A checksum of the pages; while every replica runs the commands, of the rows that they have changed.
   public var digest: UInt64? { self.store.digest }
   /// The version of the commands.
   public static var version: Int { Command.version }

@@ -1,7 +1,7 @@
 #if SQLite
 /// A statement or command has failed, and the database is intact.
 ///
-/// A command fails in the same way on every replica, and has no effect.
+/// A command that fails has no effect.
 public struct SQLiteError: Error, Hashable, Sendable, Codable, CustomStringConvertible {
   /// The kind of an error.
   @nonexhaustive
