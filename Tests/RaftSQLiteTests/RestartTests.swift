@@ -6,6 +6,22 @@ import Testing
 
 @Suite("Restarts on SQLite", .realTime, .timeLimit(.minutes(5)))
 struct RestartTests {
+  @Test("A server that has stopped releases its database")
+  func release() async throws {
+    try await BackupSite.with { site in
+      weak var store: SQLiteStore?
+      do {
+        let machine = SQLMachine(in: site.directory("a"), logger: site.logger)
+        let server = try await site.start(machine, in: "a").server
+        store = machine.store
+        try await server.execute("CREATE TABLE t (x)", key: "key", within: BackupSite.limit)
+        #expect(try await server.query("SELECT count(*) FROM t", within: BackupSite.limit) == [0])
+        await site.stopAll()
+      }
+      try await BackupSite.until { store == nil }
+    }
+  }
+
   @Test("A start without a leader keeps the responses of the last batch")
   func withoutLeader() async throws {
     try await BackupSite.with { site in

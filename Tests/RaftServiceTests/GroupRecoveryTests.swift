@@ -141,6 +141,43 @@ struct GroupRecoveryTests {
     }
   }
 
+  @Test("A host that a recovery left behind is not ready, although its own groups work")
+  func leftBehind() async throws {
+    try await HostGroup.with { hosts in
+      try await hosts[1].createGroup("a", on: [2], within: Self.limit)
+      try await hosts.write(1, to: "a", at: 2)
+      for id in [1, 3] { try await hosts.stop(id) }
+      let store = try await FileStore.open(directory: "\(hosts.directory)/1/directory", node: 1)
+      let recovery = try await UnsafeRecovery.examine(
+        1, logStore: store.log, snapshotStore: store.snapshots)
+      try await recovery.perform(
+        acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "Ann")
+      try await hosts.start(1)
+      try await PeerGroup.until { try await hosts[2].readiness.description.contains("left behind") }
+    }
+  }
+
+  @Test("A removed host that returns with its groups alone names the remedy, and stays no member")
+  func removedHost() async throws {
+    try await HostGroup.with(4) { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 4], within: Self.limit)
+      try await hosts.write(1, to: "a", at: 4)
+      try await hosts.stop(4)
+      try await hosts[1].moveGroup("a", to: [1, 2, 3], within: Self.limit)
+      try await PeerGroup.until { (try? await hosts[1].removeServer(4)) != nil }
+      try SystemFileSystem().removeAll("\(hosts.directory)/4/directory")
+      try await hosts.start(4)
+      try await PeerGroup.until {
+        try hosts[4].liveness.description.contains("move its whole directory aside")
+      }
+      try await PeerGroup.until { try hosts[1].registry.node.member(4) == nil }
+      await #expect(throws: StorageError.self) { try await hosts.stop(4) }
+      try SystemFileSystem().removeAll("\(hosts.directory)/4")
+      try await hosts.start(4)
+      try await hosts.untilWellAndQuiescent()
+    }
+  }
+
   @Test(
     "Corrupt replicas stay without a majority, and both remedies work", arguments: [true, false])
   func corruptMajority(recovers: Bool) async throws {

@@ -80,6 +80,23 @@ struct IdentityTests {
     }
   }
 
+  @Test("The copy of a single server without peers grows apart from the original")
+  func copyGrownByOperator() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      let first = try await group.start(0, id: 1)
+      _ = try await first.bootstrap(with: [first.member])
+      try await first.write(1, within: Self.limit)
+      try await group.stop(0)
+      try Self.copy(0, to: 3, in: group)
+      let (original, copy) = try await (group.start(0, id: 1), group.start(3, id: 1))
+      try await PeerGroup.until { copy.node.member(1)?.address == group.addresses[3] }
+      let newcomer = try await group.start(4, id: 2)
+      try await copy.node.addVoter(newcomer.member, within: Self.limit)
+      #expect(try await newcomer.write(2, within: Self.limit) == 2)
+      #expect(try await original.read(within: Self.limit) { $0.numbers } == [1])
+    }
+  }
+
   @Test(
     "A newcomer waits while the original or a stranger has its leader's address, until that is joined",
     arguments: [true, false])
@@ -91,8 +108,12 @@ struct IdentityTests {
       try await group.stop(0)
       try Self.copy(0, to: 3, in: group)
       if !isCopy { try SystemFileSystem().removeAll("\(group.directory)/0") }
-      // Without peers, a server that has moved does not announce its new address.
       let moved = try await group.start(3, id: 1)
+      // Earlier releases keep the former address.
+      try await PeerGroup.until { moved.node.member(1)?.address == group.addresses[3] }
+      var former = try #require(moved.node.member(1))
+      former.address = group.addresses[0]
+      try await moved.node.changeMembership(.updateMembers([former]))
       let other = try await group.start(0) { $0.peers = [group.addresses[0]] }
       try await other.waitUntilReady(within: Self.limit)
 
@@ -266,13 +287,15 @@ struct IdentityTests {
     }
   }
 
-  @Test("A server that a recovery left behind says so, and rejoins with an empty directory")
-  func returnsAfterRecovery() async throws {
+  @Test(
+    "A server that a recovery left behind says so, and rejoins with an empty directory",
+    arguments: [true, false])
+  func returnsAfterRecovery(hasPeers: Bool) async throws {
     try await PeerGroup.with { group in
       for index in 0...2 { try await group.stop(index) }
       try await Self.recoverFirst(in: group)
       try await group.start(0).write(1, within: Self.limit)
-      try await group.start(1)
+      try await group.start(1, id: hasPeers ? nil : 2)
       try await group.expect(1, isNotReady: "left behind")
       try await group.stop(1, losingDisk: true)
       #expect(try await group.start(1).write(2, within: Self.limit) == 2)

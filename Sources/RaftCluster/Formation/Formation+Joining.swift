@@ -39,9 +39,40 @@ extension Formation {
   ///
   /// Its data may be a copy, and servers that join it must not contact the original's address.
   func movedSoleMember(of membership: Membership) -> Member? {
+    guard self.identity.peers.contains(self.member.address.lowercased()) else { return nil }
+    return self.soleMemberAtPresentAddress(in: membership)
+  }
+
+  /// Whether the server is the only member and has another address, although no peer list confirms it.
+  var mayHaveMovedAlone: Bool {
+    guard self.identity.address != nil,
+      let membership = self.node.metrics.effectiveMembership.membership
+    else { return false }
+    return self.soleMemberAtPresentAddress(in: membership) != nil
+  }
+
+  /// Stores the present address of the only member, unless the stored one still leads to this server.
+  ///
+  /// An operator may add members in any way, and they would send their writes to the stored address.
+  func updateAddress() async {
+    guard let membership = self.node.metrics.effectiveMembership.membership,
+      let stored = membership.member(self.node.id),
+      let moved = self.soleMemberAtPresentAddress(in: membership)
+    else { return }
+    while !Task.isCancelled, self.node.member(stored.id)?.address == stored.address {
+      if self.node.isLeader, let own = await self.discoveryMessage() {
+        let found = try? await self.probePeers([stored.address], own)[0].result.get().member
+        guard found?.address != moved.address else { return }
+        if (try? await self.node.changeMembership(.updateMembers([moved]))) != nil { return }
+      }
+      await self.node.clock.sleep(for: .milliseconds(20))
+    }
+  }
+
+  private func soleMemberAtPresentAddress(in membership: Membership) -> Member? {
     let address = self.member.address
-    guard self.identity.peers.contains(address.lowercased()), membership.members.count == 1,
-      var member = membership.member(self.node.id), member.address != address
+    guard membership.members.count == 1, var member = membership.member(self.node.id),
+      self.identity.located(member).address != address
     else { return nil }
     // The metadata has the addresses for clients. A cluster takes a name only from all its members.
     let metadata = self.member.metadata.filter { $0.key != Member.clusterNameKey }

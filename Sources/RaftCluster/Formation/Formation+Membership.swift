@@ -71,7 +71,13 @@ extension Formation {
             group.addTask {
               var message = own
               message.recipient = member
-              _ = await self.probePeers([member.address], message)
+              let response = try? await self.probePeers([member.address], message)[0].result.get()
+              // With peers, ``watch(_:)`` finds this too.
+              if self.identity.peers.isEmpty, own.leader == nil, let response,
+                response.hasLeftBehind(own)
+              {
+                self.report(.leftBehind(by: response.member))
+              }
               pending.withLock { $0[member.id] = nil }
             }
           }

@@ -129,6 +129,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       }
       group.addTask { await self.announce() }
       if self.hold != nil { group.addTask { await self.reportHold() } }
+      if self.mayHaveMovedAlone { group.addTask { await self.updateAddress() } }
       if let name = self.identity.name { group.addTask { await self.recordName(name) } }
       if self.peers.isEmpty {
         await self.completeBootstraps(self.deferrals, pausing: Self.pause)

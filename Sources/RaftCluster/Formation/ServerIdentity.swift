@@ -7,7 +7,7 @@ package struct ServerIdentity: Sendable {
   /// Sorted, and in lower case.
   let peers: [String]
   /// `nil` if the system chooses the port, so that the address says nothing about the server.
-  private let address: String?
+  let address: String?
   private let relocation: Relocation?
 
   package init(

@@ -206,12 +206,12 @@ final class Readers: Sendable {
     }
   }
 
-  /// Pauses, and closes the connections.
+  /// Pauses, closes the connections, and ends their threads.
   func disconnect() {
     self.state.withLock { $0.isPaused = true }
     self.interrupt()
     _ = self.awaitIdle(atMost: nil)
-    self.state.withLock { for reader in $0.idle { reader.connection = nil } }
+    for reader in self.state.withLock({ exchange(&$0.idle, with: []) }) { reader.connection = nil }
   }
 
   /// Fails all present and future queries; `nil` admits them again.

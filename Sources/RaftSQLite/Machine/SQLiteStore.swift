@@ -149,6 +149,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       try !$0.isInTransaction && $0.copyLog(SQLITE_CHECKPOINT_TRUNCATE)
     }
     self.disconnect()
+    // The handler holds the node, which holds this store.
+    self.health.withLock { $0.handler = nil }
   }
 
   // MARK: Failures

@@ -173,7 +173,13 @@ extension RaftHost {
           // Following this directory would delete all replicas.
           let reason =
             "the cluster does not know the groups of this server: they belong to another one"
-          self.failure.fulfill(StorageError(.foreign, "\(reason), or the server was removed"))
+          let remedy = "to add it as a new server, move its whole directory aside"
+          // It has just joined, and would stay behind as a voter that is down.
+          if registry.store(of: id) == nil, self.registry.node.identity?.wasMember == false {
+            try? await self.registry.removeMember(id)
+          }
+          self.failure.fulfill(
+            StorageError(.foreign, "\(reason), or the server was removed; \(remedy)"))
           return false
         }
         _ = try? await self.registry.write(.register(id, store: store.rawValue))
@@ -332,6 +338,7 @@ extension RaftHost {
     }
     await replica.stop()
     guard (try? await self.store.remove(replica.log)) != nil else { return }
+    self.logger.log(.info, "replica deleted", ["group": replica.log.identity?.name ?? ""])
     self.heartbeats.note(replica.log.group, hasFailed: false)
     self.replicas.withLock { table in
       table.all[replica.log.group] = nil

@@ -110,7 +110,7 @@ extension RaftHost {
     do { group = try await self.lookUp(name, within: limit) } catch {
       guard error.kind == .unavailable else { throw error }
       throw ClusterError(
-        .unavailable, "the directory needs its majority, or a recovery, first: \(error.message)")
+        .unavailable, "the registry needs its majority, or a recovery, first: \(error.message)")
     }
     let assignments = group.assignments + group.leaving
     let reports = await self.reports(of: assignments, in: group.number)
