@@ -42,6 +42,8 @@ package struct EffectEntry: Hashable, Sendable {
   package var number: UInt64
   /// The number of the entry that must be the last applied one; 0 if the leader had applied all earlier ones.
   package var previous: UInt64
+  /// The time that the last command so far was given; the log's own time may be earlier.
+  package var time = Timestamp.epoch
   /// A part of the machine's effect, or nothing.
   package var part: [UInt8] = []
   /// The responses of the writes, one after another; they may begin in earlier entries of the chain.
@@ -66,6 +68,7 @@ package struct EffectEntry: Hashable, Sendable {
     else { throw unknown }
     guard !reader.isAtEnd else { return nil }
     try self.init(number: reader.read(), previous: reader.read())
+    self.time = Timestamp(nanoseconds: try reader.read())
     self.part = try reader.read(count: Int(reader.read(UInt32.self)))
     self.responses = try reader.read(count: Int(reader.read(UInt32.self)))
     while !reader.isAtEnd {
@@ -89,6 +92,7 @@ package struct EffectEntry: Hashable, Sendable {
     writer.write(Self.placeholder)
     writer.write(self.number)
     writer.write(self.previous)
+    writer.write(self.time.nanoseconds)
     for content in [self.part, self.responses] {
       writer.write(UInt32(content.count))
       writer.write(content)

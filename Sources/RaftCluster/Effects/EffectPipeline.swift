@@ -84,7 +84,9 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
       let outcome = try await node.append {
         sequencer.prepare(after: $0, as: node.metrics.leadership, at: node.clusterTime)
       }
-      guard let (proposal, result) = outcome, proposal.finish(with: result) else { return }
+      guard let (proposal, result) = outcome, proposal.finish(with: result, self.queue) else {
+        return
+      }
       self.wake()
     } catch {
       self.close()

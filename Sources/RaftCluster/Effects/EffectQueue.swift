@@ -38,9 +38,13 @@ package struct EffectJob: Sendable {
 
 /// Jobs that share one effect; each gets its result once, from whichever thread knows it first.
 final class JobGroup: Sendable {
+  /// Whether it never had jobs, because its entries only prepare for those that wait.
+  let isPreparatory: Bool
   private let jobs: Guarded<[(job: EffectJob, responses: [[UInt8]])]>
 
-  init(_ jobs: [(job: EffectJob, responses: [[UInt8]])] = []) { self.jobs = Guarded(jobs) }
+  init(_ jobs: [(job: EffectJob, responses: [[UInt8]])] = []) {
+    (self.isPreparatory, self.jobs) = (jobs.isEmpty, Guarded(jobs))
+  }
 
   func complete(with result: Result<LogID, WriteError>) {
     for (job, responses) in self.jobs.withLock({ exchange(&$0, with: []) }) {
@@ -59,6 +63,8 @@ final class EffectQueue: Sendable {
     var byteCount = 0
     /// The jobs whose effect is only partly proposed, so that no task may be waiting for it.
     var unfinished: JobGroup?
+    /// The jobs whose entries were skipped, and that are not put back yet.
+    var skipped: [JobGroup] = []
     var isTurnRequested = false
     var closed: WriteError?
   }
@@ -95,6 +101,7 @@ final class EffectQueue: Sendable {
   /// Puts jobs back in front of the others.
   func putBack(_ jobs: [EffectJob]) {
     let closed = self.state.withLock { state in
+      state.skipped = []
       guard state.closed == nil, !jobs.isEmpty else { return state.closed }
       let others = exchange(&state.jobs, with: Deque())
       for job in jobs + others { state.jobs.append(job) }
@@ -112,6 +119,14 @@ final class EffectQueue: Sendable {
     if isClosed { group?.complete(with: .failure(.outcomeUnknown)) }
   }
 
+  func noteSkipped(_ group: JobGroup) {
+    let closed = self.state.withLock { state in
+      state.skipped.append(group)
+      return state.closed
+    }
+    if closed != nil { group.complete(with: .failure(.outcomeUnknown)) }
+  }
+
   /// Returns `false` if a turn of the sequencer is requested already, and has not begun.
   func requestTurn() -> Bool {
     self.state.withLock { $0.closed == nil && !exchange(&$0.isTurnRequested, with: true) }
@@ -119,18 +134,20 @@ final class EffectQueue: Sendable {
 
   func beginTurn() { self.state.withLock { $0.isTurnRequested = false } }
 
-  /// Fails the jobs that wait.
+  /// Fails the jobs that wait, none of which has had an effect.
   func rejectAll(_ error: WriteError) {
+    let error = error == .outcomeUnknown ? .noQuorum : error
     while let job = self.take(if: { _ in true }) { job.complete(.failure(error)) }
   }
 
   /// Fails all present and future jobs.
   func close(_ error: WriteError) {
-    let (jobs, unfinished) = self.state.withLock { state in
+    let (jobs, groups) = self.state.withLock { state in
       state.closed = state.closed ?? error
-      return (exchange(&state.jobs, with: Deque()), state.unfinished.take())
+      let groups = exchange(&state.skipped, with: []) + [state.unfinished.take()].compactMap { $0 }
+      return (exchange(&state.jobs, with: Deque()), groups)
     }
     for job in jobs { job.complete(.failure(error)) }
-    unfinished?.complete(with: .failure(.outcomeUnknown))
+    for group in groups { group.complete(with: .failure(.outcomeUnknown)) }
   }
 }

@@ -11,25 +11,26 @@ import Synchronization
 final class EffectSequencer: @unchecked Sendable {
   /// Entries that were proposed together.
   final class Proposal: Sendable {
-    /// The number of its ``EffectEntry``; `nil` if it has the commands themselves.
+    /// The number of its ``EffectEntry``; 0 for a barrier, `nil` if it has the commands themselves.
     let number: UInt64?
     let group: JobGroup
     /// Whether it completes the effect of its group.
     let isLast: Bool
-    let size: (entries: Int, bytes: Int)
+    let byteCount: Int
     let isApplied = Atomic(false)
     /// Set when it is known to have had no effect here: with the reason, unless it was skipped.
     let failure = Guarded<WriteError??>(nil)
 
     init(_ entries: [[UInt8]], number: UInt64?, _ group: JobGroup, isLast: Bool) {
       (self.number, self.group, self.isLast) = (number, group, isLast)
-      self.size = (entries.count, entries.reduce(0) { $0 + $1.count })
+      self.byteCount = entries.reduce(0) { $0 + $1.count }
     }
 
     var hasFailed: Bool { self.failure.withLock { $0 != nil } }
+    var error: WriteError? { self.failure.withLock { $0 ?? nil } }
 
     /// Takes the node's result; returns whether the sequencer has to learn of it.
-    func finish(with result: Result<LogID, WriteError>) -> Bool {
+    func finish(with result: Result<LogID, WriteError>, _ queue: EffectQueue) -> Bool {
       guard !self.isApplied.load(ordering: .acquiring) else { return false }
       guard self.number != nil else {
         self.group.complete(with: result)
@@ -39,6 +40,8 @@ final class EffectSequencer: @unchecked Sendable {
       if case .failure(let reason) = result {
         error = reason
         self.group.complete(with: result)
+      } else if !self.group.isPreparatory {
+        queue.noteSkipped(self.group)
       }
       self.failure.withLock { $0 = .some(error) }
       return true
@@ -67,7 +70,13 @@ final class EffectSequencer: @unchecked Sendable {
   private var inFlight = Deque<Proposal>()
   /// The number of the last one; 0 if the next one begins a chain.
   private var lastNumber: UInt64 = 0
+  /// The lowest index that the entry after them can get.
+  private var nextIndex: LogIndex = 0
   private var remainder: Remainder?
+  /// The leadership whose log may have effects that are neither applied nor in flight.
+  private var inDoubt: LeaderID?
+  /// A placeholder in flight; once it is applied, so is the log before it.
+  private var barrier: Proposal?
   /// Whether nothing may be computed until all proposals are applied.
   private var isDraining = false
   /// No copy of the base begins before this time, since the last one has failed.
@@ -107,6 +116,7 @@ final class EffectSequencer: @unchecked Sendable {
   private func reset() -> [JobGroup] {
     let groups = self.inFlight.map(\.group) + [self.remainder?.group].compactMap { $0 }
     (self.inFlight, self.lastNumber, self.remainder, self.isDraining) = (Deque(), 0, nil, false)
+    self.nextIndex = 0
     self.queue.noteUnfinished(nil)
     self.evaluator.forget(through: .max)
     self.store.discardPending()
@@ -126,15 +136,18 @@ final class EffectSequencer: @unchecked Sendable {
   {
     self.queue.beginTurn()
     guard self.recoverFromFailure(), self.rejectMisplacedJobs(leadership), let leadership,
-      // Until then, entries of earlier leaders may still change the state.
-      let applied, applied.logID.leader == leadership
+      self.finishBarrier(), let applied
     else { return nil }
+    // Until then, entries that are not pending here may still change the state.
+    guard applied.logID.leader == leadership, self.inDoubt != leadership else {
+      return self.proposeBarrier(as: leadership)
+    }
     self.leadership = leadership
     self.isDraining = self.isDraining && !self.inFlight.isEmpty
     guard !self.isDraining else { return nil }
     if self.inFlight.isEmpty, self.remainder == nil { self.lastNumber = 0 }
-    // The entries in flight precede the next one, and others may.
-    let index = self.inFlight.reduce(applied.logID.index.next) { $0 + $1.size.entries }
+    // Only a lower bound, since other entries may come between those of the chain.
+    let index = max(applied.logID.index.next, self.nextIndex)
     let context = ApplyContext(
       logID: LogID(leader: leadership, index: index),
       timestamp: max(time ?? .epoch, applied.timestamp), version: applied.version)
@@ -159,20 +172,48 @@ final class EffectSequencer: @unchecked Sendable {
   private func recoverFromFailure() -> Bool {
     guard self.inFlight.contains(where: \.hasFailed) else { return true }
     guard self.inFlight.allSatisfy(\.hasFailed) else { return false }
-    let error = self.inFlight.lazy.compactMap { $0.failure.withLock { $0 ?? nil } }.first
-    let wasCopying = !self.store.takesEffects
+    let cause = self.inFlight.first { $0.error != nil }
+    // A leader without a quorum gives its writes up, but keeps their entries.
+    if self.inFlight.contains(where: { $0.error == .outcomeUnknown }) {
+      self.inDoubt = self.leadership
+    }
     self.queue.putBack(self.reset().flatMap { $0.takeJobs() })
-    // The copy has no jobs of its own, and those that wait for it would start it again for ever.
-    if wasCopying, let error { self.queue.rejectAll(error == .outcomeUnknown ? .noQuorum : error) }
+    // Otherwise, the jobs that wait for such a proposal would repeat it for ever.
+    if let cause, cause.group.isPreparatory, let error = cause.error { self.queue.rejectAll(error) }
+    return true
+  }
+
+  /// Lets jobs wait for the log as writes do: until it is applied, or the node gives up.
+  private func proposeBarrier(as leadership: LeaderID) -> Prepared? {
+    // Before the first effect, members may be unable to read a placeholder.
+    guard self.queue.first != nil, self.store.takesEffects || self.inDoubt == leadership else {
+      return nil
+    }
+    let barrier = Proposal([EffectEntry.placeholder], number: 0, JobGroup(), isLast: true)
+    self.barrier = barrier
+    return (PreparedEntries([EffectEntry.placeholder], version: 1, as: leadership), barrier)
+  }
+
+  /// Returns `false` while a barrier is in flight.
+  private func finishBarrier() -> Bool {
+    guard let barrier else { return true }
+    guard barrier.hasFailed else { return false }
+    self.barrier = nil
+    if let error = barrier.error { self.queue.rejectAll(error) } else { self.inDoubt = nil }
     return true
   }
 
   /// Rejects the jobs of other leaderships; returns `false` if this server can run none.
   private func rejectMisplacedJobs(_ leadership: LeaderID?) -> Bool {
+    let isUnfit = self.store.status.obstacle != nil
+    if self.remainder != nil, self.inFlight.isEmpty, isUnfit || leadership != self.leadership {
+      // The effect will get no further part, and no proposal is left to fail.
+      self.queue.putBack(self.reset().flatMap { $0.takeJobs() })
+    }
     while let job = self.queue.take(if: { $0.leadership != leadership }) {
       job.complete(.failure(.notLeader(nil)))
     }
-    guard self.store.status.obstacle != nil else { return true }
+    guard isUnfit else { return true }
     self.queue.rejectAll(.notLeader(nil))
     return false
   }
@@ -194,7 +235,7 @@ final class EffectSequencer: @unchecked Sendable {
     }
     // A copy of the base shares the log with commands, which should not wait behind much of it.
     let partsMax = self.remainder?.effect?.admitsCommands == true ? 4 : 16
-    guard self.inFlight.reduce(0, { $0 + $1.size.bytes }) < partsMax * self.partBytes else {
+    guard self.inFlight.reduce(0, { $0 + $1.byteCount }) < partsMax * self.partBytes else {
       return nil
     }
     if self.remainder == nil {
@@ -213,6 +254,10 @@ final class EffectSequencer: @unchecked Sendable {
         job.complete(.failure(.noQuorum))
         continue
       }
+      guard !envelopes.isEmpty else {
+        job.complete(.failure(.invalid("the batch is empty")))
+        continue
+      }
       return (
         PreparedEntries(envelopes, version: job.version, as: leadership),
         Proposal(envelopes, number: nil, JobGroup([(job, [])]), isLast: true)
@@ -223,7 +268,8 @@ final class EffectSequencer: @unchecked Sendable {
 
   /// Runs the first jobs, unless they have to wait; their effect becomes the remainder.
   private func runJobs(in context: ApplyContext) throws(StorageError) {
-    guard let first = self.queue.first else { return }
+    // A job of another leadership may have come since the misplaced ones were rejected.
+    guard let first = self.queue.first, first.leadership == context.logID.leader else { return }
     if case .replacement(let makeEffect) = first.work {
       guard self.inFlight.isEmpty, self.queue.take(if: { _ in true }) != nil else { return }
       self.remainder = Remainder(group: JobGroup([(first, [])]))
@@ -232,13 +278,12 @@ final class EffectSequencer: @unchecked Sendable {
     }
     var batch = WriteEvaluator.Batch()
     do throws(StorageError) {
-      // A version that a member lacks is rejected, which must not fail other jobs.
-      while batch.byteCount < self.partBytes,
-        let job = self.queue.take(if: {
-          $0.leadership == first.leadership && $0.version == first.version
-            && self.evaluator.canRun($0, at: context.timestamp)
-        })
-      {
+      // A long job, or a version that a member lacks, may be rejected, which must not fail other jobs.
+      while let job = self.queue.take(if: {
+        $0.leadership == first.leadership && $0.version == first.version
+          && (batch.jobs.isEmpty || batch.byteCount + $0.byteCount <= self.partBytes)
+          && self.evaluator.canRun($0, at: context.timestamp)
+      }) {
         try self.evaluator.run(job, into: &batch, from: context)
       }
     } catch {
@@ -256,6 +301,7 @@ final class EffectSequencer: @unchecked Sendable {
   private func nextEntry(in context: ApplyContext) throws(StorageError) -> Prepared? {
     guard var rest = self.remainder else { return nil }
     var entry = EffectEntry(number: context.logID.index.rawValue, previous: self.lastNumber)
+    entry.time = self.evaluator.time
     entry.responses = Array(rest.responses.prefix(self.partBytes))
     rest.responses = rest.responses.dropFirst(self.partBytes)
     var isLast = rest.responses.isEmpty
@@ -273,6 +319,7 @@ final class EffectSequencer: @unchecked Sendable {
     entries.append(entry.bytes)
     let proposal = Proposal(entries, number: entry.number, rest.group, isLast: isLast)
     self.inFlight.append(proposal)
+    self.nextIndex = context.logID.index + entries.count
     (self.lastNumber, self.remainder) = (entry.number, isLast ? nil : rest)
     self.queue.noteUnfinished(self.remainder?.group)
     return (PreparedEntries(entries, version: rest.version, as: context.logID.leader), proposal)

@@ -9,17 +9,16 @@ extension EnvelopeApplier {
     guard entry.previous == 0 || entry.previous == self.state.lastEffect else { return }
     if !entry.part.isEmpty { try effects.store.apply(PayloadReader(entry.part), in: context) }
     self.state.lastEffect = entry.number
-    if entry.previous == 0 { self.responses = [] }
-    self.responses += entry.responses
+    self.state.effectTime = max(self.state.effectTime, entry.time)
+    if entry.previous == 0 { self.state.responses = [] }
+    self.state.responses += entry.responses
     if !entry.writes.isEmpty { self.finish(entry.writes, in: context) }
     effects.sequencer.noteApplied(entry.number, at: context.logID)
   }
 
   /// Stores the keys of the writes, and responds to those of this server.
   private func finish(_ writes: [EffectEntry.Write], in last: ApplyContext) {
-    var responses = exchange(&self.responses, with: [])[...]
-    // A snapshot may have replaced the entries with the beginning of long responses.
-    let areComplete = responses.count == writes.reduce(0) { $0 + $1.responseLength }
+    var responses = exchange(&self.state.responses, with: [])[...]
     for (offset, write) in writes.enumerated() {
       let (envelope, response) = (write.envelope, responses.prefix(write.responseLength))
       responses = responses.dropFirst(write.responseLength)
@@ -32,7 +31,7 @@ extension EnvelopeApplier {
       let context = ApplyContext(
         logID: LogID(leader: last.logID.leader, index: LogIndex(index)), timestamp: last.timestamp,
         version: last.version, featureLevel: last.featureLevel)
-      let outcome = self.finish(write, with: areComplete ? Array(response) : [], in: context)
+      let outcome = self.finish(write, with: Array(response), in: context)
       if isOwn { self.outbox.complete(envelope.serial, with: outcome) }
     }
   }

@@ -27,7 +27,9 @@ struct WriteEvaluator {
   private var proposed = Deque<(number: UInt64, additions: Additions)>()
   private var unproposed = Additions()
   /// The time of the last command, which the next one must not precede.
-  private var time = Timestamp.epoch
+  private(set) var time = Timestamp.epoch
+  /// The version of the last pending command, which is in force before the next one takes effect.
+  private var version = 1
 
   init(_ store: any EffectStore, _ applier: EnvelopeApplier) {
     (self.store, self.applier) = (store, applier)
@@ -64,7 +66,8 @@ struct WriteEvaluator {
   {
     batch.jobs.append((job, []))
     batch.byteCount += job.byteCount
-    self.time = max(self.time, first.timestamp)
+    self.time = max(self.time, first.timestamp, self.applier.state.effectTime)
+    self.version = max(self.version, first.version, job.version)
     let (items, hasEnvelopes) =
       switch job.work {
       case .envelopes(let items): (items, true)
@@ -84,7 +87,7 @@ struct WriteEvaluator {
       }
       let context = ApplyContext(
         logID: LogID(leader: first.logID.leader, index: first.logID.index + batch.writes.count),
-        timestamp: self.time, version: max(first.version, job.version))
+        timestamp: self.time, version: self.version)
       let (kind, response) = try self.run(reader, in: envelope, context)
       batch.writes.append(.init(envelope, kind, responseLength: response.count))
       batch.responses += response
@@ -108,7 +111,9 @@ struct WriteEvaluator {
       guard earlier.fingerprint == key.fingerprint else { return failure(.keyReused) }
       return (.repeated, earlier.response)
     }
-    if let error = self.applier.rejection(of: envelope, at: context.timestamp) {
+    if let error = self.applier.rejection(
+      of: envelope, at: context.timestamp, pendingKeys: self.keys.count)
+    {
       return failure(error)
     }
     let response: [UInt8]
@@ -134,6 +139,7 @@ struct WriteEvaluator {
 
   /// Forgets the writes that will not be proposed.
   mutating func forgetUnproposed() {
+    self.version = 1
     for key in exchange(&self.unproposed, with: Additions()).keys { self.keys[key] = nil }
   }
 

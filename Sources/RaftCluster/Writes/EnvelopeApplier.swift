@@ -13,8 +13,6 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   let outbox: Outbox
   /// Set before the node runs, if the machine has effects.
   var effects: (store: any EffectStore, sequencer: EffectSequencer)?
-  /// The beginning of responses that are too long for one entry.
-  var responses: [UInt8] = []
   /// Returns the bytes of a response, or else the response itself if it stays in memory.
   private let encode: (any Sendable) -> (bytes: [UInt8], value: (any Sendable)?)
   /// The envelope whose command the machine is applying.
@@ -96,10 +94,12 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.state.keys.record(of: key.text, at: self.time)
   }
 
-  /// Why a write whose key is new, or that has none, must not take effect.
-  func rejection(of envelope: WriteEnvelope, at time: Timestamp) -> ClusterError? {
+  /// Why a write whose key is new, or that has none, must not take effect after the pending keys.
+  func rejection(of envelope: WriteEnvelope, at time: Timestamp, pendingKeys: Int = 0)
+    -> ClusterError?
+  {
     if let key = envelope.key, case let keysMax = key.keysMax ?? self.state.keys.keysMax,
-      self.state.keys.isFull(at: keysMax)
+      self.state.keys.isFull(at: (keysMax ?? KeyTable.releasedKeysMax) - pendingKeys)
     {
       return .tooManyKeys(keysMax)
     }
@@ -158,7 +158,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   {
     self.outbox.skipEntries(through: snapshot.lastLogID.leader)
     self.effects?.sequencer.reach(nil)
-    (self.state, self.responses) = (ServiceState(), [])
+    self.state = ServiceState()
     let (state, rest) = try await ServiceState.read(from: snapshot, content)
     self.state = state
     self.measureKeys()

@@ -7,6 +7,10 @@ package struct ServiceState: Sendable {
   let keys = KeyTable()
   /// The number of the last applied ``EffectEntry``; 0 if there is none.
   var lastEffect: UInt64 = 0
+  /// The time of the last command that ran only on a leader.
+  var effectTime = Timestamp.epoch
+  /// The responses in the entries of an effect that is not complete yet.
+  var responses: [UInt8] = []
 
   /// The newest version of the state in snapshots.
   package static let version: UInt8 = 3
@@ -28,11 +32,13 @@ package struct ServiceState: Sendable {
       var limit = PayloadReader(try await reader.read(4))
       state.keys.keysMax = Int(try limit.read(UInt32.self))
     } else if version == 3 {
-      var fields = PayloadReader(try await reader.read(12))
+      var fields = PayloadReader(try await reader.read(28))
       if case let limit = Int(try fields.read(UInt32.self)), limit > 0 {
         state.keys.keysMax = limit
       }
       state.lastEffect = try fields.read()
+      state.effectTime = Timestamp(nanoseconds: try fields.read())
+      state.responses = try await reader.read(Int(clamping: fields.read(UInt64.self)))
     }
     guard (1...Self.version).contains(version), var locks = try await reader.nextPiece() else {
       throw ApplyPause(
@@ -47,11 +53,14 @@ package struct ServiceState: Sendable {
     let coordination: Coordination
     let keys: FrozenKeys
     let lastEffect: UInt64
+    let effectTime: Timestamp
+    let responses: [UInt8]
     let machine: any FrozenState
 
     init(state: ServiceState, machine: any FrozenState) {
       (self.coordination, self.keys) = (state.coordination, state.keys.freeze())
       (self.lastEffect, self.machine) = (state.lastEffect, machine)
+      (self.effectTime, self.responses) = (state.effectTime, state.responses)
     }
 
     var form: SnapshotMeta.Form { self.machine.form }
@@ -63,7 +72,11 @@ package struct ServiceState: Sendable {
         let version: UInt8 = self.lastEffect != 0 ? 3 : self.keys.keysMax != nil ? 2 : 1
         $0.write(version)
         if version >= 2 { $0.write(UInt32(self.keys.keysMax ?? 0)) }
-        if version >= 3 { $0.write(self.lastEffect) }
+        guard version >= 3 else { return }
+        $0.write(self.lastEffect)
+        $0.write(self.effectTime.nanoseconds)
+        $0.write(UInt64(self.responses.count))
+        $0.write(self.responses)
       }
       var locks = sink.makeWriter()
       locks.encode(self.coordination)
