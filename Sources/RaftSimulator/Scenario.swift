@@ -23,6 +23,8 @@ public struct Scenario: Hashable, Sendable {
     case cluster
     /// Nodes on hosts, which are quiescent while no client calls.
     case hosted
+    /// The servers of ``cluster``, whose commands run only on the leader, which logs their effects.
+    case effects
   }
 
   /// What a run can be made of in part: each has a number, from 1 on in the order in which they
@@ -112,8 +114,12 @@ extension Scenario.Kind {
     case .coordination: "coordination"
     case .cluster: "cluster"
     case .hosted: "hosted"
+    case .effects: "effects"
     }
   }
+
+  /// Whether its servers form their cluster themselves.
+  var formsCluster: Bool { self == .cluster || self == .effects }
 }
 
 /// How many faults, ambushes and client requests a run reached in its fault phase, including those

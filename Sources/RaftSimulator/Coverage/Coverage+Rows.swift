@@ -14,7 +14,7 @@ extension Coverage {
       self.name = name
       self.path = path
       if let ofNodes {
-        self.minimums = [.nodes: ofNodes, .coordination: 0, .cluster: 0, .hosted: 0]
+        self.minimums = [.nodes: ofNodes, .coordination: 0, .cluster: 0, .hosted: 0, .effects: 0]
       }
       self.minimums[.engines] = minimum
     }
@@ -28,6 +28,13 @@ extension Coverage {
       self.path = path
       self.minimums[.coordination] = ofCoordination
       self.minimums[.cluster] = ofCluster
+      self.minimums[.effects] = ofCluster.map { _ in 0 }
+    }
+
+    /// A line that only runs with effects have.
+    init(_ name: String, _ path: any WritableKeyPath<Coverage, Int> & Sendable, ofEffects: Int) {
+      (self.name, self.path) = (name, path)
+      self.minimums[.effects] = ofEffects
     }
   }
 
@@ -84,6 +91,10 @@ extension Coverage {
     Row("disks replaced when ready", \.replacementsWhenReady, ofCoordination: nil, ofCluster: 10),
     Row("outsiders started", \.outsiders, ofCoordination: nil, ofCluster: 20),
     Row("rolled-back servers refilled", \.refills, ofCoordination: nil, ofCluster: 10),
+    Row("effects computed", \.effectsComputed, ofEffects: 5000),
+    Row("effects behind others in flight", \.effectsOverlapped, ofEffects: 1000),
+    Row("pending effects discarded", \.effectsDiscarded, ofEffects: 200),
+    Row("restores between parts", \.restoresBetweenParts, ofEffects: 20),
     Row("histories undecided", \.undecidedHistories),
   ]
 

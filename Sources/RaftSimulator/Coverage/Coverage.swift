@@ -102,6 +102,14 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var refills = 0
   /// Runs whose calls were too many for the linearizability checker to decide.
   public internal(set) var undecidedHistories = 0
+  /// Effects that a leader computed.
+  var effectsComputed = 0
+  /// Those that it computed while earlier ones were not applied yet.
+  var effectsOverlapped = 0
+  /// Times at which it discarded effects that were not applied.
+  var effectsDiscarded = 0
+  /// Restored snapshots that had some parts of an effect.
+  var restoresBetweenParts = 0
   /// How often each kind of fault came.
   var faults: [String: Int] = [:]
   /// Nanoseconds of the simulated world.

@@ -40,6 +40,20 @@ struct ClusterRunTests {
     }
   }
 
+  @Test("Effects break no rule, also when several are in flight or are discarded", .exitsProcess)
+  func effects() async {
+    await #expect(processExitsWith: .success) {
+      var met = Coverage()
+      for seed: UInt64 in 1...4 {
+        met.add(Self.run(seed, .chaos, steps: 20_000, kind: .effects).coverage)
+      }
+      #expect(met.effectsComputed > 200 && met.effectsOverlapped > 100 && met.effectsDiscarded > 5)
+      #expect(
+        Self.run(5, .chaos, steps: 5000, kind: .effects)
+          == Self.run(5, .chaos, steps: 5000, kind: .effects))
+    }
+  }
+
   @Test("A quiescent group on hosts escapes each trap", .exitsProcess)
   func hosted() async {
     await #expect(processExitsWith: .success) {

@@ -33,6 +33,7 @@ extension Help {
       Option("node", nil, "Run whole nodes."),
       Option("coordination", nil, "Run RaftCoordination with clients that retry, lock and watch."),
       Option("cluster", nil, "Run servers that form a cluster, lose disks and forward writes."),
+      Option("effects", nil, "Run such servers whose leader runs commands and logs their effects."),
       Option("hosted", nil, "Run a group on hosts, with traps while it is silent."),
       Option("profile", "NAME", "Which faults are injected. Default: chaos.\n\(profiles)"),
       Option("nodes", "N", "How many nodes, 1 to 9. Default: the seed decides."),

@@ -13,7 +13,9 @@ extension Scenario {
   }
 
   init(seed: UInt64, _ words: Arguments) throws(UsageError) {
-    let flags = ["engine", "node", "coordination", "cluster", "hosted"].filter { words.has($0) }
+    let flags = ["engine", "node", "coordination", "cluster", "hosted", "effects"].filter {
+      words.has($0)
+    }
     guard flags.count <= 1 else {
       throw UsageError("a run is of one kind, not both --\(flags[0]) and --\(flags[1])")
     }
@@ -23,6 +25,7 @@ extension Scenario {
       case "coordination": .coordination
       case "cluster": .cluster
       case "hosted": .hosted
+      case "effects": .effects
       default: .engines
       }
     self.init(seed: seed, kind: kind)

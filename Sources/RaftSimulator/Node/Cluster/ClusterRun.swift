@@ -27,7 +27,11 @@ final class ClusterRun: @unchecked Sendable {
 
   private var world: NodeWorld { self.simulation.world }
   private var cluster: NodeCluster { self.simulation.cluster }
-  private var hasFaults: Bool { self.world.isChaotic && self.world.scenario.profile != .calm }
+  /// Whether faults aim at the formation; runs with effects spend their steps on writes instead.
+  private var hasFaults: Bool {
+    self.world.isChaotic && self.world.scenario.profile != .calm
+      && self.world.scenario.kind == .cluster
+  }
 
   init(_ simulation: NodeRun) {
     self.simulation = simulation
@@ -35,8 +39,9 @@ final class ClusterRun: @unchecked Sendable {
     self.clients = ForwardingClients(simulation)
     self.rollbacks = Rollbacks(simulation.cluster, self.record)
     self.probes = ReadinessProbes(simulation.cluster, self.record)
-    self.isReckless = simulation.world.happens(300)
-    self.hasOperator = !self.isReckless && simulation.world.happens(500)
+    let isOfFormation = simulation.world.scenario.kind == .cluster
+    self.isReckless = isOfFormation && simulation.world.happens(300)
+    self.hasOperator = isOfFormation && !self.isReckless && simulation.world.happens(500)
   }
 
   func run() async {
@@ -77,6 +82,9 @@ final class ClusterRun: @unchecked Sendable {
 
   /// Causes a fault that differs from its form in other runs; returns `false` for the rest.
   private func inject(_ fault: NodeFault, at server: NodeServer) -> Bool {
+    if self.world.scenario.kind == .effects, self.cluster.injectEffectFault(at: server) {
+      return true
+    }
     // A bootstrap needs all peers at once, which the full rate of faults would rarely allow.
     if self.record.committed.membership == nil, self.world.happens(750) { return true }
     if self.record.committed.membership != nil {

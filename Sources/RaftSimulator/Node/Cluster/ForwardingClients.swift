@@ -11,11 +11,14 @@ final class ForwardingClients: @unchecked Sendable {
   var served: Set<NodeID> = []
   /// The fencing tokens that clients got.
   private var tokens: [UInt64] = []
+  /// For each of them, how many commands had been applied anywhere when its client got it.
+  private var commitsAtGrant: [Int] = []
   /// The token of each fenced write, and the greatest that was granted when it began.
   private var fences: [UInt64: (token: UInt64, newest: UInt64)] = [:]
 
   private static let lock = "job"
   private var world: NodeWorld { self.simulation.world }
+  private var hasEffects: Bool { self.world.scenario.kind == .effects }
 
   init(_ simulation: NodeRun) {
     self.simulation = simulation
@@ -38,14 +41,16 @@ final class ForwardingClients: @unchecked Sendable {
   private func run(_ client: Int) async {
     for number in stride(from: client, to: .max, by: self.world.profile.clientCount) {
       var random = Random(seed: self.world.scenario.seed, .request, number)
-      await self.world.sleep(for: random.draw(0...100_000_000))
+      await self.world.sleep(for: random.draw(0...(self.hasEffects ? 50 : 100) * milliseconds))
       guard !self.shallEnd else { return }
       if self.world.isChaotic {
         self.world.pieces[.request] = max(self.world.pieces[.request], number)
         guard self.world.scenario.requests.admits(number) else { continue }
       }
       guard let process = self.server(&random) else { continue }
-      switch random.below(10) {
+      switch random.below(self.hasEffects ? 13 : 10) {
+      case 10, 11: await self.writeAtLeader(by: client, count: random.number(in: 1...3))
+      case 12: await self.writeUnderLock(by: client, at: process, seed: random.next())
       case 0..<4:
         // Concurrent writes share a batch.
         for seed in (0..<random.below(3)).map({ _ in random.next() }) {
@@ -74,7 +79,32 @@ final class ForwardingClients: @unchecked Sendable {
     ) { token in
       self.world.coverage.permitsHeld += 1
       self.tokens.append(token)
+      self.commitsAtGrant.append(self.world.coverage.commits)
       await self.write(by: client, at: process, token: token, seed: seed)
+      guard self.hasEffects else { return }
+      // This one reaches the leader at about the time of the release.
+      self.spawn {
+        await self.world.sleep(for: self.world.draw(0...5 * milliseconds))
+        await self.write(by: client, at: process, token: token, seed: ~seed)
+      }
+    }
+  }
+
+  /// Writes at a node that believes to lead, without forwarding.
+  private func writeAtLeader(by client: Int, count: Int) async {
+    let nodes = self.simulation.cluster.running.compactMap { $0.process?.node }
+    guard let node = self.world.pick(nodes.filter(\.isLeader)) else { return }
+    let commands = (0..<count).map { _ in
+      self.simulation.lastValue += 1
+      return SimulatedCommand(value: self.simulation.lastValue, key: count, expected: nil)
+    }
+    let history = self.simulation.history
+    let call = history.begin(.write(commands), by: client, at: node.id)
+    do throws(WriteError) {
+      let responses = try await node.write(contentsOf: commands)
+      history.end(call, responses.contains(.skipped) ? .rejected(.noQuorum) : .written(responses))
+    } catch {
+      history.end(call, error == .outcomeUnknown ? .unknown : .rejected(error))
     }
   }
 
@@ -103,12 +133,16 @@ final class ForwardingClients: @unchecked Sendable {
         if let response, response != new {
           self.world.fail(.clientOracle, "\(command) returns \(response), and its retry \(new)")
         }
+        if new == .skipped {
+          self.world.fail(.clientOracle, "\(command) was forwarded, and logged after the base")
+        }
         response = new
         self.served.insert(process.host.id)
       } catch {
         isUncertain = isUncertain || error.mayHaveTakenEffect
         switch error.kind {
         case .unavailable, .overloaded, .tooLarge, .outcomeUnknown: break
+        case .storageFull where self.hasEffects: break
         case .lockLost where token != nil && response == nil: self.world.coverage.tokensRefused += 1
         default: self.world.fail(.clientOracle, "\(command) at node \(process.host.id): \(error)")
         }
@@ -121,9 +155,10 @@ final class ForwardingClients: @unchecked Sendable {
   /// Checks all calls against the commands that were applied.
   func violation(in lines: [SimulatedMachine.Line]) -> Finding? {
     var greatest: UInt64 = 0
-    for line in lines {
+    for (position, line) in lines.enumerated() {
       guard let (token, newest) = self.fences[line.command.value] else { continue }
-      greatest = max(greatest, newest, token)
+      let granted = zip(self.tokens, self.commitsAtGrant).filter { $1 <= position }.map(\.0).max()
+      greatest = max(greatest, newest, token, granted ?? 0)
       guard token < greatest else { continue }
       return Finding(
         .invariant, "\(line.command) with token \(token) was applied after the grant of \(greatest)"

@@ -65,7 +65,7 @@ final class NodeCluster: @unchecked Sendable {
     server.processes += 1
     let process = NodeProcess(server: server, number: server.processes, node: node)
     reference.process = process
-    if self.world.scenario.kind == .cluster {
+    if self.world.scenario.kind.formsCluster {
       process.server = SimulatedServer(node, transport: transport)
     }
     node.observeInputs { [weak process] input in

@@ -38,15 +38,26 @@ extension NodeProfile {
     if scenario.kind == .hosted, scenario.seed % 4 == 3 {
       self.configuration.commitNoticeDelay = self.configuration.heartbeatInterval
     }
-    if scenario.kind == .cluster {
+    if scenario.kind.formsCluster {
       self.configuration.snapshotAfter = random.pick([3, 10, 30])
       self.configuration.entriesKept = random.pick([0, 5])
     }
+    if scenario.kind == .effects { self.drawForEffects(&random) }
     if scenario.kind == .coordination {
       // The first one knows neither locks nor keys.
       self.clientCount += 1
       if scenario.seed.isMultiple(of: 2) { self.wallClockError = 0 }
     }
+  }
+
+  /// Keeps several effects in flight, and lets the node reject some of them or give them up.
+  private mutating func drawForEffects(_ random: inout Random) {
+    self.clientCount += 2
+    self.networkDelay = 100_000...(random.pick([3, 10]) * milliseconds)
+    self.configuration.abandonWritesAfter = .milliseconds(300)
+    self.configuration.snapshotAfter = random.pick([10, 30, 100])
+    self.configuration.writeBytesMax = random.pick([4000, 6000])
+    self.configuration.pendingBytesMax = random.pick([6000, 12_000, 1 << 20])
   }
 
   private static func configuration(_ random: inout Random) -> Configuration {

@@ -66,7 +66,7 @@ public struct NodeSimulation {
       profile.witnesses = Plan.witnesses(
         of: scenario, nodeCount: count, voterCount: profile.founderCount)
     }
-    if scenario.kind == .cluster {
+    if scenario.kind.formsCluster {
       // The initial members are the peers, and at most one further server joins them.
       profile.founderCount = max(profile.founderCount, profile.nodeCount - 1)
       (profile.witnesses, profile.leadershipRule) = ([], .manyPerTerm)
@@ -98,7 +98,7 @@ public struct NodeSimulation {
       },
       body: {
         switch world.scenario.kind {
-        case .cluster: await ClusterRun(simulation).run()
+        case .cluster, .effects: await ClusterRun(simulation).run()
         case .hosted: await HostedRun(simulation).run()
         default: await simulation.run()
         }

@@ -4,6 +4,7 @@ import Raft
 struct FrozenMachine: FrozenState {
   let lines: [SimulatedMachine.Line]
   let lastTimestamp: Timestamp
+  var staged: SimulatedEffects.Staged?
   var guest: (any FrozenState)?
 
   func write(to sink: SnapshotSink) async throws {
@@ -21,13 +22,19 @@ struct FrozenMachine: FrozenState {
       try await sink.write(piece.bytes)
       piece = PayloadWriter()
     }
+    if let staged {
+      for number in [staged.phase.rawValue, staged.partCount, UInt64(staged.bytes.count)] {
+        piece.write(number)
+      }
+      piece.write(staged.bytes)
+    }
     try await sink.write(piece.bytes)
     try await self.guest?.write(to: sink)
   }
 
   /// Reads the state back, and the first bytes of what follows it.
   static func read(
-    _ content: any SnapshotReader
+    _ content: any SnapshotReader, hasEffects: Bool
   ) async throws(StorageError) -> (FrozenMachine, rest: [UInt8]) {
     var bytes: ArraySlice<UInt8> = []
     func need(_ count: Int) async throws(StorageError) {
@@ -50,6 +57,13 @@ struct FrozenMachine: FrozenState {
       let command = SimulatedCommand(reading: &bytes)
       lines.append(.init(index: index, command: command, isEffective: isEffective))
     }
-    return (FrozenMachine(lines: lines, lastTimestamp: timestamp), Array(bytes))
+    var state = FrozenMachine(lines: lines, lastTimestamp: timestamp)
+    guard hasEffects else { return (state, Array(bytes)) }
+    try await need(24)
+    let (phase, partCount) = (bytes.takeNumber(), bytes.takeNumber())
+    try await need(Int(bytes.takeNumber()))
+    state.staged = .init(
+      phase: .init(rawValue: phase) ?? .commands, partCount: partCount, bytes: Array(bytes))
+    return (state, [])
   }
 }

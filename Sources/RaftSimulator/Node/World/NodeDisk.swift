@@ -27,6 +27,8 @@ final class NodeDisk: @unchecked Sendable {
   /// Whether the next flush fails, and whether the next snapshot does.
   var failsNextFlush = false
   var failsNextSnapshot = false
+  /// Until when it is nearly full.
+  var shortUntil: Int64 = 0
   /// Whether no write becomes durable, and what happens when that ends.
   private(set) var isStalled = false
   private var stalledWork: [() -> Void] = []

@@ -34,6 +34,10 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
     self.visible = MemoryLogStore(incarnation: server.disk.incarnation)
   }
 
+  var shortage: StorageError? {
+    self.disk.shortUntil > self.world.now ? StorageError(.full, "injected: nearly full") : nil
+  }
+
   /// What survives of the writes that no flush covered.
   enum Survivors {
     /// Some of the first.

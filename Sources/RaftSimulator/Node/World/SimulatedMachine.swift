@@ -16,7 +16,7 @@ struct SimulatedCommand: Hashable, Sendable {
 
 /// Some registers, and the list of all commands that ever reached them; beside them the user's own
 /// machine, if the run is there for one.
-struct SimulatedMachine: SynchronousStateMachine {
+final class SimulatedMachine: SynchronousStateMachine, EffectMachine, @unchecked Sendable {
   /// A command at its index, and whether it changed anything.
   struct Line: Hashable, Sendable {
     let index: LogIndex
@@ -29,6 +29,8 @@ struct SimulatedMachine: SynchronousStateMachine {
     let index: LogIndex
     let isEffective: Bool
     let found: UInt64
+    /// Makes it longer than a part of an effect.
+    var padding: [UInt8]?
   }
 
   struct Failure: Error {}
@@ -44,6 +46,7 @@ struct SimulatedMachine: SynchronousStateMachine {
   private(set) var lines: [Line] = []
   private(set) var registers = [UInt64](repeating: 0, count: SimulatedMachine.keyCount)
   private(set) var guest: (any UserMachine)?
+  private var store: SimulatedEffects?
   /// The fingerprint of all lines.
   private var fingerprint = Fingerprint(0)
   private var lastTimestamp = Timestamp.epoch
@@ -53,15 +56,21 @@ struct SimulatedMachine: SynchronousStateMachine {
     self.supported = version
     self.server = server
     self.guest = server.world.guests?.guest(of: server.id)
+    guard server.world.scenario.kind == .effects else { return }
+    self.store = SimulatedEffects(of: self)
+    server.effects = self.store
   }
 
-  mutating func apply(
+  var effects: (any EffectStore)? { self.store }
+
+  func apply(
     _ command: SimulatedCommand, in context: ApplyContext
   ) async throws -> Response {
     let (server, world) = (self.server, self.server.world)
     if server.machine.delayMax > 0 {
       await world.sleep(for: world.draw(0...server.machine.delayMax))
     }
+    guard self.store?.admitLoggedCommand() != false else { return .skipped }
     let response = try self.take(command, in: context)
     if let wrong = try await self.guest?.apply(command.guest, in: context) {
       world.fail(
@@ -74,12 +83,13 @@ struct SimulatedMachine: SynchronousStateMachine {
   }
 
   /// Applied at once: only where no user machine wants to wait, and delays are not drawn.
-  mutating func apply(_ command: SimulatedCommand, in context: ApplyContext) throws -> Response {
+  func apply(_ command: SimulatedCommand, in context: ApplyContext) throws -> Response {
     precondition(self.guest == nil, "a guest is never applied at once")
+    guard self.store?.admitLoggedCommand() != false else { return .skipped }
     return try self.take(command, in: context)
   }
 
-  private mutating func take(
+  func take(
     _ command: SimulatedCommand, in context: ApplyContext
   ) throws -> Response {
     let (server, world) = (self.server, self.server.world)
@@ -107,7 +117,7 @@ struct SimulatedMachine: SynchronousStateMachine {
     return Response(index: index, isEffective: isEffective, found: found)
   }
 
-  private mutating func add(_ line: Line) {
+  private func add(_ line: Line) {
     self.lines.append(line)
     self.fingerprint.add(line.index.rawValue)
     self.fingerprint.add(line.command.value)
@@ -121,7 +131,7 @@ struct SimulatedMachine: SynchronousStateMachine {
     return fingerprint.value
   }
 
-  private mutating func checkOrder(_ context: ApplyContext) {
+  private func checkOrder(_ context: ApplyContext) {
     let index = context.logID.index
     if let last = self.lines.last, last.index >= index {
       self.server.world.fail(
@@ -137,19 +147,21 @@ struct SimulatedMachine: SynchronousStateMachine {
 
   // MARK: Snapshots
 
-  mutating func freeze() async throws -> any FrozenState {
+  func freeze() async throws -> any FrozenState {
     FrozenMachine(
-      lines: self.lines, lastTimestamp: self.lastTimestamp, guest: try await self.guest?.freeze())
+      lines: self.lines, lastTimestamp: self.lastTimestamp, staged: self.store?.staged,
+      guest: try await self.guest?.freeze())
   }
 
-  mutating func restore(
+  func restore(
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
     if self.isRestored || !self.lines.isEmpty {
       self.server.world.coverage.snapshotInstalls += 1
     }
-    let (own, rest) = try await FrozenMachine.read(content)
+    let (own, rest) = try await FrozenMachine.read(content, hasEffects: self.store != nil)
     self.isRestored = true
+    if let staged = own.staged { self.store?.restore(staged) }
     self.lastTimestamp = own.lastTimestamp
     self.lines = []
     self.fingerprint = Fingerprint(0)
