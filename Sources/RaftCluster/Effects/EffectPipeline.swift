@@ -47,6 +47,7 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
       self.queue, store, applier,
       partBytes: max(1, min(1 << 18, node.entryBytesMax / 8, pendingBytesMax / 32)))
     applier.effects = (store, self.sequencer)
+    applier.buildSnapshot = { [weak self] in self?.node.triggers.buildSnapshot() }
     self.sequencer.wake = { [weak self] in self?.wake() }
     node.divertCommands(to: Diversion(self))
   }
