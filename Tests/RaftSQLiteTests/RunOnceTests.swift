@@ -48,7 +48,8 @@ struct RunOnceTests {
     "What pages cannot carry is rejected, and leaves nothing behind",
     arguments: [
       "ATTACH ':memory:' AS other", "VACUUM INTO 'copy'", "PRAGMA journal_mode = OFF",
-      "PRAGMA application_id = 1", "PRAGMA writable_schema = ON", "CREATE TEMP TABLE u (x)",
+      "PRAGMA application_id = 1", "PRAGMA application_id = ''", "PRAGMA writable_schema = ON",
+      "CREATE TEMP TABLE u (x)",
       "DELETE FROM _raft_state", "DROP TABLE _raft_notes", "CREATE INDEX i ON _raft_state (term)",
       "ROLLBACK",
     ])

@@ -36,6 +36,8 @@ final class Connection {
     let code: Int32
     let first: String
     let second: String
+    /// Whether there is a second text, if perhaps an empty one: the argument of a pragma.
+    let hasArgument: Bool
     let isInTrigger: Bool
   }
 
@@ -135,7 +137,8 @@ final class Connection {
         guard let rules = connection.rules else { return SQLITE_OK }
         let action = Action(
           code: code, first: first.map { String(cString: $0).lowercased() } ?? "",
-          second: second.map { String(cString: $0).lowercased() } ?? "", isInTrigger: trigger != nil
+          second: second.map { String(cString: $0).lowercased() } ?? "", hasArgument: second != nil,
+          isInTrigger: trigger != nil
         )
         return rules.authorize(action, &connection.traits)
       }, context)

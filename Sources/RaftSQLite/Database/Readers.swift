@@ -34,7 +34,7 @@ final class Readers: Sendable {
     func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32 {
       switch action.code {
       // Without an argument, a pragma only reads its setting, or the statement is rejected as a write.
-      case SQLITE_PRAGMA where action.second.isEmpty && action.first != "wal_checkpoint":
+      case SQLITE_PRAGMA where !action.hasArgument && action.first != "wal_checkpoint":
         return SQLITE_OK
       case SQLITE_PRAGMA where Readers.inspectingPragmas.contains(action.first): return SQLITE_OK
       case SQLITE_PRAGMA, SQLITE_ATTACH, SQLITE_DETACH, SQLITE_TRANSACTION, SQLITE_SAVEPOINT:

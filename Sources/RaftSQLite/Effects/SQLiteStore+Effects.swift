@@ -245,6 +245,8 @@ extension SQLiteStore {
   func checkSchema() throws(StorageError) {
     self.readers.noteSchemaChange()
     let connection = try Connection(self.path, vfs: self.layer.names.reader, isReadOnly: true)
+    // A function that SQLite does not accept is thus found at the start, and not by the first leader.
+    try self.extensions.add(to: connection.handle)
     let code = sqlite3_exec(connection.handle, "SELECT 1 FROM _raft_state", nil, nil, nil)
     var obstacle: String?
     if code & 0xFF == SQLITE_CORRUPT || code == SQLITE_ERROR {

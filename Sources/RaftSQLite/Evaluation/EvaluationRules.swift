@@ -46,7 +46,7 @@ final class EvaluationRules: WritingRules {
     // The command is the transaction, so a script with its own BEGIN and COMMIT works as it is.
     case SQLITE_TRANSACTION where action.first != "rollback": return SQLITE_IGNORE
     case SQLITE_TRANSACTION: objection = "the command has a ROLLBACK, so it has no effect"
-    case SQLITE_PRAGMA: return self.authorize(pragma: action.first, action.second, &traits)
+    case SQLITE_PRAGMA: return self.authorize(pragma: action, &traits)
     case SQLITE_ALTER_TABLE, SQLITE_ANALYZE, SQLITE_REINDEX:
       traits.changesSchema = true
       // Statistics of the library's tables would differ from their local rows.
@@ -69,18 +69,19 @@ final class EvaluationRules: WritingRules {
     return SQLITE_DENY
   }
 
-  private func authorize(pragma name: String, _ argument: String, _ traits: inout Connection.Traits)
+  private func authorize(pragma: Connection.Action, _ traits: inout Connection.Traits)
     -> Int32
   {
+    let name = pragma.first
     if name == "optimize" { traits.changesSchema = true }
-    guard !argument.isEmpty, !Self.pragmas.contains(name) else { return SQLITE_OK }
+    guard pragma.hasArgument, !Self.pragmas.contains(name) else { return SQLITE_OK }
     guard name == "foreign_keys" else {
       traits.rejectionReason =
         "PRAGMA \(name) cannot be set, since the library sets up the database"
       return SQLITE_DENY
     }
     // SQLite ignores it within a transaction, but a dump begins with it.
-    traits.enforcesForeignKeys = !["0", "off", "no", "false"].contains(argument)
+    traits.enforcesForeignKeys = !["0", "off", "no", "false"].contains(pragma.second)
     return SQLITE_IGNORE
   }
 
