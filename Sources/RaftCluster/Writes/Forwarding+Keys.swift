@@ -23,6 +23,11 @@ extension Forwarding {
     return ([], coder.keepsErrors && writer.rejection == nil ? response : nil)
   }
 
+  /// Whether the applied entries leave this grant in force; the caller has the machine.
+  package func isGranted(_ fence: WriteEnvelope.Fence) -> Bool {
+    self.applier.rejection(of: WriteEnvelope(fence: fence), at: .epoch) == nil
+  }
+
   func warnOfUncodableResponse() {
     guard let type = self.coder.uncodable, !self.hasWarned.exchange(true, ordering: .relaxed) else {
       return

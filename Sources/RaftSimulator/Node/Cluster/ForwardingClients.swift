@@ -11,12 +11,10 @@ final class ForwardingClients: @unchecked Sendable {
   var served: Set<NodeID> = []
   /// The fencing tokens that clients got.
   private var tokens: [UInt64] = []
-  /// For each of them, how many commands had been applied anywhere when its client got it.
-  private var commitsAtGrant: [Int] = []
   /// The token of each fenced write, and the greatest that was granted when it began.
   private var fences: [UInt64: (token: UInt64, newest: UInt64)] = [:]
 
-  private static let lock = "job"
+  static let lock = "job"
   private var world: NodeWorld { self.simulation.world }
   private var hasEffects: Bool { self.world.scenario.kind == .effects }
 
@@ -79,7 +77,6 @@ final class ForwardingClients: @unchecked Sendable {
     ) { token in
       self.world.coverage.permitsHeld += 1
       self.tokens.append(token)
-      self.commitsAtGrant.append(self.world.coverage.commits)
       await self.write(by: client, at: process, token: token, seed: seed)
       guard self.hasEffects else { return }
       // This one reaches the leader at about the time of the release.
@@ -117,6 +114,7 @@ final class ForwardingClients: @unchecked Sendable {
     let command = SimulatedCommand(
       value: self.simulation.lastValue, key: random.below(SimulatedMachine.keyCount), expected: nil)
     if let token { self.fences[command.value] = (token, self.tokens.max() ?? 0) }
+    self.world.fencingTokens[command.value] = token
     let call = self.simulation.history.begin(.write([command]), by: client, at: first.host.id)
     var (response, isUncertain): (SimulatedMachine.Response?, Bool) = (nil, false)
     for attempt in 0..<(isKeyed ? random.number(in: 1...3) : 1) {
@@ -155,10 +153,9 @@ final class ForwardingClients: @unchecked Sendable {
   /// Checks all calls against the commands that were applied.
   func violation(in lines: [SimulatedMachine.Line]) -> Finding? {
     var greatest: UInt64 = 0
-    for (position, line) in lines.enumerated() {
+    for line in lines {
       guard let (token, newest) = self.fences[line.command.value] else { continue }
-      let granted = zip(self.tokens, self.commitsAtGrant).filter { $1 <= position }.map(\.0).max()
-      greatest = max(greatest, newest, token, granted ?? 0)
+      greatest = max(greatest, newest, token)
       guard token < greatest else { continue }
       return Finding(
         .invariant, "\(line.command) with token \(token) was applied after the grant of \(greatest)"

@@ -9,7 +9,7 @@ extension NodeCluster {
     }
     guard self.world.happens(400) else { return false }
     let server = self.world.happens(700) ? self.leader ?? other : other
-    switch self.world.draw(0...3) {
+    switch self.world.draw(0...5) {
     case 0:
       self.world.note(.fault, server.id, "its disk is nearly full")
       let limit = self.world.happens(500) ? 5 * milliseconds : 300 * milliseconds
@@ -17,6 +17,7 @@ extension NodeCluster {
     case 1:
       self.world.note(.fault, server.id, "its machine has an obstacle")
       server.effects?.obstruct(for: self.world.draw(0...1000 * milliseconds))
+    case 2, 3: self.crashLeaderOfSlowDisks()
     default:
       // No other leader is elected meanwhile, so this one commits the writes that it gave up.
       self.world.note(.fault, "all links are cut")
@@ -31,5 +32,21 @@ extension NodeCluster {
       }
     }
     return true
+  }
+
+  /// The next leader then gets writes before it has committed the effects of this one.
+  private func crashLeaderOfSlowDisks() {
+    self.world.note(.fault, "all disks are slow")
+    for server in self.servers { server.disk.latency = 20 * milliseconds...70 * milliseconds }
+    self.world.executor.after(150 * milliseconds) {
+      guard self.world.isChaotic, let leader = self.leader else { return }
+      self.crash(leader)
+      self.world.executor.after(700 * milliseconds) {
+        if leader.process == nil, self.world.isChaotic { self.start(leader) }
+      }
+    }
+    self.world.executor.after(900 * milliseconds) {
+      for server in self.servers { server.disk.latency = self.world.profile.diskLatency }
+    }
   }
 }

@@ -1,4 +1,5 @@
 import Raft
+import RaftCluster
 
 /// The effects of a ``SimulatedMachine``: the commands that the leader ran, with their contexts.
 ///
@@ -64,6 +65,8 @@ final class SimulatedEffects: EffectStore, @unchecked Sendable {
 
   private typealias Run = (command: SimulatedCommand, context: ApplyContext)
 
+  /// Has the locks of the same replica.
+  weak var forwarding: Forwarding<SimulatedMachine>?
   private unowned let machine: SimulatedMachine
   private let world: NodeWorld
   private let id: NodeID
@@ -210,6 +213,11 @@ final class SimulatedEffects: EffectStore, @unchecked Sendable {
         timestamp: Timestamp(nanoseconds: content.takeNumber()))
       let command = SimulatedCommand(reading: &content)
       self.require(own.logID.index <= context.logID.index, "ran \(command) at a later index")
+      if let token = self.world.fencingTokens[command.value],
+        self.forwarding?.isGranted(.init(name: ForwardingClients.lock, token: token)) == false
+      {
+        self.world.fail(.invariant, "\(command) is applied after the end of its token \(token)")
+      }
       do { _ = try self.machine.take(command, in: own) } catch {
         // Any other error would pause the node.
         throw StorageError(.io, "injected: \(error)")

@@ -67,6 +67,7 @@ final class NodeCluster: @unchecked Sendable {
     reference.process = process
     if self.world.scenario.kind.formsCluster {
       process.server = SimulatedServer(node, transport: transport)
+      server.effects?.forwarding = process.server?.replica.forwarding
     }
     node.observeInputs { [weak process] input in
       guard let process, !process.isDead, input.isOwnAffair else { return }

@@ -24,6 +24,8 @@ final class NodeWorld: @unchecked Sendable {
   var deployments = MachineVersionTracker()
   /// Whether the profile's wrong clock was a minority of every configuration so far.
   private var isWrongClockOutvoted = true
+  /// The fencing token of each command that has one, by its value.
+  var fencingTokens: [UInt64: UInt64] = [:]
   /// The first rule that was broken, and when.
   private(set) var violation: Violation?
   /// Every command that was applied anywhere, by index.
