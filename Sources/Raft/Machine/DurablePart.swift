@@ -64,6 +64,9 @@ final class DurablePart: @unchecked Sendable {
     self.memory = Memory(replay: { try box.replay($0, by: nil) })
   }
 
+  /// Whether the database has the machine's state, so that a mark can replace a snapshot.
+  var holdsState: Bool { (self.store as? any DeferredStore)?.holdsState ?? true }
+
   /// Opens the machine, and reads the responses that replay needs.
   func recover(_ machine: any UntypedMachine) async throws -> LogID? {
     let position = try await ResponseJournal.current.withValue(self.isPartly ? self.journal : nil) {

@@ -56,6 +56,12 @@ extension DurableStore {
   public func close() {}
 }
 
+/// A store that takes over from a state in memory at some entry; until then, snapshots are whole.
+package protocol DeferredStore: DurableStore {
+  /// Whether it has taken over; for any thread.
+  var holdsState: Bool { get }
+}
+
 /// A durable machine with a part in memory, which is saved in marks and rebuilt from the log.
 package protocol PartlyDurableMachine: DurableStateMachine {
   /// Returns the part in memory, followed by the given state.

@@ -48,6 +48,8 @@ package struct EffectStatus: Sendable {
   package var takesCommands = false
   /// Why this replica can neither run commands nor serve reads, although it applies effects.
   package var obstacle: String?
+  /// The machine version that must be in force for a copy of the base, and then suffices for it.
+  package var baseVersion: Int?
 
   package init() {}
 }

@@ -51,6 +51,7 @@ extension MachineWorker {
   private func mark(as meta: SnapshotMeta) throws(NodeFailure) -> Frozen? {
     guard let durability else { return nil }
     do { try durability.sync() } catch { throw .storage(error) }
+    guard durability.holdsState else { return nil }
     // After a downgrade, an older release would send a mark to its peers as if it were the state.
     return meta.needsLegacyEncoding ? nil : Frozen(durability.freezeMemory(), as: meta)
   }

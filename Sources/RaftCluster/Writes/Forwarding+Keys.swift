@@ -70,16 +70,21 @@ extension Forwarding {
       await clock.sleep(for: min(wait, .seconds(600)) + pause)
       guard var release = await self.removeExpiredKeys() else { return }
       if release <= clock.timestamp(), self.node.isLeader {
-        // A no-op: no lock has this claim, and every release with envelopes can apply the command.
-        let idle = WriteEnvelope(coordination: .release(name: "", claim: 0))
-        let _: Coordination.Response? = try? await self.submit(idle, version: 1, within: pause) {
-          _ in
-        }
+        try? await self.writeNothing(version: 1, within: pause)
         guard let next = await self.removeExpiredKeys() else { return }
         release = next
       }
       let now = clock.timestamp()
       wait = .nanoseconds(max(release, now).nanoseconds - now.nanoseconds)
+    }
+  }
+
+  /// Makes a write that changes nothing, but puts a version of the machine into force.
+  package func writeNothing(version: Int, within limit: Duration) async throws(ClusterError) {
+    // No lock has this claim, and every release with envelopes can apply the command.
+    let idle = WriteEnvelope(coordination: .release(name: "", claim: 0))
+    let _: Coordination.Response = try await self.submit(idle, version: version, within: limit) {
+      _ in
     }
   }
 

@@ -68,7 +68,11 @@ extension Forwarding {
 
   /// Whether the replicas still run commands themselves, although all of them could apply effects.
   private func mayCopyBase(_ pipeline: EffectPipeline<Machine>) async -> Bool {
-    guard pipeline.store.status.takesCommands else { return true }
+    let status = pipeline.store.status
+    if let version = status.baseVersion {
+      return self.node.metrics.machineVersion >= version
+    }
+    guard status.takesCommands else { return true }
     return await self.keys?.haveAllMembersUpgraded(
       or: "SQL commands run on every replica") ?? true
   }

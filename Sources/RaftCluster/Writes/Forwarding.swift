@@ -14,7 +14,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
   let keyLifetime: UInt64
-  let coder = ResponseCoder<Machine.Response>.make()
+  let coder = ResponseCoder<Machine.Response>.make(for: Machine.self)
   let hasWarned = Atomic(false)
   /// The task that removes expired keys; there is none without keys.
   let sweeper = Guarded<(task: Task<Void, Never>?, isClosed: Bool)>((nil, false))
@@ -204,7 +204,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     }
     switch await self.outbox.submit(envelope, bytes, version: version, within: limit) {
     case .failed(let error): throw error
-    case .applied(let response): if let response = response as? Response { return response }
+    case .applied(let response):
+      if let response = response as? Response, coder?.isKnown(response) != false { return response }
     case .encoded(let bytes):
       if Response.self == Void.self, let response = () as? Response { return response }
       var reader = PayloadReader(bytes)

@@ -1,9 +1,9 @@
-import Raft
+package import Raft
 
 /// Stores the responses of one type for retries; FORMATS.md has the layout.
 ///
 /// Beside `Codable` values and `Void`, it takes results, optionals and arrays of what it takes.
-struct ResponseCoder<Value>: @unchecked Sendable {
+package struct ResponseCoder<Value>: @unchecked Sendable {
   /// Returns `false` for a value that has no encoding.
   var encode: (Value, inout PayloadWriter) -> Bool = { _, _ in false }
   var decode: (inout PayloadReader) throws -> Value? = { _ in nil }
@@ -11,6 +11,8 @@ struct ResponseCoder<Value>: @unchecked Sendable {
   var uncodable: Any.Type?
   /// Whether only errors have none; they are small enough to stay in memory as they are.
   var keepsErrors = false
+  /// Returns `false` for a value that only stands in for a response which this replica lacks.
+  var isKnown: (Value) -> Bool = { _ in true }
 
   static func make() -> Self {
     if let type = Value.self as? any Codable.Type, let coder = Self.coder(of: type) { return coder }
@@ -26,6 +28,25 @@ struct ResponseCoder<Value>: @unchecked Sendable {
         writer.encode(value)
         return writer.rejection == nil
       }, decode: { try $0.decode(Same.self) }) as? Self
+  }
+}
+
+/// A machine that may store its responses in another form than that of their type.
+package protocol ResponseCoding {
+  /// A ``ResponseCoder`` of the responses; `nil` for the usual one.
+  static var responseCoder: Any? { get }
+}
+
+extension ResponseCoder {
+  package init(
+    encoding: @escaping (Value, inout PayloadWriter) -> Bool,
+    decoding: @escaping (inout PayloadReader) throws -> Value?, isKnown: @escaping (Value) -> Bool
+  ) {
+    self.init(encode: encoding, decode: decoding, isKnown: isKnown)
+  }
+
+  static func make(for machine: Any.Type) -> Self {
+    (machine as? any ResponseCoding.Type)?.responseCoder as? Self ?? Self.make()
   }
 }
 
