@@ -18,7 +18,9 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
 
   var takesEffects: Bool { self.store.writer?.pages != nil }
 
-  func copyBase() throws(StorageError) -> any Effect { try self.store.copyBase() }
+  func copyBase() throws(StorageError) -> any Effect {
+    self.store.conversion == nil ? try self.store.copyBase() : self.store.beginConversion()
+  }
 
   func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8] {
     let command = try SQLiteMachine<Command>.decode(command)
@@ -29,6 +31,7 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     }
     var writer = PayloadWriter()
     writer.encode(SQLiteResponse(result))
+    if Command.conversionVersion != nil { writer.write(UInt8(1)) }
     return (try? writer.checked()) ?? []
   }
 
@@ -42,6 +45,9 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
   func discardPending() { self.store.discardPending() }
 
   func apply(_ part: PayloadReader, in context: ApplyContext) throws {
+    if let conversion = self.store.conversion {
+      return try self.store.apply(EffectPart(part), to: conversion, in: context)
+    }
     try self.store.apply(EffectPart(part), bytes: part, at: context.logID)
   }
 }
@@ -64,7 +70,7 @@ final class WatchedEffect: Effect {
 }
 
 /// The pages of the store's database; unlike its log, this does not keep a connection open.
-private final class AppliedPages: PageSource {
+final class AppliedPages: PageSource {
   private weak var store: SQLiteStore?
 
   init(store: SQLiteStore) { self.store = store }
@@ -85,6 +91,9 @@ extension SQLiteStore {
     var image: BaseImage?
     /// Whether the open batch changes the schema.
     var hasChangedSchema = false
+    var conversion: Conversion?
+    /// The notes from before a conversion, until its batch ends.
+    var formerNotes: [UInt8]?
   }
 
   /// The complete copy of a base, which replaces the database even if the process ends meanwhile.
@@ -148,7 +157,9 @@ extension SQLiteStore {
 
   func discardPending() {
     (self.effects.evaluator, self.layer.changedPages) = (nil, nil)
-    let takesCommands = self.writer.map { $0.pages == nil } ?? false
+    // Without its former machine, a replica skips the commands before a conversion.
+    let takesCommands =
+      self.writer.map { $0.pages == nil && self.conversion?.version != 1 } ?? false
     self.effects.status.withLock { $0.takesCommands = takesCommands }
   }
 

@@ -124,6 +124,11 @@ final class Evaluator {
     return try self.files.database.takeEffect(statePage: statePage)
   }
 
+  /// The database with all that commands have written, and where its table `_raft_state` is.
+  func pendingPages() throws(StorageError) -> (pages: PendingDatabase, statePage: Int) {
+    (self.files.database, try self.connect().connection.statePage())
+  }
+
   /// Notes that an effect has led to this state; `false` if it was not the oldest pending one.
   func noteApplied(_ state: PageState) -> Bool { self.files.database.noteApplied(state) }
 }

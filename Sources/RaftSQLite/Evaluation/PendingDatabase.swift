@@ -3,7 +3,7 @@ import Raft
 import RaftCollections
 
 /// The database file as the leader's commands see it: the applied pages, under those of pending effects.
-final class PendingDatabase: VirtualFile {
+final class PendingDatabase: VirtualFile, PageSource {
   /// The pages that the commands of one effect have written.
   fileprivate final class Layer {
     /// The state before the effect, and after it; the latter's checksum is known with the last part.
@@ -73,9 +73,11 @@ final class PendingDatabase: VirtualFile {
     }
   }
 
-  private func read(_ number: Int) throws(StorageError) {
-    guard try !self.top.read(number, into: self.page) else { return }
-    try self.proposed.read(number, into: self.page)
+  private func read(_ number: Int) throws(StorageError) { try self.read(number, into: self.page) }
+
+  func read(_ number: Int, into page: Page) throws(StorageError) {
+    guard try !self.top.read(number, into: page) else { return }
+    try self.proposed.read(number, into: page)
   }
 
   func write(_ bytes: UnsafeRawPointer, count: Int, at offset: Int) throws(StorageError) {

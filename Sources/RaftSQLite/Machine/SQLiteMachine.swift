@@ -21,6 +21,11 @@ public protocol SQLiteCommand: Codable, Sendable {
   /// in one that has a log.
   static var sqlCorrectionsVersion: Int? { get }
 
+  /// The version at which a ``ConvertingMachine`` took over from a `Codable` one; `nil` by default.
+  ///
+  /// It selects that machine's encoding of commands and responses, so it must stay for good.
+  static var conversionVersion: Int? { get }
+
   /// The lowest version that understands this command; 1 by default.
   var requiredVersion: Int { get }
 
@@ -49,6 +54,8 @@ extension SQLiteCommand {
   public static var retiredFields: Set<String> { [] }
   /// Commands keep the effect that they have in release 0.3.0.
   public static var sqlCorrectionsVersion: Int? { nil }
+  /// The state has always been in SQLite.
+  public static var conversionVersion: Int? { nil }
   /// Every version understands the command.
   public var requiredVersion: Int { 1 }
   /// A hundred million.
@@ -111,7 +118,7 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   /// The database.
   public var durableStore: (any DurableStore)? { self.store }
   /// A checksum of the pages; while every replica runs the commands, of the rows that they have changed.
-  public var digest: UInt64? { self.store.digest }
+  public var digest: UInt64? { self.store.conversion == nil ? self.store.digest : nil }
   /// The version of the commands.
   public static var version: Int { Command.version }
 
@@ -124,14 +131,16 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   /// Writes this server's version of SQLite, and the command.
   public static func encode(_ command: Command, into writer: inout PayloadWriter) {
     // A retry at another server must be recognized as the same command.
-    writer.write(writer.isCanonical ? 0 : SQLiteVersions.own)
+    if Command.conversionVersion == nil {
+      writer.write(writer.isCanonical ? 0 : SQLiteVersions.own)
+    }
     Coding.encode(command, into: &writer)
   }
 
   /// Reads a command.
   public static func decode(_ payload: PayloadReader) throws -> Command {
     var payload = payload
-    SQLiteVersions.note(try payload.read())
+    if Command.conversionVersion == nil { SQLiteVersions.note(try payload.read()) }
     return try Coding.decode(payload)
   }
 
@@ -142,6 +151,10 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   public func apply(_ command: Command, in context: ApplyContext) throws
     -> SQLiteResponse<Command.Output>
   {
+    guard self.store.conversion == nil else {
+      try self.store.skipFormerState()
+      return .failure(.formerState)
+    }
     self.reportedVersions.withLock { SQLiteVersions.report(after: &$0, to: self.store.logger) }
     let result = try self.store.perform(context, workLimit: command.workLimit) {
       if context.version >= Command.sqlCorrectionsVersion ?? .max {
@@ -153,11 +166,22 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   }
 
   /// Returns the database file as it is now.
-  public func freeze() throws -> any FrozenState { try self.store.freeze() }
+  public func freeze() throws -> any FrozenState {
+    guard let conversion = self.store.conversion else { return try self.store.freeze() }
+    try conversion.checkSnapshot()
+    return Conversion.EmptyState()
+  }
 
   /// Replaces the database file.
   public func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async throws
   {
+    let content = PiecewiseReader(content)
+    if self.store.conversion != nil {
+      if try await content.hasFormerState() { return try self.store.skipFormerState() }
+      try self.store.dropConvertedCopy()
+      guard try await content.peek(1) != nil else { return }
+      self.store.conversion = nil
+    }
     try await self.store.restore(at: snapshot.lastLogID, reading: content)
   }
 
@@ -170,7 +194,13 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
 }
 
 extension SQLiteMachine: EffectMachine {
-  package var effects: (any EffectStore)? { SQLiteEffects<Command>(self.store) }
+  package var effects: (any EffectStore)? {
+    // Without effects no conversion can arrive, and each replica runs the commands.
+    if Command.conversionVersion != nil, self.store.conversion == nil {
+      self.store.conversion = Conversion()
+    }
+    return SQLiteEffects<Command>(self.store)
+  }
 }
 
 /// The versions of SQLite at the servers that wrote commands; a process has one library.

@@ -78,6 +78,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
         throw StorageError(.corrupted, String(decoding: reason, as: UTF8.self))
       }
       try self.installNext()
+      try self.discardUnfinishedConversion()
       for name in try self.files.names(in: FilePath.parent(of: self.path))
       where ["-new", BaseImage.suffix, DatabaseImport.suffix].contains(where: {
         name.hasPrefix(Self.fileName + $0)
@@ -92,6 +93,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     if isNew { try self.removeDatabase() }
     try self.connect()
     if !isNew, self.writer?.position == nil { try self.reset() }
+    if self.writer?.position != nil { self.conversion = nil }
     return self.writer?.position
   }
 
@@ -222,6 +224,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// Commits the batch's transaction.
   public func commit(through position: LogID, notes: [UInt8]) throws(StorageError) {
+    let notes = try self.keepFormerNotes(notes, through: position)
+    guard self.conversion == nil else { return }
     try self.use { writer in
       try self.effects.parts?.sync()
       writer.position = position
@@ -239,6 +243,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Syncs the write-ahead log.
   public func sync(discardingNotesThrough index: LogIndex?) throws(StorageError) {
     try self.use { writer in
+      if let index { try self.discardFormerNotes(through: index) }
+      guard self.conversion == nil else { return }
       if let index { try writer.discardNotes(through: index) }
       try writer.sync()
     }
@@ -246,7 +252,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// The notes of each batch.
   public func notes() throws(StorageError) -> [[UInt8]] {
-    try self.use { try $0.notes() }
+    try self.use { try $0.notes() + (self.formerNotes().map { [Array($0.dropFirst(8))] } ?? []) }
   }
 }
 

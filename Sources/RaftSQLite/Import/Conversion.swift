@@ -1,0 +1,197 @@
+#if SQLite
+import Raft
+import RaftConcurrency
+import RaftFiles
+
+/// What a store has in place of a database, until the log brings the conversion of a former machine.
+///
+/// The database meanwhile stays empty and has no position, so a restart replays the log from a whole
+/// snapshot. A ``ConvertingMachine`` adds the former state. A ``SQLiteMachine`` skips it, since the
+/// conversion replaces all of it.
+class Conversion {
+  /// The machine version from which the leader converts; 1 without a former machine.
+  let version: Int
+  /// The database that is arriving, and the entry of its seal.
+  fileprivate var copy: (image: BaseImage, seal: ApplyContext)?
+  /// The notes of the batches that a restart may replay.
+  fileprivate var notes: [(last: LogIndex, bytes: [UInt8])] = []
+  /// Whether there is a former state that this build has skipped.
+  fileprivate var isSkipped = false
+
+  init(from version: Int = 1) { self.version = version }
+
+  /// Writes the former state.
+  func write(to database: SQLiteDatabase) throws {}
+
+  /// Postpones a snapshot that would lack the former state, or the parts of the copy.
+  func checkSnapshot() throws(StorageError) {
+    guard self.isSkipped || self.copy != nil else { return }
+    throw StorageError(.application, "the conversion to SQLite is not complete")
+  }
+
+  /// The snapshot of a ``SQLiteMachine`` that has applied nothing.
+  struct EmptyState: FrozenState {
+    func write(to sink: SnapshotSink) {}
+  }
+}
+
+/// A seal, and when that is applied, the converted state as a base.
+private final class ConversionEffect: Effect {
+  let admitsCommands = false
+  private let store: SQLiteStore
+  private var isSealed = false
+  private var base: BaseCopy?
+
+  init(_ store: SQLiteStore) { self.store = store }
+
+  var needsAppliedLog: Bool { self.base?.needsAppliedLog ?? true }
+
+  func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool) {
+    guard exchange(&self.isSealed, with: true) else {
+      return (EffectPart.bytes([.base, .seal], number: 0), false)
+    }
+    let base = if let base = self.base { base } else { try self.store.convert() }
+    self.base = base
+    return try base.nextPart(bytes: bytes)
+  }
+}
+
+extension SQLiteStore: DeferredStore {
+  /// The file with the responses of keys from before the conversion; FORMATS.md has the layout.
+  private static let notesSuffix = "-notes"
+
+  package var holdsState: Bool { self.effects.status.withLock { $0.baseVersion == nil } }
+
+  /// `nil` when the database has the state.
+  var conversion: Conversion? {
+    get { self.effects.conversion }
+    set {
+      self.effects.conversion = newValue
+      self.effects.status.withLock { $0.baseVersion = newValue?.version }
+    }
+  }
+
+  // MARK: On the leader
+
+  func beginConversion() -> any Effect {
+    self.effects.status.withLock { $0.takesCommands = false }
+    return WatchedEffect(ConversionEffect(self), self)
+  }
+
+  /// Writes the former state into pending pages; a failure counts as a lack of space, which stops no node.
+  fileprivate func convert() throws(StorageError) -> BaseCopy {
+    let (applied, page) = (AppliedPages(store: self), Page())
+    try applied.read(1, into: page)
+    let statePage = try self.use { try $0.connection.statePage() }
+    // Replicas ignore a copy whose seal a command has followed.
+    guard let conversion, conversion.version > 1, let seal = conversion.copy?.seal else {
+      return try BaseCopy(of: applied) { statePage }
+    }
+    let state = PageState(pageCount: page[header: .pageCount], statePage: statePage, checksum: 0)
+    let evaluator = Evaluator(on: applied, in: state, at: self.path, self.extensions)
+    self.logger.log(.info, "converting the state to SQLite", [:])
+    do {
+      try evaluator.run(seal, workLimit: .max, conversion.write).get()
+      let (pages, statePage) = try evaluator.pendingPages()
+      try self.checkRoom(forBaseOf: pages.size)
+      return try BaseCopy(of: pages) { statePage }
+    } catch {
+      self.logger.log(.error, "the state cannot be converted to SQLite", ["reason": "\(error)"])
+      throw StorageError(.full, "\(error)")
+    }
+  }
+
+  // MARK: On every replica
+
+  /// Applies a part of the converted database, whose last one ends the conversion.
+  func apply(_ part: EffectPart, to conversion: Conversion, in context: ApplyContext) throws {
+    try self.guarded {
+      if part.flags.contains(.seal) {
+        conversion.copy = (try BaseImage(beside: self.path), context)
+      }
+      guard let image = conversion.copy?.image else { return }
+      try image.add(part)
+      guard let end = part.end else { return }
+      try image.finish(as: end.state, at: context.logID)
+      try self.files.replaceFile(at: self.path + Self.notesSuffix, with: [])
+      try self.files.rename(self.path + BaseImage.suffix, to: self.path + Self.nextSuffix)
+      try self.installNext()
+      (self.conversion, self.effects.formerNotes) = (nil, conversion.notes.flatMap(\.bytes))
+      try self.connect()
+      self.logger.log(.info, "the state is in SQLite now", [:])
+    }
+  }
+
+  /// Drops a database that is arriving, since the former state changes, or no leader can complete it.
+  func dropConvertedCopy() throws(StorageError) {
+    guard self.conversion?.copy.take() != nil else { return }
+    try self.guarded { try self.remove(BaseImage.suffix) }
+  }
+
+  /// Keeps this replica from leading and from serving queries until the conversion arrives.
+  func skipFormerState() throws(StorageError) {
+    try self.dropConvertedCopy()
+    guard let conversion, !exchange(&conversion.isSkipped, with: true) else { return }
+    let reason = SQLiteError.formerState.message
+    self.effects.status.withLock { $0.obstacle = reason }
+    self.logger.log(.warning, "this server serves no queries", ["reason": reason])
+    self.effects.observer.withLock { $0 }()
+  }
+
+  // MARK: Responses from before the conversion
+
+  /// Takes the notes of a batch up to that of the conversion; returns those that the database must store.
+  func keepFormerNotes(_ notes: [UInt8], through position: LogID) throws(StorageError) -> [UInt8] {
+    if let conversion {
+      if conversion.copy?.seal.logID.leader != position.leader { try self.dropConvertedCopy() }
+      if !notes.isEmpty { conversion.notes.append((position.index, notes)) }
+      return []
+    }
+    guard let earlier = self.effects.formerNotes.take() else { return notes }
+    var writer = PayloadWriter()
+    writer.write(position.index.rawValue)
+    writer.write(earlier + notes)
+    try self.guarded {
+      try self.files.replaceFile(at: self.path + Self.notesSuffix, with: writer.bytes)
+    }
+    return []
+  }
+
+  /// The content of the file; `nil` if there is none.
+  func formerNotes() throws -> [UInt8]? {
+    guard try self.files.status(of: self.path + Self.notesSuffix) != nil else { return nil }
+    return try self.files.readFile(at: self.path + Self.notesSuffix)
+  }
+
+  /// Forgets the notes that a snapshot or mark has made needless.
+  func discardFormerNotes(through index: LogIndex) throws {
+    self.conversion?.notes.removeAll { $0.last <= index }
+    guard var reader = try self.formerNotes().map({ PayloadReader($0) }),
+      try reader.read(UInt64.self) <= index.rawValue
+    else { return }
+    try self.remove(Self.notesSuffix)
+  }
+
+  /// Removes a converted database whose batch has not ended, so that a replay finds the responses again.
+  func discardUnfinishedConversion() throws {
+    guard try self.formerNotes()?.isEmpty == true else { return }
+    try self.removeDatabase()
+    try self.remove(Self.notesSuffix)
+  }
+}
+
+extension PiecewiseReader {
+  /// Whether the content is neither a database nor empty.
+  func hasFormerState() async throws(StorageError) -> Bool {
+    guard try await self.peek(1) != nil else { return false }
+    return try await self.peek(SQLiteStore.magic.count) != SQLiteStore.magic
+  }
+}
+
+extension SQLiteError {
+  static let formerState = SQLiteError(
+    .rejected,
+    "this server has not reached the conversion to SQLite; if the cluster has none, run a build "
+      + "with a ConvertingMachine")
+}
+#endif
