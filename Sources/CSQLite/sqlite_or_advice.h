@@ -11,6 +11,10 @@ static inline int raft_sqlite_configure(sqlite3 *database, int option, int value
   return sqlite3_db_config(database, option, value, (int *)0);
 }
 
+static inline int raft_sqlite_allocator(int option, sqlite3_mem_methods *methods) {
+  return sqlite3_config(option, methods);
+}
+
 static inline sqlite3_destructor_type raft_sqlite_transient(void) { return SQLITE_TRANSIENT; }
 
 static const int raft_sqlite_bad_checksum = SQLITE_IOERR_DATA;

@@ -190,8 +190,8 @@ struct EffectClusterTests {
         INSERT INTO p VALUES (1), (7); DELETE FROM p WHERE id = 7; INSERT INTO c VALUES (1, 'a;' || char(10) || 'b');
         CREATE VIRTUAL TABLE f USING fts5(body); INSERT INTO f VALUES ('a quick fox');
         CREATE TRIGGER t AFTER INSERT ON p BEGIN
-          INSERT INTO c VALUES (new.id, 'new');
-        END; ANALYZE
+          INSERT INTO c VALUES (new.id, "new");
+        END; CREATE VIEW broken AS SELECT * FROM missing; ANALYZE
         """, ".output '\(dump)'", ".dump")
       var windows: [UInt8] = [0xEF, 0xBB, 0xBF]
       for byte in try files.readFile(at: dump) { windows += byte == 10 ? [13, 10] : [byte] }

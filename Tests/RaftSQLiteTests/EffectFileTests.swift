@@ -175,6 +175,19 @@ struct EffectFileTests {
     #expect(try log.follower.error("DELETE FROM t")?.kind == .rejected)
   }
 
+  @Test("The responses from before the base survive a crash, until a mark has them")
+  func responsesBeforeBase() throws {
+    let log = try EffectLog(before: ["CREATE TABLE t (x, body)"])
+    try log.follower.machine.store.commit(through: log.follower.position, notes: [1, 2, 3])
+    try log.append(log.leader.effects.copyBase())
+    let replica = try self.crashed(log.follower)
+    let store = replica.machine.store
+    try store.sync(discardingNotesThrough: 1)
+    #expect(try replica.effects.takesEffects && store.notes() == [[1, 2, 3]])
+    try store.sync(discardingNotesThrough: replica.position.index)
+    #expect(try store.notes().isEmpty)
+  }
+
   @Test("A base is dropped if a command follows its seal, also on a replica that restarts")
   func brokenSeal() async throws {
     let log = try EffectLog(before: ["CREATE TABLE t (x, body)"])

@@ -39,6 +39,31 @@ struct ExhaustionTests {
     #expect(try await replica.query("SELECT count(*) FROM t", as: Int.self) == [3001])
   }
 
+  @Test("A few instructions on long values cannot exceed the limit of memory")
+  func longValues() async throws {
+    let log = try EffectLog()
+    try log.execute("CREATE TABLE t (x)")
+    let values = (0..<12).map { "zeroblob(60000000) || \($0)" }.joined(separator: ", ")
+    let select = SQL(text: "SELECT length(max(\(values)))")
+    let error = try log.error("INSERT INTO t VALUES (1); INSERT INTO t \(select)")
+    #expect(error?.message.contains("384 MiB") == true)
+    await #expect(throws: SQLiteError.self) { try await log.leader.query(select, as: Int.self) }
+    try log.execute("INSERT INTO t SELECT length(zeroblob(60000000) || x'01') > 0")
+    #expect(try await log.rows("SELECT x FROM t") == [[.integer(1)]])
+  }
+
+  @Test("A statement that would be compiled for hours ends with its time limit")
+  func slowCompilation() async throws {
+    let replica = try Replica()
+    let tables = (1...3000).map { ", c\($0) AS (SELECT a FROM c\($0 - 1))" }.joined()
+    let sql = SQL(text: "WITH c0 AS (SELECT 1 a)\(tables) SELECT * FROM c3000")
+    await #expect(throws: SQLiteError.self) {
+      try await replica.machine.store.query(within: .milliseconds(300)) { try $0.execute(sql).rows }
+    }
+    // This waits for the query's thread.
+    try replica.reopen()
+  }
+
   @Test("Temporary files are made beside the database, and a query without them only fails")
   func temporaryFiles() async throws {
     let (replica, files) = (try Replica(), SystemFileSystem())

@@ -67,6 +67,8 @@ struct GroupRecoveryTests {
       try await Self.expectRejection("does not report") {
         try await hosts[1].examineGroup("a", lostServers: [2, 3])
       }
+      // A leader that still trusts its majority would log the removal of the lost replicas.
+      try await PeerGroup.until { !server.node.metrics.hasQuorumContact }
       for id in [2, 3] { try await hosts.stop(id, losingDisk: true) }
       try await hosts.start(2)
       try await Self.expectRejection("server 3 does not respond") {
@@ -75,7 +77,8 @@ struct GroupRecoveryTests {
       try await hosts.start(3)
       for id in [2, 3] { try await hosts[id].waitUntilReady(within: Self.limit) }
       let found = try await Self.examine(hosts[4])
-      #expect(found.survivor.id == 1 && found.unappliedCount == 1 && found.leftBehind == [2, 3])
+      #expect(found.survivor.id == 1 && found.leftBehind == [2, 3])
+      #expect(found.unappliedCount == 1)
       for (id, last, reason, text) in [
         (4, found.lastLogID, "Ann", "recover there"), (1, end, "Ann", "not what was acknowledged"),
         (1, found.lastLogID, "", "a reason"),

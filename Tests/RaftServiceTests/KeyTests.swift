@@ -31,7 +31,7 @@ private final class Members: ServiceCaller {
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
   ) throws(TransportError) -> [UInt8] {
     if let error = self.errors.withLock({ $0[member ?? 0] }) { throw error }
-    return [2]
+    return [ServiceState.version]
   }
 }
 

@@ -29,7 +29,8 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
       _ commands: [[UInt8]], version: Int, as leadership: LeaderID,
       completion: @escaping @Sendable (Result<AppliedCommands, WriteError>) -> Void
     ) -> WriteError? {
-      let job = EffectJob(.commands(commands), version: version, as: leadership, completion)
+      var job = EffectJob(.commands(commands), version: version, as: leadership, completion)
+      job.mayCopyBase = self.store.status.baseVersion == 1
       defer { self.pipeline?.wake() }
       return self.queue.add(job)
     }
@@ -47,7 +48,6 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
       self.queue, store, applier,
       partBytes: max(1, min(1 << 18, node.entryBytesMax / 8, pendingBytesMax / 32)))
     applier.effects = (store, self.sequencer)
-    applier.buildSnapshot = { [weak self] in self?.node.triggers.buildSnapshot() }
     self.sequencer.wake = { [weak self] in self?.wake() }
     node.divertCommands(to: Diversion(self))
   }

@@ -7,10 +7,7 @@ extension EnvelopeApplier {
   func apply(_ entry: EffectEntry, in context: ApplyContext) throws {
     guard let effects else { throw ClusterError(.unsupported, "the state machine has no effects") }
     guard entry.previous == 0 || entry.previous == self.state.lastEffect else { return }
-    let hadBase = effects.store.takesEffects
     if !entry.part.isEmpty { try effects.store.apply(PayloadReader(entry.part), in: context) }
-    // The base has replaced the database with the responses of recent keys, so a mark must keep them.
-    if !hadBase, effects.store.takesEffects, self.state.keys.count > 0 { self.buildSnapshot() }
     self.state.lastEffect = entry.number
     self.state.effectTime = max(self.state.effectTime, entry.time)
     if entry.previous == 0 { self.state.responses = [] }

@@ -13,8 +13,6 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   let outbox: Outbox
   /// Set before the node runs, if the machine has effects.
   var effects: (store: any EffectStore, sequencer: EffectSequencer)?
-  /// Asks the node for a snapshot; set together with ``effects``.
-  var buildSnapshot: @Sendable () -> Void = {}
   /// Returns the bytes of a response, or else the response itself if it stays in memory.
   private let encode: (any Sendable) -> (bytes: [UInt8], value: (any Sendable)?)
   /// The envelope whose command the machine is applying.

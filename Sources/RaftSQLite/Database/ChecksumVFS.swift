@@ -47,6 +47,8 @@ final class ChecksumVFS: @unchecked Sendable {
   private let observers = Monitor<[Observer]>([])
 
   init() {
+    // This must precede the first use of SQLite.
+    _ = AllocationHook.isInstalled
     let owner = Unmanaged.passUnretained(self).toOpaque()
     self.names = ("raft-writer-\(owner)", "raft-reader-\(owner)")
     self.methods.initialize(repeating: raft_sqlite_methods(), count: Kind.allCases.count)

@@ -2,31 +2,6 @@
 import CSQLite
 import Raft
 
-/// Watches the statements of an application on a connection.
-protocol StatementRules: AnyObject {
-  /// Judges an action of a statement that is being compiled, with a result of SQLite's authorizer.
-  func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32
-  /// Whether a statement is left out here.
-  func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) throws -> Bool
-  /// Called before a statement runs.
-  func begin(_ statement: OpaquePointer, _ traits: Connection.Traits) throws
-  /// Called after it has run, with its number of instructions.
-  func end(_ traits: Connection.Traits, steps: Int, changes: Int?)
-  /// Called after each ``Connection/progressSteps`` instructions; `false` interrupts the statement.
-  func proceed() -> Bool
-  /// Called for the memory of each row that is collected.
-  func collect(_ byteCount: Int)
-  /// Why no statement may go on.
-  var verdict: SQLiteError? { get }
-  /// Called for an error code that can mean a failure of the server; returns the verdict if it does not.
-  func judge(_ code: Int32) -> SQLiteError?
-}
-
-extension StatementRules {
-  func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) -> Bool { false }
-  func judge(_ code: Int32) -> SQLiteError? { nil }
-}
-
 /// A connection to SQLite, for one thread at a time.
 ///
 /// Calls throw ``SQLiteError`` for what the SQL causes, and `StorageError` for what the disk does.
@@ -77,6 +52,8 @@ final class Connection {
   static let progressSteps = 1000
   /// The longest text, blob or row.
   static let lengthMax: Int32 = 64 << 20
+  /// By how much SQLite's memory may grow during a query, or a command that only the leader runs.
+  static let memoryMax = 384 << 20
 
   let handle: OpaquePointer
   /// The first error of the disk; the application may have caught it.
@@ -87,6 +64,11 @@ final class Connection {
   var isInDoubt = false
   /// The rules of the running statement; `nil` for the library's own.
   private(set) var rules: (any StatementRules)?
+  /// What SQLite has allocated for the application's statements since ``resetMemory()``.
+  var allocatedBytes = 0
+  /// Without the ``AllocationHook``, the memory of all connections at that call.
+  private var processBytes = 0
+  private var allocationCount = 0
   private let path: String
   private var traits = Traits()
   private var isCompiling = false
@@ -146,8 +128,30 @@ final class Connection {
       self.handle, Int32(Self.progressSteps),
       { context in
         let connection: Connection = unretained(context)
-        return connection.isCompiling || connection.rules?.proceed() != false ? 0 : 1
+        guard !connection.isCompiling, let rules = connection.rules else { return 0 }
+        return rules.allows(memory: connection.memory) && rules.proceed() ? 0 : 1
       }, context)
+  }
+
+  /// By how much SQLite's memory has grown since ``resetMemory()``.
+  var memory: Int {
+    AllocationHook.isInstalled
+      ? self.allocatedBytes : Int(sqlite3_memory_used()) - self.processBytes
+  }
+
+  func resetMemory() {
+    self.allocatedBytes = 0
+    if !AllocationHook.isInstalled { self.processBytes = Int(sqlite3_memory_used()) }
+  }
+
+  /// Asks the rules about large allocations, and about some of the small ones of a compilation.
+  ///
+  /// A rollback must not fail. It needs only small allocations, and never happens in a compilation.
+  func mayAllocate(_ byteCount: Int) -> Bool {
+    self.allocationCount &+= 1
+    guard byteCount >= 128 << 10 || (self.isCompiling && self.allocationCount.isMultiple(of: 256))
+    else { return true }
+    return self.rules?.allows(memory: self.allocatedBytes + byteCount) ?? true
   }
 
   var isInTransaction: Bool { sqlite3_get_autocommit(self.handle) == 0 }
@@ -188,9 +192,9 @@ final class Connection {
     row: ([String], [SQLValue]) throws -> Void
   ) throws -> SQLResult {
     if let failure { throw failure }
-    let outer = (self.rules, self.traits)
-    defer { (self.rules, self.traits) = outer }
-    self.rules = rules
+    let outer = (self.rules, self.traits, AllocationHook.connection)
+    defer { (self.rules, self.traits, AllocationHook.connection) = outer }
+    (self.rules, AllocationHook.connection) = (rules, rules == nil ? nil : self)
     var key = Key(text: sql.text, isChecked: rules != nil)
     var (offset, parameters, result) = (0, sql.parameters[...], SQLResult())
     let (length, generation) = (sql.text.utf8.count, self.generation)

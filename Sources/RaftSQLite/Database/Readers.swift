@@ -54,7 +54,8 @@ final class Readers: Sendable {
     /// A query writes only temporary files.
     func judge(_ code: Int32) -> SQLiteError? {
       switch code {
-      case SQLITE_NOMEM: self.shortage = SQLiteError(.limit, "the query needs too much memory")
+      case SQLITE_NOMEM:
+        self.shortage = self.verdict ?? SQLiteError(.limit, "the query needs too much memory")
       case SQLITE_FULL, raft_sqlite_failed_write, raft_sqlite_no_temporary_file:
         self.shortage = SQLiteError(
           .limit, "the query has no room for temporary files: free some space, or set SQLITE_TMPDIR"
@@ -62,6 +63,11 @@ final class Readers: Sendable {
       default: return nil
       }
       return self.shortage
+    }
+
+    func allows(memory byteCount: Int) -> Bool {
+      if byteCount > Connection.memoryMax { _ = self.judge(SQLITE_NOMEM) }
+      return self.verdict == nil
     }
 
     func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {}
@@ -178,6 +184,7 @@ final class Readers: Sendable {
     if reader.connection == nil { try self.extensions.add(to: connection.handle) }
     reader.connection = connection
     try connection.runInternal("BEGIN")
+    connection.resetMemory()
     return SQLiteDatabase(connection: connection, rules: job)
   }
 

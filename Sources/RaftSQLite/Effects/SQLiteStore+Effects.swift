@@ -92,7 +92,7 @@ extension SQLiteStore {
     /// Whether the open batch changes the schema.
     var hasChangedSchema = false
     var conversion: Conversion?
-    /// The notes from before a conversion, until its batch ends.
+    /// The notes from before the first base, until its batch ends.
     var formerNotes: [UInt8]?
   }
 
@@ -227,6 +227,7 @@ extension SQLiteStore {
     let image = try self.updateImage(parts)
     try image.add(part)
     try image.finish(as: end.state, at: logID)
+    if writer.pages == nil { try self.keepNotes(Array(writer.notes().joined()), before: logID) }
     try self.files.rename(self.path + BaseImage.suffix, to: self.path + Self.nextSuffix)
     try self.files.syncDirectory(FilePath.parent(of: self.path))
     return true

@@ -4,8 +4,6 @@ import Raft
 
 /// The rules of a command that only the leader runs: its limits, and what cannot be replicated as pages.
 final class EvaluationRules: WritingRules {
-  /// By how much SQLite's memory may grow during a command.
-  private static let memoryMax: Int64 = 384 << 20
   /// The pragmas that take an argument, and change only the database or nothing.
   private static let pragmas = Readers.inspectingPragmas.union([
     "user_version", "optimize", "incremental_vacuum", "defer_foreign_keys",
@@ -21,7 +19,7 @@ final class EvaluationRules: WritingRules {
   private unowned let connection: Connection
   private unowned let files: PendingVFS
   private var (work, workLimit) = (0, 0)
-  private var start = (size: 0, memory: Int64?.none, time: ContinuousClock.Instant?.none)
+  private var start = (size: 0, time: ContinuousClock.now)
   /// For each running statement, the instructions counted so far.
   private var steps: [Int] = []
 
@@ -34,7 +32,8 @@ final class EvaluationRules: WritingRules {
     (self.verdict, self.hasChangedSchema, self.needsKeyCheck) = (nil, false, false)
     (self.wantsVacuum, self.ignoresForeignKeys) = (false, false)
     (self.work, self.workLimit, self.files.temporaryBytes) = (0, workLimit, 0)
-    self.start = (self.files.database.size, nil, nil)
+    self.start = (self.files.database.size, .now)
+    self.connection.resetMemory()
   }
 
   // MARK: Statements
@@ -104,6 +103,7 @@ final class EvaluationRules: WritingRules {
 
   func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {
     self.add(work: max(0, steps - self.steps.removeLast()))
+    _ = self.allows(memory: self.connection.memory)
     if let isEnforced = traits.enforcesForeignKeys, !self.needsKeyCheck {
       self.connection.enforceForeignKeys(isEnforced)
       self.ignoresForeignKeys = !isEnforced
@@ -120,15 +120,16 @@ final class EvaluationRules: WritingRules {
     guard !self.steps.isEmpty else { return true }
     self.steps[self.steps.count - 1] += Connection.progressSteps
     self.add(work: Connection.progressSteps)
-    // Most commands end before the first call, and so read no clock.
-    let (memory, now) = (sqlite3_memory_used(), ContinuousClock.now)
-    (self.start.memory, self.start.time) = (self.start.memory ?? memory, self.start.time ?? now)
-    if memory - (self.start.memory ?? memory) > Self.memoryMax {
-      self.exceed("needs more than \(Self.memoryMax >> 20) MiB of memory: split it")
+    return self.verdict == nil
+  }
+
+  func allows(memory byteCount: Int) -> Bool {
+    if byteCount > Connection.memoryMax {
+      self.exceed("needs more than \(Connection.memoryMax >> 20) MiB of memory: split it")
     }
-    // An instruction on long values takes long, which the work does not show.
+    // The work shows neither a slow compilation nor instructions on long values.
     let seconds = max(30, self.workLimit / 3_000_000)
-    if now - (self.start.time ?? now) > .seconds(seconds) {
+    if ContinuousClock.now - self.start.time > .seconds(seconds) {
       self.exceed("takes longer than \(seconds) s: split it, or raise its workLimit")
     }
     return self.verdict == nil

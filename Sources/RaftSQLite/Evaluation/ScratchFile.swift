@@ -17,13 +17,15 @@ protocol VirtualFile: AnyObject {
 /// Its errors have the kind `full`, since none of them harms the database.
 final class ScratchFile: VirtualFile {
   private static let memoryMax = 4 << 20
+  /// Smaller files need no look at the disk's free space.
+  private static let uncheckedMax = 256 << 10
 
   private(set) var size = 0
   private let path: String
   private var memory: (start: UnsafeMutableRawPointer?, capacity: Int) = (nil, 0)
   private var file: (any File)?
   /// The size up to which the disk is known to have room.
-  private var checkedSize = ScratchFile.memoryMax
+  private var checkedSize = ScratchFile.uncheckedMax
 
   init(beside database: String) { self.path = database + "-scratch" }
   deinit { free(self.memory.start) }
@@ -41,6 +43,7 @@ final class ScratchFile: VirtualFile {
   }
 
   func write(_ bytes: UnsafeRawPointer, count: Int, at offset: Int) throws(StorageError) {
+    try self.checkRoom(for: offset + count)
     let (head, used) = (
       max(0, min(count, Self.memoryMax - offset)), min(offset + count, Self.memoryMax)
     )
@@ -58,7 +61,6 @@ final class ScratchFile: VirtualFile {
       if head > 0 { (start + offset).copyMemory(from: bytes, byteCount: head) }
     }
     if head < count {
-      try self.checkRoom(for: offset + count)
       try Self.onScratchDisk {
         let file = try self.file ?? createUnnamedFile(at: self.path)
         self.file = file
@@ -72,7 +74,7 @@ final class ScratchFile: VirtualFile {
   func truncate(to size: Int) {
     self.size = min(self.size, size)
     guard size <= Self.memoryMax else { return }
-    (self.file, self.checkedSize) = (nil, Self.memoryMax)
+    (self.file, self.checkedSize) = (nil, Self.uncheckedMax)
     guard size == 0, self.memory.capacity > 256 << 10 else { return }
     free(exchange(&self.memory, with: (nil, 0)).start)
   }

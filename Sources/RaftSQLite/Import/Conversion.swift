@@ -12,9 +12,9 @@ class Conversion {
   /// The machine version from which the leader converts; 1 without a former machine.
   let version: Int
   /// The database that is arriving, and the entry of its seal.
-  fileprivate var copy: (image: BaseImage, seal: ApplyContext)?
+  var copy: (image: BaseImage, seal: ApplyContext)?
   /// The notes of the batches that a restart may replay.
-  fileprivate var notes: [(last: LogIndex, bytes: [UInt8])] = []
+  var notes: [(last: LogIndex, bytes: [UInt8])] = []
   /// Whether there is a former state that this build has skipped.
   fileprivate var isSkipped = false
 
@@ -57,9 +57,6 @@ private final class ConversionEffect: Effect {
 }
 
 extension SQLiteStore: DeferredStore {
-  /// The file with the responses of keys from before the conversion; FORMATS.md has the layout.
-  private static let notesSuffix = "-notes"
-
   package var holdsState: Bool { self.effects.status.withLock { $0.baseVersion == nil } }
 
   /// `nil` when the database has the state.
@@ -136,47 +133,6 @@ extension SQLiteStore: DeferredStore {
     self.effects.status.withLock { $0.obstacle = reason }
     self.logger.log(.warning, "this server serves no queries", ["reason": reason])
     self.effects.observer.withLock { $0 }()
-  }
-
-  // MARK: Responses from before the conversion
-
-  /// Takes the notes of a batch up to that of the conversion; returns those that the database must store.
-  func keepFormerNotes(_ notes: [UInt8], through position: LogID) throws(StorageError) -> [UInt8] {
-    if let conversion {
-      if conversion.copy?.seal.logID.leader != position.leader { try self.dropConvertedCopy() }
-      if !notes.isEmpty { conversion.notes.append((position.index, notes)) }
-      return []
-    }
-    guard let earlier = self.effects.formerNotes.take() else { return notes }
-    var writer = PayloadWriter()
-    writer.write(position.index.rawValue)
-    writer.write(earlier + notes)
-    try self.guarded {
-      try self.files.replaceFile(at: self.path + Self.notesSuffix, with: writer.bytes)
-    }
-    return []
-  }
-
-  /// The content of the file; `nil` if there is none.
-  func formerNotes() throws -> [UInt8]? {
-    guard try self.files.status(of: self.path + Self.notesSuffix) != nil else { return nil }
-    return try self.files.readFile(at: self.path + Self.notesSuffix)
-  }
-
-  /// Forgets the notes that a snapshot or mark has made needless.
-  func discardFormerNotes(through index: LogIndex) throws {
-    self.conversion?.notes.removeAll { $0.last <= index }
-    guard var reader = try self.formerNotes().map({ PayloadReader($0) }),
-      try reader.read(UInt64.self) <= index.rawValue
-    else { return }
-    try self.remove(Self.notesSuffix)
-  }
-
-  /// Removes a converted database whose batch has not ended, so that a replay finds the responses again.
-  func discardUnfinishedConversion() throws {
-    guard try self.formerNotes()?.isEmpty == true else { return }
-    try self.removeDatabase()
-    try self.remove(Self.notesSuffix)
   }
 }
 

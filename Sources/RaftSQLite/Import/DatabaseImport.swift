@@ -138,6 +138,11 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       PRAGMA synchronous = OFF; DROP TABLE IF EXISTS _raft_state; DROP TABLE IF EXISTS _raft_notes;
       \(Writer.schema)
       """, on: handle)
+    // Commands and queries reject texts in double quotes. When a column is renamed, SQLite changes those
+    // of the whole schema to single quotes; with the pragma, it skips views that are broken already.
+    try self.run("PRAGMA writable_schema = ON; CREATE TABLE _raft_quotes (a)", on: handle)
+    _ = try? self.run("ALTER TABLE _raft_quotes RENAME a TO b", on: handle)
+    try self.run("DROP TABLE _raft_quotes; PRAGMA writable_schema = OFF", on: handle)
     if let finding = try self.run("PRAGMA quick_check(1)", on: handle).first,
       finding.hasPrefix("***")
     {

@@ -1,0 +1,29 @@
+#if SQLite
+/// Watches the statements of an application on a connection.
+protocol StatementRules: AnyObject {
+  /// Judges an action of a statement that is being compiled, with a result of SQLite's authorizer.
+  func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32
+  /// Whether a statement is left out here.
+  func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) throws -> Bool
+  /// Called before a statement runs.
+  func begin(_ statement: OpaquePointer, _ traits: Connection.Traits) throws
+  /// Called after it has run, with its number of instructions.
+  func end(_ traits: Connection.Traits, steps: Int, changes: Int?)
+  /// Called after each ``Connection/progressSteps`` instructions; `false` interrupts the statement.
+  func proceed() -> Bool
+  /// Called for the memory of each row that is collected.
+  func collect(_ byteCount: Int)
+  /// Whether a statement may go on with so much memory; it may be called within SQLite's allocator.
+  func allows(memory byteCount: Int) -> Bool
+  /// Why no statement may go on.
+  var verdict: SQLiteError? { get }
+  /// Called for an error code that can mean a failure of the server; returns the verdict if it does not.
+  func judge(_ code: Int32) -> SQLiteError?
+}
+
+extension StatementRules {
+  func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) -> Bool { false }
+  func judge(_ code: Int32) -> SQLiteError? { nil }
+  func allows(memory byteCount: Int) -> Bool { true }
+}
+#endif
