@@ -62,6 +62,7 @@ struct InvocationTests {
     #expect(!options.kinds.contains(.certificatesReplaced))
     let all = Set(FaultKind.allCases).subtracting(FaultKind.placement)
     #expect(try self.run("run --groups 9 --only membership")?.kinds == Set(FaultKind.placement))
+    #expect(try self.run("run --groups 9 --store sqlite")?.shared.store == .sqlite)
     #expect(try self.run("run --tls")?.kinds == all.subtracting([.diskEmptied, .serverJoined]))
     #expect(try self.run("run --tls --self-healing")?.kinds == all.subtracting(FaultKind.operated))
     #expect(!options.shared.syncsLie)

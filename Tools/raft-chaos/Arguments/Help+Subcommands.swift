@@ -72,7 +72,8 @@ extension Help {
       each is restored into a new cluster and compared with what clients were told.
 
       With --groups the keys are spread over groups of three replicas, which are also moved. In the
-      end all groups must be without problems, and silent.
+      end all groups must be without problems, and silent. With --store sqlite they are
+      applications on SQLiteMachine, whose leaders run the SQL and log its effect.
 
       The seed determines the faults and their targets, but not the timing of the processes.
       """,

@@ -38,8 +38,8 @@ struct RunOptions: Equatable, Sendable {
       self.kinds = self.kinds.union(FaultKind.selfHealing).subtracting(FaultKind.operated)
     }
     if let groups = try arguments.number("groups", in: 1...100_000) {
-      guard self.shared.store == .file, !self.shared.isEncrypted, self.shared.server == nil else {
-        throw arguments.error("--groups takes neither --store, --tls nor --server")
+      guard !self.shared.isEncrypted, self.shared.server == nil else {
+        throw arguments.error("--groups takes neither --tls nor --server")
       }
       (self.shared.groups, self.shared.isSelfHealing) = (groups, true)
       self.kinds = self.kinds.filter { $0.family != "membership" && $0 != .bytesFlipped }

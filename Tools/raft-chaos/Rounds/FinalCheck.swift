@@ -126,9 +126,8 @@ struct FinalCheck: Sendable {
     for server in cluster.servers {
       let replicas = server.data + "/groups/snapshots"
       let names = (try? SystemFileSystem().names(in: replicas)) ?? []
-      for directory in cluster.launch.groups == nil
-        ? [server.data] : names.map({ "\(replicas)/\($0)" })
-      {
+      let directories = names.map { "\(replicas)/\($0)/machine" }
+      for directory in cluster.launch.groups == nil ? [server.data] : directories {
         let path = directory + "/state.sqlite"
         let child = try? await ChildProcess.start(
           SystemTool.path(of: "sqlite3") ?? "",
