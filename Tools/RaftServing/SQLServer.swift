@@ -20,6 +20,7 @@ package struct SQLServer: Sendable {
       .init("id", "N", "The node ID."), .init("data", "DIR", "The data directory."),
       .init("api-addr", "HOST:PORT", "The address of the HTTP API."),
       .init("raft-addr", "HOST:PORT", "The address for peers."),
+      .init("advertise-raft-addr", "HOST:PORT", "The address that peers use, if it differs."),
       .init("peers", "ADDRS", "The addresses of all servers for peers."), .parent,
     ],
     examples: [
@@ -28,6 +29,7 @@ package struct SQLServer: Sendable {
 
   private let id: NodeID
   private let location: ServerLocation
+  private let advertised: String?
   private let peers: String
   private let parent: Int32?
 
@@ -35,6 +37,7 @@ package struct SQLServer: Sendable {
   package init(_ arguments: Arguments) throws(UsageError) {
     self.id = NodeID(try arguments.number("id", in: 0...UInt64.max) ?? 1)
     self.location = try ServerLocation(arguments)
+    self.advertised = arguments.value("advertise-raft-addr")
     self.peers = try arguments.required("peers")
     self.parent = try arguments.number("parent", in: 1...Int32.max)
   }
@@ -53,7 +56,7 @@ package struct SQLServer: Sendable {
     let server = try await RaftServer(
       SQLMachine(in: self.location.data, logger: logger), id: self.id, at: "\(self.location.raft)",
       in: self.location.data, peers: [self.peers]
-    ) { $0.logger = logger }
+    ) { ($0.logger, $0.advertisedAddress) = (logger, self.advertised) }
     guard let loop = server.executor as? EventLoop else { return }
     var settings = HTTPServer.Configuration()
     settings.handlerExecutor = loop
@@ -82,6 +85,10 @@ package struct SQLServer: Sendable {
       let row = try JSONDocument(request.body).root["Set"]
       try await server.execute(
         "REPLACE INTO kv VALUES (\(row["key"].string()), \(row["value"].string()))")
+    case "/linearizable_read":
+      let key = try JSONDocument(request.body).root.string()
+      let lengths: [Int] = try await server.query("SELECT length(value) FROM kv WHERE key = \(key)")
+      return "\(lengths)"
     case "/metrics":
       let metrics = server.node.metrics
       let (applied, snapshot) = (metrics.applied?.index ?? 0, metrics.snapshot?.index ?? 0)

@@ -30,7 +30,8 @@ enum AllocationHook {
     .allocate(capacity: 1)
   private static let slot: pthread_key_t = {
     var key = pthread_key_t()
-    precondition(pthread_key_create(&key, nil) == 0, "no thread-local key is left")
+    let failure = pthread_key_create(&key, nil)
+    precondition(failure == 0, "no thread-local key is left")
     return key
   }()
 

@@ -128,7 +128,8 @@ extension Help {
       Option(
         "only", "NAMES",
         "The systems, separated by commas: raft-kv, raft-kv-followers, raft-kv-tls, etcd (the "
-          + "default is these four), or raft-kv-sessions, where writes take effect once."),
+          + "default is these four); raft-kv-sessions, where writes take effect once; or sql, the "
+          + "servers of the subcommand state."),
       Option("server", "PATH", "The server program. Default: the raft-kv beside this program."),
       Option(
         "server-options", "WORDS", "Further options of raft-kv, such as '--snapshot-after 0'."),

@@ -32,8 +32,6 @@ struct ClusterOptions: Sendable {
   var systems: [ServerSystem] = [.raftKV, .followers, .encrypted, .etcd]
   /// The server program; `nil` for the one beside this program.
   var program: String?
-  /// Whether the servers are this program's ``SQLServer``s, which take the requests of raft-kv.
-  var servesSQL = false
   /// The options of each raft-kv, besides its addresses and its directory.
   var serverOptions: [String] = []
   /// Where the servers' directories are made; they are removed afterwards.

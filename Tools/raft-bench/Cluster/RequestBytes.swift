@@ -20,7 +20,7 @@ struct RequestBytes {
     _ valueBytes: Int, to address: SocketAddress, of system: ServerSystem, session: UInt64? = nil
   ) -> RequestBytes {
     switch system {
-    case .raftKV, .encrypted, .sessions, .followers:
+    case .raftKV, .encrypted, .sessions, .sql, .followers:
       let value = String(repeating: "x", count: valueBytes)
       if let session {
         let start = #"{"Once":{"session":\#(session),"serial":"#
@@ -44,7 +44,8 @@ struct RequestBytes {
   /// A linearizable read.
   static func read(from address: SocketAddress, of system: ServerSystem) -> RequestBytes {
     switch system {
-    case .raftKV, .encrypted, .sessions: RequestBytes("/linearizable_read", "\"", "\"", address)
+    case .raftKV, .encrypted, .sessions, .sql:
+      RequestBytes("/linearizable_read", "\"", "\"", address)
     case .followers: RequestBytes("/follower_read", "\"", "\"", address)
     case .etcd: RequestBytes("/v3/kv/range", #"{"key":""#, #""}"#, address)
     }

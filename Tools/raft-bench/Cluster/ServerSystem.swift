@@ -13,6 +13,8 @@ enum ServerSystem: String, CaseIterable, Sendable {
   case sessions = "raft-kv-sessions"
   /// With the clients at the followers, which forward their writes.
   case followers = "raft-kv-followers"
+  /// An application on SQLite: this program's ``SQLServer``, which takes the requests of raft-kv.
+  case sql
   case etcd
 
   /// A program and its arguments that run a server, which ends when this process does.
@@ -23,18 +25,18 @@ enum ServerSystem: String, CaseIterable, Sendable {
     _ options: ClusterOptions
   ) throws(Failure) -> [String] {
     let advertised = peers[id - 1]
+    let relayed = advertised == location.raft ? [] : ["--advertise-raft-addr", "\(advertised)"]
     switch self {
-    case _ where options.servesSQL:
+    case .sql:
       var words = location.serve(try CurrentExecutable.path(), id: id)
       words[1] = "serve-sql"
-      return words + [
+      return words + relayed + [
         "--peers", peers.prefix(options.servers).map { "\($0)" }.joined(separator: ","),
       ]
     case .raftKV, .encrypted, .sessions, .followers:
       let security =
         self == .encrypted
         ? ["--tls", Self.certificates(in: directory).directory(ofMember: UInt64(id))] : []
-      let relayed = advertised == location.raft ? [] : ["--advertise-raft-addr", "\(advertised)"]
       return location.serve(try Self.program(options), id: id) + security + relayed
         + (self == .followers ? ["--forward-writes"] : []) + options.serverOptions
     case .etcd:
@@ -96,7 +98,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
   /// What a server is asked to learn whether it leads: a path and a body.
   var leaderRequest: (path: String, body: String) {
     switch self {
-    case .raftKV, .encrypted, .sessions: ("/write", #"{"Set":{"key":"first","value":""}}"#)
+    case .raftKV, .encrypted, .sessions, .sql: ("/write", #"{"Set":{"key":"first","value":""}}"#)
     case .followers: ("/linearizable_read", #""first""#)
     case .etcd: ("/v3/maintenance/status", "{}")
     }
@@ -118,7 +120,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
   /// The prefix of the body of every successful response.
   var success: [UInt8] {
     switch self {
-    case .raftKV, .encrypted, .sessions, .followers: Array(#"{"Ok":"#.utf8)
+    case .raftKV, .encrypted, .sessions, .sql, .followers: Array(#"{"Ok":"#.utf8)
     case .etcd: Array(#"{"header":"#.utf8)
     }
   }

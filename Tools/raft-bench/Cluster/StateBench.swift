@@ -16,12 +16,12 @@ struct StateBench: Sendable {
   /// The sizes of the state, ascending.
   private let sizes: [Int]
   private let options: ClusterOptions
+  private var system: ServerSystem { self.options.program == nil ? .sql : .raftKV }
 
   init(_ arguments: Arguments) throws {
     var options = try ClusterOptions(arguments)
     options.seconds = try arguments.magnitude("seconds", in: 1...3600) ?? 10
     options.serverOptions += ["--store", "sqlite"]
-    options.servesSQL = options.program == nil
     self.options = options
     self.sizes =
       try ClusterOptions.list("sizes", of: arguments, in: 1_000_000...100_000_000_000)?.sorted()
@@ -31,7 +31,7 @@ struct StateBench: Sendable {
   /// Measures, and reports; no process and no file is left, whatever happens.
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     try await self.options.inDirectory(until: stop) { directory, loop throws(Failure) in
-      let group = try ServerGroup(.raftKV, self.options, through: nil, in: directory, on: loop)
+      let group = try ServerGroup(self.system, self.options, through: nil, in: directory, on: loop)
       let result = await outcome { try await self.measure(group, in: directory, on: loop) }
       await group.end()
       return self.report(try result.get())
@@ -79,7 +79,7 @@ struct StateBench: Sendable {
     on loop: EventLoop
   ) async throws(Failure) -> ClientLoad.Outcome {
     let plan = ClientLoad.Plan(
-      system: .raftKV, servers: try await group.targets(), security: nil, clients: Self.writers,
+      system: self.system, servers: try await group.targets(), security: nil, clients: Self.writers,
       sessions: [], valueBytes: bytes, keys: 1 << 48, reads: 0, isFilling: false,
       limit: time ?? .seconds(self.options.seconds))
     return try await ClientLoad.run(plan, on: loop)
@@ -115,7 +115,7 @@ struct StateBench: Sendable {
   {
     let before = try await self.insert(into: group, on: loop).operationsPerSecond
     let location = try ServerLocation(data: "\(directory)/new")
-    let command = try ServerSystem.raftKV.command(
+    let command = try self.system.command(
       of: 4, at: location, peers: group.peers + [location.raft], directory: directory,
       self.options)
     let server = ServerProcess(4, at: location) { _ in command }
