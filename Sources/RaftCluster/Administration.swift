@@ -109,6 +109,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
     guard keepingAsLearner || judged.membership?.isMember(id) == true else {
       return try await self.node.removeMember(id, within: limit)
     }
+    self.node.cancelAddition(of: id)
     return try await self.node.changeMembership(
       keepingAsLearner ? .removeVoters([id]) : .batch([.removeVoters([id]), .removeMembers([id])]),
       removedVoters: keepingAsLearner ? .becomeLearners : .leave, if: judged.logID)

@@ -11,7 +11,7 @@ extension RaftNode {
   ///
   /// The function returns at once if the server is a voter with this description and responds. It
   /// may be retried after any error. A call with another description of the server, such as a
-  /// corrected address, replaces the calls before it: they end with
+  /// corrected address, replaces the calls before it, and so does a removal: they end with
   /// ``MembershipChangeError/inProgress(committed:effective:)``.
   ///
   /// - Parameters:
@@ -82,6 +82,9 @@ extension RaftNode {
     }
   }
 
+  /// Ends a call of `addVoter` for this server, which would otherwise undo its removal.
+  package func cancelAddition(of id: NodeID) { self.core.joining.withLock { $0[id] = nil } }
+
   /// Takes the vote from a member and removes it; call it on the leader.
   ///
   /// The function returns at once if the server is no member, and may be retried after any error.
@@ -93,6 +96,7 @@ extension RaftNode {
     _ id: NodeID, within limit: Duration = .seconds(60)
   ) async throws(MembershipChangeError) -> MembershipReceipt {
     let deadline = self.core.clock.now().advanced(byNanoseconds: limit.nanoseconds)
+    self.cancelAddition(of: id)
     while true {
       let metrics = try await self.settled(id, deadline)
       let logged = metrics.committedMembership

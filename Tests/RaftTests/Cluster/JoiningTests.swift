@@ -48,6 +48,22 @@ struct JoiningTests {
     #expect(Joining(of: members[1], in: metrics, since: .epoch) == .done(receipt))
   }
 
+  @Test("A call that still waits does not add a server again that was removed meanwhile")
+  func removedMeanwhile() async throws {
+    try await withLeader(of: [1]) { _, leader in
+      let addition = outcome { () async throws(MembershipChangeError) in
+        try await leader.addVoter(TestCluster.member(2), within: TestCluster.limit)
+      }
+      try await leader.until(.members([1, 2]))
+      try await leader.removeMember(2, within: TestCluster.limit)
+      guard case .failure(.inProgress) = await addition.value else {
+        Issue.record("the addition ended otherwise: \(await addition.value)")
+        return
+      }
+      #expect(leader.member(2) == nil)
+    }
+  }
+
   @Test("A call with the right address takes the place of one with a wrong address")
   func corrected() async throws {
     try await withLeader(of: [1]) { cluster, leader in
