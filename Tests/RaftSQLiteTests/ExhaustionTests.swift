@@ -48,20 +48,20 @@ struct ExhaustionTests {
     let error = try log.error("INSERT INTO t VALUES (1); INSERT INTO t \(select)")
     #expect(error?.message.contains("384 MiB") == true)
     await #expect(throws: SQLiteError.self) { try await log.leader.query(select, as: Int.self) }
-    try log.execute("INSERT INTO t SELECT length(zeroblob(60000000) || x'01') > 0")
+    try log.execute("INSERT INTO t SELECT zeroblob(60000000) || 1 IS NOT NULL")
     #expect(try await log.rows("SELECT x FROM t") == [[.integer(1)]])
   }
 
-  @Test("A statement that would be compiled for hours ends with its time limit")
-  func slowCompilation() async throws {
-    let replica = try Replica()
-    let tables = (1...3000).map { ", c\($0) AS (SELECT a FROM c\($0 - 1))" }.joined()
-    let sql = SQL(text: "WITH c0 AS (SELECT 1 a)\(tables) SELECT * FROM c3000")
-    await #expect(throws: SQLiteError.self) {
-      try await replica.machine.store.query(within: .milliseconds(300)) { try $0.execute(sql).rows }
-    }
-    // This waits for the query's thread.
-    try replica.reopen()
+  @Test("The limits hold while a statement is compiled")
+  func compilation() throws {
+    // SQLite copies the text into each place where a column is used, which doubles with each table.
+    let text = String(repeating: "x", count: 100_000)
+    let tables = (1...13).map { ", c\($0) AS (SELECT a + a AS a FROM c\($0 - 1))" }.joined()
+    let log = try EffectLog()
+    try log.execute("CREATE TABLE t (x)")
+    let error = try log.error(
+      SQL(text: "WITH c0 AS (SELECT '\(text)' AS a FROM t)\(tables) SELECT * FROM c13"))
+    #expect(error?.message.contains("384 MiB") == true)
   }
 
   @Test("Temporary files are made beside the database, and a query without them only fails")

@@ -50,7 +50,11 @@ enum AllocationHook {
   ) -> UnsafeMutableRawPointer? {
     guard let connection else { return allocate() }
     let oldSize = Self.size(of: old)
-    guard connection.mayAllocate(Int(size) - oldSize), let new = allocate() else { return nil }
+    guard connection.mayAllocate(Int(size) - oldSize) else { return nil }
+    guard let new = allocate() else {
+      connection.wasDeniedMemory = true
+      return nil
+    }
     connection.allocatedBytes += Self.size(of: new) - oldSize
     return new
   }

@@ -182,7 +182,7 @@ final class CommandRules: WritingRules {
     switch code {
     case SQLITE_FULL where !self.layer.wasDiskFull:
       self.verdict = self.verdict ?? .noRowIDLeft
-    case SQLITE_NOMEM where Self.hasMemory():
+    case SQLITE_NOMEM where self.hasMemory():
       self.verdict = self.verdict ?? SQLiteError(.limit, "string or blob too big: it needs 2 GiB")
     default: return nil
     }
@@ -190,7 +190,8 @@ final class CommandRules: WritingRules {
   }
 
   /// Whether SQLite itself denied the memory, as it does everywhere for 2 GiB in one piece.
-  private static func hasMemory() -> Bool {
+  private func hasMemory() -> Bool {
+    if AllocationHook.isInstalled { return !self.connection.wasDeniedMemory }
     guard errno != ENOMEM else { return false }
     // A later call may have changed errno. A value that grew so far had this much; it is not touched.
     let trial = sqlite3_malloc64(1 << 30)

@@ -66,6 +66,8 @@ final class Connection {
   private(set) var rules: (any StatementRules)?
   /// What SQLite has allocated for the application's statements since ``resetMemory()``.
   var allocatedBytes = 0
+  /// Whether the system has denied one of those allocations.
+  var wasDeniedMemory = false
   /// Without the ``AllocationHook``, the memory of all connections at that call.
   private var processBytes = 0
   private var allocationCount = 0
