@@ -28,7 +28,27 @@ extension Decoder {
         write: { try? SQLValue(encoding: $0).text },
         read: { try? RowDecoder(columns: ["c"], values: [.text($0)]).decode(Column.self) }),
     ]
-    return [Decoder("sql-columns", oneOf: choices), Self.effects]
+    return [Decoder("sql-columns", oneOf: choices), Self.effects, Self.commands]
+  }
+
+  /// Whatever is read without `Codable` must be what that reads.
+  private static var commands: Decoder {
+    let values: [SQLValue] = [.null, .integer(-300), .real(0.5), .text("é"), .blob([1, 2])]
+    let result = SQLResult(columns: ["a"], rows: [values], changes: 1, lastInsertedRowID: 70_000)
+    let command = SQLCommand([SQL(text: "SELECT ?", parameters: values)])
+    let samples = [DirectCoding.bytes(of: command) ?? [], DirectCoding.bytes(of: [result])]
+    return Decoder("sql-commands", samples, write: { $0 }) { bytes in
+      var reader = PayloadReader(bytes)
+      if let command = DirectCoding.command(from: bytes) {
+        precondition((try? reader.decode(SQLCommand.self)) == command)
+      } else if let results = DirectCoding.results(from: bytes) {
+        let general = try? reader.decode(SQLMachine.Response.self).get()
+        precondition(general.map(DirectCoding.bytes) == DirectCoding.bytes(of: results))
+      } else {
+        throw Rejected()
+      }
+      return bytes
+    }
   }
 
   /// Only a leader writes the parts of effects, so the bytes stay as they are.

@@ -17,6 +17,41 @@ struct TypePropertyTests {
     case map([String: Tree])
   }
 
+  @Test("Commands and responses have the bytes that Codable gives them", arguments: [false, true])
+  func directCoding(isCanonical: Bool) throws {
+    var random = SeededGenerator(seed: 1)
+    func values() -> [SQLValue] {
+      (0..<Int.random(in: 0...4, using: &random)).map { _ in
+        let number = Int64(bitPattern: random.next()) >> Int.random(in: 0..<64, using: &random)
+        let count = [0, 23, 24, 256][Int(number & 3)]
+        let choices: [SQLValue] = [
+          .null, .integer(number), .real(Double(number) / 4), .real(.infinity),
+          .text(String(repeating: "é\0", count: count)), .blob(Array(repeating: 255, count: count)),
+        ]
+        return choices.randomElement(using: &random) ?? .null
+      }
+    }
+    func general(_ value: some Encodable) -> [UInt8] {
+      var writer = PayloadWriter()
+      writer.isCanonical = isCanonical
+      writer.encode(value)
+      return writer.bytes
+    }
+    for number in -50..<50 {
+      let rows = (0..<number & 3).map { _ in values() }
+      let command = SQLCommand(rows.map { SQL(text: "\($0)", parameters: $0) }, workLimit: number)
+      let results = rows.map {
+        SQLResult(columns: $0.map { "\($0)" }, rows: rows, changes: number, lastInsertedRowID: .min)
+      }
+      let bytes = (general(command), general(SQLiteResponse.success(results)))
+      #expect(DirectCoding.bytes(of: command) == bytes.0)
+      #expect(DirectCoding.bytes(of: results) == bytes.1)
+      #expect(DirectCoding.command(from: bytes.0) == command)
+      #expect(DirectCoding.results(from: bytes.1) == results)
+      #expect(DirectCoding.command(from: bytes.0.dropLast(number & 15 + 1)) == nil)
+    }
+  }
+
   private static func date(_ random: inout SeededGenerator) -> Date {
     let range = [-6.3e10...2.5e11, -1e9...1e9, -2...2].randomElement(using: &random) ?? 0...0
     let seconds = Double.random(in: range, using: &random)

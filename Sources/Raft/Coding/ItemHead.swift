@@ -1,13 +1,13 @@
 /// The first bytes of an item that is no container.
-struct ItemHead {
-  let major: UInt8
+package struct ItemHead {
+  package let major: UInt8
   /// The number itself, the bits of a floating-point number, or the length of a string.
-  let number: UInt64
+  package let number: UInt64
   /// The position behind these bytes.
-  let end: Int
+  package let end: Int
 
   @inline(__always)
-  init?(at position: Int, in bytes: [UInt8], upTo limit: Int) {
+  package init?(at position: Int, in bytes: [UInt8], upTo limit: Int) {
     guard position < limit else { return nil }
     self.major = bytes[position] & 0xE0
     let form = Int(bytes[position] & 0x1F)
@@ -28,7 +28,7 @@ struct ItemHead {
 extension [UInt8] {
   /// Appends a major type and a number in the shortest form.
   @inline(__always)
-  mutating func appendHead(_ major: UInt8, _ number: UInt64) {
+  package mutating func appendHead(_ major: UInt8, _ number: UInt64) {
     guard number < 24 else { return self.appendLongHead(major, number) }
     self.append(major | UInt8(truncatingIfNeeded: number))
   }
@@ -49,7 +49,7 @@ extension [UInt8] {
     Swift.withUnsafeBytes(of: bits.bigEndian) { self.append(contentsOf: $0) }
   }
 
-  mutating func appendItem(_ text: String) {
+  package mutating func appendItem(_ text: String) {
     var text = text
     text.withUTF8 {
       self.appendHead(ItemLayout.text, UInt64($0.count))

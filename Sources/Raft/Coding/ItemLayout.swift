@@ -3,28 +3,28 @@
 /// Structures are maps with the names of their properties as keys, so a later version of the
 /// application can add optional properties. Maps and arrays have no length but an end mark;
 /// numbers, text and `[UInt8]` have their shortest form.
-enum ItemLayout {
-  static let version: UInt8 = 1
+package enum ItemLayout {
+  package static let version: UInt8 = 1
   /// How deep maps and arrays can be nested in a command, and in all that the releases read.
   static let depthMax = 256
 
   // The major types, in the upper three bits of an item's first byte.
-  static let natural: UInt8 = 0 << 5
-  static let negative: UInt8 = 1 << 5
-  static let byteString: UInt8 = 2 << 5
-  static let text: UInt8 = 3 << 5
+  package static let natural: UInt8 = 0 << 5
+  package static let negative: UInt8 = 1 << 5
+  package static let byteString: UInt8 = 2 << 5
+  package static let text: UInt8 = 3 << 5
   static let tag: UInt8 = 6 << 5
   static let simple: UInt8 = 7 << 5
 
   // Whole first bytes.
-  static let array: UInt8 = 0x9F
-  static let map: UInt8 = 0xBF
-  static let end: UInt8 = 0xFF
+  package static let array: UInt8 = 0x9F
+  package static let map: UInt8 = 0xBF
+  package static let end: UInt8 = 0xFF
   static let no: UInt8 = 0xF4
   static let yes: UInt8 = 0xF5
   static let null: UInt8 = 0xF6
   static let float: UInt8 = 0xFA
-  static let double: UInt8 = 0xFB
+  package static let double: UInt8 = 0xFB
   /// The tags of numbers of 128 bits; a string of 16 bytes follows.
   static let wideNatural: UInt8 = 0xC2
   static let wideNegative: UInt8 = 0xC3

@@ -29,6 +29,9 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
         try command.apply(to: $0, in: context)
       }
     }
+    if Command.self == SQLCommand.self, let results = (try? result.get()) as? [SQLResult] {
+      return DirectCoding.bytes(of: results)
+    }
     var writer = PayloadWriter()
     writer.encode(SQLiteResponse(result))
     if Command.conversionVersion != nil { writer.write(UInt8(1)) }

@@ -135,24 +135,6 @@ extension ConvertingMachine: EffectMachine, ResponseCoding {
   package static var responseCoder: Any? { SQLiteMachine<Command>.responseCoder }
 }
 
-extension SQLiteMachine: ResponseCoding {
-  /// Keys from before a conversion have the bare output; a byte follows a response of the database.
-  package static var responseCoder: Any? {
-    guard Command.conversionVersion != nil else { return nil }
-    return ResponseCoder<Response> { response, writer in
-      guard case .success(let output) = response else { return false }
-      writer.encode(output)
-      return writer.rejection == nil
-    } decoding: { reader in
-      var rest = reader
-      if let response = try? rest.decode(Response.self), !rest.isAtEnd { return response }
-      return .success(try reader.decode(Command.Output.self))
-    } isKnown: {
-      if case .failure(.formerState) = $0 { false } else { true }
-    }
-  }
-}
-
 extension RaftServer {
   /// Converts the cluster's state, from any server, unless that is done; there is no rollback after it.
   ///

@@ -1,6 +1,7 @@
 #if SQLite
 import CSQLite
 public import Raft
+import RaftCluster
 import RaftConcurrency
 
 /// A command of a ``SQLiteMachine``: one transaction.
@@ -134,14 +135,18 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
     if Command.conversionVersion == nil {
       writer.write(writer.isCanonical ? 0 : SQLiteVersions.own)
     }
-    Coding.encode(command, into: &writer)
+    guard let bytes = (command as? SQLCommand).flatMap(DirectCoding.bytes) else {
+      return Coding.encode(command, into: &writer)
+    }
+    writer.write(bytes)
   }
 
   /// Reads a command.
   public static func decode(_ payload: PayloadReader) throws -> Command {
     var payload = payload
     if Command.conversionVersion == nil { SQLiteVersions.note(try payload.read()) }
-    return try Coding.decode(payload)
+    let direct = Command.self == SQLCommand.self ? DirectCoding.command(from: payload.bytes) : nil
+    return try direct as? Command ?? Coding.decode(payload)
   }
 
   /// Opens the database.
@@ -200,6 +205,40 @@ extension SQLiteMachine: EffectMachine {
       self.store.conversion = Conversion()
     }
     return SQLiteEffects<Command>(self.store)
+  }
+}
+
+extension SQLiteMachine: ResponseCoding {
+  package static var responseCoder: Any? {
+    if Command.self == SQLCommand.self { return Self.directCoder }
+    return Command.conversionVersion == nil ? nil : Self.conversionCoder
+  }
+
+  private static var directCoder: ResponseCoder<SQLMachine.Response> {
+    ResponseCoder { response, writer in
+      writer.encode(response)
+      return writer.rejection == nil
+    } decoding: { reader in
+      try DirectCoding.results(from: reader.bytes).map { .success($0) }
+        ?? reader.decode(SQLMachine.Response.self)
+    } isKnown: { _ in
+      true
+    }
+  }
+
+  /// Keys from before a conversion have the bare output; a byte follows a response of the database.
+  private static var conversionCoder: ResponseCoder<Response> {
+    ResponseCoder { response, writer in
+      guard case .success(let output) = response else { return false }
+      writer.encode(output)
+      return writer.rejection == nil
+    } decoding: { reader in
+      var rest = reader
+      if let response = try? rest.decode(Response.self), !rest.isAtEnd { return response }
+      return .success(try reader.decode(Command.Output.self))
+    } isKnown: {
+      if case .failure(.formerState) = $0 { false } else { true }
+    }
   }
 }
 

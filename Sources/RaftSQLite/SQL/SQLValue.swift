@@ -52,8 +52,18 @@ extension SQLValue {
 }
 
 extension SQLValue: Codable {
-  private enum Kind: UInt8, Codable {
+  enum Kind: UInt8 {
     case null, integer, real, text, blob
+  }
+
+  var kind: Kind {
+    switch self {
+    case .null: .null
+    case .integer: .integer
+    case .real: .real
+    case .text: .text
+    case .blob: .blob
+    }
   }
 
   /// Decodes the number of the type, and the value.
@@ -74,16 +84,13 @@ extension SQLValue: Codable {
   /// Encodes the number of the type, and the value.
   public func encode(to encoder: any Encoder) throws {
     var parts = encoder.unkeyedContainer()
-    func write(_ kind: Kind, _ value: some Encodable) throws {
-      try parts.encode(kind.rawValue)
-      try parts.encode(value)
-    }
+    try parts.encode(self.kind.rawValue)
     switch self {
-    case .null: try parts.encode(Kind.null.rawValue)
-    case .integer(let number): try write(.integer, number)
-    case .real(let number): try write(.real, number)
-    case .text(let text): try write(.text, text)
-    case .blob(let bytes): try write(.blob, bytes)
+    case .null: break
+    case .integer(let number): try parts.encode(number)
+    case .real(let number): try parts.encode(number)
+    case .text(let text): try parts.encode(text)
+    case .blob(let bytes): try parts.encode(bytes)
     }
   }
 }
