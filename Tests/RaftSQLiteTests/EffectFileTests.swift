@@ -182,6 +182,8 @@ struct EffectFileTests {
     try log.append(log.leader.effects.copyBase())
     let replica = try self.crashed(log.follower)
     let store = replica.machine.store
+    let file = try self.files.readFile(at: store.path + "-notes")
+    #expect(file == [UInt8(replica.index), 0, 0, 0, 0, 0, 0, 0, 1, 2, 3])
     try store.sync(discardingNotesThrough: 1)
     #expect(try replica.effects.takesEffects && store.notes() == [[1, 2, 3]])
     try store.sync(discardingNotesThrough: replica.position.index)
