@@ -174,7 +174,7 @@ struct GroupRecoveryTests {
         try hosts[4].liveness.description.contains("move its whole directory aside")
       }
       try await PeerGroup.until { try hosts[1].registry.node.member(4) == nil }
-      await #expect(throws: StorageError.self) { try await hosts.stop(4) }
+      await #expect(throws: NodeFailure.self) { try await hosts.stop(4) }
       try SystemFileSystem().removeAll("\(hosts.directory)/4")
       try await hosts.start(4)
       try await hosts.untilWellAndQuiescent()

@@ -287,6 +287,20 @@ struct IdentityTests {
     }
   }
 
+  @Test("Servers without peers are ready again when the recovery that left them behind is given up")
+  func abandonedRecovery() async throws {
+    try await PeerGroup.with { group in
+      for index in 0...2 { try await group.stop(index) }
+      try await Self.recoverFirst(in: group)
+      try await group.start(0)
+      try await group.start(1, id: 2)
+      try await group.expect(1, isNotReady: "left behind")
+      try await group.stop(0)
+      try await group.start(2, id: 3)
+      try await group.waitUntilReady()
+    }
+  }
+
   @Test(
     "A server that a recovery left behind says so, and rejoins with an empty directory",
     arguments: [true, false])

@@ -58,10 +58,18 @@ extension Formation {
   /// member that is held learns from the discovery message that its cluster reaches it.
   func announce() async {
     let pending = Guarded<[NodeID: Instant]>([:])
+    // The members whose last response came from a recovered cluster, while this one had no leader.
+    let recovered = Guarded<[NodeID: Member]>([:])
+    var reported: Member?
     await withDiscardingTaskGroup { group in
       while !Task.isCancelled {
         let (metrics, now) = (self.node.metrics, self.node.clock.now())
         let members = await self.absentMembers(in: metrics)
+        let first = recovered.withLock { found in members.compactMap { found[$0.id] }.first }
+        // With peers, ``watch(_:)`` finds this too.
+        if self.identity.peers.isEmpty, exchange(&reported, with: first) != first {
+          self.report(first.map(WaitReason.leftBehind))
+        }
         pending.withLock { $0 = $0.filter { now < $0.value } }
         if !members.isEmpty, let own = await self.discoveryMessage() {
           for member in members where pending.withLock({ $0[member.id] == nil }) {
@@ -72,12 +80,8 @@ extension Formation {
               var message = own
               message.recipient = member
               let response = try? await self.probePeers([member.address], message)[0].result.get()
-              // With peers, ``watch(_:)`` finds this too.
-              if self.identity.peers.isEmpty, own.leader == nil, let response,
-                response.hasLeftBehind(own)
-              {
-                self.report(.leftBehind(by: response.member))
-              }
+              let isRecovered = own.leader == nil && response?.hasLeftBehind(own) == true
+              recovered.withLock { $0[member.id] = isRecovered ? response?.member : nil }
               pending.withLock { $0[member.id] = nil }
             }
           }

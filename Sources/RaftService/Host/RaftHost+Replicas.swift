@@ -174,10 +174,8 @@ extension RaftHost {
           let reason =
             "the cluster does not know the groups of this server: they belong to another one"
           let remedy = "to add it as a new server, move its whole directory aside"
-          // It has just joined, and would stay behind as a voter that is down.
-          if registry.store(of: id) == nil, self.registry.node.identity?.wasMember == false {
-            try? await self.registry.removeMember(id)
-          }
+          // It has joined in this process or an earlier one, and would stay as a voter that is down.
+          if registry.store(of: id) == nil { try? await self.registry.removeMember(id) }
           self.failure.fulfill(
             StorageError(.foreign, "\(reason), or the server was removed; \(remedy)"))
           return false
@@ -337,8 +335,9 @@ extension RaftHost {
       table.running[name] = nil
     }
     await replica.stop()
+    let name = replica.log.identity?.name ?? ""
     guard (try? await self.store.remove(replica.log)) != nil else { return }
-    self.logger.log(.info, "replica deleted", ["group": replica.log.identity?.name ?? ""])
+    self.logger.log(.notice, "replica deleted", ["group": name])
     self.heartbeats.note(replica.log.group, hasFailed: false)
     self.replicas.withLock { table in
       table.all[replica.log.group] = nil
