@@ -254,6 +254,7 @@ struct ConversionTests {
       try await cluster.count("unconvertible", key: "first", at: 0)
       await #expect(throws: ClusterError.self) { try await cluster.converting(0).convertToSQLite() }
       #expect(site.count(ofMessage: "the state cannot be converted to SQLite") == 1)
+      try await cluster.converting(1).backUp(to: site.file)
       try await cluster.advance(&count)
       let index = try #require(try (0..<3).first { try !cluster.converting($0).node.isLeader })
       try await site.stop(index)

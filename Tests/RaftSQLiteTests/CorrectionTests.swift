@@ -1,8 +1,9 @@
 #if SQLite
 import RaftSQLite
+import TestPace
 import Testing
 
-@Suite("Counts, statistics and deferred keys in commands", .timeLimit(.minutes(5)))
+@Suite("Counts, statistics and deferred keys in commands", .longRun)
 struct CorrectionTests {
   @Test("changes() is SQLite's under version 2, and as in 0.3.0 before", arguments: 1...2)
   func changes(version: Int) throws {

@@ -188,6 +188,7 @@ struct EffectClusterTests {
         PRAGMA page_size = 1024; PRAGMA auto_vacuum = FULL; PRAGMA journal_mode = WAL;
         CREATE TABLE c (p REFERENCES p, note); CREATE TABLE p (id INTEGER PRIMARY KEY AUTOINCREMENT);
         INSERT INTO p VALUES (1), (7); DELETE FROM p WHERE id = 7; INSERT INTO c VALUES (1, 'a;' || char(10) || 'b');
+        CREATE TABLE gaps (x CHECK (x > 0), y AS (x + 1)); INSERT INTO gaps (rowid, x) VALUES (5, 1);
         CREATE VIRTUAL TABLE f USING fts5(body); INSERT INTO f VALUES ('a quick fox');
         CREATE TRIGGER t AFTER INSERT ON p BEGIN
           INSERT INTO c VALUES (new.id, "new");
@@ -214,6 +215,9 @@ struct EffectClusterTests {
           try await other.query("SELECT rowid FROM f WHERE f MATCH 'fox'", within: Self.limit) == [
             1
           ])
+        // A dump has no rowids.
+        let rowIDs: [Int] = try await other.query("SELECT rowid FROM gaps", within: Self.limit)
+        #expect(rowIDs == [path == file ? 5 : 1])
         try await other.execute("DROP TABLE c", within: Self.limit)
         #expect(try await other.query("PRAGMA integrity_check", within: Self.limit) == ["ok"])
       }

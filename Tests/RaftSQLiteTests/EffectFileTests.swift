@@ -6,7 +6,7 @@ import RaftSQLite
 import TestPace
 import Testing
 
-@Suite("The files of replicas that apply effects", .timeLimit(.minutes(5)))
+@Suite("The files of replicas that apply effects", .longRun)
 struct EffectFileTests {
   private static let fill: SQL = "\(numbers(300)) INSERT INTO t SELECT x, randomblob(1000) FROM n"
   private static let count: SQL = "SELECT count(*) FROM t"

@@ -1,9 +1,10 @@
 #if SQLite
 import RaftFiles
 import RaftSQLite
+import TestPace
 import Testing
 
-@Suite("SQL that exhausts something", .timeLimit(.minutes(5)))
+@Suite("SQL that exhausts something", .longRun)
 struct ExhaustionTests {
   private static let numbers: SQL =
     "WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n LIMIT 3000)"

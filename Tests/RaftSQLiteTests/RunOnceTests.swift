@@ -1,8 +1,9 @@
 #if SQLite
 import RaftSQLite
+import TestPace
 import Testing
 
-@Suite("SQL that only the leader runs", .timeLimit(.minutes(5)))
+@Suite("SQL that only the leader runs", .longRun)
 struct RunOnceTests {
   @Test(
     "Any feature of SQLite gives all replicas the same file",

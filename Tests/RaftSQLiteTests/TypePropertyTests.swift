@@ -1,11 +1,12 @@
 #if SQLite
 import Foundation
 import RaftConcurrency
+import TestPace
 import Testing
 
 @testable import RaftSQLite
 
-@Suite("Dates, decimals and JSON in SQL", .timeLimit(.minutes(5)))
+@Suite("Dates, decimals and JSON in SQL", .longRun)
 struct TypePropertyTests {
   private indirect enum Tree: Codable, Hashable {
     case leaf

@@ -81,6 +81,7 @@ final class EffectSequencer: @unchecked Sendable {
   private var isDraining = false
   /// No copy of the base begins before this time, since the last one has failed.
   private var nextCopy = Timestamp.epoch
+  private var lastCopyStart = Timestamp.epoch
 
   init(_ queue: EffectQueue, _ store: any EffectStore, _ applier: EnvelopeApplier, partBytes: Int) {
     (self.queue, self.store, self.partBytes) = (queue, store, partBytes)
@@ -160,7 +161,10 @@ final class EffectSequencer: @unchecked Sendable {
       self.remainder?.group.complete(
         with: .failure(error.kind == .full ? .storageFull : .stopped(.storage(error))))
       (self.remainder, self.isDraining) = (nil, true)
-      self.nextCopy = Timestamp(nanoseconds: context.timestamp.nanoseconds + 60_000_000_000)
+      // Writes may have waited for a copy, so repeated ones must take only a small share of the time.
+      let now = max(context.timestamp, self.lastCopyStart).nanoseconds
+      let pause = self.store.takesEffects ? 0 : 10 * (now - self.lastCopyStart.nanoseconds)
+      self.nextCopy = Timestamp(nanoseconds: now + max(60_000_000_000, pause))
       self.evaluator.forgetUnproposed()
       self.store.discardPending()
       self.wake()
@@ -224,6 +228,7 @@ final class EffectSequencer: @unchecked Sendable {
       if self.remainder == nil, self.queue.first?.mayCopyBase == true,
         context.timestamp >= self.nextCopy
       {
+        self.lastCopyStart = context.timestamp
         self.remainder = Remainder(effect: try self.store.copyBase())
       }
       if self.remainder?.effect?.admitsCommands ?? true,

@@ -89,7 +89,8 @@ final class ScratchFile: VirtualFile {
     }
     guard available >= 4 * size else {
       throw StorageError(
-        .full, "the leader's disk has too little room for \(size >> 20) MiB of changes")
+        .full,
+        "the leader needs \((5 * size) >> 20) MiB of free space for \(size >> 20) MiB of changes")
     }
     self.checkedSize = size
   }

@@ -41,6 +41,7 @@ private final class ConversionEffect: Effect {
   private let store: SQLiteStore
   private var isSealed = false
   private var base: BaseCopy?
+  private var failure: StorageError?
 
   init(_ store: SQLiteStore) { self.store = store }
 
@@ -50,9 +51,15 @@ private final class ConversionEffect: Effect {
     guard exchange(&self.isSealed, with: true) else {
       return (EffectPart.bytes([.base, .seal], number: 0), false)
     }
-    let base = if let base = self.base { base } else { try self.store.convert() }
-    self.base = base
-    return try base.nextPart(bytes: bytes)
+    if let failure { throw failure }
+    if let base { return try base.nextPart(bytes: bytes) }
+    do { self.base = try self.store.convert() } catch {
+      guard error.kind == .full else { throw error }
+      // Replicas build no snapshot until they know that no database follows.
+      self.failure = error
+      return (EffectPart.bytes([.base, .seal], number: 1), false)
+    }
+    return try self.nextPart(bytes: bytes)
   }
 }
 
@@ -102,6 +109,7 @@ extension SQLiteStore: DeferredStore {
 
   /// Applies a part of the converted database, whose last one ends the conversion.
   func apply(_ part: EffectPart, to conversion: Conversion, in context: ApplyContext) throws {
+    if part.flags.contains(.seal), part.number > 0 { return try self.dropConvertedCopy() }
     try self.guarded {
       if part.flags.contains(.seal) {
         conversion.copy = (try BaseImage(beside: self.path), context)

@@ -38,7 +38,7 @@ where Former.Command: SQLiteCommand, Former.Response == Former.Command.Output {
   ///   - former: The machine of the former build, in its initial state.
   ///   - convert: Writes the state into an empty database, as one transaction without a work limit.
   ///     It runs on the leader, and need not be deterministic. If it throws, the former machine goes
-  ///     on, and the leader tries again at a write after a minute.
+  ///     on, and the leader tries again at a write after a minute or more.
   public init(
     _ former: Former, in directory: String, functions: [SQLFunction] = [],
     collations: [SQLCollation] = [], logger: NodeLogger = .standardError(),
@@ -138,7 +138,7 @@ extension ConvertingMachine: EffectMachine, ResponseCoding {
 extension RaftServer {
   /// Converts the cluster's state, from any server, unless that is done; there is no rollback after it.
   ///
-  /// Writes, and the renewals of locks, wait while the leader converts the state and sends the database.
+  /// Writes, reads at the leader and renewals of locks wait while the state is converted and sent.
   ///
   /// - Parameter limit: How long to wait for members that lack the version, and for each further step.
   public func convertToSQLite<Former>(within limit: Duration = .seconds(60))
@@ -160,7 +160,9 @@ extension RaftServer {
       }
       // The first write raises the version, and the next one waits for the conversion.
       guard writeCount < 3 else {
-        throw ClusterError(.unavailable, "the conversion has failed: see the leader's log")
+        throw ClusterError(
+          .unavailable,
+          "the conversion has failed, and pauses for a minute or more: see the leader's log")
       }
       try await self.forwarding.writeNothing(version: version, within: limit)
       writeCount += 1

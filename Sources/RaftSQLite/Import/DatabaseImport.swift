@@ -6,6 +6,7 @@ import RaftFiles
 /// Turns a database file or a dump into a file with the library's pages and tables, beside the database.
 final class DatabaseImport: PageSource, @unchecked Sendable {
   static let suffix = "-import"
+  private static let sideFiles = ["", "-journal", "-wal", "-shm"]
   /// The longest statement of a dump: a row of the longest length, in hexadecimal digits.
   private static let statementBytesMax = 2 * Int(Connection.lengthMax) + (1 << 20)
 
@@ -44,7 +45,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   }
 
   deinit {
-    for suffix in ["", "-journal"] { try? self.files.remove(self.path + suffix) }
+    for suffix in Self.sideFiles { try? self.files.remove(self.path + suffix) }
   }
 
   func read(_ number: Int, into page: Page) throws(StorageError) {
@@ -58,16 +59,29 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     if number == 1 { page.setHasLog(true) }
   }
 
+  /// Copies the source with what is in its write-ahead log, and with all its rowids.
   private func copyDatabase() throws {
-    // Unlike a plain VACUUM, this keeps all rowids. It includes what is in the file's write-ahead log.
-    try self.withConnection(to: self.source, SQLITE_OPEN_READONLY) { handle in
-      guard try self.run("PRAGMA encoding", on: handle) == ["UTF-8"] else {
+    let plainCopy = self.path + "-source"
+    defer { for suffix in Self.sideFiles { try? self.files.remove(plainCopy + suffix) } }
+    // From a read-only connection, some versions of SQLite renumber the rows of a table with a CHECK.
+    try self.withConnection(to: self.source, SQLITE_OPEN_READONLY) { source in
+      guard try self.run("PRAGMA encoding", on: source) == ["UTF-8"] else {
         throw self.error(
           "its texts are in UTF-16: import the output of `sqlite3 FILE .dump` instead")
       }
+      try self.withConnection(to: plainCopy, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) { copy in
+        try self.run("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF", on: copy)
+        let backup = sqlite3_backup_init(copy, "main", source, "main")
+        let code = backup.map { sqlite3_backup_step($0, -1) } ?? sqlite3_errcode(copy)
+        sqlite3_backup_finish(backup)
+        guard code == SQLITE_DONE else { throw self.error(String(cString: sqlite3_errstr(code))) }
+      }
+    }
+    // Unlike a plain VACUUM, this keeps the rowids.
+    try self.withConnection(to: plainCopy, SQLITE_OPEN_READWRITE) { copy in
       let quoted = self.path.split(separator: "'", omittingEmptySubsequences: false).joined(
         separator: "''")
-      try self.run("VACUUM INTO '\(quoted)'", on: handle)
+      try self.run("VACUUM INTO '\(quoted)'", on: copy)
     }
   }
 
