@@ -37,18 +37,20 @@ extension Decoder {
     let result = SQLResult(columns: ["a"], rows: [values], changes: 1, lastInsertedRowID: 70_000)
     let command = SQLCommand([SQL(text: "SELECT ?", parameters: values)])
     let samples = [DirectCoding.bytes(of: command) ?? [], DirectCoding.bytes(of: [result])]
-    return Decoder("sql-commands", samples, write: { $0 }) { bytes in
-      var reader = PayloadReader(bytes)
-      if let command = DirectCoding.command(from: bytes) {
-        precondition((try? reader.decode(SQLCommand.self)) == command)
-      } else if let results = DirectCoding.results(from: bytes) {
-        let general = try? reader.decode(SQLMachine.Response.self).get()
-        precondition(general.map(DirectCoding.bytes) == DirectCoding.bytes(of: results))
-      } else {
-        throw Rejected()
-      }
-      return bytes
-    }
+    return Decoder(
+      "sql-commands", samples, write: { $0 },
+      read: { bytes in
+        var reader = PayloadReader(bytes)
+        if let command = DirectCoding.command(from: bytes) {
+          precondition((try? reader.decode(SQLCommand.self)) == command)
+        } else if let results = DirectCoding.results(from: bytes) {
+          let general = try? reader.decode(SQLMachine.Response.self).get()
+          precondition(general.map(DirectCoding.bytes) == DirectCoding.bytes(of: results))
+        } else {
+          throw Rejected()
+        }
+        return bytes
+      })
   }
 
   /// Only a leader writes the parts of effects, so the bytes stay as they are.
@@ -63,10 +65,13 @@ extension Decoder {
       EffectPart.bytes([.base, .seal], number: 0),
       EffectPart.bytes(.schema, number: 1, end: end, records: records),
     ]
-    return Decoder("sql-effects", parts, write: { $0 }) { bytes in
-      try EffectPart(PayloadReader(bytes)).forEachPage(using: page, load: { _ in }, store: { _ in })
-      return bytes
-    }
+    return Decoder(
+      "sql-effects", parts, write: { $0 },
+      read: { bytes in
+        try EffectPart(PayloadReader(bytes)).forEachPage(
+          using: page, load: { _ in }, store: { _ in })
+        return bytes
+      })
   }
 
   private static func column<Value: Equatable>(
