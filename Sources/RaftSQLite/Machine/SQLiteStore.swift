@@ -80,9 +80,11 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       try self.installNext()
       try self.discardUnfinishedConversion()
       for name in try self.files.names(in: FilePath.parent(of: self.path))
-      where ["-new", BaseImage.suffix, DatabaseImport.suffix].contains(where: {
-        name.hasPrefix(Self.fileName + $0)
-      }) {
+      where ["-new", Self.notesSuffix + ".new", BaseImage.suffix, DatabaseImport.suffix].contains(
+        where: {
+          name.hasPrefix(Self.fileName + $0)
+        })
+      {
         try self.remove(String(name.dropFirst(Self.fileName.count)))
       }
       // After a failed sync, the system's cache can have pages that the disk lacks.
