@@ -79,6 +79,8 @@ struct ForwardingTests {
       }
       #expect(try await !isTaken(Self.set("a", 436), at: 2))
       #expect(try await isTaken(Self.set("a", 435), at: 2))
+      // Each server judges by what it has applied.
+      _ = try await servers[0].await("raft_kv_size_bytes 500\n", in: "/metrics/text")
       #expect(
         try await !isTaken("[\(Self.set("b", 200)),\(Self.set("c", 200))]", at: 1, "/write_many"))
       #expect(try await isTaken(Self.set("b", 435), at: 1))
@@ -93,6 +95,7 @@ struct ForwardingTests {
       #expect(error?.description.hasPrefix("the write would exceed the quota of 500") == true)
       #expect(try await isTaken(#"{"Delete":{"key":"a"}}"#, at: 2))
       #expect(try await isTaken(#"{"Delete":{"key":"b"}}"#, at: 1))
+      _ = try await servers[1].await("raft_kv_size_bytes 0\n", in: "/metrics/text")
       #expect(try await isTaken(Self.set("c", 435), at: 2))
 
       // A retry gets its first response, although the command would no longer fit.

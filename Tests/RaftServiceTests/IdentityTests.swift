@@ -110,7 +110,9 @@ struct IdentityTests {
       if !isCopy { try SystemFileSystem().removeAll("\(group.directory)/0") }
       let moved = try await group.start(3, id: 1)
       // Earlier releases keep the former address.
-      try await PeerGroup.until { moved.node.member(1)?.address == group.addresses[3] }
+      try await PeerGroup.until {
+        moved.node.metrics.committedMembership.membership?.member(1)?.address == group.addresses[3]
+      }
       var former = try #require(moved.node.member(1))
       former.address = group.addresses[0]
       try await moved.node.changeMembership(.updateMembers([former]))
