@@ -8,6 +8,7 @@ enum FaultSequence {
   case diverging(DivergingTail)
   case deaf(StaleLeader)
   case handingOn(ChainedTransfer)
+  case founding(ContestedFounding)
 
   /// A period without faults, in which the cluster converges; then another sequence runs alone.
   struct QuietPeriod {
@@ -75,6 +76,19 @@ enum FaultSequence {
     let next: NodeID
     let voter: NodeID
     let deadline: Int64
+    var act = Phase.election
+  }
+
+  /// Two founders campaign in the first term, and a voter without a membership votes for the loser.
+  /// No other fault follows until that voter has entries, since any new election would free it.
+  struct ContestedFounding {
+    enum Phase {
+      case election
+      case catchUp
+    }
+
+    let voter: NodeID
+    var deadline: Int64
     var act = Phase.election
   }
 }

@@ -10,6 +10,7 @@ extension World {
     case .diverging(let sequence): self.advance(sequence)
     case .deaf(let sequence): try self.advance(sequence)
     case .handingOn(let sequence): try self.advance(sequence)
+    case .founding(let sequence): try self.advance(sequence)
     }
   }
 
@@ -24,6 +25,44 @@ extension World {
       return nil
     }
     return node
+  }
+
+  // MARK: Two founders
+
+  /// Founds the cluster twice, in half of the runs that allow it; returns whether it did.
+  ///
+  /// The choice has a generator of its own, so that it changes no other run.
+  func startContestedFounding() throws(Finding) -> Bool {
+    var random = Random(seed: self.scenario.seed.byteSwapped)
+    guard self.plan.voterCount >= 5, self.plan.role(of: self.nodes[1].id) == .replica,
+      !self.scenario.profile.weights.isEmpty, random.isHeads()
+    else { return false }
+    let (loser, voter) = (self.nodes[1], self.nodes[2])
+    self.isolate(loser, bridge: voter.id)
+    self.isolate(voter, bridge: loser.id)
+    try self.found(by: self.nodes[0])
+    try self.found(by: loser)
+    self.undisturbedUntil = .max
+    let sequence = FaultSequence.ContestedFounding(voter: voter.id, deadline: 1000 * milliseconds)
+    self.schedule(.founding(sequence), in: 2 * milliseconds)
+    return true
+  }
+
+  private func advance(_ old: FaultSequence.ContestedFounding) throws(Finding) {
+    var sequence = old
+    let voter = self.node(sequence.voter)
+    switch sequence.act {
+    case .election:
+      guard self.nodes[0].leads || self.now >= sequence.deadline else { break }
+      self.liftFaults()
+      (sequence.act, sequence.deadline) = (.catchUp, self.now + 15_000 * milliseconds)
+    case .catchUp:
+      guard voter.engine.log.last == nil else { return self.endQuietPeriod() }
+      guard self.now < sequence.deadline else {
+        throw Finding(.liveness, "follows nobody since the first election: \(voter.summary)")
+      }
+    }
+    self.schedule(.founding(sequence), in: 2 * milliseconds)
   }
 
   // MARK: A respite

@@ -15,7 +15,7 @@ extension World {
     try self.start(self.nodes[0])
   }
 
-  private func found(by node: SimulatedNode) throws(Finding) {
+  func found(by node: SimulatedNode) throws(Finding) {
     let members = self.nodes.prefix(self.plan.voterCount).map { self.plan.member($0.id) }
     let terms = Membership.Terms(
       cluster: ClusterID(high: 1, low: self.scenario.seed), leadershipRule: self.plan.rule)
