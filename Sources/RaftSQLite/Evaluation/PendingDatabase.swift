@@ -13,8 +13,8 @@ final class PendingDatabase: VirtualFile, PageSource {
     var offsets: [Int: Int] = [:]
     let file: ScratchFile
 
-    init(on state: PageState, beside path: String) {
-      (self.old, self.new, self.file) = (state, state, ScratchFile(beside: path))
+    init(on state: PageState, in file: ScratchFile) {
+      (self.old, self.new, self.file) = (state, state, file)
     }
 
     /// Returns `false` if the page is as it was before the effect.
@@ -50,10 +50,12 @@ final class PendingDatabase: VirtualFile, PageSource {
   /// The layer that commands write to, or whose parts are being taken.
   private var top: Layer
   private let page = Page()
+  /// The file of an applied layer, since new memory costs a page fault for each page.
+  private var spare: ScratchFile?
 
   init(on applied: any PageSource, in state: PageState, at path: String) {
     (self.path, self.proposed) = (path, Proposed(applied))
-    self.top = Layer(on: state, beside: path)
+    self.top = Layer(on: state, in: ScratchFile(beside: path))
   }
 
   var size: Int { self.top.new.pageCount * Page.size }
@@ -117,7 +119,12 @@ final class PendingDatabase: VirtualFile, PageSource {
   }
 
   /// Drops the oldest pending effect if it has led to this applied state; `false` if it has not.
-  func noteApplied(_ state: PageState) -> Bool { self.proposed.layers.popFirst()?.new == state }
+  func noteApplied(_ state: PageState) -> Bool {
+    guard let layer = self.proposed.layers.popFirst() else { return false }
+    layer.file.truncate(to: 0)
+    self.spare = layer.file
+    return layer.new == state
+  }
 
   /// Compares the pages of the top layer with those below, and then begins a new layer.
   private final class Changes: Effect {
@@ -163,7 +170,8 @@ final class PendingDatabase: VirtualFile, PageSource {
         return (EffectPart.bytes(self.flags, number: self.partCount, records: records), false)
       }
       self.database.proposed.layers.append(layer)
-      self.database.top = Layer(on: layer.new, beside: self.database.path)
+      let file = self.database.spare.take() ?? ScratchFile(beside: self.database.path)
+      self.database.top = Layer(on: layer.new, in: file)
       let end = EffectPart.End(checksumBefore: layer.old.checksum, state: layer.new)
       return (
         EffectPart.bytes(self.flags, number: self.partCount, end: end, records: records), true
