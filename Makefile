@@ -47,7 +47,7 @@ UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade, \
   "BIN=.build/debug .ci/timed $(name) .ci/check-$(name)")
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
-.PHONY: $(PARTS) released plain-test install-packages
+.PHONY: $(PARTS) alerts released plain-test install-packages
 .PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
@@ -81,6 +81,7 @@ help:
 	@echo "  make cross     what has changed, or TARGETS, type-checks for macOS and musl; installs their headers"
 	@echo "  make traits    faults, benchmarks and pages with RocksDB, SQLite and TLS; installs their libraries"
 	@echo "  make memory    the servers under 512 MiB, with the largest requests"
+	@echo "  make alerts    the alert rules for Prometheus; fetches promtool"
 	@echo "make dist      stripped programs with a static Swift runtime, and TRAITS such as TLS: .build/dist"
 	@echo "make crash-suite  the file store, crashed before each file operation, in every manner"
 	@echo "make bench     what a write costs: the whole table, with both executors"
@@ -104,7 +105,7 @@ verify: lint manifest scripts links
 	@echo "verified"
 
 # The parts with traits come first, since a change of traits rebuilds everything.
-verify-all: install-packages verify older-releases traits plain-test release outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross memory
+verify-all: install-packages verify older-releases traits plain-test release outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross memory alerts
 	@echo "verified, with the long checks"
 
 older-releases:
@@ -125,6 +126,9 @@ fuzz-smoke:
 memory: release
 	@BIN=.build/release .ci/timed kv-memory .ci/check-kv-memory
 	@BIN=.build/release .ci/timed fleet-memory .ci/check-fleet-memory
+
+alerts:
+	@.ci/timed alerts .ci/check-alerts
 
 lint:
 	@.ci/timed lint $(SWIFT) format lint --recursive --strict --parallel $(SWIFT_SOURCES)

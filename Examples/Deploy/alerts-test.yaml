@@ -1,0 +1,219 @@
+# For `promtool test rules`. Each case is healthy for five minutes, and then has the fault of its alert.
+rule_files: [alerts.yaml]
+evaluation_interval: 15s
+tests:
+  - interval: 15s
+    input_series:
+      - {series: "raft_ready{job='kv',instance='a'}", values: 0x60}
+      - {series: "raft_quorum_contact{job='kv',instance='a'}", values: 1x20 stale}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftNoLeader}
+      - eval_time: 12m
+        alertname: RaftNoLeader
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv}
+            exp_annotations: {summary: "No server of kv leads a majority."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_writes_refused_total{job='kv',instance='a'}", values: 0x20 1+1x40}
+      - {series: "raft_quorum_contact{job='kv',instance='a'}", values: 1x60}
+      - {series: "raft_writes_refused_total{job='kv',instance='b'}", values: 0+1x60}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftWritesRejected}
+      - eval_time: 12m
+        alertname: RaftWritesRejected
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a}
+            exp_annotations: {summary: "The leader a rejects writes."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_api_refused_total{job='kv',instance='a'}", values: 0x20 1+1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftOverloaded}
+      - eval_time: 12m
+        alertname: RaftOverloaded
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a}
+            exp_annotations: {summary: "a rejects requests for overload."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_failures_tolerated{job='kv',instance='a'}", values: 1x20 0x40}
+      - {series: "raft_failures_tolerated{job='kv',instance='b'}", values: 1x60}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftNoFaultTolerance}
+      - eval_time: 12m
+        alertname: RaftNoFaultTolerance
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv}
+            exp_annotations: {summary: "One more failure stops kv, or one of its groups."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_groups_unavailable{job='kv',instance='a'}", values: 0x20 2x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftGroupsUnavailable}
+      - eval_time: 12m
+        alertname: RaftGroupsUnavailable
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a}
+            exp_annotations: {summary: "a knows groups that take no writes: run raftctl groups."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_disk_short{job='kv',instance='a'}", values: 0x20 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftDiskFull}
+      - eval_time: 12m
+        alertname: RaftDiskFull
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a}
+            exp_annotations: {summary: "The disk of a is nearly full."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_states_diverging{job='kv',instance='a'}", values: 0x20 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftReplicasDiverged}
+      - eval_time: 12m
+        alertname: RaftReplicasDiverged
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a}
+            exp_annotations: {summary: "The leader a has found replicas whose states differ."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_peer_acknowledged_age_milliseconds{job='kv',instance='a',peer='2'}", values: 90x20 15000+15000x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftServerDown}
+      - eval_time: 12m
+        alertname: RaftServerDown
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a, peer: '2'}
+            exp_annotations: {summary: "Server 2 does not respond to the leader a."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_ready{job='kv',instance='a'}", values: 0x10 1x9 0x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftServerNotReady}
+      - eval_time: 12m
+        alertname: RaftServerNotReady
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "a is not ready; its readiness probe says why."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_leader_known{job='kv',instance='a'}", values: 1x20 0x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftServerPartitioned}
+      - eval_time: 12m
+        alertname: RaftServerPartitioned
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "a has no contact with a leader."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_apply_paused{job='kv',instance='a'}", values: 0x20 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftApplyPaused}
+      - eval_time: 12m
+        alertname: RaftApplyPaused
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "a has paused applying, and needs a newer build."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_clock_skew_seconds{job='kv',instance='a',node='2'}", values: _x21 -40x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftClockSkewed}
+      - eval_time: 12m
+        alertname: RaftClockSkewed
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a, node: '2'}
+            exp_annotations: {summary: "The clock of server 2 is off."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_peer_replaced{job='kv',instance='a',peer='2'}", values: 0x20 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftDataLost}
+      - eval_time: 12m
+        alertname: RaftDataLost
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a, peer: '2'}
+            exp_annotations: {summary: "Server 2 has lost its data, and has not rejoined."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_peer_trouble{job='kv',instance='a',peer='2'}", values: 0x20 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftReplicationFailing}
+      - eval_time: 12m
+        alertname: RaftReplicationFailing
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a, peer: '2'}
+            exp_annotations: {summary: "Replication to server 2 fails."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_peer_lag{job='kv',instance='a',peer='2'}", values: 50x20 20000x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftFollowerLagging}
+      - eval_time: 12m
+        alertname: RaftFollowerLagging
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a, peer: '2'}
+            exp_annotations: {summary: "Server 2 lacks more than 10,000 entries."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_disk_stalled_milliseconds{job='kv',instance='a'}", values: 0x20 4000x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftDiskStalled}
+      - eval_time: 12m
+        alertname: RaftDiskStalled
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "The disk of a has stalled."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_certificate_expiry_seconds{job='kv',instance='a'}", values: 605115-15x60}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftCertificateFailing}
+      - eval_time: 12m
+        alertname: RaftCertificateFailing
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "The certificate of a expires within a week, or is unusable."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_term{job='kv',instance='a'}", values: 1x20 2x240 6x60}
+    alert_rule_test:
+      - {eval_time: 62m, alertname: RaftFrequentElections}
+      - eval_time: 70m
+        alertname: RaftFrequentElections
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv}
+            exp_annotations: {summary: "kv has had more than three elections in an hour."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_log_index_committed{job='kv',instance='a'}", values: 0x20 20000x40}
+      - {series: "raft_log_index_applied{job='kv',instance='a'}", values: 0x60}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftMachineSlow}
+      - eval_time: 12m
+        alertname: RaftMachineSlow
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "The state machine of a is more than 10,000 entries behind."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_idempotency_keys_used_percent{job='kv',instance='a'}", values: 50x20 90x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftKeysNearlyFull}
+      - eval_time: 12m
+        alertname: RaftKeysNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "a has over 80% of the idempotency keys that it may keep."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_groups_troubled{job='kv',instance='a'}", values: 0x20 1x150}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftGroupsTroubled}
+      - eval_time: 40m
+        alertname: RaftGroupsTroubled
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "a knows groups with a problem: run raftctl groups."}

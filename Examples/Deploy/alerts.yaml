@@ -1,0 +1,105 @@
+# Alert rules for Prometheus; list this file under `rule_files`. Each cluster must be a job of its own.
+# The severity `page` means that writes fail or data is at risk; `ticket` can wait for working hours.
+groups:
+  - name: raft-page
+    rules:
+      - alert: RaftNoLeader
+        expr: count by (job) (raft_ready) unless max by (job) (raft_quorum_contact) == 1
+        for: 30s
+        labels: {severity: page}
+        annotations: {summary: "No server of {{ $labels.job }} leads a majority."}
+      - alert: RaftWritesRejected
+        expr: rate(raft_writes_refused_total[1m]) > 0 and raft_quorum_contact == 1
+        for: 2m
+        labels: {severity: page}
+        annotations: {summary: "The leader {{ $labels.instance }} rejects writes."}
+      - alert: RaftOverloaded
+        expr: rate(raft_api_refused_total[1m]) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.instance }} rejects requests for overload."}
+      - alert: RaftNoFaultTolerance
+        expr: min by (job) (raft_failures_tolerated) == 0
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: "One more failure stops {{ $labels.job }}, or one of its groups."}
+      - alert: RaftGroupsUnavailable
+        expr: raft_groups_unavailable > 0
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.instance }} knows groups that take no writes: run raftctl groups."}
+      - alert: RaftDiskFull
+        expr: raft_disk_short > 0
+        labels: {severity: page}
+        annotations: {summary: "The disk of {{ $labels.instance }} is nearly full."}
+      - alert: RaftReplicasDiverged
+        expr: raft_states_diverging > 0
+        labels: {severity: page}
+        annotations: {summary: "The leader {{ $labels.instance }} has found replicas whose states differ."}
+  - name: raft-ticket
+    rules:
+      - alert: RaftServerDown
+        expr: raft_peer_acknowledged_age_milliseconds > 2000
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: "Server {{ $labels.peer }} does not respond to the leader {{ $labels.instance }}."}
+      - alert: RaftServerNotReady
+        expr: raft_ready == 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} is not ready; its readiness probe says why."}
+      - alert: RaftServerPartitioned
+        expr: raft_leader_known == 0
+        for: 30s
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} has no contact with a leader."}
+      - alert: RaftApplyPaused
+        expr: raft_apply_paused == 1
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} has paused applying, and needs a newer build."}
+      - alert: RaftClockSkewed
+        expr: abs(raft_clock_skew_seconds)
+        labels: {severity: ticket}
+        annotations: {summary: "The clock of server {{ $labels.node }} is off."}
+      - alert: RaftDataLost
+        expr: raft_peer_replaced == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: "Server {{ $labels.peer }} has lost its data, and has not rejoined."}
+      - alert: RaftReplicationFailing
+        expr: raft_peer_trouble == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: "Replication to server {{ $labels.peer }} fails."}
+      - alert: RaftFollowerLagging
+        expr: raft_peer_lag > 10000
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "Server {{ $labels.peer }} lacks more than 10,000 entries."}
+      - alert: RaftDiskStalled
+        expr: raft_disk_stalled_milliseconds > 0
+        labels: {severity: ticket}
+        annotations: {summary: "The disk of {{ $labels.instance }} has stalled."}
+      - alert: RaftCertificateFailing
+        expr: raft_certificate_expiry_seconds < 7 * 86400 or raft_certificate_trouble == 1
+        labels: {severity: ticket}
+        annotations: {summary: "The certificate of {{ $labels.instance }} expires within a week, or is unusable."}
+      - alert: RaftFrequentElections
+        expr: max by (job) (raft_term - raft_term offset 1h) > 3
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.job }} has had more than three elections in an hour."}
+      - alert: RaftMachineSlow
+        expr: raft_log_index_committed - raft_log_index_applied > 10000
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: "The state machine of {{ $labels.instance }} is more than 10,000 entries behind."}
+      - alert: RaftKeysNearlyFull
+        expr: raft_idempotency_keys_used_percent > 80
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} has over 80% of the idempotency keys that it may keep."}
+      - alert: RaftGroupsTroubled
+        expr: raft_groups_troubled > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} knows groups with a problem: run raftctl groups."}
