@@ -330,7 +330,7 @@ let package = Package(
       of: "RaftSQLite",
       with: [
         "Raft", "RaftService", "RaftSessions", "RaftFiles", "RaftStoreTesting", "RaftCommandLine",
-        "RaftConcurrency", "TestServers",
+        "RaftConcurrency", "RaftCluster", "RaftServing", "TestServers",
       ],
       besides: ["Fixtures"]),
     tests(

@@ -7,6 +7,8 @@ import TestPace
 import TestServers
 import Testing
 
+@testable import RaftCluster
+
 /// Adds 1 to a counter, and returns its value.
 private struct Count: SQLiteCommand {
   static let version = 2
@@ -346,6 +348,22 @@ struct ConversionTests {
     #expect(try restarted.durableStore?.notes() == (event == "commit" ? [[1, 2, 3]] : []))
     try restarted.durableStore?.sync(discardingNotesThrough: logID.index)
     #expect(try restarted.durableStore?.notes() == [])
+  }
+
+  @Test("Commands keep their bytes, and responses from before and after a conversion are read")
+  func goldenBytes() throws {
+    typealias Machine = SQLiteMachine<Count>
+    var (former, converted) = (PayloadWriter(), PayloadWriter())
+    Counters.encode(Count(name: "a"), into: &former)
+    Machine.encode(Count(name: "a"), into: &converted)
+    let command: [UInt8] = [1, 0xBF, 0x64] + Array("name".utf8) + [0x61, 0x61, 0xFF]
+    #expect(former.bytes == command && converted.bytes == command)
+    let key: [UInt8] = [1, 0xBF, 0x67] + Array("success".utf8)
+    let coder = try #require(Machine.responseCoder as? ResponseCoder<Machine.Response>)
+    for bytes: [UInt8] in [[1, 7], key + [0xBF, 0x62, 0x5F, 0x30, 7, 0xFF, 0xFF, 1]] {
+      var reader = PayloadReader(bytes)
+      #expect(try coder.decode(&reader) == .success(7))
+    }
   }
 }
 #endif

@@ -18,21 +18,6 @@ struct EffectFileTests {
     return log
   }
 
-  /// A replica with the files of another, as a crash of the process would leave them.
-  private func crashed(_ replica: Replica) throws -> Replica {
-    let copy = try Replica()
-    try copy.reopen {
-      for name in try self.files.names(in: copy.directory.path) {
-        try self.files.remove("\(copy.directory.path)/\(name)")
-      }
-      for name in try self.files.names(in: replica.directory.path) where !name.hasSuffix("-shm") {
-        let content = try self.files.readFile(at: "\(replica.directory.path)/\(name)")
-        try self.files.replaceFile(at: "\(copy.directory.path)/\(name)", with: content)
-      }
-    }
-    return copy
-  }
-
   @Test("An effect that does not fit is never applied, and stops its replica")
   func misfit() async throws {
     let log = try Self.log()
@@ -44,7 +29,7 @@ struct EffectFileTests {
     var changed = effects[0]
     changed[changed.count - 3] ^= 1
     for part in [effects[1], changed] {
-      let replica = try self.crashed(log.follower)
+      let replica = try log.follower.crashed()
       let error = #expect(throws: StorageError.self) { try replica.apply(part: part) }
       #expect(error?.kind == .corrupted)
       replica.machine.store.close()
@@ -66,7 +51,7 @@ struct EffectFileTests {
       let refilled = try Replica()
       try await refilled.restore(
         Replica.content(of: log.leader.machine.freeze()), at: log.leader.position)
-      others += [refilled, try self.crashed(log.follower)]
+      others += [refilled, try log.follower.crashed()]
       try log.append(.part(part))
     }
     for replica in others {
@@ -85,7 +70,7 @@ struct EffectFileTests {
     let parts = try log.takeParts()
     try log.append(.part(parts[0]))
     try log.follower.apply(part: parts[1])
-    log.follower = try self.crashed(log.follower)
+    log.follower = try log.follower.crashed()
     try log.append(.part(parts[1]))
     try log.leader.effects.discardPending()
     try log.execute("INSERT INTO t VALUES (1, 2)")
@@ -106,7 +91,9 @@ struct EffectFileTests {
       // More pages than one region of the log's index has, and a checkpoint in each second round.
       try log.execute("INSERT INTO t VALUES (\(round), zeroblob(18000000))")
       try log.execute("DELETE FROM t WHERE x < \(round)")
-      let copy = try self.crashed(log.follower)
+      // A query makes sure that no page is only in memory.
+      #expect(try await log.follower.query(Self.count, as: Int.self) == [1])
+      let copy = try log.follower.crashed()
       #expect(
         copy.position == log.follower.position && copy.machine.digest == log.leader.machine.digest)
       #expect(try await copy.query("SELECT x FROM t", as: Int.self) == [round])
@@ -130,6 +117,7 @@ struct EffectFileTests {
   func outsideReader() async throws {
     let log = try Self.log()
     try log.execute("INSERT INTO t VALUES (0, 0)")
+    #expect(try await log.leader.query(Self.count, as: Int.self) == [1])
     // The shell waits at this pipe, within its transaction.
     let pipe = log.leader.directory.path + "/pipe"
     try #require(mkfifo(pipe, 0o600) == 0)
@@ -161,7 +149,7 @@ struct EffectFileTests {
     let copy = try log.leader.effects.copyBase()
     var commands = 0
     try log.append(copy) {
-      if commands == 3 { log.follower = try self.crashed(log.follower) }
+      if commands == 3 { log.follower = try log.follower.crashed() }
       guard copy.admitsCommands else { return }
       commands += 1
       try log.append(
@@ -180,7 +168,7 @@ struct EffectFileTests {
     let log = try EffectLog(before: ["CREATE TABLE t (x, body)"])
     try log.follower.machine.store.commit(through: log.follower.position, notes: [1, 2, 3])
     try log.append(log.leader.effects.copyBase())
-    let replica = try self.crashed(log.follower)
+    let replica = try log.follower.crashed()
     let store = replica.machine.store
     let file = try self.files.readFile(at: store.path + "-notes")
     #expect(file == [UInt8(replica.index), 0, 0, 0, 0, 0, 0, 0, 1, 2, 3])
@@ -198,7 +186,7 @@ struct EffectFileTests {
     #expect(try !log.leader.effects.status.takesCommands)
     let last = try copy.nextPart(bytes: 1 << 20)
     try log.append(.command("INSERT INTO t VALUES (1, 2)"))
-    log.follower = try self.crashed(log.follower)
+    log.follower = try log.follower.crashed()
     try log.append(.part(last.bytes))
     #expect(
       try last.isLast && log.leader.effects.status.takesCommands
@@ -228,7 +216,7 @@ struct EffectFileTests {
     var unknown = base
     unknown[word] = UInt8(ascii: "C")
     try log.append(.part(unknown))
-    for replica in [log.follower, try self.crashed(log.follower)] {
+    for replica in [log.follower, try log.follower.crashed()] {
       #expect(try replica.effects.status.obstacle?.contains("cannot read the schema") == true)
       let error = await #expect(throws: ClusterError.self) {
         try await replica.query(Self.count, as: Int.self)

@@ -1,6 +1,7 @@
 #if SQLite
 import RaftCommandLine
 import RaftConcurrency
+import RaftFiles
 import RaftSQLite
 
 /// A machine in a temporary directory, driven as a node would.
@@ -79,6 +80,21 @@ final class Replica: @unchecked Sendable {
     let position = try self.machine.recover()
     self.index = position?.index.rawValue ?? self.index
     return position
+  }
+
+  /// Another replica with these files, as a crash of the process would leave them.
+  func crashed() throws -> Replica {
+    let (copy, files) = (try Replica(), SystemFileSystem())
+    try copy.reopen {
+      for name in try files.names(in: copy.directory.path) {
+        try files.remove("\(copy.directory.path)/\(name)")
+      }
+      for name in try files.names(in: self.directory.path) where !name.hasSuffix("-shm") {
+        let content = try files.readFile(at: "\(self.directory.path)/\(name)")
+        try files.replaceFile(at: "\(copy.directory.path)/\(name)", with: content)
+      }
+    }
+    return copy
   }
 
   static func content(of state: any FrozenState) async throws -> [UInt8] {

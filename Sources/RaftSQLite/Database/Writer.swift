@@ -228,7 +228,10 @@ final class Writer {
   /// Ends the batch, and makes a checkpoint if one is due.
   func commit(notes: [UInt8]) throws(StorageError) {
     if let pages, let position {
-      self.logPages = try pages.commit(through: position, notes: notes)
+      guard let count = try pages.commit(through: position, notes: notes) else {
+        return self.readers.flushAfterPause()
+      }
+      self.logPages = count
     } else {
       try self.commitCommands(notes: notes)
     }

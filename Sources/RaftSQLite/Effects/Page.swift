@@ -48,6 +48,11 @@ protocol PageSource: AnyObject {
   func read(_ number: Int, into page: Page) throws(StorageError)
 }
 
+/// Something whose pages can also be changed.
+protocol PageTarget: PageSource {
+  func write(_ page: Page, as number: Int) throws(StorageError)
+}
+
 /// Names the state of a database whose pages are equal on all replicas.
 struct PageState: Equatable {
   var pageCount: Int

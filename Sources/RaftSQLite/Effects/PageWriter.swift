@@ -6,6 +6,7 @@ final class PageWriter {
   private(set) var state: PageState
   /// Only the notes that name the cluster are kept, since the log has the responses.
   var notes: [UInt8]
+  let buffer: PageBuffer
   private let log: WriteAheadLog
   private let path: String
   private let reserved: Int
@@ -18,27 +19,42 @@ final class PageWriter {
     self.state = PageState(
       pageCount: self.page[header: .pageCount], statePage: statePage, checksum: checksum)
     (self.log, self.path, self.notes, self.reserved) = (log, path, notes, Int(self.page.bytes[20]))
+    self.buffer = PageBuffer(log)
+  }
+
+  /// Applies an effect of one part in memory; returns `false` if it must go to the log instead.
+  func applyInMemory(_ part: EffectPart, _ end: EffectPart.End, at position: LogID) throws -> Bool {
+    var count = 0
+    try part.forEachPage(using: self.page, load: { _ in count += 1 }, store: { _ in })
+    guard count <= PageBuffer.effectPagesMax, end.state.pageCount >= self.state.pageCount else {
+      return false
+    }
+    return try self.buffer.change { pages in
+      try self.apply(end, to: pages) { try $0(part) }
+      return self.commit(at: position)
+    }
   }
 
   /// Adds an effect to the batch's transaction, which must not be committed if this throws.
   ///
   /// - Parameter forEachPart: Passes each part of the effect to its argument, in order.
-  func apply(_ end: EffectPart.End, forEachPart: ((EffectPart) throws -> Void) throws -> Void)
-    throws
-  {
+  func apply(
+    _ end: EffectPart.End, to pages: any PageTarget,
+    forEachPart: ((EffectPart) throws -> Void) throws -> Void
+  ) throws {
     let (old, new, page) = (self.state, end.state, self.page)
     guard old.checksum == end.checksumBefore else {
       throw StorageError.corruption(self.path, "it is not in the state that the leader has changed")
     }
-    var checksum = try old.checksum &- old.hashOfPages(missingIn: new, from: self.log, using: page)
+    var checksum = try old.checksum &- old.hashOfPages(missingIn: new, from: pages, using: page)
     try forEachPart { part in
       try part.forEachPage(using: page) { number in
         guard old.has(number) else { return page.clear() }
-        try self.log.read(number, into: page)
+        try pages.read(number, into: page)
         checksum &-= page.hash(as: number)
       } store: { number in
         checksum &+= page.hash(as: number)
-        try self.log.write(page, as: number)
+        try pages.write(page, as: number)
       }
     }
     guard checksum == new.checksum else {
@@ -47,12 +63,20 @@ final class PageWriter {
     self.state = new
   }
 
-  /// Commits the transaction, and returns the number of pages in the write-ahead log.
-  func commit(through position: LogID, notes: [UInt8]) throws(StorageError) -> Int {
+  /// Ends the batch; returns the number of pages in the write-ahead log, or `nil` if it stays in memory.
+  func commit(through position: LogID, notes: [UInt8]) throws(StorageError) -> Int? {
     if (1...StatePage.notesMax).contains(notes.count) { self.notes = notes }
+    let commit = self.commit(at: position)
+    guard try !self.buffer.hold(commit) else { return nil }
+    return try self.log.commit(
+      commit.statePage, as: self.state.statePage, pageCount: self.state.pageCount)
+  }
+
+  private func commit(at position: LogID) -> PageBuffer.Commit {
+    let page = Page()
     StatePage.write(
-      position, self.state.checksum, notes: self.notes, reserved: self.reserved, to: self.page)
-    return try self.log.commit(self.page, as: self.state.statePage, pageCount: self.state.pageCount)
+      position, self.state.checksum, notes: self.notes, reserved: self.reserved, to: page)
+    return (page, self.state)
   }
 }
 #endif

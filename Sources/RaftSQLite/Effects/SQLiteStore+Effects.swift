@@ -79,8 +79,9 @@ final class AppliedPages: PageSource {
   init(store: SQLiteStore) { self.store = store }
 
   func read(_ number: Int, into page: Page) throws(StorageError) {
-    guard let log = self.store?.writer?.log else { throw .storeClosed }
-    try log.read(number, into: page)
+    guard let writer = self.store?.writer else { throw .storeClosed }
+    guard let buffer = writer.pages?.buffer else { return try writer.log.read(number, into: page) }
+    try buffer.read(number, into: page)
   }
 }
 
@@ -118,7 +119,7 @@ extension SQLiteStore {
   func evaluate<Value>(_ body: (Evaluator) throws(StorageError) -> Value) throws(StorageError)
     -> Value
   {
-    let evaluator = try self.use { writer in
+    let evaluator = try self.use(keepingBuffer: true) { writer in
       guard let pages = writer.pages else { throw StorageError.storeClosed }
       return self.effects.evaluator
         ?? Evaluator(on: AppliedPages(store: self), in: pages.state, at: self.path, self.extensions)
@@ -170,6 +171,7 @@ extension SQLiteStore {
 
   func apply(_ part: EffectPart, bytes: PayloadReader, at logID: LogID) throws {
     guard logID.index > self.writer?.position?.index ?? 0 else { return }
+    guard try !self.applyInMemory(part, at: logID) else { return }
     let isComplete = try self.use { writer in
       guard let parts = self.effects.parts else { throw StorageError.storeClosed }
       if part.number == 0 {
@@ -191,13 +193,13 @@ extension SQLiteStore {
       guard let pages = writer.pages else {
         throw StorageError.corruption(self.path, "it lacks the common base of the replicas")
       }
-      try pages.apply(end) { body in
+      try pages.apply(end, to: writer.log) { body in
         var offset = 0
         try parts.forEachPart(from: &offset, body)
         try body(part)
       }
       if part.flags.contains(.schema) { self.effects.hasChangedSchema = true }
-      if self.effects.evaluator?.noteApplied(end.state) == false { self.effects.evaluator = nil }
+      self.noteApplied(end.state)
       try self.removeParts(after: logID)
       return false
     }
@@ -206,6 +208,21 @@ extension SQLiteStore {
     try self.guarded { try self.installNext() }
     try self.connect()
     if !wasShared { self.logger.log(.info, "SQL commands now run only on the leader", [:]) }
+  }
+
+  /// Returns `false` unless the part is a whole effect that the ``PageBuffer`` takes.
+  private func applyInMemory(_ part: EffectPart, at logID: LogID) throws(StorageError) -> Bool {
+    guard part.flags == .last, part.number == 0, self.effects.parts?.content == nil,
+      let end = part.end,
+      try self.use(keepingBuffer: true, { try $0.pages?.applyInMemory(part, end, at: logID) })
+        == true
+    else { return false }
+    self.noteApplied(end.state)
+    return true
+  }
+
+  private func noteApplied(_ state: PageState) {
+    if self.effects.evaluator?.noteApplied(state) == false { self.effects.evaluator = nil }
   }
 
   private func updateImage(_ parts: PartsFile) throws -> BaseImage {

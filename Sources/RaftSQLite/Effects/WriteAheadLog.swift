@@ -8,7 +8,7 @@ import Raft
 /// index in shared memory (sqlite.org/walformat.html). It takes the same locks, so queries and other
 /// processes see whole transactions. It uses the files of a connection that has read from the database, and
 /// that must not be in a transaction meanwhile.
-final class WriteAheadLog: PageSource {
+final class WriteAheadLog: PageTarget {
   /// The header of the index, of which there are two copies.
   private struct Header: BitwiseCopyable {
     var version: UInt32 = 0, unused: UInt32 = 0, changeCount: UInt32 = 0

@@ -109,6 +109,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     try self.guarded {
       let writer = try Writer(self.path, self.layer, self.readers)
       self.writer = writer
+      self.readers.buffer.withLock { $0 = writer.pages?.buffer }
       self.file = try self.files.open(self.path, .readOnly)
       self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
       try self.files.syncDirectory(FilePath.parent(of: self.path))
@@ -186,9 +187,15 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
   }
 
-  func use<Value>(_ body: (Writer) throws -> Value) throws(StorageError) -> Value {
+  /// Runs the body with the writer; if it keeps the ``PageBuffer``, it must not use the files directly.
+  func use<Value>(keepingBuffer: Bool = false, _ body: (Writer) throws -> Value)
+    throws(StorageError) -> Value
+  {
     guard let writer else { throw self.health.withLock { $0.failure } ?? .storeClosed }
-    return try self.guarded { try body(writer) }
+    return try self.guarded {
+      if !keepingBuffer { try writer.pages?.buffer.flush() }
+      return try body(writer)
+    }
   }
 
   // MARK: Commands
@@ -228,7 +235,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   public func commit(through position: LogID, notes: [UInt8]) throws(StorageError) {
     let notes = try self.keepFormerNotes(notes, through: position)
     guard self.conversion == nil else { return }
-    try self.use { writer in
+    // The buffer is empty beside parts, and after a change of the schema.
+    try self.use(keepingBuffer: true) { writer in
       try self.effects.parts?.sync()
       writer.position = position
       try writer.commit(notes: notes)

@@ -1,0 +1,79 @@
+#if SQLite
+import RaftFiles
+import RaftSQLite
+import RaftServing
+import RaftSockets
+import RaftTCPTransport
+import TestPace
+import TestServers
+import Testing
+
+@Suite("SQL that runs once, beside other features", .realTime, .timeLimit(.minutes(5)))
+struct EffectCompositionTests {
+  private static let limit = BackupSite.limit
+  private static let search: SQL = "SELECT body FROM notes WHERE notes MATCH 'raft' ORDER BY body"
+
+  /// Imports a dump, and changes it with a key; then each replica must have the result.
+  private static func importAndWrite(at servers: [RaftServer<SQLMachine>], in directory: String)
+    async throws
+  {
+    let dump = "CREATE TABLE t (body); INSERT INTO t VALUES ('a raft'), ('a boat');\n"
+    try SystemFileSystem().replaceFile(at: directory + "/dump.sql", with: Array(dump.utf8))
+    #expect(try await servers[1].importDatabase(from: directory + "/dump.sql"))
+    let fill: SQL = """
+      CREATE VIRTUAL TABLE notes USING fts5(body); INSERT INTO notes SELECT body FROM t;
+      INSERT INTO notes VALUES ('one more raft'); VACUUM
+      """
+    for server in servers {
+      try await server.execute(fill, key: "fill", within: Self.limit)
+      let found: [String] = try await server.query(Self.search, within: Self.limit)
+      #expect(found == ["a raft", "one more raft"])
+    }
+  }
+
+  @Test("A group of a host imports a database, and its neighbor keeps its own")
+  func group() async throws {
+    try await ServerCluster<RaftHost<SQLMachine>>.run(addresses: 3) { site in
+      let hosts = try await site.startAll {
+        try await RaftHost(at: $0, in: $1, peers: site.addresses) {
+          SQLMachine(in: $0.directory, logger: site.logger)
+        } configure: {
+          $0.server.logger = site.logger
+        }
+      }
+      for name in ["a", "b"] { try await hosts[0].createGroup(name, within: Self.limit) }
+      let neighbor = try await hosts[0].group("b", within: Self.limit)
+      try await neighbor.migrate(["CREATE TABLE t AS SELECT 7 AS x"], within: Self.limit)
+      var replicas: [RaftServer<SQLMachine>] = []
+      for host in hosts { replicas.append(try await host.group("a", within: Self.limit)) }
+      try await Self.importAndWrite(at: replicas, in: site.directory)
+      #expect(try await neighbor.query("SELECT x FROM t", as: Int.self, within: Self.limit) == [7])
+    }
+  }
+
+  @Test(
+    "Effects and a refill travel under TLS", .enabled(if: IssuedCertificates.areSupported))
+  func encrypted() async throws {
+    try await BackupSite.with { site in
+      let certificates = IssuedCertificates(in: site.directory + "/tls", cluster: "test")
+      func start(_ index: Int) async throws -> RaftServer<SQLMachine> {
+        let id = UInt64(index + 1)
+        try certificates.issue(member: id)
+        let security = try ConnectionSecurity.opened(certificates.directory(ofMember: id), .require)
+        let machine = SQLMachine(in: site.directory("data", at: index), logger: site.logger)
+        return try await site.start(machine, in: "data", at: index, of: 3) {
+          $0.transport.security = security
+        }.server
+      }
+      let servers = try await [start(0), start(1), start(2)]
+      try await site.waitUntilReady()
+      try await Self.importAndWrite(at: servers, in: site.directory)
+      try await site.stop(2)
+      try SystemFileSystem().removeAll(site.directory("data", at: 2))
+      let refilled = try await start(2)
+      try await site.waitUntilReady()
+      #expect(try await refilled.query(Self.search, as: String.self, within: Self.limit).count == 2)
+    }
+  }
+}
+#endif

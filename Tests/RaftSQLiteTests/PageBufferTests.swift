@@ -1,0 +1,107 @@
+#if SQLite
+import RaftConcurrency
+import RaftSQLite
+import TestPace
+import TestServers
+import Testing
+
+@Suite("Effects that follow each other closely", .realTime, .timeLimit(.minutes(5)))
+struct PageBufferTests {
+  private static let insert: SQL = "INSERT INTO t VALUES (hex(randomblob(8)), zeroblob(300))"
+  private static let count: SQL = "SELECT count(*) FROM t"
+
+  private static func log() throws -> EffectLog {
+    let log = try EffectLog()
+    try log.execute("CREATE TABLE t (key TEXT PRIMARY KEY, body)")
+    return log
+  }
+
+  /// Inserts rows until a copy of the follower's files lacks the last; returns that copy and the count.
+  private static func insertUntilBuffered(_ log: EffectLog) async throws -> (Replica, rows: Int) {
+    var (copy, rows) = (log.follower, 0)
+    try await BackupSite.until {
+      for _ in 0..<20 { try log.execute(Self.insert) }
+      (copy, rows) = (try log.follower.crashed(), rows + 20)
+      return copy.index < log.follower.index
+    }
+    return (copy, rows)
+  }
+
+  @Test("A query and a snapshot have the pages that are only in memory")
+  func visible() async throws {
+    let log = try Self.log()
+    var rows = try await Self.insertUntilBuffered(log).rows
+    let store = log.follower.machine.store
+    #expect(try await store.query { try $0.query(Self.count, as: Int.self) } == [rows])
+    rows += try await Self.insertUntilBuffered(log).rows
+    let refilled = try Replica()
+    try await refilled.restore(
+      Replica.content(of: log.follower.machine.freeze()), at: log.follower.position)
+    log.follower = refilled
+    #expect(try await log.rows(Self.count) == [[.integer(Int64(rows))]])
+  }
+
+  @Test("A crash leaves a whole earlier state, and a sync or a close leaves the last one")
+  func durable() async throws {
+    let log = try Self.log()
+    var (copy, rows) = try await Self.insertUntilBuffered(log)
+    try log.catchUp(copy)
+    log.follower = copy
+    #expect(try await log.rows(Self.count) == [[.integer(Int64(rows))]])
+    rows += try await Self.insertUntilBuffered(log).rows
+    try log.follower.machine.store.sync(discardingNotesThrough: nil)
+    #expect(try log.follower.crashed().position == log.leader.position)
+    rows += try await Self.insertUntilBuffered(log).rows
+    #expect(try log.follower.reopen() == log.leader.position)
+    #expect(try await log.rows(Self.count) == [[.integer(Int64(rows))]])
+  }
+
+  @Test("The files get the last effect without a query")
+  func flushedAfterPause() async throws {
+    let log = try Self.log()
+    _ = try await Self.insertUntilBuffered(log)
+    try await BackupSite.until { try log.follower.crashed().position == log.leader.position }
+  }
+
+  @Test("Large effects, changes of the schema and a VACUUM may follow pages in memory")
+  func mixed() async throws {
+    let log = try Self.log()
+    let others: [SQL] = [
+      "INSERT INTO t VALUES ('large', zeroblob(3000000))", "CREATE INDEX i ON t (length(body))",
+      "UPDATE t SET body = randomblob(200000) WHERE key = 'large'",
+      "DELETE FROM t WHERE key = 'large'; VACUUM",
+    ]
+    var rows = 0
+    for sql in others {
+      rows += try await Self.insertUntilBuffered(log).rows
+      try log.execute(Self.insert)
+      try log.execute(sql)
+    }
+    #expect(try await log.rows(Self.count) == [[.integer(Int64(rows + others.count))]])
+  }
+
+  @Test("A query beside the writer sees whole effects, and all that were applied before it")
+  func concurrent() async throws {
+    let log = try Self.log()
+    let (store, applied) = (log.follower.machine.store, Guarded<Int?>(0))
+    async let reading: Void = {
+      while let before = applied.withLock({ $0 }) {
+        let count = try await store.query { try $0.query(Self.count, as: Int.self)[0] }
+        #expect(count >= before && count.isMultiple(of: 2))
+        // Longer pauses let the writer use its buffer again.
+        _ = await Promise<Void>().value(within: .milliseconds(.random(in: 0...200)))
+      }
+    }()
+    do {
+      defer { applied.withLock { $0 = nil } }
+      for round in 1...1500 {
+        try log.execute("\(Self.insert); \(Self.insert)")
+        applied.withLock { $0 = 2 * round }
+        await Task.yield()
+      }
+    }
+    try await reading
+    #expect(try await log.rows(Self.count) == [[.integer(3000)]])
+  }
+}
+#endif
