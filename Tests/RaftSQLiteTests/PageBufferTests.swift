@@ -1,9 +1,11 @@
 #if SQLite
 import RaftConcurrency
-import RaftSQLite
+import RaftFiles
 import TestPace
 import TestServers
 import Testing
+
+@testable import RaftSQLite
 
 @Suite("Effects that follow each other closely", .realTime, .timeLimit(.minutes(5)))
 struct PageBufferTests {
@@ -61,6 +63,59 @@ struct PageBufferTests {
     let log = try Self.log()
     _ = try await Self.insertUntilBuffered(log)
     try await BackupSite.until { try log.follower.crashed().position == log.leader.position }
+  }
+
+  @Test("The files get the last effect although all threads for queries are busy")
+  func flushedBesideQueries() async throws {
+    let log = try Self.log()
+    let (store, running, isDone) = (log.follower.machine.store, Guarded(0), Monitor(false))
+    try await withThrowingDiscardingTaskGroup { group in
+      defer {
+        isDone.withLock { $0 = true }
+        isDone.wake()
+      }
+      for _ in 0..<8 {
+        group.addTask {
+          _ = try? await store.query(within: .seconds(300)) { _ in
+            running.withLock { $0 += 1 }
+            _ = isDone.wait(atMost: nil) { $0 ? true : nil }
+          }
+        }
+      }
+      try await BackupSite.until { running.withLock { $0 } == 8 }
+      _ = try await Self.insertUntilBuffered(log)
+      try await BackupSite.until { try log.follower.crashed().position == log.leader.position }
+    }
+  }
+
+  @Test("A flush that fails stops the node, although no write follows")
+  func failedFlush() async throws {
+    let log = try Self.log()
+    let (store, failure) = (log.follower.machine.store, Guarded<StorageError?>(nil))
+    store.observeFailures { error in failure.withLock { $0 = error } }
+    let buffer = try #require(store.writer?.pages?.buffer)
+    try await BackupSite.until {
+      try log.execute(Self.insert)
+      // An error in the middle of an effect leaves pages that must never be written.
+      return (try? buffer.change { _ in throw StorageError(.io, "injected") }) == nil
+    }
+    await #expect(throws: StorageError.self) { try await store.query { _ in } }
+    #expect(failure.withLock { $0 }?.kind == .io)
+  }
+
+  @Test("Frequent syncs keep no checkpoint from happening")
+  func checkpoints() throws {
+    let log = try Self.log()
+    let store = log.follower.machine.store
+    // Each round changes over 200 pages, in few bytes.
+    try log.execute("\(numbers(220)) INSERT INTO t SELECT x, '0' || zeroblob(3000) FROM n")
+    for round in 1...80 {
+      try log.execute("UPDATE t SET body = \(1 + round % 2) || zeroblob(3000)")
+      // A sync flushes the buffer in this way, and would end the burst on a slow disk.
+      try store.use { _ in }
+    }
+    let size = try SystemFileSystem().status(of: store.path + "-wal")?.size
+    #expect(size ?? .max < 40_000_000)
   }
 
   @Test("Large effects, changes of the schema and a VACUUM may follow pages in memory")

@@ -109,8 +109,6 @@ final class Readers: Sendable {
   private let schemaChanges = Atomic(0)
   /// The applied pages that the files may lack; `nil` while the database is closed, or in format 1.
   let buffer = Guarded<PageBuffer?>(nil)
-  /// When the buffer is flushed unless another batch comes; `nil` if no task waits for that.
-  private let flushTime = Guarded<ContinuousClock.Instant?>(nil)
 
   /// Creates readers that are paused.
   init(of path: String, _ layer: ChecksumVFS, _ extensions: SQLExtensions) {
@@ -199,23 +197,6 @@ final class Readers: Sendable {
   ///
   /// SQLite itself notices no new statistics, and a new schema only when a statement reads a table.
   func noteSchemaChange() { self.schemaChanges.add(1, ordering: .releasing) }
-
-  /// Runs an empty query when no batch has come for a while, so that other processes see the last ones.
-  func flushAfterPause() {
-    guard self.flushTime.withLock({ exchange(&$0, with: .now + PageBuffer.pause) }) == nil else {
-      return
-    }
-    Task.detached {
-      while let time = self.flushTime.withLock({ time in
-        time = time.flatMap { $0 > .now ? $0 : nil }
-        return time
-      }) {
-        try? await ContinuousClock().sleep(until: time)
-      }
-      // The buffer keeps an error for the writer.
-      try? await self.query(within: .seconds(60)) { _ in }
-    }
-  }
 
   /// Starts no further query, and waits briefly for the running ones; `true` if they have ended.
   ///

@@ -228,9 +228,9 @@ final class Writer {
   /// Ends the batch, and makes a checkpoint if one is due.
   func commit(notes: [UInt8]) throws(StorageError) {
     if let pages, let position {
-      guard let count = try pages.commit(through: position, notes: notes) else {
-        return self.readers.flushAfterPause()
-      }
+      let limit = self.nextCheckpoint
+      guard let count = try pages.commit(through: position, notes: notes, checkpointAt: limit)
+      else { return }
       self.logPages = count
     } else {
       try self.commitCommands(notes: notes)

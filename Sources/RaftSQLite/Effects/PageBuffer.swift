@@ -6,14 +6,15 @@ import RaftConcurrency
 ///
 /// A page that many batches change then reaches the write-ahead log once. A crash loses nothing by that,
 /// since the Raft log has all entries after the last sync. A query first flushes the buffer, on its own
-/// thread. So while the buffer has pages, the write-ahead log may be used only through it.
+/// thread, and so does a timer after the last batch. So while the buffer has pages, the write-ahead log may
+/// be used only through it. Close it before that log.
 final class PageBuffer: PageSource, @unchecked Sendable {
   /// The page of the applied position, which ends a transaction.
   typealias Commit = (statePage: Page, state: PageState)
 
   /// Changed pages in memory, over those of the log.
   private final class Overlay: PageTarget {
-    let log: WriteAheadLog
+    unowned let log: WriteAheadLog
     var pages: [Int: Page] = [:]
 
     init(_ log: WriteAheadLog) { self.log = log }
@@ -31,13 +32,15 @@ final class PageBuffer: PageSource, @unchecked Sendable {
   }
 
   /// Batches that are further apart are written at once.
-  static let pause = Duration.milliseconds(50)
+  private static let pause = Duration.milliseconds(50)
   /// An effect with more pages is written at once.
   static let effectPagesMax = 256
   private static let pagesMax = 1024
   /// How far a reader in another process can be behind.
   private static let ageMax = Duration.seconds(1)
 
+  /// Stops the node when a flush fails; set before the first batch.
+  var onFailure: @Sendable (StorageError) -> Void = { _ in }
   /// Guards the other properties, and the log while there are pages.
   private let lock = Monitor(())
   private let overlay: Overlay
@@ -45,6 +48,9 @@ final class PageBuffer: PageSource, @unchecked Sendable {
   private var pending: (commit: Commit, due: ContinuousClock.Instant)?
   private var lastBatch: ContinuousClock.Instant?
   private var lastQuery: ContinuousClock.Instant?
+  /// The pages in the log after the last flush.
+  private var logPages = 0
+  private var hasTimer = false
   private var failure: StorageError?
 
   init(_ log: WriteAheadLog) { self.overlay = Overlay(log) }
@@ -73,16 +79,26 @@ final class PageBuffer: PageSource, @unchecked Sendable {
   }
 
   /// Ends a batch in memory; returns `false` if the caller must commit it, after the pages in the log.
-  func hold(_ commit: Commit) throws(StorageError) -> Bool {
+  ///
+  /// - Parameter logPagesMax: The length of the log at which the caller has to make a checkpoint.
+  func hold(_ commit: Commit, below logPagesMax: Int) throws(StorageError) -> Bool {
     try self.locked {
       let now = ContinuousClock.now
       self.lastBatch = now
       guard let due = self.pending?.due else { return false }
       self.pending?.commit = commit
-      guard now >= due || self.isFull else { return true }
-      try self.write()
-      return false
+      guard now < due, !self.isFull, self.logPages < logPagesMax else {
+        try self.write()
+        return false
+      }
+      if !exchange(&self.hasTimer, with: true) { Task.detached { await self.flushAfterPause() } }
+      return true
     }
+  }
+
+  /// Waits for a running flush, and drops the pages.
+  func close() {
+    self.lock.withLock { _ in (self.failure, self.overlay.pages) = (.storeClosed, [:]) }
   }
 
   // MARK: For any thread
@@ -91,9 +107,30 @@ final class PageBuffer: PageSource, @unchecked Sendable {
   ///
   /// - Parameter isForQuery: Whether further pages should go there at once, since queries may follow.
   func flush(isForQuery: Bool = false) throws(StorageError) {
-    try self.locked {
-      if isForQuery { self.lastQuery = .now }
-      try self.write()
+    do throws(StorageError) {
+      try self.locked {
+        if isForQuery { self.lastQuery = .now }
+        try self.write()
+      }
+    } catch {
+      if error != .storeClosed { self.onFailure(error) }
+      throw error
+    }
+  }
+
+  /// Lets other processes see the last batches of a burst.
+  private func flushAfterPause() async {
+    while let time = self.timerDeadline() { try? await ContinuousClock().sleep(until: time) }
+    let job: WorkerThread.Job = { try? self.flush() }
+    if (try? WorkerThread(named: "raft-flush"))?.submit(job) != true { job() }
+  }
+
+  /// When the burst counts as over; `nil` if it is, which ends the timer.
+  private func timerDeadline() -> ContinuousClock.Instant? {
+    self.lock.withLock { _ in
+      let end = self.lastBatch.map { $0 + Self.pause }
+      self.hasTimer = end.map { $0 > .now } ?? false
+      return self.hasTimer ? end : nil
     }
   }
 
@@ -101,7 +138,7 @@ final class PageBuffer: PageSource, @unchecked Sendable {
     guard let (statePage, state) = self.pending.take()?.commit else { return }
     let (log, pages) = (self.overlay.log, exchange(&self.overlay.pages, with: [:]))
     for (number, page) in pages.sorted(by: { $0.key < $1.key }) { try log.write(page, as: number) }
-    _ = try log.commit(statePage, as: state.statePage, pageCount: state.pageCount)
+    self.logPages = try log.commit(statePage, as: state.statePage, pageCount: state.pageCount)
   }
 
   /// An error is final, since it may leave the pages in no whole state.

@@ -22,6 +22,8 @@ final class PageWriter {
     self.buffer = PageBuffer(log)
   }
 
+  deinit { self.buffer.close() }
+
   /// Applies an effect of one part in memory; returns `false` if it must go to the log instead.
   func applyInMemory(_ part: EffectPart, _ end: EffectPart.End, at position: LogID) throws -> Bool {
     var count = 0
@@ -64,10 +66,12 @@ final class PageWriter {
   }
 
   /// Ends the batch; returns the number of pages in the write-ahead log, or `nil` if it stays in memory.
-  func commit(through position: LogID, notes: [UInt8]) throws(StorageError) -> Int? {
+  func commit(through position: LogID, notes: [UInt8], checkpointAt logPages: Int)
+    throws(StorageError) -> Int?
+  {
     if (1...StatePage.notesMax).contains(notes.count) { self.notes = notes }
     let commit = self.commit(at: position)
-    guard try !self.buffer.hold(commit) else { return nil }
+    guard try !self.buffer.hold(commit, below: logPages) else { return nil }
     return try self.log.commit(
       commit.statePage, as: self.state.statePage, pageCount: self.state.pageCount)
   }

@@ -109,6 +109,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     try self.guarded {
       let writer = try Writer(self.path, self.layer, self.readers)
       self.writer = writer
+      writer.pages?.buffer.onFailure = { [weak self] in self?.fail($0) }
       self.readers.buffer.withLock { $0 = writer.pages?.buffer }
       self.file = try self.files.open(self.path, .readOnly)
       self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
