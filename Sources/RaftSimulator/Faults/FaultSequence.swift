@@ -80,6 +80,7 @@ enum FaultSequence {
   }
 
   /// Two founders campaign in the first term, and a voter without a membership votes for the loser.
+  ///
   /// No other fault follows until that voter has entries, since any new election would free it.
   struct ContestedFounding {
     enum Phase {
