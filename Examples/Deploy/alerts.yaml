@@ -18,6 +18,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} rejects requests for overload."}
+      # This always fires for a cluster or group with fewer than three voters; remove it for those.
       - alert: RaftNoFaultTolerance
         expr: min by (job) (raft_failures_tolerated) == 0
         for: 5m
