@@ -41,6 +41,8 @@ final class PageBuffer: PageSource, @unchecked Sendable {
 
   /// Stops the node when a flush fails; set before the first batch.
   var onFailure: @Sendable (StorageError) -> Void = { _ in }
+  /// When the timer ends, if there is one; it has its own lock, since the other is held during disk writes.
+  private let timerEnd = Guarded<ContinuousClock.Instant?>(nil)
   /// Guards the other properties, and the log while there are pages.
   private let lock = Monitor(())
   private let overlay: Overlay
@@ -50,7 +52,6 @@ final class PageBuffer: PageSource, @unchecked Sendable {
   private var lastQuery: ContinuousClock.Instant?
   /// The pages in the log after the last flush.
   private var logPages = 0
-  private var hasTimer = false
   private var failure: StorageError?
 
   init(_ log: WriteAheadLog) { self.overlay = Overlay(log) }
@@ -91,7 +92,9 @@ final class PageBuffer: PageSource, @unchecked Sendable {
         try self.write()
         return false
       }
-      if !exchange(&self.hasTimer, with: true) { Task.detached { await self.flushAfterPause() } }
+      if self.timerEnd.withLock({ exchange(&$0, with: now + Self.pause) }) == nil {
+        Task.detached { await self.flushAfterPause() }
+      }
       return true
     }
   }
@@ -127,10 +130,9 @@ final class PageBuffer: PageSource, @unchecked Sendable {
 
   /// When the burst counts as over; `nil` if it is, which ends the timer.
   private func timerDeadline() -> ContinuousClock.Instant? {
-    self.lock.withLock { _ in
-      let end = self.lastBatch.map { $0 + Self.pause }
-      self.hasTimer = end.map { $0 > .now } ?? false
-      return self.hasTimer ? end : nil
+    self.timerEnd.withLock { end in
+      end = end.flatMap { $0 > .now ? $0 : nil }
+      return end
     }
   }
 
