@@ -179,6 +179,7 @@ extension RaftServer: ServiceResponder {
         }
       }
       group.addTask { await self.settleRelocation() }
+      group.addTask { await self.backups?.run(on: self) }
       group.addTask { if let error = await self.formation?.nameConflict() { fail(error) } }
     }
   }
@@ -187,6 +188,9 @@ extension RaftServer: ServiceResponder {
   func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     if request.name.hasPrefix(ServiceRequest.operatorPrefix) {
       return try await self.respond(toOperator: request)
+    }
+    if request.name == MemberBackupCall.name {
+      return try await self.respond(to: request.body.decoded(as: MemberBackupCall.self))
     }
     guard request.name == Survey.call else { return try await self.replica.respond(to: request) }
     return [UInt8](encoding: await self.respond(to: try request.body.decoded(as: Survey.self)))

@@ -30,6 +30,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   let shared: SharedResources
   let logger: NodeLogger
   let transfers = BackupTransfers()
+  /// `nil` without ``ServerOptions/backups``, and for the replica of a group.
+  let backups: BackupScheduler?
   /// Set when corruption is found for which the server must stop.
   let corruption = Promise<StorageError>()
 
@@ -175,6 +177,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     var opened: TCPTransport?
     do {
       try options.checkClusterName()
+      self.backups = try options.backups.map(BackupScheduler.init)
       let (address, peers) = try (options.announcedAddress(), options.peerAddresses())
       let transport = try TCPTransport(for: Machine.self, settings)
       opened = transport
@@ -227,7 +230,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     logger: NodeLogger
   ) {
     (self.node, self.member, self.shared) = (node, host.member, host.shared)
-    (self.logger, self.role) = (logger, .group)
+    (self.logger, self.role, self.backups) = (logger, .group, nil)
     self.replica = ReplicaService(
       Forwarding(
         node, caller: caller, on: host.executor, keyLifetime: host.options.keyLifetime,

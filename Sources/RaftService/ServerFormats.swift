@@ -12,6 +12,7 @@ package enum ServerFormats {
     ]
     let files = [
       ("keys and locks", Int(ServiceState.version)), ("backup", Int(BackupHeader.version)),
+      ("host backup", Int(HostBackupInfo.version)),
       ("flight recording", Int(FlightLayout.version)),
     ]
     return messages + CodecVersions.all + files

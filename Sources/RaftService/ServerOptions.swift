@@ -23,7 +23,12 @@ public struct ServerOptions: Sendable {
   /// 128 bytes without spaces or control characters; letter case matters.
   public var clusterName: String?
   /// A backup from which a new cluster takes its state; a server that has data ignores it.
+  ///
+  /// For a ``RaftHost`` it is the backup of a host. All its groups then exist from the cluster's first
+  /// moment, and their writes wait until they are filled. Keep it set until they are.
   public var restore: String?
+  /// Lets the leader take backups at an interval; give all servers the same value.
+  public var backups: BackupSchedule?
   /// Whether `raftctl` may operate the server through its raft port; under TLS it needs an operator's
   /// certificate or token.
   public var allowsOperators = false

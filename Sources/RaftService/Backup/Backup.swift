@@ -92,7 +92,7 @@ package enum Backup {
     else {
       throw StorageError(.io, "cannot write the backup to '\(path)': it is not a regular file")
     }
-    let draft = "\(path).\(String(UInt32.random(in: 0 ... .max), radix: 16)).partial"
+    let draft = Self.draft(of: path)
     let file = try await perform { try files.open(draft, .createNew) }
     do {
       var offset: UInt64 = 0
@@ -117,6 +117,20 @@ package enum Backup {
     } catch {
       try? await perform { try files.remove(draft) }
       throw error
+    }
+  }
+
+  /// A new temporary name for a backup.
+  static func draft(of path: String) -> String {
+    "\(path).\(String(UInt32.random(in: 0 ... .max), radix: 16)).partial"
+  }
+
+  /// Runs file operations on a thread of their own, also if the task is cancelled.
+  static func withFiles<Value: Sendable>(
+    _ body: @escaping @Sendable (SystemFileSystem) throws -> Value
+  ) async throws(StorageError) -> Value {
+    try await WorkerThread(name: "raft-backup").run { () throws(StorageError) in
+      try Self.onDisk { try body(SystemFileSystem()) }
     }
   }
 

@@ -57,7 +57,8 @@ extension RaftServer {
     switch request {
     case .begin(let isLocal):
       guard self.host == nil else {
-        throw ClusterError(.invalid, "this is a host: back up each group with RaftServer.backUp")
+        throw ClusterError(
+          .invalid, "this is a host: back it up with a newer raftctl, without --local")
       }
       let id = try self.transfers.begin(until: self.replica.stopped) { () throws(ClusterError) in
         try await self.backupSource(isLocal ? .local : .linearizable)

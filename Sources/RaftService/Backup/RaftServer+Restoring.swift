@@ -8,7 +8,9 @@ extension RaftServer {
   /// A backup that cannot be used is no error while the peers have a cluster, which the server joins.
   func seedAtStart() async throws(StorageError) -> ClusterSeed? {
     guard let path = self.options.restore else { return nil }
-    do { return try await self.readSeed(from: path) } catch {
+    do {
+      return try await self.isRegistry ? self.readHostSeed(from: path) : self.readSeed(from: path)
+    } catch {
       guard await self.peersHaveCluster() else { throw error }
       self.logger.log(.warning, "backup is ignored", ["path": path, "reason": error])
       // Should that cluster vanish, the server must not bootstrap an empty one.
@@ -27,14 +29,34 @@ extension RaftServer {
     return false
   }
 
-  /// The state of a backup, if this replica is empty.
-  func readSeed(from path: String) async throws(StorageError) -> ClusterSeed? {
-    guard let metrics = try? await self.node.withState({ $0 }) else { return nil }
+  private func takesBackup(_ path: String) async -> Bool {
+    guard let metrics = try? await self.node.withState({ $0 }) else { return false }
     guard metrics.lastLogID == nil, metrics.cluster == nil || metrics.vote.term == 0 else {
       self.logger.log(
         .warning, "backup is ignored", ["path": path, "reason": "the server has data"])
-      return nil
+      return false
     }
+    return true
+  }
+
+  /// A registry that has the groups of a host's backup, if this one is empty.
+  private func readHostSeed(from path: String) async throws(StorageError) -> ClusterSeed? {
+    guard await self.takesBackup(path) else { return nil }
+    let backup: HostBackupInfo
+    do { backup = try await HostBackupInfo.verify(path) } catch {
+      throw StorageError(error.kind == .corrupted ? .foreign : error.kind, error.message)
+    }
+    let checksum = backup.groups.reduce(backup.createdAt.nanoseconds) { $0 &+ $1.backup.checksum }
+    return ClusterSeed(checksum: checksum) { members in
+      guard let host = self.host else { throw ClusterError(.unavailable, "the host is starting") }
+      try await host.bootstrap(with: members, reserving: backup)
+      self.logger.log(.notice, "groups reserved", ["path": path, "content": backup])
+    }
+  }
+
+  /// The state of a backup, if this replica is empty.
+  func readSeed(from path: String) async throws(StorageError) -> ClusterSeed? {
+    guard await self.takesBackup(path) else { return nil }
     // The kind `corrupted` would make a rebuilder replace the server's own data.
     @Sendable func kind(of error: StorageError) -> StorageError.Kind {
       error.kind == .corrupted ? .foreign : error.kind

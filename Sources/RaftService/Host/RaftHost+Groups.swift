@@ -26,48 +26,8 @@ extension RaftHost {
       until: self.clock.now() + limit) != nil
   }
 
-  /// Creates a group with the state of a backup; this server gets one of its replicas.
-  ///
-  /// If the backup cannot be used, the group is removed again. After a crash or `outcomeUnknown` it
-  /// may exist, with the whole backup or without a leader: remove it before you repeat the call.
-  /// Neither the limit nor a cancellation interrupts the reading of the backup.
-  ///
-  /// - Throws: `ClusterError`, also if the group exists; `StorageError` if the backup cannot be
-  ///   used.
-  public func createGroup(
-    _ name: String, restoring path: String, within limit: Duration = .seconds(300)
-  )
-    async throws
-  {
-    let deadline = self.clock.now() + limit
-    guard
-      let number = try await self.create(
-        name, on: [self.member.id], count: self.options.replicaCount, isRestored: true,
-        until: deadline)
-    else { throw ClusterError(.invalid, "the group '\(name)' exists: remove it first") }
-    let server: RaftServer<Machine>
-    do {
-      server = try await self.group(name, within: deadline - self.clock.now())
-      let group = try await self.lookUp(name, within: deadline - self.clock.now())
-      guard group.number == number, server.node.hosting?.group == number else {
-        throw ClusterError(.unavailable, "the group '\(name)' was removed while it was restored")
-      }
-      try await server.readSeed(from: path)?.bootstrap(self.members(of: group.assignments))
-    } catch {
-      // The name may belong to another group by now.
-      let removal = Task { try await self.remove(name, number: number, within: .seconds(30)) }
-      guard (try? await removal.value) == nil else { throw error }
-      throw ClusterError(.outcomeUnknown, "the group '\(name)' may be left unrestored: \(error)")
-    }
-    // From here on the group may take writes, so it stays.
-    do { try await server.read(within: deadline - self.clock.now()) { _ in } } catch {
-      throw ClusterError(
-        .outcomeUnknown, "the group '\(name)' is restored, but does not respond: \(error.message)")
-    }
-  }
-
   /// Returns the number of the group if it is new.
-  private func create(
+  func create(
     _ name: String, on servers: [NodeID], count: Int, isRestored: Bool, until deadline: Instant
   ) async throws(ClusterError) -> UInt64? {
     try Self.check(name)
@@ -104,7 +64,7 @@ extension RaftHost {
     try await self.remove(name, number: nil, within: limit)
   }
 
-  private func remove(_ name: String, number: UInt64?, within limit: Duration)
+  func remove(_ name: String, number: UInt64?, within limit: Duration)
     async throws(ClusterError) -> Bool
   {
     try Self.check(name)

@@ -37,6 +37,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let makeNode: MakeNode
   let replicas = Guarded(ReplicaTable<Machine>())
   let checks = Guarded(ReplicaChecks())
+  /// The restores of replicas that are under way, or whose error nobody has asked for yet.
+  let fills = Guarded<[UInt64: Promise<(any Error)?>]>([:])
   /// Kept, and replaced, when the replicas have followed the next change of the directory.
   let registryChange = Guarded(Promise<Void>())
   /// Kept when the stored replicas run.

@@ -82,8 +82,6 @@ public struct RaftHostOptions: Sendable {
       "a host cannot be a witness"
     } else if group.flightRecording != nil || group.applyMarker != nil {
       "groups cannot share the file of flightRecording or applyMarker"
-    } else if self.server.restore != nil {
-      "a host restores one group at a time: call createGroup(_:restoring:)"
     } else {
       nil
     }

@@ -5,6 +5,7 @@ package import RaftCluster
 enum OperatorCall: String {
   case status, transfer, remove, backup, groups, recover
   case canStop = "can-stop"
+  case hostBackup = "host-backup"
 
   /// The body of `transfer`, `remove` and `can-stop`.
   struct Change: Hashable, Codable {
@@ -98,6 +99,32 @@ package struct OperatorClient: Sendable {
     }
   }
 
+  /// Downloads the backup of a host; `nil` if the server is none, or of an older release.
+  package func backUpHost(to path: String) async throws -> HostBackupInfo? {
+    do { return try await self.hostClient.backUp(to: path) } catch let error as ClusterError
+      where error.kind == .unsupported
+    {
+      return nil
+    }
+  }
+
+  /// Uploads the backup of a host; returns the groups that an earlier restore had filled.
+  package func restoreHost(from path: String) async throws -> [String] {
+    // Otherwise each group would wait for a server that is down, or no host.
+    guard try await self.groups(limit: 0) != nil else {
+      throw ClusterError(
+        .invalid, "\(self.address) is no host: a single server restores a backup at its start")
+    }
+    return try await self.hostClient.restore(from: path)
+  }
+
+  private var hostClient: HostBackupClient {
+    HostBackupClient(limit: self.timeout) {
+      try self.decode(
+        await self.call(.hostBackup, [UInt8](encoding: $0), within: self.timeout + Self.margin))
+    }
+  }
+
   private func change(_ call: OperatorCall, _ id: NodeID?) async throws(ClusterError)
     -> OperatorCall.Outcome
   {
@@ -113,7 +140,7 @@ package struct OperatorClient: Sendable {
     async throws(ClusterError) -> [UInt8]
   {
     let changes = call == .transfer || call == .remove || call == .recover
-    var retries = call == .backup ? 2 : 0
+    var retries = call == .backup || call == .hostBackup ? 2 : 0
     while true {
       do {
         return try await self.send(ServiceRequest.operatorPrefix + call.rawValue, body, limit)

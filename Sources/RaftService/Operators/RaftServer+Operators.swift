@@ -28,6 +28,9 @@ extension RaftServer {
       return [UInt8](encoding: status)
     case .backup:
       return try await self.respondToBackup(request.body)
+    case .hostBackup:
+      let response = try await self.host?.respond(to: request.body.decoded(as: HostBackupCall.self))
+      return [UInt8](encoding: response ?? .failed(ClusterError(.unsupported, "this is no host")))
     case .canStop:
       let change: OperatorCall.Change = try request.body.decoded()
       do throws(ClusterError) {
@@ -95,7 +98,7 @@ extension RaftServer {
 }
 
 /// What operators ask of the host that a server belongs to.
-protocol OperatedHost: Sendable {
+protocol OperatedHost: BackedUpHost {
   var status: HostStatus { get async }
   var readiness: ProbeResult { get async }
   /// The least number of further failures that a group which this server leads tolerates.

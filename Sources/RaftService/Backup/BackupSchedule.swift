@@ -1,0 +1,79 @@
+import Raft
+import RaftFiles
+
+/// When and where a cluster takes backups by itself; see ``ServerOptions/backups``.
+///
+/// The leader writes each backup to `DIRECTORY/CLUSTER/NUMBER-TIME-nodeID.backup`, with the cluster's
+/// ID and the seconds since 1970, and verifies it. The servers may share the directory, also with
+/// other clusters, or have one each.
+public struct BackupSchedule: Hashable, Sendable {
+  /// The directory of the backups; it is not created, so that a missing volume is noticed.
+  public var directory: String
+  /// The time from the beginning of one backup to that of the next; at least a second.
+  public var interval: Duration
+  /// How many of the cluster's scheduled backups a directory keeps; at least 1.
+  ///
+  /// Older ones are deleted after a backup has succeeded. Other files are never deleted.
+  public var keptCount: Int
+
+  /// Creates a schedule.
+  public init(
+    in directory: String, every interval: Duration = .seconds(3600), keeping count: Int = 24
+  ) {
+    (self.directory, self.interval, self.keptCount) = (directory, interval, count)
+  }
+}
+
+/// The name of a scheduled backup.
+package struct ScheduledBackup: Hashable, Sendable {
+  /// Orders the backups of one directory, whatever the clocks have said.
+  let number: Int
+  /// When it began, in seconds since 1970.
+  let time: Int
+  let node: NodeID
+
+  package var name: String {
+    let padding = String(repeating: "0", count: max(0, 6 - "\(self.number)".count))
+    return "\(padding)\(self.number)-\(self.time)-node\(self.node.rawValue).backup"
+  }
+
+  /// The complete backups in a cluster's directory, oldest first.
+  static func all(in directory: String, _ files: SystemFileSystem) throws -> [ScheduledBackup] {
+    guard try files.status(of: directory) != nil else { return [] }
+    return try files.names(in: directory).compactMap(Self.init)
+      .sorted { ($0.number, $0.time) < ($1.number, $1.time) }
+  }
+
+  /// Removes the unfinished backups of one server, or of all.
+  static func removeDrafts(of node: NodeID?, in directory: String, _ files: SystemFileSystem) throws
+  {
+    guard try files.status(of: directory) != nil else { return }
+    for name in try files.names(in: directory) {
+      let parts = name.split(separator: ".")
+      guard parts.count == 4, parts[3] == "partial", UInt32(parts[2], radix: 16) != nil,
+        let backup = Self("\(parts[0]).\(parts[1])"), node ?? backup.node == backup.node
+      else { continue }
+      try backup.remove(named: name, in: directory, files)
+    }
+  }
+
+  /// A host's backup is renamed first, so that a half-deleted one never has or gets a valid name.
+  func remove(named name: String, in directory: String, _ files: SystemFileSystem) throws {
+    let path = FilePath.joining(directory, name)
+    guard try files.status(of: path)?.kind == .directory else { return try files.remove(path) }
+    let draft = Backup.draft(of: FilePath.joining(directory, self.name))
+    try files.renameDirectory(path, to: draft)
+    try files.syncDirectory(directory)
+    try files.removeAll(draft)
+  }
+}
+
+extension ScheduledBackup {
+  /// `nil` unless the name is exactly one that a schedule gives.
+  package init?(_ name: String) {
+    let parts = name.split { !$0.isNumber }.compactMap { UInt64($0) }
+    guard parts.count == 3, parts[0] < 1 << 60, parts[1] < 1 << 60 else { return nil }
+    self.init(number: Int(parts[0]), time: Int(parts[1]), node: NodeID(parts[2]))
+    guard self.name == name else { return nil }
+  }
+}

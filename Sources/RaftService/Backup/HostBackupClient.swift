@@ -1,0 +1,207 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFiles
+
+/// Backs up and restores all groups through one server, which may be in another process.
+struct HostBackupClient: Sendable {
+  private typealias Place = HostBackupCall.Place
+
+  private static let groupsAtOnce = 4
+  /// After so many groups have used up their time, the others are not tried.
+  private static let timeoutsMax = 8
+  private static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
+
+  /// How long a group is retried after its first failure.
+  let limit: Duration
+  let send: @Sendable (HostBackupCall) async throws -> HostBackupCall.Response
+
+  // MARK: Backing up
+
+  /// Writes a directory under a temporary name, and renames it when all groups are verified.
+  func backUp(to path: String) async throws -> HostBackupInfo {
+    guard case .listed(var info, let names) = try await self.call(.list) else {
+      throw Self.unexpected
+    }
+    let parent = FilePath.parent(of: path)
+    let target = FilePath.joining(parent, FilePath.lastComponent(of: path))
+    guard !path.isEmpty, try await Backup.withFiles({ try $0.status(of: target) }) == nil else {
+      throw StorageError(
+        .io, "cannot write the backup to '\(path)': give a path that is not in use")
+    }
+    let draft = Backup.draft(of: target)
+    try await Backup.withFiles { try $0.createDirectory(draft) }
+    do {
+      let groups = Guarded<[HostBackupInfo.Group]>([])
+      try await self.forEach(names) { index, attempt in
+        // A group that was removed meanwhile is left out.
+        guard let place = try await self.locate(names[index]) else { return }
+        let server = place.servers[attempt % place.servers.count]
+        let file = FilePath.joining(draft, HostBackupInfo.Group.file(place.number))
+        let backup = try await Backup.download(to: file) { body in
+          let response = try await self.call(
+            .relay(.download(body), group: place.number, to: server))
+          guard case .downloaded(let bytes) = response else { throw Self.unexpected }
+          return bytes
+        }
+        groups.withLock {
+          $0.append(.init(name: names[index], backup: backup, number: place.number))
+        }
+      }
+      info.groups = groups.withLock { $0.sorted { $0.name < $1.name } }
+      info.machineVersion = info.groups.map(\.backup.machineVersion).reduce(
+        info.machineVersion, max)
+      let manifest = info.manifest
+      try await Backup.withFiles { files in
+        let file = FilePath.joining(draft, HostBackupInfo.fileName)
+        try files.replaceFile(at: file, with: manifest)
+        _ = try HostBackupInfo(manifest: files.readFile(at: file), at: file)
+        try files.renameDirectory(draft, to: target)
+        try files.syncDirectory(parent)
+      }
+      return info
+    } catch {
+      try? await Backup.withFiles { try $0.removeAll(draft) }
+      throw error
+    }
+  }
+
+  // MARK: Restoring
+
+  /// Reserves all names, then fills the groups; returns those that an earlier restore had filled.
+  func restore(from path: String) async throws -> [String] {
+    let groups = try await HostBackupInfo.read(path).groups
+    let names = groups.map(\.name)
+    try await self.forEach(names) { index, _ in
+      _ = try await self.locate(names[index], isReserving: true)
+    }
+    let kept = Guarded(Set(names))
+    try await self.forEach(names) { index, _ in
+      guard let place = try await self.locate(names[index]) else {
+        throw ClusterError(.invalid, "it was removed while it was restored")
+      }
+      guard place.restorer != nil else {
+        throw ClusterError(.invalid, "it was created without the backup: remove it, and repeat")
+      }
+      if let server = try await self.serverWithData(of: place) {
+        return try await self.fill(place, at: server, with: groups[index])
+      }
+      guard !place.hasLostMajority else {
+        throw ClusterError(.invalid, "it has lost its majority: remove it, and repeat")
+      }
+      kept.withLock { _ = $0.remove(names[index]) }
+      try await self.upload(groups[index], in: path, to: place)
+    }
+    return kept.withLock { $0.sorted() }
+  }
+
+  /// Fills those groups that the registry began with, and that have never had data.
+  ///
+  /// Several servers may do so at once; each begins with the groups that it restores itself.
+  func fillReserved(of backup: HostBackupInfo, in path: String, at server: NodeID) async throws {
+    for isOwn in [true, false] {
+      try await self.forEach(backup.groups.map(\.name)) { index, _ in
+        // A group with another number was created later.
+        guard let place = try await self.locate(backup.groups[index].name),
+          place.number == index + 1, let restorer = place.restorer, (restorer == server) == isOwn,
+          !place.hasLostMajority, try await self.serverWithData(of: place) == nil
+        else { return }
+        try await self.upload(backup.groups[index], in: path, to: place)
+      }
+    }
+  }
+
+  /// `nil` only if all replicas respond that they are empty.
+  private func serverWithData(of place: Place) async throws -> NodeID? {
+    var failure: (any Error)?
+    for server in place.servers {
+      do {
+        let state = try await self.call(.relay(.probe, group: place.number, to: server))
+        if state == .filled { return server }
+      } catch {
+        failure = error
+      }
+    }
+    if let failure { throw failure }
+    return nil
+  }
+
+  private func upload(_ group: HostBackupInfo.Group, in directory: String, to place: Place)
+    async throws
+  {
+    guard let server = place.restorer else { throw Self.unexpected }
+    let (path, size) = (try await group.verifiedFile(in: directory), Int(group.backup.byteCount))
+    for offset in stride(from: 0, to: size, by: BackupSource.pieceBytes) {
+      let piece = try await Backup.withFiles {
+        try $0.open(path, .readOnly)
+          .read(exactly: min(BackupSource.pieceBytes, size - offset), at: offset)
+      }
+      let step = HostBackupCall.Step.upload(piece, offset: offset, checksum: group.backup.checksum)
+      guard try await self.call(.relay(step, group: place.number, to: server)) == .empty else {
+        break
+      }
+    }
+    try await self.fill(place, at: server, with: group)
+  }
+
+  private func fill(_ place: Place, at server: NodeID, with group: HostBackupInfo.Group)
+    async throws
+  {
+    let step = HostBackupCall.Step.fill(checksum: group.backup.checksum)
+    while try await self.call(.relay(step, group: place.number, to: server)) == .filling {}
+  }
+
+  // MARK: Calls
+
+  private func call(_ call: HostBackupCall) async throws -> HostBackupCall.Response {
+    try Task.checkCancellation()
+    let response = try await self.send(call)
+    if case .failed(let error) = response { throw error }
+    return response
+  }
+
+  /// `nil` if there is no such group.
+  private func locate(_ name: String, isReserving: Bool = false) async throws -> Place? {
+    do {
+      guard case .located(let place) = try await self.call(.locate(name, isReserving: isReserving)),
+        !place.servers.isEmpty
+      else { throw Self.unexpected }
+      return place
+    } catch let error as ClusterError where error.kind == .notFound {
+      return nil
+    }
+  }
+
+  /// Runs the body for each group, and again after a `ClusterError` that may pass.
+  private func forEach(
+    _ names: [String],
+    _ body: @escaping @Sendable (_ index: Int, _ attempt: Int) async throws -> Void
+  ) async throws {
+    let state = Guarded((failures: [String: String](), untried: [String](), timeouts: 0))
+    await Array(names.indices).forEach(atOnce: Self.groupsAtOnce) { index in
+      guard state.withLock({ $0.timeouts < Self.timeoutsMax }) else {
+        return state.withLock { $0.untried.append(names[index]) }
+      }
+      var deadline: ContinuousClock.Instant?
+      for attempt in 0... {
+        do { return try await body(index, attempt) } catch {
+          let (cause, end) = (error as? ClusterError, deadline ?? .now + self.limit)
+          let mayPass = cause != nil && cause?.kind != .invalid
+          guard mayPass, .now < end, !Task.isCancelled else {
+            return state.withLock {
+              $0.failures[names[index]] = cause?.message ?? "\(error)"
+              $0.timeouts += mayPass ? 1 : 0
+            }
+          }
+          deadline = end
+          try? await Task.sleep(for: .milliseconds(10 << min(attempt, 6)))
+        }
+      }
+    }
+    try Task.checkCancellation()
+    let (failures, untried, _) = state.withLock { $0 }
+    guard failures.isEmpty else {
+      throw HostBackupError(groups: failures, untried: untried.sorted())
+    }
+  }
+}

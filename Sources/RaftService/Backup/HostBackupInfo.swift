@@ -1,0 +1,155 @@
+public import Raft
+import RaftCluster
+import RaftCodec
+import RaftFiles
+
+/// The description of a host's backup: a directory with a manifest, and a backup file for each group.
+public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertible {
+  /// A group in the backup.
+  public struct Group: Hashable, Sendable, Codable {
+    /// The name of the group.
+    public let name: String
+    /// The description of its file.
+    public let backup: BackupInfo
+    /// Names the file, since the name of a group may be no file name.
+    let number: UInt64
+
+    /// The name of its file in the backup's directory.
+    public var file: String { Self.file(self.number) }
+
+    static func file(_ number: UInt64) -> String { "\(number).backup" }
+  }
+
+  /// The byte 0xF5, then `HBK`.
+  private static let magic: [UInt8] = [0xF5, 0x48, 0x42, 0x4B]
+  static let version: UInt8 = 1
+  static let fileName = "manifest"
+
+  /// The cluster of the hosts.
+  public let cluster: ClusterID?
+  /// The server that listed the groups.
+  public let node: NodeID
+  /// When it began, by that server's clock.
+  public let createdAt: Timestamp
+  /// The version of the state machine that a host needs to restore it.
+  public internal(set) var machineVersion: Int
+  /// The groups, sorted by name.
+  public internal(set) var groups: [Group]
+
+  /// The length of all files of groups.
+  public var byteCount: UInt64 { self.groups.reduce(0) { $0 &+ $1.backup.byteCount } }
+
+  /// One line for people.
+  public var description: String {
+    """
+    backup of \(self.groups.count) \(self.groups.count == 1 ? "group" : "groups") at version \
+    \(self.machineVersion) of cluster \(self.cluster?.description ?? "unknown"), made by node \
+    \(self.node) at \(self.createdAt), \(self.byteCount) bytes
+    """
+  }
+
+  /// Reads a whole backup in bounded memory, checks it, and describes it.
+  ///
+  /// - Throws: The errors of ``BackupInfo/verify(_:)``, for the manifest or the first faulty group.
+  @discardableResult
+  public static func verify(_ path: String) async throws(StorageError) -> HostBackupInfo {
+    let info = try await Self.read(path)
+    for group in info.groups { _ = try await group.verifiedFile(in: path) }
+    return info
+  }
+
+  /// The verified file of one group in a backup, as for ``RaftHost/createGroup(_:restoring:within:)``.
+  ///
+  /// - Throws: `StorageError`, of the kind `missing` if the backup has no such group.
+  public static func file(of group: String, in path: String) async throws(StorageError) -> String {
+    guard let found = try await Self.read(path).groups.first(where: { $0.name == group }) else {
+      throw StorageError(.missing, "the backup \(path) has no group '\(group)'")
+    }
+    return try await found.verifiedFile(in: path)
+  }
+
+  /// Whether the path is a directory, and so no backup of a single server.
+  package static func isDirectory(_ path: String) async -> Bool {
+    (try? await Backup.withFiles { try $0.status(of: path)?.kind }) == .directory
+  }
+
+  /// Reads only the manifest.
+  static func read(_ path: String) async throws(StorageError) -> HostBackupInfo {
+    let manifest = FilePath.joining(path, Self.fileName)
+    let (kind, bytes) = try await Backup.withFiles { files in
+      let kind = try files.status(of: path)?.kind
+      let hasManifest = try kind == .directory && files.status(of: manifest)?.kind == .file
+      return (kind, hasManifest ? try files.readFile(at: manifest) : nil)
+    }
+    guard kind != nil else { throw StorageError(.missing, "the backup \(path) does not exist") }
+    guard let bytes else {
+      throw StorageError(.foreign, "\(path) is not the backup of a host: it has no manifest")
+    }
+    return try HostBackupInfo(manifest: bytes, at: manifest)
+  }
+
+  package var manifest: [UInt8] {
+    var writer = ByteWriter()
+    writer.write(bytes: Self.magic + [Self.version] + [UInt8](encoding: self))
+    writer.write(CRC32C.checksum(of: writer.bytes))
+    return writer.takeBytes()
+  }
+}
+
+extension HostBackupInfo {
+  package init(manifest bytes: [UInt8], at path: String) throws(StorageError) {
+    guard Self.magic.starts(with: bytes.prefix(Self.magic.count)) else {
+      throw StorageError(.foreign, "\(path) is not the manifest of a backup")
+    }
+    let corrupt = StorageError(.corrupted, "the manifest \(path) is truncated or corrupt")
+    let (start, end) = (Self.magic.count + 1, bytes.count - 4)
+    guard start <= end else { throw corrupt }
+    var trailer = ByteReader(bytes, in: end..<bytes.count)
+    guard (try? trailer.readUInt32("the checksum")) == CRC32C.checksum(of: bytes, in: 0..<end)
+    else { throw corrupt }
+    guard bytes[start - 1] == Self.version else {
+      throw StorageError(.foreign, "the manifest \(path) has a newer format")
+    }
+    guard let info = try? Array(bytes[start..<end]).decoded(as: Self.self),
+      Set(info.groups.map(\.name)).count == info.groups.count,
+      info.groups.allSatisfy({ (try? RaftHost<GroupRegistry>.check($0.name)) != nil })
+    else { throw corrupt }
+    self = info
+  }
+}
+
+extension HostBackupInfo.Group {
+  /// The path of the group's file, if that is intact and the one that the manifest describes.
+  func verifiedFile(in directory: String) async throws(StorageError) -> String {
+    let path = FilePath.joining(directory, self.file)
+    do throws(StorageError) {
+      guard try await BackupInfo.verify(path) == self.backup else {
+        throw StorageError(.corrupted, "\(path) belongs to another group or backup")
+      }
+      return path
+    } catch {
+      // The backup exists, so a missing file is damage.
+      throw StorageError(
+        error.kind == .missing ? .corrupted : error.kind, "group '\(self.name)': \(error.message)")
+    }
+  }
+}
+
+/// The groups that a backup or a restore of a host has failed for.
+public struct HostBackupError: Error, Hashable, Sendable, CustomStringConvertible {
+  /// The reason for each group, by its name.
+  public let groups: [String: String]
+  /// The groups that were not tried, since many others had not responded.
+  public let untried: [String]
+
+  /// The first hundred names, and the first three reasons.
+  public var description: String {
+    let names = self.groups.keys.sorted()
+    let listed = names.prefix(100).enumerated().map { index, name in
+      "'\(name)'" + (index < 3 ? " (\(self.groups[name] ?? ""))" : "")
+    }
+    return "\(names.count) \(names.count == 1 ? "group has" : "groups have") failed: "
+      + listed.joined(separator: ", ") + (names.count > listed.count ? ", and others" : "")
+      + (self.untried.isEmpty ? "" : "; \(self.untried.count) more were not tried")
+  }
+}

@@ -1,0 +1,98 @@
+import Raft
+import RaftCluster
+import RaftCollections
+import RaftConcurrency
+import RaftFileStore
+
+extension RaftHost: BackedUpHost {
+  /// Writes all groups and their names to a new directory, at any server, while writes continue.
+  ///
+  /// The backup has every group that exists throughout the call, with every write that was
+  /// acknowledged before it. Each group is copied at a moment of its own: of two writes to different
+  /// groups during the call, the backup may have only the later one. Groups that are created or
+  /// removed meanwhile may be missing.
+  ///
+  /// The directory appears only when it is complete, durable and verified.
+  ///
+  /// - Parameters:
+  ///   - path: A path that is not in use, in an existing directory.
+  ///   - limit: How long a group is retried after its first failure.
+  /// - Throws: ``HostBackupError`` with the groups that could not be copied; `ClusterError` if the
+  ///   groups cannot be listed; `StorageError`; `CancellationError`.
+  @discardableResult
+  public func backUp(to path: String, retryingFor limit: Duration = .seconds(30)) async throws
+    -> HostBackupInfo
+  {
+    try await self.backupClient(retryingFor: limit).backUp(to: path)
+  }
+
+  var storeIncarnation: Incarnation { self.store.incarnation }
+
+  func respond(to call: HostBackupCall) async -> HostBackupCall.Response {
+    do {
+      switch call {
+      case .list:
+        let createdAt = self.clock.timestamp()
+        let names = try await self.registry.read { registry in
+          registry.groups.compactMap { $0.value.harmlessCount == nil ? $0.key : nil }
+        }
+        let info = HostBackupInfo(
+          cluster: self.registry.node.metrics.cluster, node: self.member.id, createdAt: createdAt,
+          machineVersion: 1, groups: [])
+        return .listed(info, names: names)
+      case .locate(let name, let isReserving):
+        if isReserving {
+          _ = try await self.create(
+            name, on: [], count: self.options.replicaCount, isRestored: true,
+            until: self.clock.now() + .seconds(5))
+        }
+        return .located(self.place(of: try await self.lookUp(name, within: .seconds(5))))
+      case .relay(let step, let group, self.member.id):
+        return try await self.perform(step, in: group)
+      case .relay(let step, let group, let id):
+        guard let server = self.servers.first(where: { $0.id == id }) else {
+          throw ClusterError(.unavailable, "server \(id) is not a member")
+        }
+        return try await self.registry.call(.step(step, group: group), at: server)
+      }
+    } catch {
+      return .failed(error as? ClusterError ?? ClusterError(.unavailable, "\(error)"))
+    }
+  }
+
+  private func place(of group: GroupRegistry.Group) -> HostBackupCall.Place {
+    let (present, assigned) = (self.nodes.present, group.assignments.map(\.server))
+    let steady = assigned.filter { !group.arriving.contains($0) && !group.lost.contains($0) }
+    func rank(_ id: NodeID) -> (Int, Int, Int) {
+      (present.contains(id) ? 0 : 1, steady.contains(id) ? 0 : 1, id == self.member.id ? 0 : 1)
+    }
+    return HostBackupCall.Place(
+      number: group.number,
+      servers: (assigned + group.leaving.map(\.server)).sorted { rank($0) < rank($1) },
+      restorer: group.founders.isEmpty ? assigned.first : nil,
+      hasLostMajority: group.lost.count * 2 >= assigned.count)
+  }
+
+  private func perform(_ step: HostBackupCall.Step, in group: UInt64) async throws
+    -> HostBackupCall.Response
+  {
+    let replica = self.replicas.withLock { $0.all[group] }
+    guard let replica, let server = replica.server, replica.failure == nil else {
+      let state = replica?.failure.map { "has stopped: \($0)" } ?? "is not running"
+      throw ClusterError(.unavailable, "the replica on server \(self.member.id) \(state)")
+    }
+    switch step {
+    case .download(let body): return .downloaded(try await server.respondToBackup(body))
+    case .probe: return try await self.restoreState(of: server, replica.log)
+    case .upload(let piece, let offset, let checksum):
+      return try await self.store(piece, at: offset, of: checksum, for: server, replica.log)
+    case .fill(let checksum): return try await self.fill(server, replica.log, with: checksum)
+    }
+  }
+}
+
+extension BackedUpHost {
+  func backupClient(retryingFor limit: Duration = .seconds(30)) -> HostBackupClient {
+    HostBackupClient(limit: limit) { await self.respond(to: $0) }
+  }
+}

@@ -1,0 +1,213 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFileStore
+import RaftFiles
+
+// A group is restored in two steps. First its name is reserved by a group without founders, which
+// has no leader and takes no writes. Then its first replica, and no other, bootstraps it from a file.
+extension RaftHost {
+  /// Restores all groups of a host's backup, at any server, and spreads them over the servers.
+  ///
+  /// All names are reserved first; a group then exists, and its writes wait until it is filled. No
+  /// data is overwritten, so the call can be repeated after an error or a crash. That also brings
+  /// back groups that were removed since.
+  ///
+  /// If the application creates groups by itself, set ``ServerOptions/restore`` instead, which
+  /// reserves the names before anything else can.
+  ///
+  /// - Parameters:
+  ///   - path: The backup; only this server needs it.
+  ///   - limit: How long a group is retried after its first failure.
+  /// - Returns: The groups that were left as they are, since an earlier restore had filled them.
+  /// - Throws: ``HostBackupError`` with the groups that are not restored, among them those that were
+  ///   created empty; `StorageError` if the manifest cannot be used; `CancellationError`.
+  @discardableResult
+  public func restore(from path: String, retryingFor limit: Duration = .seconds(30)) async throws
+    -> [String]
+  {
+    try await self.backupClient(retryingFor: limit).restore(from: path)
+  }
+
+  /// Creates a group with the state of a backup; this server gets one of its replicas.
+  ///
+  /// The path is a backup file, or the backup of a host that has a group with this name. For another
+  /// name, pass ``HostBackupInfo/file(of:in:)``.
+  ///
+  /// If the backup cannot be used, the group is removed again. After a crash or `outcomeUnknown` it
+  /// may exist, with the whole backup or without a leader: remove it before you repeat the call.
+  /// Neither the limit nor a cancellation interrupts the reading of the backup.
+  ///
+  /// - Throws: `ClusterError`, also if the group exists; `StorageError` if the backup cannot be
+  ///   used.
+  public func createGroup(
+    _ name: String, restoring path: String, within limit: Duration = .seconds(300)
+  )
+    async throws
+  {
+    let deadline = self.clock.now() + limit
+    let path =
+      try await HostBackupInfo.isDirectory(path) ? HostBackupInfo.file(of: name, in: path) : path
+    guard
+      let number = try await self.create(
+        name, on: [self.member.id], count: self.options.replicaCount, isRestored: true,
+        until: deadline)
+    else { throw ClusterError(.invalid, "the group '\(name)' exists: remove it first") }
+    let server: RaftServer<Machine>
+    do {
+      server = try await self.group(name, within: deadline - self.clock.now())
+      let group = try await self.lookUp(name, within: deadline - self.clock.now())
+      guard group.number == number, server.node.hosting?.group == number else {
+        throw ClusterError(.unavailable, "the group '\(name)' was removed while it was restored")
+      }
+      try await server.readSeed(from: path)?.bootstrap(self.members(of: group.assignments))
+    } catch {
+      // The name may belong to another group by now.
+      let removal = Task { try await self.remove(name, number: number, within: .seconds(30)) }
+      guard (try? await removal.value) == nil else { throw error }
+      throw ClusterError(.outcomeUnknown, "the group '\(name)' may be left unrestored: \(error)")
+    }
+    // From here on the group may take writes, so it stays.
+    do { try await server.read(within: deadline - self.clock.now()) { _ in } } catch {
+      throw ClusterError(
+        .outcomeUnknown, "the group '\(name)' is restored, but does not respond: \(error.message)")
+    }
+  }
+
+  // MARK: At the start
+
+  func bootstrap(with members: [Member], reserving backup: HostBackupInfo) async throws {
+    var registry = GroupRegistry()
+    let first = LogID(leader: LeaderID(term: 0, node: self.member.id), index: 0)
+    func apply(_ command: GroupRegistry.Command) throws {
+      let response = registry.apply(command, in: ApplyContext(logID: first, timestamp: .epoch))
+      if case .rejected(let error) = response { throw error }
+    }
+    for member in members {
+      try await apply(.register(member.id, store: self.registry.call(.store, at: member)))
+    }
+    for (index, group) in backup.groups.enumerated() {
+      try apply(
+        .create(
+          group.name, on: [members[index % members.count].id], count: self.options.replicaCount,
+          avoiding: [], isRestored: true))
+    }
+    let terms = Membership.Terms(featureLevel: Membership.Terms.initialFeatureLevel)
+    let membership = try Membership(voters: members, terms: terms)
+    let bytes = [UInt8](encoding: registry)
+    let meta = SnapshotMeta(
+      lastLogID: first, membership: LoggedMembership(logID: first, membership: membership),
+      byteCount: UInt64(bytes.count))
+    try await self.registry.node.bootstrap(
+      with: members, restoring: ReservedGroups(meta: meta, bytes: bytes)
+    ) { $0 }
+  }
+
+  /// Fills the groups of ``ServerOptions/restore``, and retries until the task is cancelled.
+  func restoreAtStart() async {
+    guard let path = self.options.server.restore,
+      await self.registry.node.watch(\.leader).contains(where: { $0 != nil })
+    else { return }
+    do {
+      let (backup, client) = (try await HostBackupInfo.read(path), self.backupClient())
+      while true {
+        do {
+          try await client.fillReserved(of: backup, in: path, at: self.member.id)
+          return self.logger.log(.notice, "no group is left to restore", ["path": path])
+        } catch let error as HostBackupError {
+          self.logger.log(.error, "restore is incomplete", ["path": path, "reason": error])
+          await self.clock.sleep(for: .seconds(10))
+        }
+      }
+    } catch {
+      guard !Task.isCancelled else { return }
+      self.logger.log(.warning, "no group is restored here", ["path": path, "reason": error])
+    }
+  }
+
+  // MARK: At the replica
+
+  /// The directory of uploaded backups, which is removed with the replica at the latest.
+  private static func uploads(of log: GroupLog) -> String {
+    FilePath.joining(log.directory, "restore")
+  }
+
+  func restoreState(of server: RaftServer<Machine>, _ log: GroupLog) async throws
+    -> HostBackupCall.Response
+  {
+    if let fill = self.fills.withLock({ $0[log.group] }), fill.current == nil { return .filling }
+    guard try await server.node.withState(\.lastLogID) != nil else { return .empty }
+    // A crash may have left them.
+    try? await Backup.withFiles { try $0.removeAll(Self.uploads(of: log)) }
+    return .filled
+  }
+
+  /// Uploads of one file can overlap, since they write equal bytes.
+  func store(
+    _ piece: [UInt8], at offset: Int, of checksum: UInt64, for server: RaftServer<Machine>,
+    _ log: GroupLog
+  ) async throws -> HostBackupCall.Response {
+    guard (0...1 << 50).contains(offset) else { throw ClusterError(.invalid, "no such offset") }
+    let state = try await self.restoreState(of: server, log)
+    guard state == .empty else { return state }
+    try await Backup.withFiles { files in
+      let directory = Self.uploads(of: log)
+      if try files.status(of: directory) == nil { try files.createDirectoryDurably(directory) }
+      try files.open("\(directory)/\(checksum)", .createIfMissing).write(piece, at: offset)
+    }
+    return state
+  }
+
+  /// Begins to restore an uploaded file, or waits briefly for the end of that.
+  func fill(_ server: RaftServer<Machine>, _ log: GroupLog, with checksum: UInt64) async throws
+    -> HostBackupCall.Response
+  {
+    let outcome = self.fills.withLock { fills in
+      if let running = fills[log.group] { return running }
+      let outcome = Promise<(any Error)?>()
+      fills[log.group] = outcome
+      Task {
+        var failure: (any Error)?
+        do { try await self.bootstrap(server, log, from: checksum) } catch { failure = error }
+        try? await Backup.withFiles { try $0.removeAll(Self.uploads(of: log)) }
+        outcome.fulfill(failure)
+      }
+      return outcome
+    }
+    guard let failure = await outcome.value(within: .milliseconds(500)) else { return .filling }
+    self.fills.withLock { if $0[log.group] === outcome { $0[log.group] = nil } }
+    if let failure { throw failure }
+    return .filled
+  }
+
+  private func bootstrap(_ server: RaftServer<Machine>, _ log: GroupLog, from checksum: UInt64)
+    async throws
+  {
+    if try await server.node.withState(\.lastLogID) == nil {
+      let group = try await self.lookUp(log.identity?.name ?? "", within: .seconds(10))
+      guard group.number == log.group, group.founders.isEmpty,
+        let first = group.assignments.first, first.server == self.member.id,
+        first.incarnation == log.identity?.incarnation
+      else { throw ClusterError(.unavailable, "its replicas have changed") }
+      try await server.readSeed(from: "\(Self.uploads(of: log))/\(checksum)")?
+        .bootstrap(self.members(of: group.assignments))
+    }
+    try await server.read { _ in }
+  }
+}
+
+/// The first state of a registry, as a snapshot.
+private struct ReservedGroups: StoredSnapshot {
+  private final class Reader: SnapshotReader {
+    let rest: Guarded<[UInt8]?>
+
+    init(_ bytes: [UInt8]) { self.rest = Guarded(bytes) }
+
+    func next() -> [UInt8]? { self.rest.withLock { $0.take() } }
+  }
+
+  let meta: SnapshotMeta
+  let bytes: [UInt8]
+
+  func read() -> any SnapshotReader { Reader(self.bytes) }
+}
