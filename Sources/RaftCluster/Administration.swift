@@ -5,10 +5,23 @@ package struct Administration<Machine: StateMachine>: Sendable {
   /// Each request is idempotent.
   package enum Request: Hashable, Sendable, Codable {
     case remove(NodeID)
-    /// Makes a voter a learner.
+    /// Makes a voter a learner, which gets its vote back when it joins again.
     case demote(NodeID)
     /// Without a target, it is done when `from` no longer leads.
     case transfer(to: NodeID?, from: NodeID?)
+    /// Makes a member a permanent learner.
+    case makeLearner(NodeID)
+    case promote(NodeID)
+    /// Replaces the description of a member, if this membership is still in force.
+    case describe(Member, if: LogID)
+
+    /// An older release says that it lacks a call, but not that it lacks a case.
+    fileprivate var call: String {
+      switch self {
+      case .remove, .demote, .transfer: Administration.call
+      case .makeLearner, .promote, .describe: Administration.memberCall
+      }
+    }
   }
 
   private struct Call: Codable {
@@ -17,6 +30,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
   }
 
   static var call: String { "manage" }
+  static var memberCall: String { "manage-member" }
   private static var attempt: Duration { .seconds(2) }
 
   private let node: RaftNode<Machine>
@@ -52,7 +66,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
     }
     do throws(TransportError) {
       return try await self.caller.call(
-        Self.call, with: Call(cluster: metrics.cluster, request: request), at: leader.address,
+        request.call, with: Call(cluster: metrics.cluster, request: request), at: leader.address,
         member: leader.id,
         within: min(rest, Self.attempt * 2 + self.node.configuration.electionTimeoutMax))
     } catch {
@@ -79,14 +93,17 @@ package struct Administration<Machine: StateMachine>: Sendable {
     switch request {
     case .remove(let id), .demote(let id):
       let judged = self.node.metrics.effectiveMembership
-      guard await self.hasQuorum(without: id) else {
-        return ClusterError(
-          .unavailable, "without node \(id), too few voters would respond for a majority")
-      }
+      guard await self.hasQuorum(without: id) else { return .tooFewResponses(without: id) }
       do throws(MembershipChangeError) {
         try await self.release(
           id, keepingAsLearner: request == .demote(id), from: judged, within: limit)
       } catch {
+        return ClusterError(error)
+      }
+    case .makeLearner(let id), .promote(let id):
+      return await self.changeRole(of: id, toVoter: request == .promote(id), within: limit)
+    case .describe(let member, let expected):
+      do { try await self.node.changeMembership(.updateMembers([member]), if: expected) } catch {
         return ClusterError(error)
       }
     case .transfer(let target, let former):
@@ -99,6 +116,39 @@ package struct Administration<Machine: StateMachine>: Sendable {
     return nil
   }
 
+  /// Marks a learner, which the leader then promotes when it has caught up, or demotes a voter.
+  private func changeRole(of id: NodeID, toVoter: Bool, within limit: Duration) async
+    -> ClusterError?
+  {
+    let judged = self.node.metrics.effectiveMembership
+    guard let membership = judged.membership, var member = membership.member(id) else {
+      return ClusterError(.notFound, "server \(id) is not a member")
+    }
+    let isVoter = membership.isVoter(id)
+    if !toVoter, isVoter, await !self.hasQuorum(without: id) {
+      return .tooFewResponses(without: id)
+    }
+    let known = member
+    (member.staysLearner, member.isPromotedWhenCaughtUp) = (!toVoter, toVoter && !isVoter)
+    self.node.cancelAddition(of: id)
+    do throws(MembershipChangeError) {
+      // A change without an effect still proves that this leader's membership is current.
+      if member != known || !member.isPromotedWhenCaughtUp {
+        try await self.node.changeMembership(
+          .batch([.updateMembers([member]), .removeVoters(toVoter ? [] : [id])]),
+          removedVoters: .becomeLearners, if: judged.logID)
+      }
+    } catch {
+      return ClusterError(error)
+    }
+    let isDone = WaitCondition("node \(id) has its role") { metrics in
+      metrics.committedMembership.membership.map { !$0.isJoint && $0.isVoter(id) == toVoter }
+        == true
+    }
+    guard (try? await self.node.wait(for: isDone, within: limit)) == nil else { return nil }
+    return ClusterError(.outcomeUnknown, "node \(id) is promoted when it has caught up")
+  }
+
   /// Removes a member or takes its vote, unless the membership has changed since the check.
   ///
   /// Otherwise two removals that each leave a majority could both pass.
@@ -106,6 +156,13 @@ package struct Administration<Machine: StateMachine>: Sendable {
   package func release(
     _ id: NodeID, keepingAsLearner: Bool, from judged: LoggedMembership, within limit: Duration
   ) async throws(MembershipChangeError) -> MembershipReceipt {
+    // A voter that was removed as dead would otherwise join again when it returns.
+    if !keepingAsLearner, let membership = judged.membership, case let dead = membership.deadVoters,
+      dead.contains(where: { $0.id == id })
+    {
+      return try await self.node.changeMembership(
+        .updateMembers(membership.members.recording(dead.filter { $0.id != id })), if: judged.logID)
+    }
     guard keepingAsLearner || judged.membership?.isMember(id) == true else {
       return try await self.node.removeMember(id, within: limit)
     }
@@ -131,5 +188,11 @@ package struct Administration<Machine: StateMachine>: Sendable {
     self.node.triggers.heartbeat()
     let limit = max(.milliseconds(300), self.node.configuration.heartbeatInterval * 3)
     return (try? await self.node.wait(for: responded, within: limit)) != nil
+  }
+}
+
+extension ClusterError {
+  fileprivate static func tooFewResponses(without id: NodeID) -> ClusterError {
+    ClusterError(.unavailable, "without node \(id), too few voters would respond for a majority")
   }
 }

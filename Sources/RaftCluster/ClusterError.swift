@@ -1,4 +1,4 @@
-package import Raft
+public import Raft
 
 /// Why a request to a cluster has no response, and whether it may have taken effect.
 public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConvertible {
@@ -27,7 +27,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case responseDiscarded
     /// There is no group with this name.
     case notFound
-    /// This server has no replica of the group; ask one that has.
+    /// This server has no replica of the group; ask one of ``ClusterError/servers``.
     case misdirected
   }
 
@@ -35,12 +35,25 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
   public let kind: Kind
   /// The details, for people.
   public let message: String
+  /// It is optional so that other errors are encoded without it.
+  private var redirection: [Member]?
 
   /// Creates an error.
   public init(_ kind: Kind, _ message: String) {
     self.kind = kind
     self.message = message
   }
+
+  package init(_ message: String, redirectingTo servers: [Member]) {
+    self.init(.misdirected, message)
+    self.redirection = servers
+  }
+
+  /// For the kind `misdirected`: the servers of the group that respond, its leader first.
+  ///
+  /// Each has its metadata, such as an address for clients. If none responds, all are listed. The list
+  /// is empty for other kinds.
+  public var servers: [Member] { self.redirection ?? [] }
 
   /// `false` if this request certainly had no effect, and never will.
   public var mayHaveTakenEffect: Bool {

@@ -44,7 +44,7 @@ package struct Redundancy: Sendable {
   /// The committed and the effective membership; a decision may need a majority of either.
   private let memberships: [Membership]
   /// The members that respond and are current.
-  private let current: [NodeID]
+  let current: [NodeID]
 
   /// `nil` unless the node leads with quorum contact.
   package init?<Machine>(of node: RaftNode<Machine>) {

@@ -32,7 +32,8 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     switch request.name {
     case ForwardedBatch.call: try await self.forwarding.respond(to: request)
     case KeyService.call: [ServiceState.version]
-    case Administration<Machine>.call: try await self.administration.respond(to: request)
+    case Administration<Machine>.call, Administration<Machine>.memberCall:
+      try await self.administration.respond(to: request)
     default: try await self.formation?.respond(to: request)
     }
   }

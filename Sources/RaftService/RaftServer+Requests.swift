@@ -53,10 +53,35 @@ extension RaftServer {
   public func removeMember(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {
+    try await self.changeMembers(.remove(id), within: limit)
+  }
+
+  /// Makes a learner a voter as soon as it has caught up; call it on any server.
+  ///
+  /// Nothing happens if it is a voter. After `outcomeUnknown`, it may still be promoted later.
+  public func promoteMember(_ id: NodeID, within limit: Duration = .seconds(60))
+    async throws(ClusterError)
+  {
+    try await self.changeMembers(.promote(id), within: limit)
+  }
+
+  /// Makes a member a permanent learner, which has the log but no vote; call it on any server.
+  ///
+  /// It is rejected if the voters that remain and respond would be no majority. The server stays a learner
+  /// after a restart or the loss of its disk.
+  public func demoteMember(_ id: NodeID, within limit: Duration = .seconds(10))
+    async throws(ClusterError)
+  {
+    try await self.changeMembers(.makeLearner(id), within: limit)
+  }
+
+  private func changeMembers(_ request: Administration<Machine>.Request, within limit: Duration)
+    async throws(ClusterError)
+  {
     guard case .standalone = self.role else {
       throw ClusterError(.invalid, "the host decides on the members of a group: call moveGroup")
     }
-    try await self.replica.administration.perform(.remove(id), within: limit)
+    try await self.replica.administration.perform(request, within: limit)
   }
 
   /// Makes this voter the leader, or any other than the present one; call it on any server.

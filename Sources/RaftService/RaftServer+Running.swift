@@ -179,6 +179,19 @@ extension RaftServer: ServiceResponder {
         }
       }
       group.addTask { await self.settleRelocation() }
+      if let policy = self.options.deadVoters {
+        group.addTask {
+          await self.formation?.removeDeadVoters(by: policy) { id in
+            guard self.isRegistry else { return nil }
+            guard let host = self.host else { return "the host is not running" }
+            return await host.obstacle(toRemoving: id)
+          }
+        }
+      }
+      // A host places the leader of its registry together with those of its groups.
+      if !self.isRegistry {
+        group.addTask { await self.node.returnLeadership(logger: self.logger) }
+      }
       group.addTask { await self.backups?.run(on: self) }
       group.addTask { if let error = await self.formation?.nameConflict() { fail(error) } }
     }

@@ -177,6 +177,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     var opened: TCPTransport?
     do {
       try options.checkClusterName()
+      let metadata = try options.memberMetadata()
       self.backups = try options.backups.map(BackupScheduler.init)
       let (address, peers) = try (options.announcedAddress(), options.peerAddresses())
       let transport = try TCPTransport(for: Machine.self, settings)
@@ -194,7 +195,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       (self.node, self.shared) = (node, SharedResources(options, transport, port))
       self.member = Member(
         id: id, address: "\(address.port == 0 ? address.withPort(port.port) : address)",
-        metadata: options.metadata, role: options.configuration.role)
+        metadata: metadata, role: options.configuration.role)
       // A backup is restored by a formation, if need be of one server.
       let isAlone = peers.isEmpty && options.restore != nil
       let identity = ServerIdentity(

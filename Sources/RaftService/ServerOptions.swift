@@ -1,5 +1,5 @@
 public import Raft
-package import RaftCluster
+public import RaftCluster
 import RaftFileStore
 public import RaftSockets
 public import RaftTCPTransport
@@ -29,6 +29,24 @@ public struct ServerOptions: Sendable {
   public var restore: String?
   /// Lets the leader take backups at an interval; give all servers the same value.
   public var backups: BackupSchedule?
+  /// The servers that fail together with this one, such as a rack or an availability zone.
+  ///
+  /// It has up to 128 bytes without control characters. Letter case and surrounding spaces do not matter,
+  /// and an empty zone is none. A ``RaftHost`` spreads the replicas of each group over the zones.
+  public var zone: String?
+  /// Whether the server joins by its ``peers`` as a permanent learner, which has no vote.
+  ///
+  /// A member keeps its role whatever this says: change that with
+  /// ``RaftServer/promoteMember(_:within:)`` and ``RaftServer/demoteMember(_:within:)``.
+  public var joinsAsLearner = false
+  /// Whether leaderships return to this server when it has worked for five times `electionTimeoutMax`.
+  ///
+  /// The wait doubles each time that it fails again soon, up to 64 times as long.
+  public var isPreferredLeader = false
+  /// Makes this server a preferred leader if it is its ``zone``, so that all servers can be given one value.
+  public var preferredZone: String?
+  /// Lets the leader remove or replace voters that are dead; give all servers the same value.
+  public var deadVoters: DeadVoterPolicy?
   /// Whether `raftctl` may operate the server through its raft port; under TLS it needs an operator's
   /// certificate or token.
   public var allowsOperators = false
@@ -49,6 +67,8 @@ public struct ServerOptions: Sendable {
   /// How long a shutdown waits for the application's work, and again for locks and writes in flight.
   public var drainTimeout: Duration = .seconds(10)
   /// What clients and operators need to know of the server, such as an address for clients.
+  ///
+  /// With ``peers``, the membership takes over the values of each start.
   public var metadata: [String: String] = [:]
   /// The node's timeouts, limits and policies.
   ///
@@ -148,6 +168,42 @@ public struct ServerOptions: Sendable {
       throw ClusterError(
         .invalid, "a cluster name has 1 to 128 bytes, and no spaces or control characters")
     }
+  }
+
+  /// The metadata with what the library records about the server.
+  func memberMetadata() throws(ClusterError) -> [String: String] {
+    let (zone, preferred) = try (Self.zone(self.zone), Self.zone(self.preferredZone))
+    if let policy = self.deadVoters,
+      policy.minimumVoters < 3 || policy.timeout < self.configuration.electionTimeoutMax * 2
+    {
+      throw ClusterError(
+        .invalid,
+        "dead voters need a minimum of at least 3, and a timeout of at least twice electionTimeoutMax"
+      )
+    }
+    guard !self.joinsAsLearner || !self.peers.isEmpty else {
+      throw ClusterError(.invalid, "a server joins as a learner by its peers, and none are given")
+    }
+    guard preferred == nil || zone != nil else {
+      throw ClusterError(.invalid, "a preferred zone is given, but this server has no zone")
+    }
+    var metadata = self.metadata
+    metadata[Member.zoneKey] = zone
+    if self.joinsAsLearner { metadata[Member.learnerKey] = "1" }
+    if self.isPreferredLeader || preferred != nil && preferred == zone {
+      metadata[Member.preferredLeaderKey] = "1"
+    }
+    return metadata
+  }
+
+  /// The name of a zone in one spelling.
+  private static func zone(_ text: String?) throws(ClusterError) -> String? {
+    let name = (text ?? "").lowercased().split(whereSeparator: \.isWhitespace).joined(
+      separator: " ")
+    guard name.utf8.count <= 128,
+      !name.unicodeScalars.contains(where: { $0.properties.generalCategory == .control })
+    else { throw ClusterError(.invalid, "a zone has up to 128 bytes, and no control characters") }
+    return name.isEmpty ? nil : name
   }
 
   /// The peers in one spelling, without repetitions.

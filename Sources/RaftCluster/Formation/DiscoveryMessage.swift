@@ -40,6 +40,8 @@ struct DiscoveryMessage: Hashable, Sendable, Codable {
   var recipient: Member?
   /// Whether its data may be a copy, so that it does not speak for its cluster.
   var isHeld: Bool?
+  /// Whether its cluster has removed the receiver as a dead voter, and would admit it again.
+  var awaitsReturn: Bool?
 
   /// Sends the greeting to these addresses at once; the responses are in the same order.
   func send(to addresses: [String], by caller: any ServiceCaller, within limit: Duration) async

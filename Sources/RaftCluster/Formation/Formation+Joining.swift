@@ -10,21 +10,24 @@ extension NodeID {
 }
 
 extension Formation {
-  private static var joinCall: String { "join" }
+  /// A learner has its own call, since an older leader would make it a voter.
+  private static var joinCalls: (voter: String, learner: String) { ("join", "join-learner") }
 
-  /// Asks the leader to make the server a voter; returns the reason if it is none yet.
+  /// Asks the leader to add the server; returns the reason if it is no member yet.
   func requestJoin(_ leader: Member, toAdd member: Member) async -> ClusterError? {
     do throws(TransportError) {
       return try await self.caller.call(
-        Self.joinCall, with: member, at: leader.address, member: leader.id,
-        within: DiscoveryMessage.timeout * 3)
+        member.staysLearner ? Self.joinCalls.learner : Self.joinCalls.voter, with: member,
+        at: leader.address, member: leader.id, within: DiscoveryMessage.timeout * 3)
+    } catch .unsupported where member.staysLearner {
+      return ClusterError(.unsupported, "a learner needs this release on the leader \(leader)")
     } catch {
       return ClusterError(.unavailable, "the leader \(leader): \(error)")
     }
   }
 
   func respondToJoin(_ request: ServiceRequest) async throws -> [UInt8]? {
-    guard request.name == Self.joinCall else { return nil }
+    guard [Self.joinCalls.voter, Self.joinCalls.learner].contains(request.name) else { return nil }
     let member: Member = try request.body.decoded()
     guard request.sender ?? member.id == member.id else {
       throw ClusterError(
@@ -81,7 +84,8 @@ extension Formation {
     return member
   }
 
-  /// Adds a server as a learner that will be promoted, in place of a former incarnation.
+  /// Adds a server in place of a former incarnation, as a learner that will be promoted unless it
+  /// stays one.
   private func add(_ member: Member) async -> ClusterError? {
     guard self.node.isLeader, let own = await self.discoveryMessage(),
       let membership = self.node.metrics.effectiveMembership.membership
@@ -127,7 +131,8 @@ extension Formation {
     // It is a member, and has not received that entry yet.
     guard known?.incarnation != member.incarnation else { return nil }
     // A late request must not undo the removal of its sender.
-    guard (try? responses[0].result.get())?.isJoining == true else {
+    let isReturning = membership.deadVoters.contains { $0.matches(member) }
+    guard isReturning || (try? responses[0].result.get())?.isJoining == true else {
       return ClusterError(.unavailable, "node \(member.id) has been a member since it asked")
     }
     do throws(MembershipChangeError) {
@@ -140,12 +145,38 @@ extension Formation {
       // A cluster takes a name only from all its members.
       var member = member
       if membership.name == nil { member.metadata[Member.clusterNameKey] = nil }
-      try await self.node.addVoter(member, within: .seconds(1))
+      try await self.admit(member, isReturning: isReturning)
       return nil
     } catch {
       // The leader promotes it later.
       if case .notCaughtUp = error { return nil }
       return ClusterError(error)
     }
+  }
+
+  /// Gives a server the role that the cluster has recorded for it, or else the one that it asks for.
+  private func admit(_ member: Member, isReturning: Bool) async throws(MembershipChangeError) {
+    let logged = self.node.metrics.effectiveMembership
+    guard let membership = logged.membership else { return }
+    let (known, dead) = (membership.member(member.id), membership.deadVoters)
+    let record = dead.first { $0.id == member.id }
+    // Another request has been faster, or an operator has removed the server since.
+    guard known?.incarnation != member.incarnation, record != nil || !isReturning else { return }
+    var member = member
+    if let known {
+      let votes = membership.isVoter(known.id) || known.isPromotedWhenCaughtUp
+      member.staysLearner = !votes && (known.staysLearner || member.staysLearner)
+    } else if let record {
+      member.staysLearner = record.isReplaced || member.staysLearner && !isReturning
+    }
+    let others = membership.members.filter { $0.id != member.id }
+    guard member.staysLearner || record != nil else {
+      try await self.node.addVoter([member].recording(dead)[0], within: .seconds(1))
+      return
+    }
+    member.isPromotedWhenCaughtUp = !member.staysLearner
+    let members = (others + [member]).recording(dead.filter { $0 != record })
+    try await self.node.changeMembership(
+      .batch([.removeMembers([member.id]), .updateMembers(members)]), if: logged.logID)
   }
 }

@@ -30,6 +30,7 @@ extension Formation {
         let isOwn = named.address == own.member.address && !metrics.hasCaughtUp
         if isOwn { self.state.withLock { $0.isSuperseded = true } } else { waitReason = .removed }
       }
+      await self.returnIfTakenForDead(own, messages)
     }
     self.state.withLock { $0.lostMajority = lost }
     self.report(waitReason ?? lost.map(WaitReason.majority))
@@ -121,6 +122,32 @@ extension Formation {
       }
     }
     return nil
+  }
+
+  /// Has the membership take over the metadata with which this process was started.
+  ///
+  /// Without peers, an operator describes the members, and only the library's own records change.
+  func updateMetadata() async {
+    let keys = [Member.zoneKey, Member.preferredLeaderKey]
+    let administration = Administration(self.node, caller: self.memberCaller)
+    while await self.node.watch(\.hasCaughtUp).contains(true), !Task.isCancelled,
+      case let metrics = self.node.metrics, metrics.failure == nil
+    {
+      let (logged, own) = (metrics.effectiveMembership, self.member)
+      if let known = logged.membership?.member(own.id), let logID = logged.logID {
+        var wanted = known
+        for (key, value) in own.metadata
+        where !key.hasPrefix("raft.") && !self.identity.peers.isEmpty {
+          wanted.metadata[key] = value
+        }
+        for key in keys { wanted.metadata[key] = own.metadata[key] }
+        guard wanted != known || logged != metrics.committedMembership else { return }
+        if wanted != known, known.incarnation == own.incarnation {
+          try? await administration.perform(.describe(wanted, if: logID), within: .zero)
+        }
+      }
+      await self.node.clock.sleep(for: Self.pause * 2)
+    }
   }
 
   /// As the leader, stores the cluster's name once all members have been given it.

@@ -131,6 +131,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       if self.hold != nil { group.addTask { await self.reportHold() } }
       if self.mayHaveMovedAlone { group.addTask { await self.updateAddress() } }
       if let name = self.identity.name { group.addTask { await self.recordName(name) } }
+      group.addTask { await self.updateMetadata() }
       if self.peers.isEmpty {
         await self.completeBootstraps(self.deferrals, pausing: Self.pause)
       } else {
@@ -166,6 +167,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       let standing = self.membershipStatus(in: metrics)
       if standing == .removed {
         self.report(.removed)
+        await self.returnIfTakenForDead(by: metrics.effectiveMembership.membership)
       } else if standing == .member {
         await self.watch(metrics)
       } else if let own = await self.discoveryMessage() {
@@ -264,7 +266,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
     (discoveryMessage.hadData, discoveryMessage.isHeld) = (self.hadData, metrics.isHeld)
     discoveryMessage.hasLog = metrics.lastLogID != nil
     discoveryMessage.hasHistory = metrics.lastLogID.nextIndex > 1
-    discoveryMessage.canBootstrap = isEmpty && isNew && metrics.role == .replica
+    discoveryMessage.canBootstrap =
+      isEmpty && isNew && metrics.role == .replica && !state.member.staysLearner
     discoveryMessage.isJoining = self.membershipStatus(in: metrics) == .joining
     (discoveryMessage.backup, discoveryMessage.lostMajority) = (state.backup, state.lostMajority)
     if await self.node.hasLeaderContact {
@@ -311,8 +314,12 @@ package final class Formation<Machine: StateMachine>: Sendable {
     await own.send(to: addresses, by: self.caller, within: limit)
   }
 
-  /// Handles the discovery message of another server, or its request to join.
+  /// Handles the discovery message of another server, its request to join, or a leader's query.
   package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+    if request.name == ReachQuery.call {
+      return [UInt8](
+        encoding: await self.respond(to: try request.body.decoded(as: ReachQuery.self)))
+    }
     guard request.name == DiscoveryMessage.call else {
       return try await self.respondToJoin(request)
     }
@@ -325,6 +332,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
     }
     var response = await self.discoveryMessage()
     response?.recipient = self.node.member(message.member.id)
+    let dead = self.node.metrics.effectiveMembership.membership?.deadVoters ?? []
+    if dead.contains(where: { $0.matches(message.member) }) { response?.awaitsReturn = true }
     return [UInt8](encoding: response)
   }
 }

@@ -129,11 +129,12 @@ enum FormationStep: Hashable, Sendable {
       return .conflict("\(restoring[0].member) and \(other.member) have different backups")
     }
     guard let first = (restoring.isEmpty ? servers : restoring).first(where: \.canBootstrap) else {
-      return .conflict("no peer can bootstrap: they are witnesses, or have voted in a lost cluster")
+      return .conflict(
+        "no peer can bootstrap: they are witnesses or learners, or have voted in a lost cluster")
     }
     guard first.member.id == own.member.id, first.member.incarnation == own.member.incarnation
     else { return .wait(.init(.info, "waiting for the bootstrap", "by \(first.member)")) }
-    return .bootstrap(servers.map(\.member))
+    return .bootstrap(servers.map(\.member).filter { !$0.staysLearner })
   }
 
   private static func isHostName(_ address: String) -> Bool {

@@ -6,6 +6,9 @@ import RaftSessions
 ///
 /// Only the registry creates and removes replicas. Each gets an incarnation that is never given out
 /// again, so a replica that was removed, or lost, cannot come back empty under its old one.
+///
+/// Version 2 adds zones, servers without replicas, and versions of the groups' machine. It comes into
+/// force with the first use of one of them.
 package struct GroupRegistry: SynchronousStateMachine, Codable {
   /// A replica of a group.
   package struct ReplicaAssignment: Hashable, Sendable, Codable {
@@ -33,9 +36,13 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     /// The servers that moves have given a replica since the group was settled; it may still be
     /// empty.
     package var arriving: [NodeID] = []
+    /// The version to which its machine is raised.
+    package var machineVersion: Int?
+
+    package var servers: [NodeID] { self.assignments.map(\.server) }
 
     private enum CodingKeys: String, CodingKey {
-      case number, leaving, founders, revision, harmlessCount, lost, arriving
+      case number, leaving, founders, revision, harmlessCount, lost, arriving, machineVersion
       case assignments = "seats"
     }
   }
@@ -59,6 +66,21 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     case leave(String, ReplicaAssignment)
     /// The successors of the replicas that were lost by this revision vote.
     case rebuilt(String, revision: UInt64)
+    /// Notes a server's profile, and moves its replicas away as far as possible if it takes none.
+    case describe(NodeID, Profile, avoiding: [NodeID])
+    /// Raises the version of the machine for new groups, and perhaps for the existing ones.
+    case raise(Int, includesExisting: Bool)
+  }
+
+  /// What placement knows about a server, also before it has registered.
+  package struct Profile: Hashable, Sendable, Codable {
+    package var zone: String?
+    /// Whether it takes no replicas, as a permanent learner or because it was removed as dead.
+    package var isExcluded = false
+
+    package init(zone: String? = nil, isExcluded: Bool = false) {
+      (self.zone, self.isExcluded) = (zone, isExcluded)
+    }
   }
 
   package enum Response: Hashable, Sendable {
@@ -93,12 +115,28 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
   package private(set) var unsettled = SortedMap<String, Bool>()
   /// How many changes of groups there have been.
   package private(set) var revision: UInt64 = 0
-  private var servers = SortedMap<UInt64, Server>()
+  /// The version of the machine with which new groups begin.
+  package private(set) var machineVersion: Int?
+  private(set) var servers = SortedMap<UInt64, Server>()
+  private var profiles: SortedMap<UInt64, Profile>?
   private var lastNumber: UInt64 = 0
   /// The last changes, so that hosts need not compare all groups.
   private var changes: [Change] = []
 
   package init() {}
+
+  package static var version: Int { 2 }
+
+  package static func version(of command: Command) -> Int {
+    switch command {
+    case .describe, .raise: 2
+    default: 1
+    }
+  }
+
+  package func profile(of server: NodeID) -> Profile {
+    self.profiles?[server.rawValue] ?? Profile()
+  }
 
   /// The groups that have changed after a revision; `nil` if that is too long ago.
   package func changes(after revision: UInt64) -> [Change]? {
@@ -162,6 +200,7 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
       guard !self.needs(server) else {
         throw ClusterError(.invalid, "server \(server) has replicas: drain it first")
       }
+      self.profiles?[server.rawValue] = nil
       guard self.servers.removeValue(forKey: server.rawValue) != nil else { return false }
       for (name, group) in self.groups { self.replace(server, in: group, named: name) }
     case .renew(let name, let assignment):
@@ -184,6 +223,17 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
         group.leaving.contains(assignment)
       else { return false }
       self.replace(assignment.server, in: group, named: name)
+    case .describe(let server, let profile, let avoided):
+      self.profiles = self.profiles ?? SortedMap()
+      self.profiles?[server.rawValue] = profile
+      if profile.isExcluded { self.moveReplicas(of: server, avoiding: avoided) }
+    case .raise(let version, let includesExisting):
+      self.machineVersion = max(version, self.machineVersion ?? 1)
+      for (name, var group) in self.groups
+      where includesExisting && group.machineVersion ?? 1 < version {
+        group.machineVersion = version
+        self.put(group, named: name, isSettled: self.unsettled[name] == nil)
+      }
     }
     return true
   }
@@ -213,7 +263,9 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     _ name: String, on chosen: [NodeID], count: Int, avoiding avoided: [NodeID], _ isRestored: Bool
   ) throws(ClusterError) -> Bool {
     var servers = chosen
-    while servers.count < count, let next = self.leastUsed(besides: servers, avoiding: avoided) {
+    while servers.count < count,
+      let next = self.bestServer(beside: servers, of: count, avoiding: avoided)
+    {
       servers.append(next)
     }
     guard servers.count >= count else {
@@ -231,17 +283,9 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     let assignments = servers.map { self.newAssignment(on: $0) }
     let group = Group(
       number: self.lastNumber, assignments: assignments, founders: isRestored ? [] : assignments,
-      revision: self.revision + 1)
+      revision: self.revision + 1, machineVersion: self.machineVersion)
     self.put(group, named: name, isSettled: true)
     return true
-  }
-
-  private func leastUsed(besides taken: [NodeID], avoiding avoided: [NodeID] = []) -> NodeID? {
-    func rank(_ id: UInt64, _ server: Server) -> (Int, Int) {
-      (avoided.contains(NodeID(id)) ? 1 : 0, server.replicaCount)
-    }
-    return self.servers.filter { !$0.value.isDraining && !taken.contains(NodeID($0.key)) }
-      .min { rank($0.key, $0.value) < rank($1.key, $1.value) }.map { NodeID($0.key) }
   }
 
   private func check(_ servers: [NodeID], keeping kept: [NodeID]) throws(ClusterError) {
@@ -251,6 +295,9 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     for id in servers where !kept.contains(id) {
       guard let server = self.servers[id.rawValue] else { throw Self.hasNotJoined(id) }
       guard !server.isDraining else { throw ClusterError(.invalid, "server \(id) is drained") }
+      guard !self.profile(of: id).isExcluded else {
+        throw ClusterError(.invalid, "server \(id) is a learner, or was removed as dead")
+      }
     }
   }
 
@@ -258,19 +305,17 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     throws(ClusterError)
   {
     guard self.servers[server.rawValue] != nil else { throw Self.hasNotJoined(server) }
-    let affected = self.groups.filter {
-      isDraining && $0.value.assignments.contains { $0.server == server }
-    }
-    for (name, group) in affected
-    where self.leastUsed(besides: group.assignments.map(\.server)) == nil {
-      throw ClusterError(
-        .invalid, "no other server can take the replica of '\(name)': add one first")
-    }
+    if isDraining { try self.checkSuccessors(of: server) }
     self.servers[server.rawValue]?.isDraining = isDraining
-    for (name, group) in affected {
-      let servers = group.assignments.map(\.server)
-      let successor = self.leastUsed(besides: servers, avoiding: avoided) ?? server
-      self.move(group, named: name, to: servers.map { $0 == server ? successor : $0 })
+    if isDraining { self.moveReplicas(of: server, avoiding: avoided) }
+  }
+
+  private mutating func moveReplicas(of server: NodeID, avoiding avoided: [NodeID]) {
+    for (name, group) in self.groups where group.servers.contains(server) {
+      guard let successor = self.successor(of: server, in: group.servers, avoiding: avoided) else {
+        continue
+      }
+      self.move(group, named: name, to: group.servers.map { $0 == server ? successor : $0 })
     }
   }
 

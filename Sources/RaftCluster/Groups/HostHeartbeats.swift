@@ -21,6 +21,11 @@ package final class HostHeartbeats: Sendable {
     package var leaderCount = 0
     /// The servers that are present for it; `nil` from a release that does not say.
     package var present: [NodeID]?
+    /// The newest version of the state machine that it supports; `nil` from a release that does not
+    /// say.
+    package var machineVersion: Int?
+    /// The revision of the registry whose versions all its replicas have reached.
+    package var raisedRevision: UInt64?
     /// Changes with each start, and whenever a node stops.
     var number: UInt64 = 0
 

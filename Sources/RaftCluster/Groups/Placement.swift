@@ -62,7 +62,8 @@ package enum MoveStep: Hashable {
 
 /// Chooses the leaderships that a server gives away, so that all lead about equally many groups.
 ///
-/// A server gives away only what it has above the mean, so several can do so at once.
+/// A server gives away only what it has above the mean, so several can do so at once. Preferred
+/// servers take leaderships from the others, and compare their counts only with each other.
 package struct LeaderBalance {
   /// The leaderships of the other servers that take more.
   private var others: [NodeID: Int]
@@ -71,22 +72,37 @@ package struct LeaderBalance {
   /// A smaller difference is not worth the transfers.
   private let tolerance: Int
   private let isLeaving: Bool
+  /// The other servers that are preferred if and only if this one is.
+  private let equals: Set<NodeID>
+  /// The preferred servers that take this server's leaderships.
+  private let due: [NodeID]
 
   /// Creates the balance of one round.
   ///
   /// - Parameters:
   ///   - isLeaving: Whether this server gives all of its leaderships away.
   ///   - evensOut: Whether the counts alone are a reason for transfers.
-  package init(own: Int, others: [NodeID: Int], isLeaving: Bool, evensOut: Bool) {
-    (self.own, self.others, self.isLeaving) = (own, others, isLeaving)
-    self.mean = isLeaving ? 0 : Double(others.values.reduce(own, +)) / Double(others.count + 1)
+  ///   - unequal: The servers that are preferred if this one is not, and the other way round.
+  ///   - due: Those of them that take this server's leaderships now.
+  package init(
+    own: Int, others: [NodeID: Int], isLeaving: Bool, evensOut: Bool, unequal: [NodeID] = [],
+    due: [NodeID] = []
+  ) {
+    (self.own, self.others, self.isLeaving, self.due) = (own, others, isLeaving, due)
+    let equals = others.filter { isLeaving || !unequal.contains($0.key) }
+    self.equals = Set(equals.keys)
+    self.mean = isLeaving ? 0 : Double(equals.values.reduce(own, +)) / Double(equals.count + 1)
     self.tolerance = isLeaving ? .min / 2 : !evensOut ? .max : 1 + Int(self.mean) / 100
   }
 
   /// Whether no transfer would improve the counts.
   package var isEven: Bool {
-    Double(self.own) <= self.mean || others.values.allSatisfy { self.own - $0 <= self.tolerance }
+    Double(self.own) <= self.mean
+      || self.others.allSatisfy { !self.equals.contains($0) || self.own - $1 <= self.tolerance }
   }
+
+  /// Whether neither the counts nor a preference call for a transfer.
+  package var isSettled: Bool { self.isEven && (self.due.isEmpty || self.own <= 0) }
 
   /// The server that shall take over the group with these metrics, if any.
   ///
@@ -102,14 +118,17 @@ package struct LeaderBalance {
       membership.isVoter($0.id) && MoveStep.isCurrent($0, in: metrics)
     }
     let missed = links.brokenCount(from: metrics.id, to: members)
-    let counted = candidates.compactMap { peer -> (Int, Int, NodeID)? in
+    let counted = candidates.compactMap { peer -> (Int, Int, Int, NodeID)? in
       guard let count = self.others[peer.id] else { return nil }
       let doubts = links.doubtfulCount(from: peer.id, to: members)
       let isBetter = doubts < missed && links.isKnown(peer.id)
-      let isEvener = !self.isEven && self.own - count > self.tolerance && doubts == 0
-      return self.isLeaving || isBetter || isEvener ? (doubts, count, peer.id) : nil
+      let isDue = self.due.contains(peer.id)
+      let isEvener =
+        self.equals.contains(peer.id) && !self.isEven && self.own - count > self.tolerance
+      guard self.isLeaving || isBetter || (isDue || isEvener) && doubts == 0 else { return nil }
+      return (doubts, isDue ? 0 : 1, count, peer.id)
     }
-    guard let (_, count, id) = counted.min(by: <) else { return nil }
+    guard let (_, _, count, id) = counted.min(by: <) else { return nil }
     (self.own, self.others[id]) = (self.own - 1, count + 1)
     return id
   }

@@ -16,6 +16,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let keyLifetime: UInt64
   let coder = ResponseCoder<Machine.Response>.make(for: Machine.self)
   let hasWarned = Atomic(false)
+  private let versionMin = Atomic(1)
   /// The task that removes expired keys; there is none without keys.
   let sweeper = Guarded<(task: Task<Void, Never>?, isClosed: Bool)>((nil, false))
   private let outbox: Outbox
@@ -64,6 +65,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       self?.pipeline?.close()
     }
   }
+
+  /// Lets each further write put at least this version of the state machine into force.
+  package func requireVersion(_ version: Int) { self.versionMin.max(version, ordering: .relaxed) }
 
   /// Whether no write waits.
   var isIdle: Bool { self.outbox.isEmpty }
@@ -120,13 +124,15 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       self.warnOfUncodableResponse()
     }
     do throws(ClusterError) {
-      let version = Machine.version(of: command)
+      let version = max(Machine.version(of: command), self.versionMin.load(ordering: .relaxed))
       return try await self.submit(envelope, version: version, within: limit, coder: self.coder) {
         $0.encode(command, of: Machine.self)
       }
     } catch {
       // Beside older releases, the leader still takes what it always took.
-      guard error.kind == .unsupported, envelope.flags == 0, self.node.isLeader else { throw error }
+      guard error.kind == .unsupported, envelope.flags == 0, self.node.isLeader,
+        self.versionMin.load(ordering: .relaxed) == 1
+      else { throw error }
     }
     do { return try await self.node.write(command) } catch { throw ClusterError(error) }
   }

@@ -11,6 +11,9 @@ final class HostHealth: Sendable {
     var openedAt: Instant?
     /// The revision of the directory that the replicas first followed.
     var firstRevision: UInt64?
+    /// The revision that they last followed, and the last one whose versions they have all reached.
+    var revision: UInt64?
+    var raisedRevision: UInt64?
     /// Whether the replicas are those that the directory names.
     var isCurrent: Bool { self.firstRevision != nil }
     /// Whether the server has been drained, or is shutting down.
@@ -26,9 +29,11 @@ final class HostHealth: Sendable {
   private let node: RaftNode<GroupRegistry>
   private let store: SharedStore
   private let limit: Duration?
+  private let machineVersion: Int
 
-  init(_ node: RaftNode<GroupRegistry>, _ store: SharedStore, limit: Duration?) {
-    (self.node, self.store, self.limit) = (node, store, limit)
+  init(_ node: RaftNode<GroupRegistry>, _ store: SharedStore, limit: Duration?, machineVersion: Int)
+  {
+    (self.node, self.store, self.limit, self.machineVersion) = (node, store, limit, machineVersion)
   }
 
   private var isDiskHanging: Bool {
@@ -38,10 +43,12 @@ final class HostHealth: Sendable {
 
   var beat: HostHeartbeats.Heartbeat {
     let state = self.state.withLock { $0 }
-    return HostHeartbeats.Heartbeat(
+    var beat = HostHeartbeats.Heartbeat(
       cluster: self.node.metrics.cluster, isWorking: state.isOpen && !self.isDiskHanging,
       takesLeaders: state.isCurrent && !state.isDraining && !state.isStopping
         && self.store.shortage == nil)
+    (beat.machineVersion, beat.raisedRevision) = (self.machineVersion, state.raisedRevision)
+    return beat
   }
 
   /// Tries the disk once a second, since silent groups would not notice that it hangs (tikv/tikv#18916).

@@ -93,6 +93,13 @@ extension RaftHost {
       page.gauge(
         "raft_groups_unavailable", status.groups.count(where: \.isUnavailable),
         "Groups that cannot take writes.")
+      let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
+      let count = self.replicaCount(in: registry)
+      page.gauge(
+        "raft_groups_misplaced",
+        registry.groups.count {
+          $1.harmlessCount == nil && registry.saferServers(than: $1.servers, count: count) != nil
+        }, "Groups that a rebalancing would give more replicas or zones.")
       page.gauge(
         "raft_groups_memory_bytes", self.nodes.memory.size - self.nodes.memory.free,
         "Memory of waiting writes and recent entries.")

@@ -10,8 +10,8 @@ extension RaftHost {
   /// - Parameters:
   ///   - name: 1 to 256 bytes without control characters. Names are compared as Swift strings:
   ///     letter case matters, but not how Unicode composes a letter.
-  ///   - servers: The servers of its replicas, which must be among ``servers``; by default the
-  ///     ``RaftHostOptions/replicaCount`` least used.
+  ///   - servers: The servers of its replicas, which must be among ``servers``; by default
+  ///     ``RaftHostOptions/replicaCount`` of the least used, in different zones.
   ///   - limit: How long to retry, also while too few servers have joined.
   /// - Returns: `false` if the group existed.
   @discardableResult
@@ -21,18 +21,26 @@ extension RaftHost {
     async throws(ClusterError) -> Bool
   {
     try await self.create(
-      name, on: servers ?? [], count: servers?.count ?? self.options.replicaCount,
+      name, on: servers ?? [], count: servers?.count,
       isRestored: false,
       until: self.clock.now() + limit) != nil
   }
 
   /// Returns the number of the group if it is new.
   func create(
-    _ name: String, on servers: [NodeID], count: Int, isRestored: Bool, until deadline: Instant
+    _ name: String, on servers: [NodeID], count: Int? = nil, isRestored: Bool,
+    until deadline: Instant
   ) async throws(ClusterError) -> UInt64? {
     try Self.check(name)
+    var registry = try await self.registry.read(.local) { $0 }
+    if registry.groups[name] == nil || registry.groups[name]?.harmlessCount != nil {
+      registry = try await self.registeredState(until: deadline)
+      try await self.raiseNewGroups(in: registry, until: deadline)
+    }
     let response = try await self.assign(until: deadline) {
-      .create(name, on: servers, count: count, avoiding: self.absent, isRestored: isRestored)
+      .create(
+        name, on: servers, count: count ?? self.replicaCount(in: registry), avoiding: self.absent,
+        isRestored: isRestored)
     }
     // This server may still run the replica of a former group with the name.
     let number = try await self.registry.read(.local) { $0.groups[name]?.number }
@@ -45,7 +53,7 @@ extension RaftHost {
     return if case .created(let number) = response { number } else { nil }
   }
 
-  private var absent: [NodeID] {
+  var absent: [NodeID] {
     let present = self.nodes.present
     return self.servers.map(\.id).filter { !present.contains($0) }
   }

@@ -100,10 +100,13 @@ extension RaftHost {
     return (try? await node.wait(for: stored, within: node.configuration.electionTimeoutMax)) != nil
   }
 
-  /// Gives leaderships to servers that reach more replicas, or have fewer, until the task is cancelled.
+  /// Gives leaderships to servers that reach more replicas, are preferred or have fewer, until the task
+  /// is cancelled.
   func balance() async {
     let id = self.member.id
     var links = LinkMonitor(timeout: self.options.configuration.electionTimeoutMax)
+    var preference = LeaderPreference(
+      electionTimeout: self.options.configuration.electionTimeoutMax)
     var fruitless: (counts: [NodeID: Int], broken: Int, until: Instant)?
     while !Task.isCancelled {
       // The counts of the others must show the last round.
@@ -115,13 +118,23 @@ extension RaftHost {
       let broken = links.brokenCount(from: id, to: self.servers.map(\.id))
       var counts = beats.filter(\.value.takesLeaders).mapValues(\.leaderCount)
       let others = counts
+      let preferred = self.servers.filter(\.isPreferredLeader).map(\.id)
+      let unequal = others.keys.filter { preferred.contains($0) != preferred.contains(id) }
+      let due = preference.due(among: unequal.filter(preferred.contains), at: self.clock.now())
+      // A server that is cut off from the directory's leader would learn of no new group.
+      var own = LeaderBalance(own: 1, others: others, isLeaving: false, evensOut: false, due: due)
+      if broken > 0 || !due.isEmpty,
+        let successor = own.successor(in: self.registry.node.metrics, over: links)
+      {
+        _ = try? await self.registry.node.transferLeadership(to: successor)
+      }
       var balance = LeaderBalance(
         own: self.nodes.leaderCount, others: others,
         isLeaving: self.health.state.withLock { $0.isDraining },
-        evensOut: self.options.balancesLeaders)
+        evensOut: self.options.balancesLeaders, unequal: unequal, due: due)
       counts[id] = self.nodes.leaderCount
       // Where the replicas are may allow nothing better; then the groups are not searched each time.
-      guard !balance.isEven || broken > 0,
+      guard !balance.isSettled || broken > 0,
         fruitless.map({ ($0.counts, $0.broken) != (counts, broken) || $0.until <= self.clock.now() }
         )
           ?? true
@@ -130,7 +143,7 @@ extension RaftHost {
       // Silent groups first, since writes wait during a transfer.
       let leaders = self.nodes.nodes.filter(\.isLeader).map { ($0, $0.isQuiescent) }
       for (hosted, _) in leaders.filter(\.1) + leaders.filter({ !$0.1 }) {
-        guard transfers.count < Self.transfersMax, !balance.isEven || broken > 0 else { break }
+        guard transfers.count < Self.transfersMax, !balance.isSettled || broken > 0 else { break }
         guard let node = self.replicas.withLock({ $0.all[hosted.group]?.server?.node }),
           let successor = balance.successor(in: node.metrics, over: links)
         else { continue }
@@ -139,11 +152,6 @@ extension RaftHost {
       fruitless = transfers.isEmpty ? (counts, broken, self.clock.now() + .seconds(5)) : nil
       await transfers.forEach(atOnce: Self.transfersMax) { node, successor in
         _ = try? await node.transferLeadership(to: successor)
-      }
-      // A server that is cut off from the directory's leader would learn of no new group.
-      balance = LeaderBalance(own: 1, others: others, isLeaving: false, evensOut: false)
-      if let successor = balance.successor(in: self.registry.node.metrics, over: links) {
-        _ = try? await self.registry.node.transferLeadership(to: successor)
       }
     }
   }

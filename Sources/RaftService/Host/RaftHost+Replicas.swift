@@ -42,6 +42,10 @@ struct ReplicaTable<Machine: StateMachine> {
   var running: [String: RaftServer<Machine>] = [:]
   /// For each group whose order is being carried out, the newest one that waits behind it.
   var pendingDirectives: [UInt64: ReplicaDirective?] = [:]
+  /// The replicas that the application has not prepared yet, with the reason.
+  var unprepared: [ObjectIdentifier: String] = [:]
+  /// The versions that the registry demands of groups which may not have them yet.
+  var unraised: [UInt64: Int] = [:]
   /// The groups whose replicas are corrupt.
   var corrupt: Set<UInt64> = []
   /// The replicas that have failed and are restarted, until they have worked for a while.
@@ -71,6 +75,7 @@ extension RaftHost {
 
   /// Starts the stored replicas, which work even while the directory has no majority.
   func openReplicas() async {
+    self.hooks.withLock { $0.isClosed = true }
     await self.store.groups.forEach(atOnce: 64) { if !Task.isCancelled { await self.start($0) } }
     self.health.state.withLock { ($0.isOpen, $0.openedAt) = (true, self.clock.now()) }
     self.opened.fulfill(())
@@ -101,14 +106,20 @@ extension RaftHost {
       return self.end(
         replica, (error as? StorageError).map(NodeFailure.storage) ?? .stateMachine("\(error)"))
     }
+    let needsPreparation = self.hooks.withLock { !$0.preparations.isEmpty }
     self.replicas.withLock { table in
       table.all[group] = replica
+      if let server = replica.server {
+        if needsPreparation { table.unprepared[ObjectIdentifier(server)] = "that is under way" }
+        server.forwarding.requireVersion(table.unraised[group] ?? 1)
+      }
       // The name of a replica that is restarted may have passed to a newer group.
       if table.running[name]?.node.hosting?.group ?? 0 <= group {
         table.running[name] = replica.server
       }
     }
     await replica.server?.node.hosting?.start { self.end(replica, $0) }
+    if let server = replica.server { self.startHooks(of: server, named: name) }
   }
 
   private func end(_ replica: Replica, _ failure: NodeFailure) {
@@ -121,6 +132,7 @@ extension RaftHost {
     let hasRun = replica.server?.node.identity != nil
     let retry = self.replicas.withLock { table in
       if table.running[name] === replica.server { table.running[name] = nil }
+      if let server = replica.server { table.unprepared[ObjectIdentifier(server)] = nil }
       replica.ended.fulfill(failure)
       if replica.isCorrupt { table.corrupt.insert(group) }
       table.retries[group] = ReplicaRetry(
@@ -143,20 +155,22 @@ extension RaftHost {
       guard
         let (orders, next, isDraining, store) = try? await self.registry.node.read({ [revision] in
           (
-            self.directives(in: $0, after: revision), $0.revision, $0.isDraining(id),
+            self.directives(in: $0, after: revision), $0.revision,
+            $0.isDraining(id) || $0.profile(of: id).isExcluded,
             $0.store(of: id)
           )
         })
       else { continue }
+      self.noteVersions(of: orders)
       // A name may pass from a removed group to a new one.
       await orders.filter { $0.record == nil }.forEach(atOnce: 256) { await self.submit($0) }
       await orders.filter { $0.record != nil }.forEach(atOnce: 256) { await self.submit($0) }
       revision = next
-      self.registryChange.withLock { exchange(&$0, with: Promise()) }.fulfill(())
       self.health.state.withLock {
-        $0.firstRevision = $0.firstRevision ?? next
+        ($0.firstRevision, $0.revision) = ($0.firstRevision ?? next, next)
         ($0.isDraining, $0.isForgotten) = (isDraining, store == nil)
       }
+      self.registryChange.withLock { exchange(&$0, with: Promise()) }.fulfill(())
     }
   }
 
@@ -180,7 +194,10 @@ extension RaftHost {
             StorageError(.foreign, "\(reason), or the server was removed; \(remedy)"))
           return false
         }
-        _ = try? await self.registry.write(.register(id, store: store.rawValue))
+        // Placement must know the server's zone and role as soon as it knows the server.
+        if await self.updateProfile(of: id, in: registry) {
+          _ = try? await self.registry.write(.register(id, store: store.rawValue))
+        }
       }
       await self.clock.sleep(for: .milliseconds(20))
     }
@@ -302,7 +319,7 @@ extension RaftHost {
     // All founders name the same incarnations, so each may bootstrap; the others do if the first is
     // down.
     let cluster = ClusterID(high: own.high, low: own.low ^ group.number)
-    let members = self.members(of: group.founders)
+    let members = self.members(of: group.founders, supporting: group.machineVersion)
     let delay = node.configuration.electionTimeoutMax.nanoseconds * Int64(index)
     self.nodes.run(after: delay) {
       guard node.metrics.lastLogID == nil else { return }
@@ -348,11 +365,19 @@ extension RaftHost {
   }
 
   /// The assigned replicas as members of a group.
-  func members(of assignments: [GroupRegistry.ReplicaAssignment]) -> [Member] {
+  ///
+  /// - Parameter version: A version that all servers support; a group can then be raised to it while one
+  ///   of them is down.
+  func members(of assignments: [GroupRegistry.ReplicaAssignment], supporting version: Int? = nil)
+    -> [Member]
+  {
     let servers = self.servers
     return assignments.map { assignment in
       let address = servers.first { $0.id == assignment.server }?.address ?? ""
-      return Member(id: assignment.server, address: address, incarnation: assignment.incarnation)
+      var member = Member(
+        id: assignment.server, address: address, incarnation: assignment.incarnation)
+      if let version { member.machineVersion = version }
+      return member
     }
   }
 }

@@ -58,6 +58,8 @@ extension RaftHost {
         group.addTask { await self.retryReplicas() }
         group.addTask { await self.placeReplicas() }
         group.addTask { await self.balance() }
+        group.addTask { await self.updateProfiles() }
+        group.addTask { await self.raiseGroups() }
       }
     }
     let watch = Task {
@@ -142,8 +144,13 @@ extension RaftHost {
     await ReplicaService.drain(services) {
       self.clock.now() < deadline && self.failure.current == nil
     }
+    while self.hooks.withLock({ $0.runningCount > 0 }), self.clock.now() < deadline {
+      await self.clock.sleep(for: .milliseconds(5))
+    }
+    // A hook that ignores its cancellation must not cost the groups their handover.
+    let handover = max(deadline, self.clock.now() + self.options.configuration.electionTimeoutMax)
     let leaders = services.filter { $0.node.hosting?.isLeader == true }
-    await leaders.forEach(atOnce: 256) { if self.clock.now() < deadline { await $0.stop() } }
+    await leaders.forEach(atOnce: 256) { if self.clock.now() < handover { await $0.stop() } }
     self.health.state.withLock { $0.isOpen = false }
     await replicas.forEach(atOnce: 1024) { await $0.stop() }
     self.replicas.withLock { $0 = ReplicaTable() }

@@ -36,6 +36,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let health: HostHealth
   let makeNode: MakeNode
   let replicas = Guarded(ReplicaTable<Machine>())
+  let hooks = Guarded(ReplicaHooks<Machine>())
   let checks = Guarded(ReplicaChecks())
   /// The restores of replicas that are under way, or whose error nobody has asked for yet.
   let fills = Guarded<[UInt64: Promise<(any Error)?>]>([:])
@@ -113,7 +114,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     (self.options, self.registry, self.makeNode) = (options, registry, makeNode)
     self.network = GroupNetwork(over: registry.transport, for: self.nodes)
     self.health = HostHealth(
-      registry.node, self.store, limit: options.configuration.diskStallLimit)
+      registry.node, self.store, limit: options.configuration.diskStallLimit,
+      machineVersion: Self.machineVersionMax(options))
     self.heartbeats = HostHeartbeats(
       self.nodes, caller: self.network.view(of: GroupNetwork.hostGroup),
       timeout: options.configuration.electionTimeoutMax
@@ -140,9 +142,35 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   /// or removed.
   ///
   /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, and `misdirected` if it is
-  ///   on other servers, which ``servers(of:within:)`` names. A replica that has failed is `unavailable`,
+  ///   on other servers, which `ClusterError.servers` lists. A replica that has failed is `unavailable`,
   ///   since the others may have failed too and redirects would never end.
   public func group(_ name: String, within limit: Duration = .seconds(10))
+    async throws(ClusterError) -> RaftServer<Machine>
+  {
+    var deadline: Instant?
+    while true {
+      let server = try await self.replica(
+        of: name, within: deadline.map { $0 - self.clock.now() } ?? limit)
+      guard let reason = self.replicas.withLock({ $0.unprepared[ObjectIdentifier(server)] }) else {
+        return server
+      }
+      let end = deadline ?? self.clock.now() + limit
+      deadline = end
+      try await self.pause(until: end, "the replica of '\(name)' is not prepared: \(reason)")
+    }
+  }
+
+  /// The names of all groups of the cluster, sorted, with all changes that any server has acknowledged.
+  public func groupNames(within limit: Duration = .seconds(10)) async throws(ClusterError)
+    -> [String]
+  {
+    try await self.registry.read(within: limit) { $0 }.groups.compactMap {
+      $1.harmlessCount == nil ? $0 : nil
+    }
+  }
+
+  /// This server's replica of a group, even if the application has not prepared it yet.
+  func replica(of name: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> RaftServer<Machine>
   {
     if let server = try await self.runningReplica(of: name) { return server }
@@ -157,7 +185,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       }
       if let group {
         guard group.assignments.contains(where: { $0.server == self.member.id }) else {
-          throw self.redirection(to: group, named: name)
+          throw await self.redirection(to: group, named: name)
         }
         if let failure = self.replicas.withLock({ $0.all[group.number]?.failure }) {
           throw ClusterError(.unavailable, "the replica of '\(name)' has stopped: \(failure)")
@@ -174,15 +202,27 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       let group = try? await self.registry.node.read({ try? $0.group(name) }),
       group.arriving.contains(id) || group.leaving.contains(where: { $0.server == id })
     else { return server }
-    throw self.redirection(to: group, named: name)
+    throw await self.redirection(to: group, named: name)
   }
 
-  private func redirection(to group: GroupRegistry.Group, named name: String) -> ClusterError {
-    let servers = self.serving(group).map { "\($0)" }.joined(separator: ", ")
-    return ClusterError(.misdirected, "the group '\(name)' is on the servers \(servers)")
+  /// Asks the group's servers which of them leads it; that does not wake the group.
+  private func redirection(to group: GroupRegistry.Group, named name: String) async -> ClusterError
+  {
+    let (ids, present) = (self.serving(group), self.nodes.present)
+    let all = self.servers.filter { ids.contains($0.id) }
+    // Right after a start, no other server counts as present yet.
+    let asked = all.filter { present.contains($0.id) }
+    let responses = await self.registry.survey(
+      asked.isEmpty ? all : asked, of: [group.number],
+      within: self.options.configuration.electionTimeoutMin / 2)
+    let live = all.filter { responses[$0.id] != nil }
+    let leaders = live.filter { responses[$0.id]??.led.isEmpty == false }
+    return ClusterError(
+      "the group '\(name)' is on the servers \(ids.map { "\($0)" }.joined(separator: ", "))",
+      redirectingTo: live.isEmpty ? all : leaders + live.filter { !leaders.contains($0) })
   }
 
-  /// The servers of a group, with their ``ServerOptions/metadata``, for example to redirect a client.
+  /// The servers of a group, with their ``ServerOptions/metadata``, whether they respond or not.
   ///
   /// Until a move has ended, they are the former ones.
   public func servers(of name: String, within limit: Duration = .seconds(10))

@@ -8,7 +8,8 @@ import RaftTCPTransport
 public struct RaftHostOptions: Sendable {
   /// The port, encryption, logger and shutdown of the host.
   ///
-  /// Its `configuration` is that of the registry of groups.
+  /// Its `configuration` is that of the registry of groups. The timeouts of elections, heartbeats, reads
+  /// and appends that you set in either configuration also apply to the other, unless you set both.
   public var server: ServerOptions
   /// The timeouts, limits and policies of each group.
   ///
@@ -17,8 +18,13 @@ public struct RaftHostOptions: Sendable {
   /// before a snapshot, and a group has 1 MiB of recent entries in memory and 4 MiB in flight to a peer.
   /// Another server counts as failed if it does not respond within `electionTimeoutMax`.
   public var configuration: Configuration
-  /// How many replicas a new group gets; default 3, or the number of peers if that is less.
-  public var replicaCount: Int
+  /// How many replicas a new group gets.
+  ///
+  /// Unless you set it, that is 3, or as many as the cluster has peers or servers if that is less.
+  public var replicaCount: Int {
+    didSet { self.hasChosenReplicaCount = true }
+  }
+  private(set) var hasChosenReplicaCount = false
   /// The memory for the waiting writes and recent entries of all groups; default 256 MiB, at least four
   /// times `writeBytesMax`.
   ///
@@ -52,16 +58,12 @@ public struct RaftHostOptions: Sendable {
     self.configuration.commitNoticeDelay = interval
     (self.configuration.entriesKept, self.configuration.tailBytesMax) = (16, 1 << 20)
     (self.configuration.inflightBytesMax, self.configuration.flightRecords) = (4 << 20, 1 << 15)
+    let defaults = self.configuration
     try configure(&self)
-    for path in [\Self.configuration, \.server.configuration] {
-      var chosen = self[keyPath: path]
-      if chosen.heartbeatInterval == interval {
-        chosen.heartbeatInterval = min(interval, chosen.electionTimeoutMin / 4)
-      }
-      chosen.heartbeatMinInterval = min(chosen.heartbeatMinInterval, chosen.heartbeatInterval)
-      chosen.commitNoticeDelay = min(chosen.commitNoticeDelay, chosen.heartbeatInterval)
-      self[keyPath: path] = chosen
-    }
+    self.server.configuration.adoptTimeouts(of: self.configuration, replacing: defaults)
+    self.configuration.adoptTimeouts(of: self.server.configuration, replacing: defaults)
+    self.configuration.fitHeartbeats(default: interval)
+    self.server.configuration.fitHeartbeats(default: interval)
     try self.configuration.validate()
     if let validationError { throw ClusterError(.invalid, validationError) }
     guard try !self.server.peerAddresses().isEmpty else {
@@ -85,6 +87,38 @@ public struct RaftHostOptions: Sendable {
     } else {
       nil
     }
+  }
+}
+
+extension Configuration {
+  /// Takes the timeouts that the application has chosen for another configuration, but not for this one.
+  fileprivate mutating func adoptTimeouts(
+    of other: Configuration, replacing defaults: Configuration
+  ) {
+    let elections = [\Self.electionTimeoutMin, \.electionTimeoutMax]
+    // The other timeouts must fit those of elections.
+    let isOwn = elections.contains { self[keyPath: $0] != defaults[keyPath: $0] }
+    guard !isOwn || elections.allSatisfy({ self[keyPath: $0] == other[keyPath: $0] }) else {
+      return
+    }
+    var adopted = self
+    for path in elections + [\.heartbeatInterval, \.readTimeout, \.appendTimeout]
+    where self[keyPath: path] == defaults[keyPath: path] {
+      adopted[keyPath: path] = other[keyPath: path]
+    }
+    // Further settings, such as a lease, may need the former timeouts.
+    var trial = adopted
+    trial.fitHeartbeats(default: defaults.heartbeatInterval)
+    if (try? trial.validate()) != nil { self = adopted }
+  }
+
+  /// Shortens the default interval for short elections, and what must not exceed the interval.
+  fileprivate mutating func fitHeartbeats(default interval: Duration) {
+    if self.heartbeatInterval == interval {
+      self.heartbeatInterval = min(interval, self.electionTimeoutMin / 4)
+    }
+    self.heartbeatMinInterval = min(self.heartbeatMinInterval, self.heartbeatInterval)
+    self.commitNoticeDelay = min(self.commitNoticeDelay, self.heartbeatInterval)
   }
 }
 

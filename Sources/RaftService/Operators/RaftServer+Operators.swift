@@ -109,6 +109,7 @@ protocol OperatedHost: BackedUpHost {
   func describeGroups(of survey: Survey, in response: inout Survey.Response)
 
   func removeServer(_ id: NodeID, within limit: Duration) async throws(ClusterError)
+  func obstacle(toRemoving id: NodeID) async -> String?
 
   func perform(_ request: GroupRecovery.Request) async throws(ClusterError) -> GroupRecovery
 }

@@ -81,7 +81,7 @@ extension RaftHost {
         try await self.wait(until: deadline, "it has not settled") { $0.unsettled[name] == nil }
         try await self.writeToRegistry(.move(name, to: Array(servers)), until: deadline)
       } else {
-        try await self.group(name).read(within: deadline - self.clock.now()) { _ in }
+        try await self.replica(of: name).read(within: deadline - self.clock.now()) { _ in }
       }
     } catch {
       throw ClusterError(

@@ -91,6 +91,8 @@ extension Coverage {
     Row("disks replaced when ready", \.replacementsWhenReady, ofCoordination: nil, ofCluster: 10),
     Row("outsiders started", \.outsiders, ofCoordination: nil, ofCluster: 20),
     Row("rolled-back servers refilled", \.refills, ofCoordination: nil, ofCluster: 10),
+    Row("dead voters removed", \.deadVotersRemoved, ofCoordination: nil, ofCluster: 2),
+    Row("long partitions", \.longPartitions, ofCoordination: nil, ofCluster: 2),
     Row("effects computed", \.effectsComputed, ofEffects: 5000),
     Row("effects behind others in flight", \.effectsOverlapped, ofEffects: 1000),
     Row("pending effects discarded", \.effectsDiscarded, ofEffects: 200),

@@ -100,6 +100,10 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var outsiders = 0
   /// Servers that were refilled by the leader that noticed their rollback.
   public internal(set) var refills = 0
+  /// Voters that a leader removed as dead.
+  public internal(set) var deadVotersRemoved = 0
+  /// Partitions that lasted longer than a dead voter is kept.
+  public internal(set) var longPartitions = 0
   /// Runs whose calls were too many for the linearizability checker to decide.
   public internal(set) var undecidedHistories = 0
   /// Effects that a leader computed.

@@ -15,6 +15,8 @@ final class ClusterRecord {
   private var admitted: Set<Incarnation> = []
   /// The disks that left the membership, and whether they were admitted by then.
   private var removed: [Incarnation: Bool] = [:]
+  /// The members that were removed as dead, and have not returned.
+  private(set) var takenForDead: [NodeID: Member] = [:]
   /// The servers that were removed with their disk intact.
   private(set) var removedIDs: [NodeID] = []
   /// The disks that have had a vote in a committed membership.
@@ -56,8 +58,23 @@ final class ClusterRecord {
     self.voters.formUnion(new.filter { voters.contains($0.id) }.compactMap(\.incarnation))
     for member in old where !new.contains(where: { $0.incarnation == member.incarnation }) {
       guard let disk = member.incarnation else { continue }
+      // It joins again by itself.
+      guard logged.membership?.deadVoters.contains(where: { $0.id == member.id }) != true else {
+        self.takenForDead[member.id] = member
+        continue
+      }
       self.removed[disk] = self.admitted.contains(disk)
       if self.isIntact(member) { self.removedIDs.append(member.id) }
+    }
+    for (id, member) in self.takenForDead.sorted(by: { $0.key < $1.key })
+    where logged.membership?.deadVoters.contains(where: { $0.id == id }) != true {
+      self.takenForDead[id] = nil
+      // An operator has made the removal final.
+      guard logged.membership?.isMember(id) == false, let disk = member.incarnation else {
+        continue
+      }
+      self.removed[disk] = self.admitted.contains(disk)
+      if self.isIntact(member) { self.removedIDs.append(id) }
     }
     for member in new
     where member.incarnation.flatMap({ self.removed.removeValue(forKey: $0) }) == true {

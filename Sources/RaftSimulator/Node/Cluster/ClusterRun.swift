@@ -11,6 +11,7 @@ final class ClusterRun: @unchecked Sendable {
   private let clients: ForwardingClients
   private let rollbacks: Rollbacks
   private let probes: ReadinessProbes
+  private let outages: Outages
   /// Whether disks are lost even if no majority is left.
   private let isReckless: Bool
   /// Whether most faults give way to rollbacks and replacements, which need a healthy cluster.
@@ -39,6 +40,7 @@ final class ClusterRun: @unchecked Sendable {
     self.clients = ForwardingClients(simulation)
     self.rollbacks = Rollbacks(simulation.cluster, self.record)
     self.probes = ReadinessProbes(simulation.cluster, self.record)
+    self.outages = Outages(simulation, self.record)
     let isOfFormation = simulation.world.scenario.kind == .cluster
     self.isReckless = isOfFormation && simulation.world.happens(300)
     self.hasOperator = isOfFormation && !self.isReckless && simulation.world.happens(500)
@@ -48,7 +50,10 @@ final class ClusterRun: @unchecked Sendable {
     let faults = NodeFaults(self.simulation) { self.inject($0, at: $1) }
     self.cluster.onChange = { server, new in
       self.record.note(new, of: server)
-      if new.state == .leader { self.checkRemovals(by: new) }
+      if new.state == .leader {
+        self.checkRemovals(by: new)
+        self.outages.checkRemovals(by: new)
+      }
       if new.cluster != nil, self.record.committed.membership == nil,
         self.bound.insert(server.disk.incarnation).inserted
       {
@@ -68,6 +73,7 @@ final class ClusterRun: @unchecked Sendable {
     self.simulation.enter("healing")
     await faults.heal()
     guard await self.recover() else { return }
+    if !self.hasStopped { await self.outages.run() }
     self.simulation.enter("shutdown")
     await self.simulation.shutDown()
   }
@@ -103,6 +109,9 @@ final class ClusterRun: @unchecked Sendable {
       }
       guard self.isReckless, self.record.committed.membership != nil else { break }
       for other in self.cluster.servers where self.world.happens(400) { self.wipe(other) }
+    case .pause where self.world.deadVoterPolicy != nil:
+      self.cluster.crash(server)
+      self.start(server, within: 5_000_000_000)
     case .membership:
       // A cluster of one would make most other faults pointless.
       guard self.record.committed.membership?.voters.count ?? 0 > 2 else { break }

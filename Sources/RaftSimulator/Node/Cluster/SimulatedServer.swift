@@ -17,16 +17,20 @@ final class SimulatedServer: Sendable {
     let member = world.profile.member(node.id)
     let identity = ServerIdentity(address: member.address, peers: world.profile.peers)
     let formation = Formation(node, as: member, identity, caller: transport, logger: logger)
-    self.init(node, formation, seed: world.next())
+    self.init(node, formation, seed: world.next(), deadVoters: world.deadVoterPolicy)
   }
 
-  init(_ node: RaftNode<SimulatedMachine>, _ formation: Formation<SimulatedMachine>, seed: UInt64) {
+  init(
+    _ node: RaftNode<SimulatedMachine>, _ formation: Formation<SimulatedMachine>, seed: UInt64,
+    deadVoters: DeadVoterPolicy? = nil
+  ) {
     let forwarding = Forwarding(node, caller: formation.memberCaller, seed: seed)
     (self.replica, self.formation) = (ReplicaService(forwarding, formation: formation), formation)
     self.task = Task {
       await withDiscardingTaskGroup { group in
         group.addTask { await forwarding.run() }
         group.addTask { await formation.run() }
+        if let deadVoters { group.addTask { await formation.removeDeadVoters(by: deadVoters) } }
       }
     }
   }

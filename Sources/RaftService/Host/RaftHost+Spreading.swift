@@ -1,0 +1,188 @@
+public import Raft
+public import RaftCluster
+import RaftCollections
+import RaftConcurrency
+
+// Which servers take replicas, and how the replicas are spread over them.
+extension RaftHost {
+  /// Spreads the replicas over the servers, for example after one has joined; call it at any server.
+  ///
+  /// A group with fewer than ``RaftHostOptions/replicaCount`` replicas gets more, and one with a majority
+  /// in one zone loses that. Then replicas move from servers with many to servers with few. Groups with a
+  /// replica on a server that is down are left as they are.
+  ///
+  /// After a timeout or a cancellation, only the moves that have begun are completed.
+  ///
+  /// - Parameters:
+  ///   - movesAtOnce: How many groups may be moving when another begins; other moves count too.
+  ///   - movesPerSecond: How many moves begin in a second at most.
+  ///   - limit: How long to work.
+  ///   - isMovable: Whether the group with this name may change; exclude those that you placed yourself.
+  /// - Returns: The number of moves.
+  @discardableResult
+  public func rebalance(
+    movesAtOnce: Int = 4, movesPerSecond: Double = 10, within limit: Duration = .seconds(3600),
+    where isMovable: @Sendable (String) -> Bool = { _ in true }
+  ) async throws(ClusterError) -> Int {
+    guard movesAtOnce >= 1, movesPerSecond >= 1e-6 else {
+      throw ClusterError(.invalid, "movesAtOnce and movesPerSecond must be positive")
+    }
+    let deadline = self.clock.now() + limit
+    var (count, next) = (0, self.clock.now())
+    func waitUntilMoving(fewerThan most: Int) async throws(ClusterError) {
+      while try await self.registry.read(.local, self.movingCount) >= most {
+        try await self.pause(
+          until: deadline, "groups are still moving", .outcomeUnknown, for: .milliseconds(20))
+      }
+    }
+    while true {
+      let names = try await self.registeredState(until: deadline).groups.map(\.key).filter(
+        isMovable)
+      let before = count
+      for name in names where try await self.betterServers(for: name) != nil {
+        try await waitUntilMoving(fewerThan: movesAtOnce)
+        repeat {
+          let rest = max(.zero, min(next - self.clock.now(), .milliseconds(100)))
+          try await self.pause(
+            until: deadline, "groups are left to move", .outcomeUnknown, for: rest)
+        } while self.clock.now() < next
+        guard let servers = try await self.betterServers(for: name) else { continue }
+        next = self.clock.now() + .seconds(1 / movesPerSecond)
+        do throws(ClusterError) {
+          try await self.writeToRegistry(.move(name, to: servers), until: deadline)
+          count += 1
+        } catch {
+          // The group was removed meanwhile, or a server was drained.
+          guard error.kind == .notFound || error.kind == .invalid else { throw error }
+        }
+      }
+      let wasMoving = try await self.registry.read(.local, self.movingCount) > 0
+      try await waitUntilMoving(fewerThan: 1)
+      guard count > before || wasMoving else { return count }
+    }
+  }
+
+  /// How many groups are moving, without those that wait for a server or have no majority.
+  @Sendable private func movingCount(in registry: GroupRegistry) -> Int {
+    let present = self.nodes.present
+    return registry.unsettled.count { name, _ in
+      registry.groups[name].map { $0.lost.isEmpty && $0.servers.allSatisfy(present.contains) }
+        == true
+    }
+  }
+
+  private func betterServers(for name: String) async throws(ClusterError) -> [NodeID]? {
+    let absent = self.absent
+    return try await self.registry.read(.local) { registry in
+      guard let servers = (try? registry.group(name))?.servers, registry.unsettled[name] == nil,
+        !servers.contains(where: absent.contains)
+      else { return nil }
+      let safer = registry.saferServers(
+        than: servers, count: self.replicaCount(in: registry), avoiding: absent)
+      let better = safer ?? registry.evenerServers(than: servers, avoiding: absent)
+      return better?.contains(where: absent.contains) == true ? nil : better
+    }
+  }
+
+  /// How many replicas a new group gets.
+  func replicaCount(in registry: GroupRegistry) -> Int {
+    guard !self.options.hasChosenReplicaCount else { return self.options.replicaCount }
+    let membership = self.registry.node.metrics.effectiveMembership.membership
+    let ids = membership?.members.map(\.id) ?? []
+    let learners = ids.filter { membership?.isPermanentLearner($0) == true }
+    // A server may not have registered yet, or be no member for a moment while it is rebuilt.
+    let joined = ids.filter { !learners.contains($0) && !registry.isDraining($0) }
+    let peers = ((try? self.options.server.peerAddresses()) ?? []).count - learners.count
+    return min(3, max(1, peers, Set(joined + registry.candidates).count))
+  }
+
+  /// The current registry, as soon as it knows the servers that have just joined.
+  ///
+  /// Otherwise the first groups of a cluster would be placed in the zones that started first.
+  func registeredState(until deadline: Instant) async throws(ClusterError) -> GroupRegistry {
+    let end = min(deadline, self.clock.now() + self.options.configuration.electionTimeoutMax)
+    var registry = try await self.registry.read(within: deadline - self.clock.now()) { $0 }
+    while self.clock.now() < end, self.servers.contains(where: { registry.store(of: $0.id) == nil })
+    {
+      try await self.pause(until: .distantFuture, "", for: .milliseconds(20))
+      registry = try await self.registry.read(.local) { $0 }
+    }
+    return registry
+  }
+
+  // MARK: Learners and dead servers
+
+  /// Gives a permanent learner a vote, and lets it take replicas; ``rebalance(movesAtOnce:movesPerSecond:within:where:)`` gives it existing ones.
+  public func promoteServer(_ id: NodeID, within limit: Duration = .seconds(60))
+    async throws(ClusterError)
+  {
+    let deadline = self.clock.now() + limit
+    try await self.registry.promoteMember(id, within: limit)
+    try await self.wait(until: deadline, "server \(id) takes no replicas yet") {
+      !$0.profile(of: id).isExcluded
+    }
+  }
+
+  /// Makes a server a permanent learner of the registry, and moves its replicas to the others.
+  ///
+  /// The moves continue after a timeout.
+  ///
+  /// - Throws: `ClusterError`, of the kind `invalid` if too few other servers exist.
+  public func demoteServer(_ id: NodeID, within limit: Duration = .seconds(3600))
+    async throws(ClusterError)
+  {
+    let deadline = self.clock.now() + limit
+    try await self.registry.read(within: limit) { $0 }.checkSuccessors(of: id)
+    try await self.registry.demoteMember(id, within: min(deadline - self.clock.now(), .seconds(10)))
+    try await self.wait(until: deadline, "server \(id) still has replicas") {
+      $0.profile(of: id).isExcluded && !$0.needs(id)
+    }
+  }
+
+  /// Why a server that does not respond must stay a member; `nil` if all groups work without it.
+  func obstacle(toRemoving id: NodeID) async -> String? {
+    guard let registry = try? await self.registry.read({ $0 }) else {
+      return "the registry is not read"
+    }
+    let present = self.nodes.present
+    let needing = registry.groups.first { _, group in
+      let working = group.servers.count {
+        $0 != id && present.contains($0) && !group.lost.contains($0)
+      }
+      return (group.servers + group.leaving.map(\.server)).contains(id)
+        && group.harmlessCount == nil && working * 2 <= group.servers.count
+    }
+    return needing.map { "the group '\($0.key)' has no majority without it" }
+  }
+
+  /// Tells the registry what the membership says about a server, if it does not know that yet.
+  ///
+  /// - Returns: `false` if the registry would still give it replicas that it must not get.
+  @discardableResult
+  func updateProfile(of id: NodeID, in registry: GroupRegistry) async -> Bool {
+    guard let membership = self.registry.node.metrics.committedMembership.membership else {
+      return false
+    }
+    let known = registry.profile(of: id)
+    var wanted = known
+    if let member = membership.member(id) {
+      wanted = .init(zone: member.zone, isExcluded: membership.isPermanentLearner(id))
+    } else if membership.deadVoters.contains(where: { $0.id == id }) {
+      wanted.isExcluded = true
+    }
+    guard wanted != known || wanted.isExcluded && registry.hasSuccessor(of: id) else { return true }
+    let command = GroupRegistry.Command.describe(id, wanted, avoiding: self.absent)
+    return (try? await self.registry.write(command, within: .seconds(2))) != nil
+      || !wanted.isExcluded
+  }
+
+  /// As the registry's leader, keeps it in line with the membership, until the task is cancelled.
+  func updateProfiles() async {
+    while !Task.isCancelled {
+      if self.registry.node.isLeader, let registry = try? await self.registry.node.read({ $0 }) {
+        for id in registry.registered { await self.updateProfile(of: id, in: registry) }
+      }
+      await self.clock.sleep(for: self.heartbeats.interval * 2)
+    }
+  }
+}

@@ -1,0 +1,125 @@
+public import Raft
+public import RaftCluster
+import RaftCollections
+import RaftConcurrency
+
+// The registry records the version of each group. Its leader raises it, and until then each write
+// asks for it, so that none is applied under an older one.
+extension RaftHost {
+  /// The newest version of the state machine that this server supports.
+  static func machineVersionMax(_ options: RaftHostOptions) -> Int {
+    min(Machine.version, options.configuration.machineVersionMax ?? .max)
+  }
+
+  /// Puts a version of the state machine into force in all groups, also in future ones.
+  ///
+  /// Call it at any server, when all run the new build; there is no rollback to older ones afterwards.
+  /// It returns when every group has the version, and can be repeated. After a timeout, the remaining
+  /// groups are still raised.
+  ///
+  /// - Throws: `ClusterError`, of the kind `unsupported` if a server lacks the version or is down.
+  public func raiseMachineVersion(
+    to version: Int = Machine.version, within limit: Duration = .seconds(300)
+  ) async throws(ClusterError) {
+    guard version > 1 else { return }
+    let deadline = self.clock.now() + limit
+    try await self.registry.read(within: limit) { _ in }
+    // The heartbeats of a server that has just been upgraded may be on their way.
+    let lastLook = min(deadline, self.clock.now() + self.options.configuration.electionTimeoutMax)
+    while case let lacking = self.servers(lacking: version), !lacking.isEmpty {
+      guard self.clock.now() < lastLook else {
+        throw ClusterError(
+          .unsupported, "the servers \(lacking) lack version \(version), or do not respond")
+      }
+      try await self.pause(until: .distantFuture, "", for: .milliseconds(20))
+    }
+    try await self.writeToRegistry(.raise(version, includesExisting: true), until: deadline)
+    let revision = try await self.registry.read(.local) { $0.revision }
+    while let late = self.servers.first(where: {
+      self.heartbeat(of: $0.id)?.raisedRevision ?? 0 < revision
+    }) {
+      try await self.pause(
+        until: deadline, "a replica on server \(late.id) does not have version \(version) yet",
+        .outcomeUnknown, for: .milliseconds(20))
+    }
+  }
+
+  private func heartbeat(of id: NodeID) -> HostHeartbeats.Heartbeat? {
+    id == self.member.id ? self.health.beat : self.heartbeats.heartbeats[id]
+  }
+
+  private func servers(lacking version: Int) -> [NodeID] {
+    self.servers.map(\.id).filter { self.heartbeat(of: $0)?.machineVersion ?? 1 < version }
+  }
+
+  /// Lets new groups begin with the version that a command has put into force in a group here, if all
+  /// servers support it.
+  func raiseNewGroups(in registry: GroupRegistry, until deadline: Instant)
+    async throws(ClusterError)
+  {
+    guard registry.machineVersion ?? 1 < Self.machineVersionMax(self.options) else { return }
+    let all = self.replicas.withLock { $0.running.values.map(\.node) }.map(\.metrics)
+    guard let version = all.map(\.machineVersion).max(), version > registry.machineVersion ?? 1
+    else {
+      return
+    }
+    // A server that is down supports the version if it is a member of a group that has it.
+    let raised = all.filter { $0.machineVersion == version }.compactMap(
+      \.committedMembership.membership)
+    guard self.servers(lacking: version).allSatisfy({ id in raised.contains { $0.isVoter(id) } })
+    else {
+      return
+    }
+    do {
+      try await self.writeToRegistry(.raise(version, includesExisting: false), until: deadline)
+    } catch {
+      // The registry has a member of an older release.
+      guard error.kind == .unsupported else { throw error }
+    }
+  }
+
+  /// Notes the versions of the registry's groups, before their replicas start.
+  func noteVersions(of orders: [ReplicaDirective]) {
+    self.replicas.withLock { table in
+      for order in orders {
+        let group = order.record?.group
+        let isHere = group?.harmlessCount == nil && group?.servers.contains(self.member.id) == true
+        table.unraised[order.number] = isHere ? group?.machineVersion : nil
+        guard let version = group?.machineVersion else { continue }
+        table.all[order.number]?.server?.forwarding.requireVersion(version)
+      }
+    }
+  }
+
+  /// Raises the groups that this server leads, until the task is cancelled.
+  func raiseGroups() async {
+    let busy = Guarded<Set<UInt64>>([])
+    while !Task.isCancelled {
+      let change = self.registryChange.withLock { $0 }
+      let revision = self.health.state.withLock { $0.revision }
+      let (nodes, isDone) = self.replicas.withLock { table in
+        table.unraised = table.unraised.filter {
+          table.all[$0]?.server?.node.metrics.machineVersion ?? 1 < $1
+        }
+        return (
+          table.unraised.map { ($0, $1, table.all[$0]?.server?.node) }, table.unraised.isEmpty
+        )
+      }
+      for case (let number, let version, let node?) in nodes where node.hosting?.isLeader == true {
+        guard busy.withLock({ $0.count < 256 && $0.insert(number).inserted }) else { continue }
+        // It can wait for a change of the membership as long as the node runs.
+        Task {
+          if (try? await node.raiseMachineVersion(to: version)) == nil {
+            await self.clock.sleep(for: .seconds(1))
+          }
+          busy.withLock { _ = $0.remove(number) }
+        }
+      }
+      if isDone {
+        self.health.state.withLock { $0.raisedRevision = revision }
+        _ = await change.value()
+      }
+      await self.clock.sleep(for: .milliseconds(100))
+    }
+  }
+}
