@@ -24,7 +24,7 @@ extension HostGroup {
     }
   }
 
-  func start(_ id: Int, moving moved: Member? = nil) async throws {
+  func start(_ id: Int, moving moved: Member? = nil, prepare: (Host) -> Void = { _ in }) async throws {
     var addresses = self.addresses
     if let moved { addresses[Int(moved.id.rawValue) - 1] = moved.address }
     let host = try await Host(
@@ -44,6 +44,7 @@ extension HostGroup {
       }
       self.configureHost(&$0)
     }
+    prepare(host)
     self.launch(host, as: id)
   }
 
@@ -110,4 +111,20 @@ func withSingleHost(
   let host = try await RaftHost(
     at: address, in: directory.path, peers: [address], machine: machine, configure: configure)
   try await host.run { try await body(host) }
+}
+
+extension RaftHostOptions {
+  /// Gives the hosts the zones with these letters, in the order of their addresses; the first are the peers.
+  mutating func place(in zones: String, peers count: Int) {
+    let index = self.server.peers.firstIndex(of: self.server.address) ?? 0
+    self.server.zone = zones.map(String.init)[index]
+    self.server.peers = Array(self.server.peers.prefix(count))
+  }
+}
+
+extension Configuration {
+  /// Lets tests of automatic changes, which wait for multiples of the election timeout, end soon.
+  mutating func shortenElections() {
+    (self.electionTimeoutMin, self.electionTimeoutMax) = (.milliseconds(400), .milliseconds(700))
+  }
 }

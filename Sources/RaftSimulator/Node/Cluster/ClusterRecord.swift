@@ -1,4 +1,5 @@
 import Raft
+import RaftCluster
 
 /// Follows the clusters and memberships of a run, and checks the rules of formation.
 final class ClusterRecord {

@@ -1,0 +1,139 @@
+import RaftServing
+import Testing
+
+@testable import Raft
+@testable import RaftCluster
+
+@Suite("The rules of dead voters, preferred leaders and zones")
+struct AutopilotRuleTests {
+  /// Members from 1 in the zones with these letters; `-` is no zone, and a capital letter a learner.
+  private static func membership(_ zones: String) throws -> Membership {
+    let members = zones.enumerated().map { index, zone in
+      var member = Member(id: NodeID(UInt64(index + 1)), address: "n\(index + 1)")
+      member.metadata[Member.zoneKey] = zone == "-" ? nil : zone.lowercased()
+      member.staysLearner = zone.isUppercase
+      return member
+    }
+    return try Membership(
+      configurations: [members.filter { !$0.staysLearner }.map(\.id)], members: members)
+  }
+
+  /// What happens to node 1, if it and these others do not work.
+  private static func decision(_ zones: String, silent: [NodeID] = [], minimum: Int = 3) throws -> String {
+    let membership = try Self.membership(zones)
+    let policy = DeadVoterPolicy(after: .seconds(1), minimumVoters: minimum, promotesLearners: true)
+    let working = membership.members.map(\.id).filter { $0 != 1 && !silent.contains($0) }
+    return switch policy.decide(on: 1, in: membership, working: working) {
+    case .remove: "remove"
+    case .replace(let id): "replace by \(id)"
+    case .keep(let reason): reason
+    }
+  }
+
+  // hashicorp/consul#4017, hashicorp/consul#8118
+  @Test("A voter is kept at the minimum, in what may be a partition, and for the sake of zones")
+  func decisions() throws {
+    #expect(try Self.decision("----") == "remove")
+    #expect(try Self.decision("-------", silent: [2]) == "remove")
+    #expect(try Self.decision("---").contains("at least 3"))
+    #expect(try Self.decision("-----", minimum: 5).contains("at least 5"))
+    #expect(try Self.decision("-----", silent: [2]).contains("partition"))
+    #expect(try Self.decision("abbc").contains("one zone"))
+    #expect(try Self.decision("aabc") == "remove")
+    #expect(try Self.decision("aaaa") == "remove")
+    #expect(try Self.decision("abcDA") == "replace by 5")
+    #expect(try Self.decision("abcDA", silent: [5]) == "replace by 4")
+    #expect(try Self.decision("abcB").contains("at least 3"))
+  }
+
+  @Test("Silence counts only while one leader runs with a majority")
+  func silence() throws {
+    var metrics = Metrics(unstarted: 1)
+    (metrics.state, metrics.hasQuorumContact) = (.leader, true)
+    metrics.vote = Vote(leader: LeaderID(term: 1, node: 1), isCommitted: true)
+    metrics.effectiveMembership = LoggedMembership(
+      logID: LogID(leader: metrics.vote.leader, index: 0), membership: try Self.membership("--A"))
+    metrics.replication = [2, 3].map {
+      .init(id: $0, matched: nil, acknowledgedAt: nil, trouble: nil, phase: .probing, replacedBy: nil)
+    }
+    var (timer, now) = (SilenceTimer(), Instant(nanoseconds: 0))
+    func silent(after seconds: Int, times: Int = 1) -> [NodeID] {
+      for _ in 1...times {
+        now = now + .seconds(seconds)
+        timer.note(metrics, at: now, step: .seconds(2))
+      }
+      return timer.voters(silentFor: .seconds(10))
+    }
+    #expect(silent(after: 1, times: 3) == [])
+    #expect(silent(after: 3600) == [])
+    // hashicorp/raft-autopilot#17: a learner is never dead.
+    #expect(silent(after: 1, times: 10) == [2])
+    metrics.hasQuorumContact = false
+    #expect(silent(after: 1, times: 20) == [])
+    metrics.hasQuorumContact = true
+    #expect(silent(after: 1, times: 9) == [])
+    metrics.vote = Vote(leader: LeaderID(term: 2, node: 1), isCommitted: true)
+    #expect(silent(after: 1, times: 9) == [])
+  }
+
+  @Test("A preferred server that keeps failing waits longer each time, and is forgiven later")
+  func flapping() {
+    var (preference, now) = (LeaderPreference(electionTimeout: .seconds(2)), Instant(nanoseconds: 0))
+    func waitAndFail() -> Int {
+      var seconds = 0
+      while preference.due(among: [1], at: now).isEmpty {
+        (now, seconds) = (now + .seconds(1), seconds + 1)
+      }
+      #expect(preference.due(among: [], at: now).isEmpty)
+      return seconds
+    }
+    #expect((1...9).map { _ in waitAndFail() } == [10, 10, 20, 40, 80, 160, 320, 640, 640])
+    now = now + .seconds(3600)
+    #expect(waitAndFail() == 10)
+  }
+
+  // yugabyte/yugabyte-db#6142, cockroachdb/cockroach#17971, elastic/elasticsearch#13667
+  @Test("New, drained and rebalanced groups give no zone a majority, and moves end", arguments: 0..<40)
+  func zones(seed: UInt64) throws {
+    var random = SeededGenerator(seed: seed)
+    var registry = GroupRegistry()
+    let context = ApplyContext(
+      logID: LogID(leader: LeaderID(term: 1, node: 1), index: 0), timestamp: .epoch)
+    func apply(_ command: GroupRegistry.Command) {
+      if case .rejected(let error) = registry.apply(command, in: context) { Issue.record(error) }
+    }
+    func add(_ zone: Character) {
+      let id = NodeID(UInt64(registry.registered.count + 1))
+      apply(.describe(id, .init(zone: "\(zone)"), avoiding: []))
+      apply(.register(id, store: id.rawValue))
+    }
+    func crowded() -> [String] {
+      registry.groups.filter { $1.servers.map { registry.profile(of: $0).zone }.hasZoneMajority }.map(\.key)
+    }
+    let count = seed.isMultiple(of: 2) ? 3 : 5
+    // The first groups are created in one zone, with too few replicas.
+    "aa".forEach(add)
+    for number in 0..<30 { apply(.create("\(number)", on: [], count: 2, avoiding: [], isRestored: false)) }
+    "bbcc".forEach(add)
+    for _ in 0..<Int.random(in: 1...4, using: &random) { add("abcd".randomElement(using: &random) ?? "a") }
+    for number in 30..<60 {
+      let absent = registry.registered.filter { _ in Int.random(in: 0..<5, using: &random) == 0 }
+      apply(.create("\(number)", on: [], count: count, avoiding: absent, isRestored: false))
+    }
+    #expect(crowded().count == 30)
+    var moves = 0
+    while let (name, servers) = registry.groups.lazy.compactMap({ [registry] name, group in
+      (registry.saferServers(than: group.servers, count: count)
+        ?? registry.evenerServers(than: group.servers, avoiding: [])).map { (name, $0) }
+    }).first {
+      apply(.move(name, to: servers))
+      moves += 1
+      try #require(moves < 60 * count)
+    }
+    #expect(crowded() == [] && registry.groups.allSatisfy { $1.servers.count == count })
+    let loads = registry.registered.map { id in registry.groups.count { $1.servers.contains(id) } }
+    #expect(loads.min() ?? 0 > 0 && abs(loads[0] - loads[1]) <= 1)
+    apply(.drain(1, isDraining: true, avoiding: []))
+    #expect(crowded() == [])
+  }
+}
