@@ -253,6 +253,8 @@ chaos:
 	$(SWIFT) build -c release --product raftctl
 	.build/release/raft-chaos orchestrate
 	.build/release/raft-chaos orchestrate --groups 50
+	.build/release/raft-chaos orchestrate --autopilot
+	.build/release/raft-chaos orchestrate --autopilot --groups 50
 
 upgrade: build released
 	@.ci/together $(UPGRADES)

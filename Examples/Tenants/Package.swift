@@ -6,9 +6,13 @@ import PackageDescription
 let package = Package(
   name: "Tenants",
   platforms: [.macOS(.v15)],
-  dependencies: [.package(name: "swift-raft", path: "../..")],
+  dependencies: [.package(name: "swift-raft", path: "../..", traits: ["SQLite"])],
   targets: [
     .executableTarget(
-      name: "tenants", dependencies: [.product(name: "RaftService", package: "swift-raft")])
+      name: "tenants",
+      dependencies: [
+        .product(name: "RaftHTTP", package: "swift-raft"),
+        .product(name: "RaftSQLite", package: "swift-raft"),
+      ])
   ]
 )

@@ -156,19 +156,18 @@ package struct Administration<Machine: StateMachine>: Sendable {
   package func release(
     _ id: NodeID, keepingAsLearner: Bool, from judged: LoggedMembership, within limit: Duration
   ) async throws(MembershipChangeError) -> MembershipReceipt {
-    // A voter that was removed as dead would otherwise join again when it returns.
-    if !keepingAsLearner, let membership = judged.membership, case let dead = membership.deadVoters,
-      dead.contains(where: { $0.id == id })
-    {
-      return try await self.node.changeMembership(
-        .updateMembers(membership.members.recording(dead.filter { $0.id != id })), if: judged.logID)
-    }
-    guard keepingAsLearner || judged.membership?.isMember(id) == true else {
+    let known = judged.membership?.members.filter { $0.id != id } ?? []
+    // A voter that was once removed as dead would otherwise join again.
+    let others = known.recording(judged.membership?.deadVoters.filter { $0.id != id } ?? [])
+    guard keepingAsLearner || judged.membership?.isMember(id) == true || others != known else {
       return try await self.node.removeMember(id, within: limit)
     }
     self.node.cancelAddition(of: id)
+    let removal = MembershipChange.batch([
+      .updateMembers(others), .removeVoters([id]), .removeMembers([id]),
+    ])
     return try await self.node.changeMembership(
-      keepingAsLearner ? .removeVoters([id]) : .batch([.removeVoters([id]), .removeMembers([id])]),
+      keepingAsLearner ? .removeVoters([id]) : removal,
       removedVoters: keepingAsLearner ? .becomeLearners : .leave, if: judged.logID)
   }
 

@@ -126,12 +126,17 @@ extension Formation {
     self.logger.log(.notice, "joined again", ["reason": "this server was removed as dead"])
   }
 
-  /// Returns if this server has learned of its own removal as a dead voter.
+  /// Finds out whether this server, which knows that it was removed, was taken for dead.
   func returnIfTakenForDead(by membership: Membership?) async {
-    guard let membership, membership.deadVoters.contains(where: { $0.matches(self.member) }),
-      let own = await self.discoveryMessage(), own.isHeld != true
+    // A leader's rejection can tell a server of its removal, without the entry that has the reason.
+    guard let membership, let own = await self.discoveryMessage(), own.isHeld != true,
+      membership.isMember(own.member.id)
+        || membership.deadVoters.contains(where: { $0.matches(own.member) })
     else { return }
-    let responses = await self.probePeers(membership.members.map(\.address), own)
+    // The message of an empty server makes no claim on the others.
+    let responses = await self.probePeers(
+      membership.members.map(\.address), DiscoveryMessage(member: own.member, peers: []))
     await self.returnIfTakenForDead(own, responses.compactMap { try? $0.result.get() })
+    await self.node.clock.sleep(for: Self.pause * 4)
   }
 }

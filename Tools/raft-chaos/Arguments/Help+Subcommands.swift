@@ -117,6 +117,10 @@ extension Help {
         "election-timeout", "MS",
         "The servers' shortest election timeout. Raise it on a machine that is too busy to elect a "
           + "leader within it. Default: 500."),
+      Option(
+        "autopilot", nil,
+        "Servers have zones, prefer one, replace dead voters and take backups. Every fifth round "
+          + "ends with the failure of a zone, and then of its voter and its learner alone."),
       Option("seed", "N", "The seed for the operations and their targets. Default: 1."),
       Option("server", "PATH", "The server program. Default: the raft-kv beside this program."),
       Option("folder", "DIR", "Where to put each cluster's directory. Default: a temporary one."),

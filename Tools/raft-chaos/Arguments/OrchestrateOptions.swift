@@ -24,9 +24,14 @@ struct OrchestrateOptions: Equatable, Sendable {
   var timeout = Duration.seconds(120)
   /// The servers' shortest election timeout, in milliseconds.
   var electionTimeout = 500
+  /// Whether the servers have zones, prefer one, replace dead voters and take backups.
+  var hasAutopilot = false
   /// A planted bug: all disks are replaced at the same time.
   var isAllAtOnce = false
   var shared = ChaosOptions()
+
+  /// After how long a voter counts as dead.
+  var deadVoterTimeout: Duration { .milliseconds(self.electionTimeout * 10) }
 
   init() {}
 
@@ -43,6 +48,7 @@ struct OrchestrateOptions: Equatable, Sendable {
       try arguments.number("timeout", in: 1...3600).map { .seconds($0) } ?? self.timeout
     self.electionTimeout =
       try arguments.number("election-timeout", in: 200...60_000) ?? self.electionTimeout
+    self.hasAutopilot = arguments.has("autopilot")
     self.isAllAtOnce = arguments.has("all-at-once")
     guard let words = arguments.value("only")?.split(separator: ",") else { return }
     let kinds = try words.map { word throws(UsageError) -> OperationKind in

@@ -86,7 +86,10 @@ final class ChaosEnvironment: Sendable {
   }
 
   /// Creates a server with an empty volume; like those of the deployment files, it is given no ID.
-  func server(_ label: String, at raft: SocketAddress, peers: [SocketAddress], clusterName: String?)
+  func server(
+    _ label: String, at raft: SocketAddress, peers: [SocketAddress], clusterName: String?,
+    arguments: [String]
+  )
     throws(Failure) -> ServerProcess<String>
   {
     let location = ServerLocation(
@@ -104,9 +107,23 @@ final class ChaosEnvironment: Sendable {
       words += ["--election-timeout-max", "\(self.options.electionTimeout * 9 / 5)"]
       words += Self.serverArguments
     }
-    let server = ServerProcess(label, at: location) { [words] _ in words }
+    let server = ServerProcess(label, at: location) { [words] _ in words + arguments }
     self.processes.add(server)
     return server
+  }
+
+  /// The directory of a deployment's scheduled backups.
+  func backups(of deployment: String) -> String { "\(self.directory)/\(deployment)-backups" }
+
+  /// The options with which the server of an ordinal looks after its cluster, if it shall.
+  func autopilotArguments(of deployment: String, _ ordinal: Int, isLearner: Bool) -> [String] {
+    guard self.options.hasAutopilot else { return [] }
+    mkdir(self.backups(of: deployment), 0o700)
+    let timeout = Int(self.options.deadVoterTimeout / .milliseconds(1))
+    return ["--zone", ["a", "b", "c"][ordinal % 3], "--preferred-zone", "a"]
+      + ["--dead-voter-timeout", "\(timeout)", "--promote-learners"]
+      + (isLearner ? ["--learner"] : [])
+      + ["--backup-dir", self.backups(of: deployment), "--backup-interval", "5"]
   }
 
   /// Runs `raftctl`, and returns its exit status with its output and last complaint.

@@ -62,14 +62,17 @@ extension Deployment {
     return leader ?? self.servers[0]
   }
 
+  /// The leader's part of the output of `raftctl status`.
+  static func leader(inStatus json: String) throws -> JSONNode? {
+    let root = try JSONDocument(Array(json.utf8)).root
+    guard let leader = try root.optional("leader")?.uint64() else { return nil }
+    return try root["nodes"].elements().first { try $0["id"].uint64() == leader }
+  }
+
   /// The address of the leader, if its members are voters without problems at exactly these
   /// addresses.
   static func healthyLeader(inStatus json: String, of addresses: [String]) throws -> String? {
-    let root = try JSONDocument(Array(json.utf8)).root
-    let leader = try root.optional("leader")?.uint64()
-    guard leader != nil,
-      let node = try root["nodes"].elements().first(where: { try $0["id"].uint64() == leader })
-    else { return nil }
+    guard let node = try Self.leader(inStatus: json) else { return nil }
     let members = try node["members"].elements()
     let isHealthy =
       try members.map { try $0["raft_addr"].string() }.sorted() == addresses.sorted()

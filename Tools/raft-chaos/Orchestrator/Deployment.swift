@@ -41,10 +41,12 @@ final class Deployment {
 
   /// Creates the server with the next ordinal and an empty volume.
   @discardableResult
-  func add() throws(Failure) -> Server {
+  func add(asLearner: Bool = false) throws(Failure) -> Server {
     let server = try self.site.server(
       "\(self.label)-\(self.servers.count)", at: self.addresses[self.servers.count],
-      peers: Array(self.addresses[..<3]), clusterName: self.clusterName)
+      peers: Array(self.addresses[..<3]), clusterName: self.clusterName,
+      arguments: self.site.autopilotArguments(
+        of: self.label, self.servers.count, isLearner: asLearner))
     self.servers.append(server)
     return server
   }

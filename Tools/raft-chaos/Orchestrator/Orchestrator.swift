@@ -36,6 +36,7 @@ final class Orchestrator {
     try await self.production.clients.run {
       try await self.perform(round.kind)
       try await self.production.waitUntilReady()
+      if self.site.options.hasAutopilot, round.number % 5 == 1 { try await self.failZone() }
     }
     try await self.production.verify()
   }

@@ -1,42 +1,63 @@
-import RaftService
+import RaftHTTP
+import RaftSQLite
 
-/// The state of one tenant.
-struct Account: SynchronousStateMachine, Codable {
-  var balance: Int64 = 0
-
-  /// Returns the new balance, or `nil` if the amount is not covered.
-  mutating func apply(_ amount: Int64, in context: ApplyContext) -> Int64? {
-    let (sum, overflows) = self.balance.addingReportingOverflow(amount)
-    guard !overflows, sum >= 0 else { return nil }
-    self.balance = sum
-    return sum
-  }
-}
-
-/// Takes its address, and any bookings of the form `TENANT=AMOUNT`.
+/// Keeps the notes of each tenant for 30 days, in a database of its own. Takes its number, 1 to 4.
 @main
 enum Main {
+  static let migrations = [
+    "CREATE TABLE notes (id INTEGER PRIMARY KEY, text TEXT NOT NULL, written INTEGER NOT NULL)",
+    "CREATE INDEX notes_by_time ON notes (written)",
+  ]
+
   static func main() async throws {
-    let peers = ["127.0.0.1:7101", "127.0.0.1:7102", "127.0.0.1:7103"]
-    let address = CommandLine.arguments.dropFirst().first ?? peers[0]
-    let host = try await RaftHost(at: address, in: "data-\(address)", peers: peers) { _ in
-      Account()
+    let number = CommandLine.arguments.dropFirst().first ?? "1"
+    let (api, peers) = ("127.0.0.1:810\(number)", (1...4).map { "127.0.0.1:710\($0)" })
+    let host = try await RaftHost(at: "127.0.0.1:710\(number)", in: "data-\(number)", peers: peers)
+    {
+      SQLMachine(in: $0.directory)
     } configure: {
+      $0.server.metadata["api"] = api
       $0.server.allowsOperators = true
     }
-    // Usually a web server runs here, and does this for each request.
-    let bookings = CommandLine.arguments.dropFirst(2).map { $0.split(separator: "=") }
-    guard !bookings.isEmpty else { return try await host.runUntilTerminated() }
-    try await host.runUntilTerminated {
-      for booking in bookings {
-        guard booking.count == 2, let amount = Int64(booking[1]) else {
-          throw ClusterError(.invalid, "a booking is TENANT=AMOUNT")
+    host.prepareEachReplica { _, tenant in try await tenant.migrate(Self.migrations) }
+    host.runOnEachReplica { name, tenant in
+      try await tenant.runOnOneServer("expiry", lease: .seconds(120)) { lock in
+        let expiry: SQL = "DELETE FROM notes WHERE written < unixepoch() - 30 * 86400"
+        while true {
+          let count = try await lock.write(SQLCommand([expiry])).get()[0].changes
+          print("\(name): \(count) notes have expired")
+          try await Task.sleep(for: .seconds(3600))
         }
-        let tenant = String(booking[0])
-        try await host.createGroup(tenant)
-        let balance = try await host.group(tenant).write(amount)
-        print("\(tenant): \(balance.map { "balance \($0)" } ?? "rejected")")
       }
+    }
+    try await host.runUntilTerminated {
+      try await HTTPServer.bind(to: api) { await Self.respond(to: $0, host) }.serveUntilCancelled()
+    }
+  }
+
+  static func respond(to request: HTTPRequest, _ host: RaftHost<SQLMachine>) async -> HTTPResponse {
+    do {
+      guard let name = request.queryValue("tenant") else {
+        return try await .text(host.groupNames().map { "\($0)\n" }.joined())
+      }
+      switch request.method {
+      case .put: try await host.createGroup(name)
+      case .delete: try await host.removeGroup(name)
+      case .post:
+        try await host.group(name).execute(
+          "INSERT INTO notes (text, written) VALUES (\(request.text), unixepoch())")
+      default:
+        let notes: [String] = try await host.group(name).query("SELECT text FROM notes ORDER BY id")
+        return .text(notes.map { "\($0)\n" }.joined())
+      }
+      return HTTPResponse()
+    } catch let error as ClusterError {
+      guard let api = error.servers.first?.metadata["api"] else {
+        return .text("\(error)\n", HTTPStatus(error.httpStatus))
+      }
+      return HTTPResponse(HTTPStatus(307), headers: ["Location": "http://\(api)\(request.target)"])
+    } catch {
+      return .text("\(error)\n", HTTPStatus(500))
     }
   }
 }
