@@ -11,6 +11,7 @@ final class HostHealth: Sendable {
     var openedAt: Instant?
     /// The revision of the directory that the replicas first followed.
     var firstRevision: UInt64?
+    var firstFollowedAt: Instant?
     /// The revision that they last followed, and the last one whose versions they have all reached.
     var revision: UInt64?
     var raisedRevision: UInt64?

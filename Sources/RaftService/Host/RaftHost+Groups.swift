@@ -32,7 +32,7 @@ extension RaftHost {
     until deadline: Instant
   ) async throws(ClusterError) -> UInt64? {
     try Self.check(name)
-    var registry = try await self.registry.read(.local) { $0 }
+    var registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
     if registry.groups[name] == nil || registry.groups[name]?.harmlessCount != nil {
       registry = try await self.registeredState(until: deadline)
       try await self.raiseNewGroups(in: registry, until: deadline)

@@ -168,6 +168,7 @@ extension RaftHost {
       revision = next
       self.health.state.withLock {
         ($0.firstRevision, $0.revision) = ($0.firstRevision ?? next, next)
+        $0.firstFollowedAt = $0.firstFollowedAt ?? self.clock.now()
         ($0.isDraining, $0.isForgotten) = (isDraining, store == nil)
       }
       self.registryChange.withLock { exchange(&$0, with: Promise()) }.fulfill(())

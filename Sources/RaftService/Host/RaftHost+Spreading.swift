@@ -100,9 +100,14 @@ extension RaftHost {
   ///
   /// Otherwise the first groups of a cluster would be placed in the zones that started first.
   func registeredState(until deadline: Instant) async throws(ClusterError) -> GroupRegistry {
-    let end = min(deadline, self.clock.now() + self.options.configuration.electionTimeoutMax)
-    var registry = try await self.registry.read(within: deadline - self.clock.now()) { $0 }
-    while self.clock.now() < end, self.servers.contains(where: { registry.store(of: $0.id) == nil })
+    let limit = max(deadline - self.clock.now(), .seconds(1))
+    var registry = try await self.registry.read(within: limit) { $0 }
+    let (now, timeout) = (self.clock.now(), self.options.configuration.electionTimeoutMax)
+    // Right after a start, no other server counts as present yet.
+    let isStarting = self.health.state.withLock { $0.firstFollowedAt ?? now } + timeout > now
+    let awaited = isStarting ? self.servers.map(\.id) : self.nodes.present
+    while self.clock.now() < min(deadline, now + timeout),
+      awaited.contains(where: { registry.store(of: $0) == nil })
     {
       try await self.pause(until: .distantFuture, "", for: .milliseconds(20))
       registry = try await self.registry.read(.local) { $0 }
