@@ -217,3 +217,26 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: kv, instance: a}
             exp_annotations: {summary: "a knows groups with a problem: run raftctl groups."}
+  # Only a takes backups of kv, until the third hour, and c has a wrong clock. The job new never has one.
+  - interval: 1m
+    input_series:
+      - {series: "raft_backup_last_success_timestamp_seconds{job='kv',instance='a'}", values: 0x59 3600x59 7200x200}
+      - {series: "raft_backup_last_success_timestamp_seconds{job='kv',instance='b'}", values: 0x320}
+      - {series: "raft_backup_last_success_timestamp_seconds{job='kv',instance='c'}", values: 900000x320}
+      - {series: "raft_backup_interval_seconds{job='kv',instance='a'}", values: 3600x320}
+      - {series: "raft_backup_last_success_timestamp_seconds{job='new',instance='d'}", values: _x270 0x50}
+      - {series: "raft_backup_interval_seconds{job='new',instance='d'}", values: _x270 3600x50}
+    alert_rule_test:
+      - {eval_time: 250m, alertname: RaftBackupOverdue}
+      - eval_time: 260m
+        alertname: RaftBackupOverdue
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv}
+            exp_annotations: {summary: "kv has had no backup for two intervals; see the leader's log."}
+      - eval_time: 290m
+        alertname: RaftBackupOverdue
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv}
+            exp_annotations: {summary: "kv has had no backup for two intervals; see the leader's log."}
+          - exp_labels: {severity: ticket, job: new}
+            exp_annotations: {summary: "new has had no backup for two intervals; see the leader's log."}

@@ -99,6 +99,14 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} has over 80% of the idempotency keys that it may keep."}
+      # Only for clusters with scheduled backups. A time in the future is that of a wrong clock.
+      - alert: RaftBackupOverdue
+        expr: >
+          time() - max by (job) (raft_backup_last_success_timestamp_seconds < time() + 600)
+          > 2 * max by (job) (raft_backup_interval_seconds)
+        for: 15m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.job }} has had no backup for two intervals; see the leader's log."}
       - alert: RaftGroupsTroubled
         expr: raft_groups_troubled > 0
         for: 30m

@@ -12,6 +12,15 @@ extension Decoder {
     [
       Decoder("backups", backups, write: Self.bytes(of:), read: Self.backup),
       Decoder(
+        "host-backups",
+        oneOf: [
+          Decoder("manifest", [hostBackup], write: { $0.manifest }, read: Self.manifest),
+          Decoder(
+            "name", [ScheduledBackup(number: 7, time: 1_800_000_000, node: 2)],
+            write: { Array($0?.name.utf8 ?? "".utf8) },
+            read: { ScheduledBackup(String(decoding: $0, as: UTF8.self)) }),
+        ]),
+      Decoder(
         "envelopes", envelopes, write: Self.bytes(of:),
         read: { bytes in
           var reader = PayloadReader(bytes)
@@ -93,6 +102,24 @@ extension Decoder {
     let header = BackupHeader(
       isLocal: info.isLocal, node: info.node, createdAt: info.createdAt, machine: "")
     return WholeBackup(header: header, meta: meta, content: content)
+  }
+
+  private static var hostBackup: HostBackupInfo {
+    let backup = BackupInfo(
+      cluster: nil, node: 2, createdAt: .epoch, lastLogID: Self.serviceMeta.lastLogID,
+      isLocal: false, machine: "Tape", machineVersion: 1, byteCount: 300, checksum: 4)
+    return HostBackupInfo(
+      cluster: ClusterID(high: 5, low: 6), node: 1, createdAt: .epoch, machineVersion: 2,
+      groups: [
+        .init(name: "a", backup: backup, number: 1), .init(name: "ä/", backup: backup, number: 9),
+      ])
+  }
+
+  private static func manifest(_ bytes: [UInt8]) throws -> HostBackupInfo {
+    var bytes = bytes
+    let end = bytes.count - 4
+    if end >= 0 { bytes.store(CRC32C.checksum(of: bytes, in: 0..<end), at: end) }
+    return try HostBackupInfo(manifest: bytes, at: "it")
   }
 
   // MARK: Writes
@@ -209,6 +236,16 @@ extension Decoder {
       body([GroupRecovery.Response.failed(error)]),
       body([Backup.Request.begin(isLocal: true), .read(transfer: 1, offset: 2), .end(transfer: 1)]),
       body([Backup.Response.begun(transfer: 1), .pending, .piece([1], total: 9), .failed(error)]),
+      body([
+        HostBackupCall.list, .locate("a", isReserving: true),
+        .relay(.upload([1], offset: 2, checksum: 3), group: 4, to: 5),
+      ]),
+      body([
+        HostBackupCall.Response.listed(Self.hostBackup, names: ["a"]), .downloaded([1]), .filled,
+        .located(.init(number: 1, servers: [1, 2], restorer: 1, hasLostMajority: false)),
+      ]),
+      body([MemberBackupCall(cluster: nil, receiver: 1, request: .step(.probe, group: 2))]),
+      body([BackupScheduler.Report(newest: 7, isBusy: true)]),
       body([OperatorCall.Change(node: 1, milliseconds: 2), .init(node: nil, milliseconds: 0)]),
       body([OperatorCall.Outcome.transferred(to: 1), .removed, .notMember, .failed(error)]),
       body([ServerStatus(metrics, at: "a:1", readiness: ProbeResult(failure: nil))]),

@@ -68,8 +68,8 @@ struct OperatorTests {
       #expect(
         try await Self.run("remove", "2", peers[0]).note?.contains("drain it first") == true)
       #expect(
-        try await Self.run("backup", "\(directory)/b", peers[0]).note?.contains("each group")
-          == true)
+        try await Self.run("backup", "\(directory)/b", peers[0], "--local").note?
+          .contains("this is a host") == true)
       await second.shutdown()
       let report = try await Self.repeating(
         "groups", peers[0], "--format", "json", "--limit", "1"
@@ -143,6 +143,39 @@ struct OperatorTests {
       #expect(needed.code == .failed && needed.output.isEmpty)
       _ = try await Self.repeating("can-stop", "3", addresses[1]) { $0.code == .done }
       _ = try await Self.repeating("can-stop", "9", addresses[1]) { $0.code == .noMatch }
+    }
+  }
+
+  @Test("The backup of a host is downloaded, verified, and uploaded to other hosts")
+  func hostBackup() async throws {
+    let directory = try TemporaryDirectory(prefix: "raftctl-tests-")
+    defer { directory.remove() }
+    let path = "\(directory.path)/hosts"
+    try await withHosts(2) { hosts, peers, _ in
+      for (host, name) in zip(hosts, ["a", "../b"]) {
+        try await host.createGroup(name, on: [host.member.id], within: Self.limit)
+        try await host.group(name, within: Self.limit).write(name.count, within: Self.limit)
+      }
+      let taken = try await Self.run("backup", path, peers[0], "--format", "json")
+      #expect(taken.code == .done && taken.output.contains(#"{"name":"../b","file":"2.backup""#))
+      #expect(try await Self.run("backup", "verify", path, "--format", "json") == taken)
+      #expect(try await Self.run("backup", "verify", path).output.hasSuffix(" bytes of 'a'\n"))
+      #expect(try await Self.run("backup", path, peers[0]).note?.contains("not in use") == true)
+      #expect(try await Self.run("backup", "extract", path, "\(path).out").code == .unusable)
+      let again = try await Self.run("backup", "restore", path, peers[0])
+      #expect(again.code == .failed && again.note?.contains("2 groups have failed: '../b'") == true)
+    }
+    try await withHosts(1) { hosts, peers, _ in
+      #expect(try await Self.run("backup", "restore", directory.path, peers[0]).code == .unusable)
+      let report = try await Self.run("backup", "restore", path, peers[0])
+      #expect(report == Report(output: "\(path): all groups are restored\n"))
+      #expect(try await hosts[0].group("../b").read(within: Self.limit) { $0.value } == 4)
+      let again = try await Self.run("backup", "restore", path, peers[0], "--format", "json")
+      #expect(again.output == #"{"restored_earlier":["../b","a"]}"# + "\n")
+    }
+    try await Self.with(servers: 1) { _, addresses, _ in
+      let report = try await Self.run("backup", "restore", path, addresses[0])
+      #expect(report.note?.contains("is no host") == true)
     }
   }
 

@@ -5,6 +5,7 @@ import RaftConcurrency
 import RaftHTTP
 import RaftJSON
 import RaftPlatform
+import RaftService
 import RaftServing
 import TestPace
 import Testing
@@ -25,6 +26,23 @@ struct PeersTests {
     #expect(try id("--raft-addr", "b:2", "--id", "7") == 7)
     #expect(try #require(try id("--raft-addr", "d:2")).rawValue >= 1000)
     #expect(throws: UsageError.self) { try id("--raft-addr", "b:0") }
+  }
+
+  @Test("Scheduled backups are off unless a directory is given")
+  func schedule() throws {
+    func schedule(_ words: String...) throws -> BackupSchedule? {
+      let common = ["serve", "--api-addr", "b:1", "--raft-addr", "b:2", "--id", "1"]
+      guard case .serve(let options) = try Invocation(common + words) else { return nil }
+      return options.backups
+    }
+    #expect(try schedule() == nil)
+    #expect(try schedule("--backup-dir", "d") == BackupSchedule(in: "d"))
+    #expect(
+      try schedule("--backup-dir", "d", "--backup-interval", "60", "--backups-kept", "2")
+        == BackupSchedule(in: "d", every: .seconds(60), keeping: 2))
+    #expect(throws: UsageError.self) { try schedule("--backups-kept", "2") }
+    #expect(throws: UsageError.self) { try schedule("--backup-dir", "") }
+    #expect(throws: UsageError.self) { try schedule("--backup-dir", "d", "--backups-kept", "0") }
   }
 
   @Test("A rolling restart under load fails no write at servers that are ready")

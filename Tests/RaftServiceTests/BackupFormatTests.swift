@@ -58,6 +58,52 @@ struct BackupFormatTests {
     return (scan.result?.info, content)
   }
 
+  private static let goldenManifest = [UInt8](
+    hex: """
+      f548424b0101bf67636c757374657278203030303030303030303030303030303130303030303030
+      303030303030303032646e6f64650369637265617465644174046e6d616368696e6556657273696f
+      6e056667726f7570739fbf646e616d65652e2e2fc3a4666261636b7570bf67636c75737465727820
+      3030303030303030303030303030303530303030303030303030303030303036646e6f6465026963
+      726561746564417408696c6173744c6f674944bf666c6561646572bf647465726d03646e6f646502
+      ff65696e64657809ff6769734c6f63616cf5676d616368696e6564546170656e6d616368696e6556
+      657273696f6e026962797465436f756e7419017c68636865636b73756d1b44bc2cf5ad770999ff66
+      6e756d62657206ffffffb0853a57
+      """)
+
+  private static func manifest(of names: [String]) throws -> HostBackupInfo {
+    let backup = try #require(Self.decode(Self.golden).info)
+    return HostBackupInfo(
+      cluster: ClusterID(high: 1, low: 2), node: 3, createdAt: Timestamp(nanoseconds: 4),
+      machineVersion: 5, groups: names.map { .init(name: $0, backup: backup, number: 6) })
+  }
+
+  @Test("The manifest of version 1 is written and read")
+  func manifestFixture() throws {
+    let info = try Self.manifest(of: ["../ä"])
+    #expect(info.manifest == Self.goldenManifest)
+    #expect(try HostBackupInfo(manifest: Self.goldenManifest, at: "m") == info)
+  }
+
+  @Test("A manifest that is cut, changed, newer or has bad names is rejected")
+  func badManifests() throws {
+    func kind(_ bytes: [UInt8]) -> StorageError.Kind? {
+      #expect(throws: StorageError.self) { try HostBackupInfo(manifest: bytes, at: "m") }?.kind
+    }
+    for index in Self.goldenManifest.indices {
+      var bytes = Self.goldenManifest
+      #expect(kind(Array(bytes[..<index])) == .corrupted)
+      bytes[index] ^= 1
+      #expect(kind(bytes) == (index < 4 ? .foreign : .corrupted))
+    }
+    for names in [[""], ["a\n"], ["\u{e4}", "a\u{308}"]] {
+      #expect(try kind(Self.manifest(of: names).manifest) == .corrupted)
+    }
+    var newer = ByteWriter()
+    newer.write(bytes: Self.goldenManifest.prefix(4) + [2])
+    newer.write(CRC32C.checksum(of: newer.bytes))
+    #expect(kind(newer.bytes) == .foreign)
+  }
+
   @Test("The bytes of version 1 are written and read")
   func fixture() async throws {
     let file = try await Self.encode(Array("abc".utf8))

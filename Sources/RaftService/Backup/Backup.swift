@@ -125,6 +125,15 @@ package enum Backup {
     "\(path).\(String(UInt32.random(in: 0 ... .max), radix: 16)).partial"
   }
 
+  /// Creates a directory but not its parent, which may be a volume that is not mounted.
+  static func createDirectory(_ path: String) async throws(StorageError) {
+    let parent = FilePath.parent(of: path)
+    guard try await Self.withFiles({ try $0.status(of: parent)?.kind }) == .directory else {
+      throw StorageError(.io, "cannot write a backup: there is no directory \(parent)")
+    }
+    try await Self.withFiles { try $0.createDirectoryDurably(path) }
+  }
+
   /// Runs file operations on a thread of their own, also if the task is cancelled.
   static func withFiles<Value: Sendable>(
     _ body: @escaping @Sendable (SystemFileSystem) throws -> Value

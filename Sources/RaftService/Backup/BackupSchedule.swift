@@ -25,14 +25,14 @@ public struct BackupSchedule: Hashable, Sendable {
 }
 
 /// The name of a scheduled backup.
-package struct ScheduledBackup: Hashable, Sendable {
+struct ScheduledBackup: Hashable, Sendable {
   /// Orders the backups of one directory, whatever the clocks have said.
   let number: Int
   /// When it began, in seconds since 1970.
   let time: Int
   let node: NodeID
 
-  package var name: String {
+  var name: String {
     let padding = String(repeating: "0", count: max(0, 6 - "\(self.number)".count))
     return "\(padding)\(self.number)-\(self.time)-node\(self.node.rawValue).backup"
   }
@@ -70,7 +70,7 @@ package struct ScheduledBackup: Hashable, Sendable {
 
 extension ScheduledBackup {
   /// `nil` unless the name is exactly one that a schedule gives.
-  package init?(_ name: String) {
+  init?(_ name: String) {
     let parts = name.split { !$0.isNumber }.compactMap { UInt64($0) }
     guard parts.count == 3, parts[0] < 1 << 60, parts[1] < 1 << 60 else { return nil }
     self.init(number: Int(parts[0]), time: Int(parts[1]), node: NodeID(parts[2]))

@@ -52,15 +52,15 @@ final class BackupScheduler: Sendable {
 
   func run(on server: RaftServer<some StateMachine>) async {
     while !Task.isCancelled {
-      await self.step(on: server)
+      await self.step(on: server, by: server.node.clock)
       let pause = self.state.withLock { $0.id == nil } ? .milliseconds(100) : Duration.seconds(10)
       await server.node.clock.sleep(for: min(pause, self.schedule.interval / 10))
     }
   }
 
   /// Learns of the last backup, and takes the next one if that is this server's turn.
-  private func step(on server: RaftServer<some StateMachine>) async {
-    let (node, clock, interval) = (server.node, server.node.clock, self.schedule.interval)
+  func step(on server: RaftServer<some StateMachine>, by clock: any NodeClock) async {
+    let (node, interval) = (server.node, self.schedule.interval)
     guard let metrics = try? await node.withState({ $0 }), !metrics.isHeld,
       let cluster = metrics.cluster, let members = metrics.effectiveMembership.membership?.members
     else { return }
@@ -123,11 +123,8 @@ final class BackupScheduler: Sendable {
   private func backUp(_ server: RaftServer<some StateMachine>, in directory: String, at time: Int)
     async throws
   {
-    let former = try await Backup.withFiles { [root = self.schedule.directory] files in
-      if try files.status(of: directory) == nil {
-        try files.createDirectory(directory)
-        try files.syncDirectory(root)
-      }
+    try await Backup.createDirectory(directory)
+    let former = try await Backup.withFiles { files in
       try? ScheduledBackup.removeDrafts(of: nil, in: directory, files)
       return try ScheduledBackup.all(in: directory, files)
     }
@@ -139,7 +136,9 @@ final class BackupScheduler: Sendable {
       guard let host = server.host else {
         throw ClusterError(.unavailable, "the host is not running")
       }
-      content = try await host.backupClient().backUp(to: path)
+      content = try await host.backupClient(
+        retryingFor: min(self.schedule.interval / 2, .seconds(30))
+      ).backUp(to: path)
     } else {
       content = try await server.backUp(to: path)
     }

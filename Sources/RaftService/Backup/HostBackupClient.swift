@@ -30,7 +30,7 @@ struct HostBackupClient: Sendable {
         .io, "cannot write the backup to '\(path)': give a path that is not in use")
     }
     let draft = Backup.draft(of: target)
-    try await Backup.withFiles { try $0.createDirectory(draft) }
+    try await Backup.createDirectory(draft)
     do {
       let groups = Guarded<[HostBackupInfo.Group]>([])
       try await self.forEach(names) { index, attempt in

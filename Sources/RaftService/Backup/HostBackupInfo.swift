@@ -88,7 +88,7 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
     return try HostBackupInfo(manifest: bytes, at: manifest)
   }
 
-  package var manifest: [UInt8] {
+  var manifest: [UInt8] {
     var writer = ByteWriter()
     writer.write(bytes: Self.magic + [Self.version] + [UInt8](encoding: self))
     writer.write(CRC32C.checksum(of: writer.bytes))
@@ -97,7 +97,7 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
 }
 
 extension HostBackupInfo {
-  package init(manifest bytes: [UInt8], at path: String) throws(StorageError) {
+  init(manifest bytes: [UInt8], at path: String) throws(StorageError) {
     guard Self.magic.starts(with: bytes.prefix(Self.magic.count)) else {
       throw StorageError(.foreign, "\(path) is not the manifest of a backup")
     }

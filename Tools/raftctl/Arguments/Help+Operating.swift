@@ -82,9 +82,26 @@ extension Help {
       progress goes to standard error. ServerOptions.restore, or raft-kv serve --restore, starts a new
       cluster from the file.
 
+      For a host, FILE must not exist. It becomes a directory with all groups, each as of a moment of
+      its own. If a group fails for longer than the timeout, it is named, and nothing is written.
+      --local is not for hosts.
+
       \(access)
       """,
     examples: ["raftctl backup orders.backup 10.0.0.2:7000"])
+
+  static let restoreBackup = Help(
+    summary: "Restores all groups of a host's backup into running hosts.",
+    operands: ["FILE", "ADDR"], options: connecting,
+    text: """
+      FILE is the directory that 'backup' wrote; it is sent to the servers. No data is overwritten, so
+      repeat the command after a failure. A group that was created without the backup is left alone
+      and named, and the exit status is 1. If the application creates groups by itself, use
+      ServerOptions.restore, as for a single server.
+
+      \(access)
+      """,
+    examples: ["raftctl backup restore tenants.backup 10.0.0.7:7000"])
 
   static let extractBackup = Help(
     summary: "Checks a backup, and writes the state machine's own bytes in it to a new file.",
@@ -95,6 +112,9 @@ extension Help {
   static let verifyBackup = Help(
     summary: "Reads a whole backup, checks it, and describes it.",
     operands: ["FILE"], options: [tableFormat],
-    text: "The exit status is 0 for an intact file, and 1 for a truncated or corrupt one.",
+    text: """
+      The exit status is 0 for an intact backup, and 1 for a truncated or corrupt one. For the
+      directory of a host, the output names the file of each group, which is a backup by itself.
+      """,
     examples: ["raftctl backup verify orders.backup"])
 }

@@ -16,6 +16,7 @@ enum Invocation: Command, Equatable {
   case canStop(NodeID, OperatorOptions)
   case recover(RecoverSubcommand)
   case backUp(BackupSubcommand, OperatorOptions)
+  case restoreBackup(BackupSubcommand, OperatorOptions)
   case verifyBackup(BackupSubcommand)
   case extractBackup(BackupSubcommand, to: String)
 
@@ -35,6 +36,9 @@ enum Invocation: Command, Equatable {
     .init("backup verify", .verifyBackup) { try .verifyBackup(BackupSubcommand($0)) },
     .init("backup extract", .extractBackup) {
       try .extractBackup(BackupSubcommand($0), to: $0.operands[1])
+    },
+    .init("backup restore", .restoreBackup) {
+      try .restoreBackup(BackupSubcommand($0), OperatorOptions($0))
     },
     .init("backup", .backUp) { try .backUp(BackupSubcommand($0), OperatorOptions($0)) },
     .init("log inspect", .inspectLog) { try .inspectLog(DirectoryOptions($0)) },
@@ -72,6 +76,7 @@ enum Invocation: Command, Equatable {
     case .canStop(let id, let options): try await MemberSubcommands(options: options).canStop(id)
     case .recover(let subcommand): try await subcommand.perform()
     case .backUp(let subcommand, let options): try await subcommand.take(options, until: stop)
+    case .restoreBackup(let subcommand, let options): try await subcommand.restore(options)
     case .verifyBackup(let subcommand): try await subcommand.verify()
     case .extractBackup(let subcommand, let output):
       try await subcommand.verify(extractingTo: output)

@@ -5,7 +5,7 @@ import RaftJSON
 import RaftService
 import RaftServing
 
-/// The subcommands that take and check backups.
+/// The subcommands that take, check and restore backups.
 struct BackupSubcommand: Equatable, Sendable {
   private let path: String
   private let isLocal: Bool
@@ -21,13 +21,17 @@ struct BackupSubcommand: Equatable, Sendable {
     -> Report
   {
     try await options.connect { client in
-      let shown = Guarded(ContinuousClock.now)
+      let (shown, client) = (Guarded(ContinuousClock.now), client(options.servers[0]))
       let result = await stop.race {
         await outcome {
           do {
-            return try await client(options.servers[0]).backUp(
+            if !self.isLocal, let info = try await client.backUpHost(to: self.path) {
+              return self.report(info, listingGroups: false)
+            }
+            let info = try await client.backUp(
               to: self.path, consistency: self.isLocal ? .local : .linearizable
             ) { Self.show($0, after: shown) }
+            return self.report(info)
           } catch let error as ClusterError {
             let isMajorityNeeded = !self.isLocal && error.message.contains("no leader")
             throw Failure(
@@ -36,17 +40,45 @@ struct BackupSubcommand: Equatable, Sendable {
         }
       }
       guard let result else { throw Failure(stop.current ?? .interrupted, "interrupted") }
-      return self.report(try result.get())
+      return try result.get()
     }
   }
 
   func verify(extractingTo output: String? = nil) async throws(Failure) -> Report {
+    let isHost = await HostBackupInfo.isDirectory(self.path)
+    guard !isHost || output == nil else {
+      throw Failure(
+        .unusable, "\(self.path) is a directory: 'backup verify' names the file of each group")
+    }
     do {
+      if isHost {
+        return self.report(try await HostBackupInfo.verify(self.path), listingGroups: true)
+      }
       guard let output else { return self.report(try await BackupInfo.verify(self.path)) }
       return self.report(try await BackupInfo.extractState(of: self.path, to: output))
     } catch {
-      throw Failure([.missing, .foreign].contains(error.kind) ? .unusable : .failed, error.message)
+      throw Self.failure(error)
     }
+  }
+
+  func restore(_ options: OperatorOptions) async throws(Failure) -> Report {
+    try await options.connect { client in
+      let kept: [String]
+      do { kept = try await client(options.servers[0]).restoreHost(from: self.path) } catch let
+        error as StorageError
+      {
+        throw Self.failure(error)
+      }
+      guard self.format == .table else {
+        return Report(output: JSONWriter.line { $0.member("restored_earlier", kept) })
+      }
+      let note = kept.isEmpty ? "" : "; \(kept.count) of them earlier, and not again"
+      return Report(output: "\(self.path): all groups are restored\(note)\n")
+    }
+  }
+
+  private static func failure(_ error: StorageError) -> Failure {
+    Failure([.missing, .foreign].contains(error.kind) ? .unusable : .failed, error.message)
   }
 
   /// Writes the progress once a second, and at the end.
@@ -59,6 +91,32 @@ struct BackupSubcommand: Equatable, Sendable {
     Output.writeError(
       "\(progress.byteCount) of \(progress.totalByteCount) bytes (\(Int(progress.fraction * 100))%)"
         + (Output.isTerminal && !isEnd ? "\r" : "\n"))
+  }
+
+  private func report(_ info: HostBackupInfo, listingGroups: Bool) -> Report {
+    guard self.format == .json else {
+      let lines = info.groups.map { "\($0.file): \($0.backup.byteCount) bytes of '\($0.name)'\n" }
+      return Report(output: "\(self.path): \(info)\n" + (listingGroups ? lines.joined() : ""))
+    }
+    let line = JSONWriter.line { writer in
+      writer.member("file", self.path)
+      writer.member("cluster", info.cluster?.description)
+      writer.member("node", info.node)
+      writer.member("created_at", "\(info.createdAt)")
+      writer.member("machine_version", info.machineVersion)
+      writer.member("bytes", info.byteCount)
+      writer.member("groups") { writer in
+        writer.array(info.groups) { writer, group in
+          writer.object { writer in
+            writer.member("name", group.name)
+            writer.member("file", group.file)
+            writer.member("last_log_index", group.backup.lastLogID.index.rawValue)
+            writer.member("bytes", group.backup.byteCount)
+          }
+        }
+      }
+    }
+    return Report(output: line)
   }
 
   private func report(_ info: BackupInfo) -> Report {

@@ -1,0 +1,231 @@
+import RaftCommandLine
+import RaftConcurrency
+import RaftFiles
+import TestPace
+import Testing
+
+@testable import RaftService
+
+@Suite("Backups on a schedule", .realTime, .timeLimit(.minutes(5)))
+struct BackupScheduleTests {
+  private static let files = SystemFileSystem()
+  private static let hour = 3600
+  private static let gauge = "raft_backup_last_success_timestamp_seconds"
+
+  /// A clock that only the test moves, for the scheduler alone.
+  private final class Calendar: NodeClock {
+    let state = Guarded((elapsed: 0, time: 1_800_000_000))
+
+    var time: Int { self.state.withLock { $0.time } }
+
+    func advance(_ seconds: Int, jumping jump: Int = 0) {
+      self.state.withLock { $0 = ($0.elapsed + seconds, $0.time + seconds + jump) }
+    }
+
+    func now() -> Instant {
+      Instant(nanoseconds: Int64(self.state.withLock { $0.elapsed }) * 1_000_000_000)
+    }
+    func timestamp() -> Timestamp { Timestamp(nanoseconds: UInt64(self.time) * 1_000_000_000) }
+    func sleep(until deadline: Instant) async { _ = await Promise<Void>().value() }
+  }
+
+  /// One server, and a scheduler that the test steps.
+  private struct Site {
+    let server: RaftServer<Entries>
+    let root: String
+    let scheduler: BackupScheduler
+    let clock = Calendar()
+
+    var directory: String { "\(self.root)/\(self.server.node.metrics.cluster?.description ?? "")" }
+
+    func numbers() throws -> [Int] {
+      try ScheduledBackup.all(in: self.directory, SystemFileSystem()).map(\.number)
+    }
+
+    /// The numbers of the backups after a step at a later time.
+    @discardableResult
+    func step(after seconds: Int, jumping jump: Int = 0) async throws -> [Int] {
+      self.clock.advance(seconds, jumping: jump)
+      await self.scheduler.step(on: self.server, by: self.clock)
+      return try self.numbers()
+    }
+
+    func metric(_ name: String) -> Int? {
+      BackupScheduleTests.metric(
+        name, in: self.scheduler.prometheusText(at: self.clock.timestamp()))
+    }
+  }
+
+  private static func withSite(in root: String? = nil, _ body: (Site) async throws -> Void)
+    async throws
+  {
+    try await BackupSite.with { site in
+      let server = try await site.cluster(Entries(), in: "data", of: 1)[0]
+      let root = root ?? "\(site.directory)/backups"
+      try Self.files.createDirectoryDurably(root)
+      try await body(
+        Site(server: server, root: root, scheduler: BackupScheduler(.init(in: root, keeping: 2))))
+    }
+  }
+
+  private static func metric(_ name: String, in text: String) -> Int? {
+    text.split(separator: "\n").first { $0.hasPrefix("\(name) ") }
+      .flatMap { Int($0.dropFirst(name.count + 1)) }
+  }
+
+  // rancher/rancher#18807, hashicorp/raft#395
+  @Test("Retention keeps the newest by number, and leaves manual backups and other clusters alone")
+  func retention() async throws {
+    try await Self.withSite { site in
+      #expect(site.metric(Self.gauge) == nil)
+      #expect(try await site.step(after: 0) == [1])
+      #expect(try await site.step(after: Self.hour - 1) == [1])
+      #expect(site.metric(Self.gauge) == site.clock.time - Self.hour + 1)
+      let foreign = [
+        "manual.backup", "1-2-node1.backup", "000001-5-node1.backup.keep", "a.backup.1f.partial",
+        "-00001-5-node1.backup", "000001-5-node1.backup.mine.partial",
+      ]
+      let leftovers = ["000007-5-node1.backup.1f.partial", "000007-5-node2.backup.2f.partial"]
+      for name in foreign + [leftovers[0], "999999-5-node1.backup"] {
+        try await site.server.backUp(to: "\(site.directory)/\(name)")
+      }
+      try Self.files.createDirectoryDurably("\(site.directory)/\(leftovers[1])/inner")
+      #expect(try await site.step(after: 1) == [999_999, 1_000_000])
+      #expect(try await site.step(after: Self.hour) == [1_000_000, 1_000_001])
+      try await Self.withSite(in: site.root) { other in
+        for _ in 1...3 { try await other.step(after: Self.hour) }
+        #expect(try other.numbers() == [2, 3])
+      }
+      let names = try Self.files.names(in: site.directory)
+      #expect(names.count == foreign.count + 2 && foreign.allSatisfy(names.contains))
+    }
+  }
+
+  @Test("A clock that jumps causes one backup, no gap, and no loss of the newest")
+  func jumps() async throws {
+    try await Self.withSite { site in
+      let year = 365 * 24 * Self.hour
+      try await site.step(after: 0)
+      #expect(try await site.step(after: 10, jumping: -60) == [1])
+      #expect(try await site.step(after: 10, jumping: year) == [1])
+      #expect(try await site.step(after: Self.hour / 2) == [1, 2])
+      #expect(try await site.step(after: 10, jumping: -2 * year) == [1, 2])
+      #expect(site.metric(Self.gauge) == 0)
+      #expect(try await site.step(after: Self.hour / 2) == [2, 3])
+      #expect(site.metric(Self.gauge) == site.clock.time)
+      #expect(try await site.step(after: Self.hour - 1) == [2, 3])
+      #expect(try await site.step(after: 1) == [3, 4])
+    }
+  }
+
+  @Test("A missing directory is not created, and the backup is retried after a pause")
+  func missingDirectory() async throws {
+    try await Self.withSite { site in
+      try Self.files.removeDirectory(site.root)
+      for _ in 1...3 { #expect(try await site.step(after: 10) == []) }
+      #expect(site.metric("raft_backup_failures_total") == 1 && site.metric(Self.gauge) == 0)
+      try Self.files.createDirectory(site.root)
+      #expect(try await site.step(after: 300) == [1])
+    }
+  }
+
+  @Test("A failed backup deletes no older one, and does not count")
+  func failure() async throws {
+    try await HostGroup.with(1) { hosts in
+      let (clock, registry) = (Calendar(), try hosts[1].registry)
+      let scheduler = try BackupScheduler(
+        BackupSchedule(in: hosts.directory, every: .seconds(2), keeping: 1))
+      await scheduler.step(on: registry, by: clock)
+      let directory = "\(hosts.directory)/\(try #require(registry.node.metrics.cluster))"
+      let (good, time) = (try Self.files.names(in: directory), clock.time)
+      try await hosts[1].createGroup("broken at 1", within: HostGroup.limit)
+      clock.advance(Self.hour)
+      await scheduler.step(on: registry, by: clock)
+      #expect(try good.count == 1 && Self.files.names(in: directory) == good)
+      let text = scheduler.prometheusText(at: clock.timestamp())
+      #expect(Self.metric(Self.gauge, in: text) == time)
+      #expect(Self.metric("raft_backup_failures_total", in: text) == 1)
+    }
+  }
+
+  @Test("A schedule that is not valid is rejected")
+  func invalid() async throws {
+    let schedules = [
+      BackupSchedule(in: ""), .init(in: "a", every: .milliseconds(999)), .init(in: "a", keeping: 0),
+    ]
+    try await BackupSite.with { site in
+      for schedule in schedules {
+        await site.expect(.invalid) {
+          _ = try await site.start(Entries(), in: "data") { $0.backups = schedule }
+        }
+      }
+    }
+  }
+
+  @Test(
+    "New leaders and restarts take no further backup, and all servers know the last one",
+    arguments: [false, true])
+  func leaders(isShared: Bool) async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      func start() async throws {
+        for index in 0..<3 {
+          let root = "\(group.directory)/backups-\(isShared ? 0 : index)"
+          try Self.files.createDirectoryDurably(root)
+          try await group.start(index) { $0.backups = BackupSchedule(in: root) }
+        }
+        try await group.waitUntilReady()
+      }
+      /// Steps beside the servers' own schedulers, which pause for seconds.
+      func gauges() async throws -> Set<Int?> {
+        var values: Set<Int?> = []
+        for index in 0..<3 {
+          try await group[index].backups?.step(on: group[index], by: SystemClock())
+          values.insert(try await Self.metric(Self.gauge, in: group[index].prometheusText))
+        }
+        return values
+      }
+      try await start()
+      try await PeerGroup.until { group.count(ofMessage: "backup taken") == 1 }
+      try await PeerGroup.until { try await gauges().count == 1 }
+      let last = try await gauges()
+      #expect(last != [0] && last != [nil])
+      for round in 0..<2 {
+        for index in 0..<3 {
+          try await group[0].transferLeadership(to: group[index].member.id, within: PeerGroup.limit)
+          try await PeerGroup.until { try group[index].node.isLeader }
+          #expect(try await gauges() == last)
+        }
+        guard round == 0 else { break }
+        await group.stopAll()
+        try await start()
+        try await PeerGroup.until { try await gauges() == last }
+      }
+      #expect(group.count(ofMessage: "backup taken") == 1)
+    }
+  }
+
+  @Test("Hosts keep taking whole backups after their leader has stopped")
+  func hosts() async throws {
+    let root = try TemporaryDirectory(prefix: "raft-backups-")
+    defer { root.remove() }
+    let schedule = BackupSchedule(in: root.path, every: .seconds(1), keeping: 1)
+    try await HostGroup.with(3, { $0.server.backups = schedule }) { hosts in
+      try await hosts[1].createGroup("a", within: HostGroup.limit)
+      let leader = try #require(hosts[1].registry.node.metrics.leader)
+      try await hosts.stop(Int(leader.rawValue))
+      let id = hosts.numbers[0]
+      try await hosts.write(7, to: "a", at: id)
+      let count = hosts.count(ofMessage: "backup taken")
+      try await PeerGroup.until { hosts.count(ofMessage: "backup taken") >= count + 2 }
+      #expect(try await Self.metric(Self.gauge, in: hosts[id].prometheusText) ?? 0 > 0)
+      await hosts.stopAll()
+      let directory = try "\(root.path)/\(Self.files.names(in: root.path)[0])"
+      let names = try Self.files.names(in: directory)
+      try #require(names.count == 1)
+      try await HostGroup.with(1, { $0.server.restore = "\(directory)/\(names[0])" }) { new in
+        let numbers = try await new.read("a", at: 1)
+        #expect(numbers == [7])
+      }
+    }
+  }
+}
