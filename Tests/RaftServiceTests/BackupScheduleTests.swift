@@ -167,8 +167,8 @@ struct BackupScheduleTests {
     arguments: [false, true])
   func leaders(isShared: Bool) async throws {
     try await PeerGroup.with(starting: 0) { group in
-      func start() async throws {
-        for index in 0..<3 {
+      func start(from first: Int = 0) async throws {
+        for index in (first..<first + 3).map({ $0 % 3 }) {
           let root = "\(group.directory)/backups-\(isShared ? 0 : index)"
           try Self.files.createDirectoryDurably(root)
           try await group.start(index) { $0.backups = BackupSchedule(in: root) }
@@ -197,10 +197,37 @@ struct BackupScheduleTests {
         }
         guard round == 0 else { break }
         await group.stopAll()
-        try await start()
+        // A majority without the only server that has the backup would take another.
+        let holder = try (0..<3).first {
+          try !Self.files.names(in: "\(group.directory)/backups-\($0)").isEmpty
+        }
+        try await start(from: #require(holder))
         try await PeerGroup.until { try await gauges() == last }
       }
       #expect(group.count(ofMessage: "backup taken") == 1)
+    }
+  }
+
+  @Test("A new leader waits for the backup of the former one, which a shutdown cancels")
+  func overlap() async throws {
+    let root = try TemporaryDirectory(prefix: "raft-backups-")
+    defer { root.remove() }
+    let schedule = Guarded<BackupSchedule?>(nil)
+    try await HostGroup.with(3, { $0.server.backups = schedule.withLock { $0 } }) { hosts in
+      try await hosts[1].createGroup("broken at 123", within: HostGroup.limit)
+      let directory = "\(root.path)/\(try #require(hosts[1].registry.node.metrics.cluster))"
+      await hosts.stopAll()
+      schedule.withLock { $0 = BackupSchedule(in: root.path) }
+      for id in 1...3 { try await hosts.start(id) }
+      try await PeerGroup.until { (try? Self.files.names(in: directory))?.isEmpty == false }
+      let draft = try Self.files.names(in: directory)
+      let next = try hosts[draft[0].contains("node1") ? 2 : 1].registry
+      try await next.transferLeadership(to: next.member.id, within: HostGroup.limit)
+      try await PeerGroup.until { next.node.isLeader }
+      await next.backups?.step(on: next, by: SystemClock())
+      #expect(try Self.files.names(in: directory) == draft)
+      await hosts.stopAll()
+      #expect(try Self.files.names(in: directory) == [])
     }
   }
 

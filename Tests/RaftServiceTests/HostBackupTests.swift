@@ -174,10 +174,10 @@ struct HostBackupTests {
   func conflicts() async throws {
     try await Self.withBackup(of: ["made", "swapped", "missing", "well"]) { path in
       try Self.files.rename("\(path)/3.backup", to: "\(path)/2.backup")
-      let damage = await #expect(throws: StorageError.self) {
+      let fault = await #expect(throws: StorageError.self) {
         try await HostBackupInfo.verify(path)
       }
-      #expect(damage?.kind == .corrupted && damage?.message.contains("'missing'") == true)
+      #expect(fault?.kind == .corrupted && fault?.message.contains("'missing'") == true)
       try await HostGroup.with(1) { hosts in
         try await hosts[1].createGroup("made", within: Self.limit)
         try await hosts.write(9, to: "made", at: 1)
@@ -266,8 +266,8 @@ struct HostBackupTests {
     }
   }
 
-  @Test("A host with a damaged backup fails, and forms no empty cluster")
-  func damagedAtStart() async throws {
+  @Test("A host with a corrupt backup fails, and forms no empty cluster")
+  func corruptAtStart() async throws {
     try await Self.withBackup(of: ["a"]) { path in
       try Self.files.remove("\(path)/1.backup")
       for path in [path, "\(path)/manifest", "\(path)/none"] {

@@ -106,7 +106,7 @@ final class BackupScheduler: Sendable {
       state.newest = state.newest.filter { id, _ in members.contains { $0.id == id } }
     }
     await members.filter { $0.id != server.node.id }.forEach(atOnce: 16) { member in
-      guard let report: Report? = try? await server.call(.report, at: member, within: .seconds(2))
+      guard let report: Report? = try? await server.call(.report, at: member, within: .seconds(5))
       else { return }
       self.state.withLock { $0.newest[member.id] = report?.newest }
       if report?.isBusy == true { isBusy.withLock { $0 = true } }

@@ -20,7 +20,7 @@ enum HostBackupCall: Hashable, Sendable, Codable {
   }
 
   /// Where a group is.
-  struct Place: Hashable, Sendable, Codable {
+  struct Location: Hashable, Sendable, Codable {
     let number: UInt64
     /// The servers of all replicas, the best source of a backup first.
     let servers: [NodeID]
@@ -33,7 +33,7 @@ enum HostBackupCall: Hashable, Sendable, Codable {
   enum Response: Hashable, Sendable, Codable {
     /// The description still lacks its groups.
     case listed(HostBackupInfo, names: [String])
-    case located(Place)
+    case located(Location)
     case downloaded([UInt8])
     case empty, filling, filled
     case failed(ClusterError)

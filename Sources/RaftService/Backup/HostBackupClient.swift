@@ -5,7 +5,7 @@ import RaftFiles
 
 /// Backs up and restores all groups through one server, which may be in another process.
 struct HostBackupClient: Sendable {
-  private typealias Place = HostBackupCall.Place
+  private typealias Location = HostBackupCall.Location
 
   private static let groupsAtOnce = 4
   /// After so many groups have used up their time, the others are not tried.
@@ -35,17 +35,17 @@ struct HostBackupClient: Sendable {
       let groups = Guarded<[HostBackupInfo.Group]>([])
       try await self.forEach(names) { index, attempt in
         // A group that was removed meanwhile is left out.
-        guard let place = try await self.locate(names[index]) else { return }
-        let server = place.servers[attempt % place.servers.count]
-        let file = FilePath.joining(draft, HostBackupInfo.Group.file(place.number))
+        guard let location = try await self.locate(names[index]) else { return }
+        let server = location.servers[attempt % location.servers.count]
+        let file = FilePath.joining(draft, HostBackupInfo.Group.file(location.number))
         let backup = try await Backup.download(to: file) { body in
           let response = try await self.call(
-            .relay(.download(body), group: place.number, to: server))
+            .relay(.download(body), group: location.number, to: server))
           guard case .downloaded(let bytes) = response else { throw Self.unexpected }
           return bytes
         }
         groups.withLock {
-          $0.append(.init(name: names[index], backup: backup, number: place.number))
+          $0.append(.init(name: names[index], backup: backup, number: location.number))
         }
       }
       info.groups = groups.withLock { $0.sorted { $0.name < $1.name } }
@@ -77,20 +77,20 @@ struct HostBackupClient: Sendable {
     }
     let kept = Guarded(Set(names))
     try await self.forEach(names) { index, _ in
-      guard let place = try await self.locate(names[index]) else {
+      guard let location = try await self.locate(names[index]) else {
         throw ClusterError(.invalid, "it was removed while it was restored")
       }
-      guard place.restorer != nil else {
+      guard location.restorer != nil else {
         throw ClusterError(.invalid, "it was created without the backup: remove it, and repeat")
       }
-      if let server = try await self.serverWithData(of: place) {
-        return try await self.fill(place, at: server, with: groups[index])
+      if let server = try await self.serverWithData(of: location) {
+        return try await self.fill(location, at: server, with: groups[index])
       }
-      guard !place.hasLostMajority else {
+      guard !location.hasLostMajority else {
         throw ClusterError(.invalid, "it has lost its majority: remove it, and repeat")
       }
       kept.withLock { _ = $0.remove(names[index]) }
-      try await self.upload(groups[index], in: path, to: place)
+      try await self.upload(groups[index], in: path, to: location)
     }
     return kept.withLock { $0.sorted() }
   }
@@ -102,21 +102,22 @@ struct HostBackupClient: Sendable {
     for isOwn in [true, false] {
       try await self.forEach(backup.groups.map(\.name)) { index, _ in
         // A group with another number was created later.
-        guard let place = try await self.locate(backup.groups[index].name),
-          place.number == index + 1, let restorer = place.restorer, (restorer == server) == isOwn,
-          !place.hasLostMajority, try await self.serverWithData(of: place) == nil
+        guard let location = try await self.locate(backup.groups[index].name),
+          location.number == index + 1, let restorer = location.restorer,
+          (restorer == server) == isOwn,
+          !location.hasLostMajority, try await self.serverWithData(of: location) == nil
         else { return }
-        try await self.upload(backup.groups[index], in: path, to: place)
+        try await self.upload(backup.groups[index], in: path, to: location)
       }
     }
   }
 
   /// `nil` only if all replicas respond that they are empty.
-  private func serverWithData(of place: Place) async throws -> NodeID? {
+  private func serverWithData(of location: Location) async throws -> NodeID? {
     var failure: (any Error)?
-    for server in place.servers {
+    for server in location.servers {
       do {
-        let state = try await self.call(.relay(.probe, group: place.number, to: server))
+        let state = try await self.call(.relay(.probe, group: location.number, to: server))
         if state == .filled { return server }
       } catch {
         failure = error
@@ -126,10 +127,10 @@ struct HostBackupClient: Sendable {
     return nil
   }
 
-  private func upload(_ group: HostBackupInfo.Group, in directory: String, to place: Place)
+  private func upload(_ group: HostBackupInfo.Group, in directory: String, to location: Location)
     async throws
   {
-    guard let server = place.restorer else { throw Self.unexpected }
+    guard let server = location.restorer else { throw Self.unexpected }
     let (path, size) = (try await group.verifiedFile(in: directory), Int(group.backup.byteCount))
     for offset in stride(from: 0, to: size, by: BackupSource.pieceBytes) {
       let piece = try await Backup.withFiles {
@@ -137,18 +138,18 @@ struct HostBackupClient: Sendable {
           .read(exactly: min(BackupSource.pieceBytes, size - offset), at: offset)
       }
       let step = HostBackupCall.Step.upload(piece, offset: offset, checksum: group.backup.checksum)
-      guard try await self.call(.relay(step, group: place.number, to: server)) == .empty else {
+      guard try await self.call(.relay(step, group: location.number, to: server)) == .empty else {
         break
       }
     }
-    try await self.fill(place, at: server, with: group)
+    try await self.fill(location, at: server, with: group)
   }
 
-  private func fill(_ place: Place, at server: NodeID, with group: HostBackupInfo.Group)
+  private func fill(_ location: Location, at server: NodeID, with group: HostBackupInfo.Group)
     async throws
   {
     let step = HostBackupCall.Step.fill(checksum: group.backup.checksum)
-    while try await self.call(.relay(step, group: place.number, to: server)) == .filling {}
+    while try await self.call(.relay(step, group: location.number, to: server)) == .filling {}
   }
 
   // MARK: Calls
@@ -161,12 +162,13 @@ struct HostBackupClient: Sendable {
   }
 
   /// `nil` if there is no such group.
-  private func locate(_ name: String, isReserving: Bool = false) async throws -> Place? {
+  private func locate(_ name: String, isReserving: Bool = false) async throws -> Location? {
     do {
-      guard case .located(let place) = try await self.call(.locate(name, isReserving: isReserving)),
-        !place.servers.isEmpty
+      guard
+        case .located(let location) = try await self.call(.locate(name, isReserving: isReserving)),
+        !location.servers.isEmpty
       else { throw Self.unexpected }
-      return place
+      return location
     } catch let error as ClusterError where error.kind == .notFound {
       return nil
     }
@@ -194,7 +196,7 @@ struct HostBackupClient: Sendable {
             }
           }
           deadline = end
-          try? await Task.sleep(for: .milliseconds(10 << min(attempt, 6)))
+          await SystemClock().sleep(for: .milliseconds(10 << min(attempt, 6)))
         }
       }
     }

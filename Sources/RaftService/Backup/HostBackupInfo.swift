@@ -128,7 +128,7 @@ extension HostBackupInfo.Group {
       }
       return path
     } catch {
-      // The backup exists, so a missing file is damage.
+      // The backup exists, so a missing file is corruption.
       throw StorageError(
         error.kind == .missing ? .corrupted : error.kind, "group '\(self.name)': \(error.message)")
     }

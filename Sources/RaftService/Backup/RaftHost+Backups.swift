@@ -46,7 +46,7 @@ extension RaftHost: BackedUpHost {
             name, on: [], count: self.options.replicaCount, isRestored: true,
             until: self.clock.now() + .seconds(5))
         }
-        return .located(self.place(of: try await self.lookUp(name, within: .seconds(5))))
+        return .located(self.location(of: try await self.lookUp(name, within: .seconds(5))))
       case .relay(let step, let group, self.member.id):
         return try await self.perform(step, in: group)
       case .relay(let step, let group, let id):
@@ -60,13 +60,13 @@ extension RaftHost: BackedUpHost {
     }
   }
 
-  private func place(of group: GroupRegistry.Group) -> HostBackupCall.Place {
+  private func location(of group: GroupRegistry.Group) -> HostBackupCall.Location {
     let (present, assigned) = (self.nodes.present, group.assignments.map(\.server))
     let steady = assigned.filter { !group.arriving.contains($0) && !group.lost.contains($0) }
     func rank(_ id: NodeID) -> (Int, Int, Int) {
       (present.contains(id) ? 0 : 1, steady.contains(id) ? 0 : 1, id == self.member.id ? 0 : 1)
     }
-    return HostBackupCall.Place(
+    return HostBackupCall.Location(
       number: group.number,
       servers: (assigned + group.leaving.map(\.server)).sorted { rank($0) < rank($1) },
       restorer: group.founders.isEmpty ? assigned.first : nil,

@@ -32,6 +32,8 @@ extension RaftServer {
   private func takesBackup(_ path: String) async -> Bool {
     guard let metrics = try? await self.node.withState({ $0 }) else { return false }
     guard metrics.lastLogID == nil, metrics.cluster == nil || metrics.vote.term == 0 else {
+      // A host may still have groups to fill, and reports on that itself.
+      guard !self.isRegistry else { return false }
       self.logger.log(
         .warning, "backup is ignored", ["path": path, "reason": "the server has data"])
       return false
