@@ -224,9 +224,7 @@ final class RaftCore: Sendable {
     let work: @Sendable () async -> Void = { [snapshot = recovery.snapshot?.meta] in
       await self.worker.run(from: position, after: snapshot) { self.post($0) }
     }
-    let thread =
-      self.worker.durability == nil
-      ? nil : self.worker.backgroundThread(named: "raft-machine", isUrgent: true)
+    let thread = self.worker.machineThreads
     let machine: Task<Void, Never> =
       if let thread { Task(executorPreference: thread) { await work() } } else {
         Task { await work() }

@@ -39,17 +39,21 @@ package final class NodeHost: Sendable {
   private let stops = Atomic<UInt64>(0)
   private let backlog = Guarded(Backlog())
   private let threads = Guarded<[String: (all: [BackgroundThread], next: Int)]>([:])
+  package let databases: DatabaseBudget
 
   /// Creates a host whose nodes run on this executor.
   ///
   /// - Throws: `StorageError` if there is no memory for the flight recorder.
   package init(
     id: NodeID, on executor: (any TaskExecutor)?, clock: any NodeClock, memoryBytesMax: Int,
-    flightRecords: Int
+    flightRecords: Int, openDatabasesMax: Int = DatabaseBudget.defaultSlotCount
   ) throws(StorageError) {
     (self.id, self.executor, self.clock) = (id, executor, clock)
     self.timer = clock is SystemClock ? executor as? any TimingExecutor : nil
     self.memory = Budget(memoryBytesMax)
+    self.databases = DatabaseBudget(slotCount: openDatabasesMax) { [timer = self.timer] in
+      Self.run($0, after: DatabaseBudget.sweepNanoseconds, on: timer, clock)
+    }
     self.servers = Guarded([id])
     self.flight = flightRecords > 0 ? try FlightMapping(capacity: flightRecords) : nil
     let header = FlightHeader(
@@ -131,10 +135,17 @@ package final class NodeHost: Sendable {
 
   /// Runs a job after some nanoseconds, from the executor's queue of timers if it has one.
   package func run(after nanoseconds: Int64, _ job: @escaping @Sendable () -> Void) {
+    Self.run(job, after: nanoseconds, on: self.timer, self.clock)
+  }
+
+  private static func run(
+    _ job: @escaping @Sendable () -> Void, after nanoseconds: Int64,
+    on timer: (any TimingExecutor)?, _ clock: any NodeClock
+  ) {
     if let timer { return timer.run(after: nanoseconds, job) }
-    let deadline = self.clock.now().advanced(byNanoseconds: nanoseconds)
+    let deadline = clock.now().advanced(byNanoseconds: nanoseconds)
     Task {
-      await self.clock.sleep(until: deadline)
+      await clock.sleep(until: deadline)
       job()
     }
   }

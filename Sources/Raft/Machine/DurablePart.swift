@@ -26,6 +26,8 @@ final class DurablePart: @unchecked Sendable {
   let store: any DurableStore
   /// The position of the newest durable snapshot or mark.
   let snapshot = Guarded<LogIndex?>(nil)
+  /// The same store if it shares the budget of a host; set before it is opened.
+  var shared: (store: any SleepingStore, account: DatabaseAccount)?
   private let journal = ResponseJournal()
   private let finishBatch: () throws -> Void
   private let envelopes: (_ onlyIfUsed: Bool) -> (any EnvelopeHandler)?

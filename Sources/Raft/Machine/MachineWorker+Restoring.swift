@@ -3,6 +3,7 @@ import RaftConcurrency
 extension MachineWorker {
   /// Lets the machine open the state that it persisted itself.
   func recover() async throws(NodeFailure) -> (kept: LogID?, objection: (any Error)?) {
+    await self.joinDatabaseBudget()
     let objection = Guarded<(any Error)?>(nil)
     do {
       let kept = try await VolatileRecovery.startupError.withValue(objection) {

@@ -18,12 +18,16 @@ final class MachineWorker: Sendable {
     case lend(MachineAccess)
     /// Take a digest if no entry has been applied for a while.
     case digestIfIdle
+    /// Close the database until it is needed again.
+    case sleep
   }
 
   /// An access to the machine by the application; exactly one of the functions is called, once.
   struct MachineAccess: Sendable {
     let lend: @Sendable () async -> Void
     let reject: @Sendable () -> Void
+    /// Whether it waits until the host lets the machine's database be open.
+    var needsDatabase = false
   }
 
   /// The position in the log of the machine's state.
@@ -164,6 +168,7 @@ final class MachineWorker: Sendable {
     self.workerState.position = start
     if self.workerState.failure == nil { self.reportDigest(start, report) }
     guard self.hosting != nil else { return await self.serve(report) }
+    self.endUse(for: nil)
     self.startComparisonOnDemand(report)
     // A task retains its peak stack memory, so each burst of jobs gets a new task and an idle group
     // stays small.
@@ -190,6 +195,9 @@ final class MachineWorker: Sendable {
         }
         var position = self.workerState.position
         do throws(NodeFailure) {
+          if let account = self.durability?.shared?.account {
+            try await self.beginUse(for: job, of: account)
+          }
           try await self.work(job, &position, &group, report)
         } catch {
           self.workerState.failure = error
@@ -197,6 +205,7 @@ final class MachineWorker: Sendable {
           if self.workerState.pause != nil { self.skip(job, report) }
         }
         self.workerState.position = position
+        if isHosted { self.endUse(for: job) }
       }
       if !isHosted {
         self.machine.close()
@@ -214,17 +223,17 @@ final class MachineWorker: Sendable {
     case .buildSnapshot: report(.input(.snapshotBuildFailed))
     case .install(let snapshot):
       report(.workerReport(.snapshotInstalled(through: snapshot.meta.lastLogID)))
-    case .applyStored, .abandon, .lend, .digestIfIdle: break
+    case .applyStored, .abandon, .lend, .digestIfIdle, .sleep: break
     }
   }
 
-  private func reject(_ job: Job) {
+  func reject(_ job: Job) {
     switch job {
     case .lend(let loan):
       loan.reject()
     case .apply(let items):
       for item in items { self.machine.reject(item.writers, .outcomeUnknown) }
-    case .applyStored, .buildSnapshot, .install, .abandon, .digestIfIdle:
+    case .applyStored, .buildSnapshot, .install, .abandon, .digestIfIdle, .sleep:
       break
     }
   }
@@ -252,6 +261,8 @@ final class MachineWorker: Sendable {
       await loan.lend()
     case .digestIfIdle:
       self.reportDigestIfIdle(position, report)
+    case .sleep:
+      if let (store, account) = self.durability?.shared { account.sendToSleep(store) }
     }
   }
 

@@ -55,7 +55,8 @@ extension RaftNode {
         prepared.withLock { $0 = .some(next?.tag) }
         if let next { core.propose(next.entries, reply) } else { reject() }
       }
-      if !core.worker.add(.lend(.init(lend: lend, reject: reject))) { reject() }
+      let access = MachineWorker.MachineAccess(lend: lend, reject: reject, needsDatabase: true)
+      if !core.worker.add(.lend(access)) { reject() }
     }
     guard let tag = prepared.withLock({ $0 }) else { throw .stopped(.shutdown) }
     return tag.map { ($0, result) }

@@ -63,17 +63,25 @@ final class ChecksumVFS: @unchecked Sendable {
         }
       }
       (self.systems + index).initialize(to: vfs)
-      sqlite3_vfs_register(self.base(index), 0)
     }
   }
 
   deinit {
-    for index in 0..<2 {
-      sqlite3_vfs_unregister(self.base(index))
-      self.systems[index].base.zName.deallocate()
-    }
+    self.withdraw()
+    for index in 0..<2 { self.systems[index].base.zName.deallocate() }
     self.systems.deallocate()
     self.methods.deallocate()
+  }
+
+  /// Lets connections be opened.
+  func register() {
+    for index in 0..<2 { sqlite3_vfs_register(self.base(index), 0) }
+  }
+
+  /// Call it after the last connection, since SQLite searches all file systems to open any database.
+  func withdraw() {
+    for index in 0..<2 { sqlite3_vfs_unregister(self.base(index)) }
+    self.logChecksums.withLock { $0 = [:] }
   }
 
   private func base(_ index: Int) -> UnsafeMutablePointer<sqlite3_vfs> {
@@ -117,6 +125,8 @@ final class ChecksumVFS: @unchecked Sendable {
   func add(_ file: FrozenFile) {
     self.observers.withLock { $0 = $0.filter { $0.file != nil } + [Observer(file: file)] }
   }
+
+  var hasFrozenFiles: Bool { self.observers.withLock { $0 }.contains { $0.file != nil } }
 
   /// Ends all frozen files, because the database file is closed.
   func closeFrozenFiles() {

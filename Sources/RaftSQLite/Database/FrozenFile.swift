@@ -22,6 +22,7 @@ final class FrozenFile: FrozenState {
   private let size: Int
   private let suffix: (file: any File, size: Int)?
   private let onCorruption: @Sendable (StorageError) -> Void
+  private let onEnd: @Sendable () -> Void
   private let state = Monitor(State())
 
   /// Freezes a file through a descriptor that stays open: closing it would release SQLite's locks.
@@ -30,11 +31,13 @@ final class FrozenFile: FrozenState {
   init(
     _ file: any File, pageCount: Int, followedBy suffix: (file: any File, size: Int)?,
     at path: String,
-    onCorruption: @escaping @Sendable (StorageError) -> Void
+    onCorruption: @escaping @Sendable (StorageError) -> Void, onEnd: @escaping @Sendable () -> Void
   ) {
     (self.file, self.size, self.suffix) = (file, pageCount * Page.size, suffix)
-    (self.path, self.onCorruption) = (path, onCorruption)
+    (self.path, self.onCorruption, self.onEnd) = (path, onCorruption, onEnd)
   }
+
+  deinit { self.onEnd() }
 
   /// Copies a page that is about to change; a failure ends only this frozen state.
   func save(pageAt offset: Int) {

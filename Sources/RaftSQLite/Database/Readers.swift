@@ -5,7 +5,10 @@ import RaftCollections
 import RaftConcurrency
 import Synchronization
 
-/// Runs queries on read-only connections, each with a thread, beside the writing connection.
+/// Runs queries on read-only connections, beside the writing connection.
+///
+/// For each query that may run, a *turn* waits for a thread of the pool, which a host shares among its
+/// databases. Only a turn with a thread wakes a sleeping database, so waiting queries keep none open.
 final class Readers: Sendable {
   /// One query, and the rules of its statements.
   private final class Job: StatementRules, @unchecked Sendable {
@@ -77,21 +80,25 @@ final class Readers: Sendable {
     }
   }
 
-  /// A thread with its connection, which only that thread uses unless the reader is idle.
+  /// A connection, which only the thread of its query uses unless the reader is idle.
   private final class Reader: @unchecked Sendable {
-    let thread: WorkerThread
     var connection: Connection?
     /// The number of schema changes before the connection was opened.
     var schemaChanges = 0
-
-    init() throws(StorageError) { self.thread = try WorkerThread(name: "raft-query") }
   }
 
   private struct State {
     var waiting = Deque<Job>()
     var running: [(job: Job, reader: Reader)] = []
     var idle: [Reader] = []
+    /// The turns that wait for a thread, wait for the database, or run a query.
+    var turnCount = 0
+    var threads: ThreadPool?
+    var host: (account: DatabaseAccount, requestWaking: @Sendable () -> Void)?
     var isPaused = true
+    var isAsleep = false
+    /// Whether a turn has asked for the sleeping database, and has not got it yet.
+    var isWanted = false
     var failure: StorageError?
   }
 
@@ -133,22 +140,51 @@ final class Readers: Sendable {
       self.dispatch(&state)
     }
     if let result = await promise.value(within: limit) { return try result.get() }
-    job.isAbandoned.store(true, ordering: .relaxed)
+    self.state.withLock { _ in job.isAbandoned.store(true, ordering: .relaxed) }
+    self.state.wake()
     try Task.checkCancellation()
     throw SQLiteError(.limit, "timeout: the query did not end within \(limit)")
   }
 
   private func dispatch(_ state: inout State) {
-    while !state.isPaused, state.running.count < Self.countMax, let job = state.waiting.popFirst() {
-      guard !job.isAbandoned.load(ordering: .relaxed) else { continue }
-      do throws(StorageError) {
-        let reader = if let idle = state.idle.popLast() { idle } else { try Reader() }
-        state.running.append((job, reader))
-        _ = reader.thread.submit { self.run(job, on: reader) }
+    let account = state.host?.account
+    let countMax = account == nil ? Self.countMax : DatabaseBudget.queriesMax.database
+    while !state.isPaused,
+      state.turnCount < min(countMax, state.running.count + state.waiting.count)
+    {
+      do {
+        state.threads =
+          try state.threads ?? account?.budget.queryThreads()
+          ?? ThreadPool(named: "raft-query", threadsMax: countMax)
+        state.turnCount += 1
+        state.threads?.submit {
+          if let account { account.query(self.takeTurn) } else { self.takeTurn() }
+        }
       } catch {
-        job.run(.failure(error))()
+        state.waiting.popFirst()?.run(.failure(StorageError(.io, "\(error)")))()
       }
     }
+  }
+
+  /// Runs the next query, if one still waits and may run.
+  private func takeTurn() {
+    let next = self.state.wait { state -> (job: Job, reader: Reader)?? in
+      while state.waiting.first?.isAbandoned.load(ordering: .relaxed) == true {
+        state.waiting.removeFirst()
+      }
+      if state.isAsleep, !state.waiting.isEmpty {
+        if !exchange(&state.isWanted, with: true) { state.host?.requestWaking() }
+        return nil
+      }
+      state.isWanted = false
+      guard !state.isPaused, let job = state.waiting.popFirst() else {
+        state.turnCount -= 1
+        return .some(nil)
+      }
+      state.running.append((job, state.idle.popLast() ?? Reader()))
+      return .some(state.running.last)
+    }
+    if let (job, reader) = next ?? nil { self.run(job, on: reader) }
   }
 
   private func run(_ job: Job, on reader: Reader) {
@@ -164,6 +200,7 @@ final class Readers: Sendable {
     self.state.withLock { state in
       state.running.removeAll { $0.job === job }
       state.idle.append(reader)
+      state.turnCount -= 1
       if let failure = state.failure {
         job.run(.failure(failure))()
       } else if job.isInterrupted.exchange(false, ordering: .relaxed) {
@@ -216,11 +253,36 @@ final class Readers: Sendable {
     }
   }
 
-  /// Pauses, closes the connections, and ends their threads.
+  /// Uses the threads of a host; the function must lead to ``wakeUp()``, or to a failure.
+  func join(_ account: DatabaseAccount, requestWaking: @escaping @Sendable () -> Void) {
+    self.state.withLock { $0.host = (account, requestWaking) }
+  }
+
+  /// Closes the connections; `false`, without a change, if a query runs or is about to.
+  func fallAsleep() -> Bool {
+    let isAsleep = self.state.withLock { state in
+      state.isAsleep = state.running.isEmpty && !state.isWanted
+      return state.isAsleep
+    }
+    if isAsleep { self.closeConnections() }
+    return isAsleep
+  }
+
+  func wakeUp() {
+    self.state.withLock { $0.isAsleep = false }
+    self.state.wake()
+  }
+
+  /// Pauses, closes the connections, and ends the threads unless they are those of a host.
   func disconnect() {
-    self.state.withLock { $0.isPaused = true }
+    self.state.withLock { ($0.isPaused, $0.threads) = (true, nil) }
+    self.wakeUp()
     self.interrupt()
     _ = self.awaitIdle(atMost: nil)
+    self.closeConnections()
+  }
+
+  private func closeConnections() {
     self.buffer.withLock { $0 = nil }
     for reader in self.state.withLock({ exchange(&$0.idle, with: []) }) { reader.connection = nil }
   }
@@ -232,6 +294,7 @@ final class Readers: Sendable {
       guard let failure else { return }
       while let job = state.waiting.popFirst() { job.run(.failure(failure))() }
     }
+    self.state.wake()
   }
 
   private func interrupt() {

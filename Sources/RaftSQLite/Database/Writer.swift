@@ -9,9 +9,7 @@ final class Writer {
   static let format: UInt64 = 1
   /// "Raft", as the `application_id` in the file's header.
   static let applicationID: UInt64 = 0x5261_6674
-  /// After so many more pages in the write-ahead log, a checkpoint is tried.
-  private static let checkpointPages = 8192
-  /// With so many, queries that prevent it are interrupted.
+  /// With so many pages in the write-ahead log, queries that prevent a checkpoint are interrupted.
   private static let logPagesMax = 65_536
   /// When the write-ahead log begins anew, it is cut to this size.
   static let logBytesKept = 50_000_000
@@ -42,7 +40,8 @@ final class Writer {
   private var isChecked = false
   private var hasDeferredKeys = false
   private var logPages = 0
-  private var nextCheckpoint = Writer.checkpointPages
+  /// The pages that the last checkpoint has left in the log, and after how many more the next is tried.
+  private var (logPagesLeft, checkpointPages) = (0, 8192)
 
   /// Opens the database, or creates it.
   init(_ path: String, _ layer: ChecksumVFS, _ readers: Readers) throws(StorageError) {
@@ -74,6 +73,8 @@ final class Writer {
   }
 
   var digest: UInt64 { self.pages?.state.checksum ?? self.changeSum }
+
+  private var nextCheckpoint: Int { self.logPagesLeft + self.checkpointPages }
 
   var isInTransaction: Bool { self.connection.isInTransaction || self.log.isInTransaction }
 
@@ -295,8 +296,26 @@ final class Writer {
     defer { self.readers.resume() }
     let isComplete = try self.copyLog()
     if isComplete, isAlone { self.logPages = 0 }
-    self.nextCheckpoint = self.logPages + Self.checkpointPages
+    self.logPagesLeft = self.logPages
     return isComplete
+  }
+
+  /// Sets the length of the write-ahead log at which a checkpoint is tried.
+  func limitLog(to byteCount: Int) {
+    (self.checkpointPages, self.log.bytesKept) = (byteCount / Page.size, byteCount * 3 / 2)
+  }
+
+  /// Copies the log into the file, and lets the end of the connection remove it and its index.
+  ///
+  /// - Returns: `false` if a reader in another process keeps pages in the log, which then stays.
+  func prepareToClose() throws(StorageError) -> Bool {
+    sqlite3_busy_timeout(self.connection.handle, 0)
+    guard try self.copyLog(SQLITE_CHECKPOINT_TRUNCATE) else { return false }
+    _ = raft_sqlite_configure(self.connection.handle, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0)
+    // The default depends on how the library was built.
+    var keepsLog: Int32 = 0
+    sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_PERSIST_WAL, &keepsLog)
+    return true
   }
 
   /// Returns whether all of the log is in the file; with `TRUNCATE`, it is then empty.

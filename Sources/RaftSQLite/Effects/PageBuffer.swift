@@ -41,6 +41,8 @@ final class PageBuffer: PageSource, @unchecked Sendable {
 
   /// Stops the node when a flush fails; set before the first batch.
   var onFailure: @Sendable (StorageError) -> Void = { _ in }
+  /// Has the threads of a host, which flush in place of a new one; set before the first batch.
+  var budget: DatabaseBudget?
   /// When the timer ends, if there is one; it has its own lock, since the other is held during disk writes.
   private let timerEnd = Guarded<ContinuousClock.Instant?>(nil)
   /// Guards the other properties, and the log while there are pages.
@@ -125,6 +127,7 @@ final class PageBuffer: PageSource, @unchecked Sendable {
   private func flushAfterPause() async {
     while let time = self.timerDeadline() { try? await ContinuousClock().sleep(until: time) }
     let job: WorkerThread.Job = { try? self.flush() }
+    if let threads = try? self.budget?.queryThreads() { return threads.submit(job) }
     if (try? WorkerThread(named: "raft-flush"))?.submit(job) != true { job() }
   }
 

@@ -16,7 +16,7 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     self.store.effects.observer.withLock { $0 = observer }
   }
 
-  var takesEffects: Bool { self.store.writer?.pages != nil }
+  var takesEffects: Bool { self.store.takesEffects == true }
 
   func copyBase() throws(StorageError) -> any Effect {
     self.store.conversion == nil ? try self.store.copyBase() : self.store.beginConversion()
@@ -79,6 +79,7 @@ final class AppliedPages: PageSource {
   init(store: SQLiteStore) { self.store = store }
 
   func read(_ number: Int, into page: Page) throws(StorageError) {
+    try self.store?.wakeUp()
     guard let writer = self.store?.writer else { throw .storeClosed }
     guard let buffer = writer.pages?.buffer else { return try writer.log.read(number, into: page) }
     try buffer.read(number, into: page)
@@ -122,7 +123,9 @@ extension SQLiteStore {
     let evaluator = try self.use(keepingBuffer: true) { writer in
       guard let pages = writer.pages else { throw StorageError.storeClosed }
       return self.effects.evaluator
-        ?? Evaluator(on: AppliedPages(store: self), in: pages.state, at: self.path, self.extensions)
+        ?? Evaluator(
+          on: AppliedPages(store: self), in: pages.state, at: self.path, self.extensions,
+          isHosted: self.account != nil)
     }
     self.effects.evaluator = evaluator
     return try self.failingUnlessFull { () throws(StorageError) in try body(evaluator) }
@@ -162,15 +165,15 @@ extension SQLiteStore {
   func discardPending() {
     (self.effects.evaluator, self.layer.changedPages) = (nil, nil)
     // Without its former machine, a replica skips the commands before a conversion.
-    let takesCommands =
-      self.writer.map { $0.pages == nil && self.conversion?.version != 1 } ?? false
+    let takesCommands = self.takesEffects == false && self.conversion?.version != 1
     self.effects.status.withLock { $0.takesCommands = takesCommands }
   }
 
   // MARK: On every replica
 
   func apply(_ part: EffectPart, bytes: PayloadReader, at logID: LogID) throws {
-    guard logID.index > self.writer?.position?.index ?? 0 else { return }
+    guard logID.index > self.position?.index ?? 0 else { return }
+    try self.wakeUp()
     guard try !self.applyInMemory(part, at: logID) else { return }
     let isComplete = try self.use { writer in
       guard let parts = self.effects.parts else { throw StorageError.storeClosed }

@@ -32,6 +32,8 @@ final class WriteAheadLog: PageTarget {
   private static let (copiedWord, readMarkWords, attemptedWord) = (24, 26...29, 32)
   private static let (writeLock, readLocks): (Int32, Range<Int32>) = (0, 4..<8)
 
+  /// When the log begins anew, it is cut to this size.
+  var bytesKept = Writer.logBytesKept
   private let connection: Connection
   private let layer: ChecksumVFS
   private let database: Handle
@@ -200,8 +202,8 @@ final class WriteAheadLog: PageTarget {
     try self.connection.check(methods.xSync(self.log, SQLITE_SYNC_FULL))
     var size: Int64 = 0
     try self.connection.check(methods.xFileSize(self.log, &size))
-    if size > Writer.logBytesKept {
-      try self.connection.check(methods.xTruncate(self.log, Int64(Writer.logBytesKept)))
+    if size > self.bytesKept {
+      try self.connection.check(methods.xTruncate(self.log, Int64(self.bytesKept)))
     }
   }
 

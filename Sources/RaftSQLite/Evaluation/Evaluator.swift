@@ -9,15 +9,18 @@ final class Evaluator {
   private let files: PendingVFS
   private let path: String
   private let extensions: SQLExtensions
+  private let cacheKiB: Int
   /// `nil` until the next command needs it.
   private var open: (connection: Connection, rules: EvaluationRules)?
   private var hasChangedSchema = false
 
   init(
-    on applied: any PageSource, in state: PageState, at path: String, _ extensions: SQLExtensions
+    on applied: any PageSource, in state: PageState, at path: String, _ extensions: SQLExtensions,
+    isHosted: Bool = false
   ) {
     self.files = PendingVFS(PendingDatabase(on: applied, in: state, at: path), at: path)
     (self.path, self.extensions) = (path, extensions)
+    self.cacheKiB = isHosted ? 4096 : 16_384
   }
 
   deinit { self.open = nil }
@@ -31,8 +34,8 @@ final class Evaluator {
       try connection.runInternal(
         """
         PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = TRUNCATE; PRAGMA synchronous = OFF;
-        PRAGMA cache_size = -16384; PRAGMA secure_delete = 0; PRAGMA recursive_triggers = 0;
-        PRAGMA temp_store = FILE
+        PRAGMA cache_size = -\(SQL(text: "\(self.cacheKiB)")); PRAGMA secure_delete = 0;
+        PRAGMA recursive_triggers = 0; PRAGMA temp_store = FILE
         """)
       // These are left from the time when the log had no responses.
       if try !connection.runInternal("SELECT 1 FROM _raft_notes LIMIT 1").isEmpty {
@@ -44,6 +47,12 @@ final class Evaluator {
     } catch {
       throw self.files.failure ?? error
     }
+  }
+
+  /// Closes the connection until the next command; returns whether effects are pending.
+  func disconnect() -> Bool {
+    self.open = nil
+    return self.files.database.hasPendingPages
   }
 
   /// Runs a command, which has no effect if it fails.

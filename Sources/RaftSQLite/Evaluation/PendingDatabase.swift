@@ -62,6 +62,8 @@ final class PendingDatabase: VirtualFile, PageSource {
 
   var hasChanges: Bool { !self.top.offsets.isEmpty || self.top.new != self.top.old }
 
+  var hasPendingPages: Bool { self.hasChanges || !self.proposed.layers.isEmpty }
+
   func read(into bytes: UnsafeMutableRawPointer, count: Int, at offset: Int) throws(StorageError) {
     var done = 0
     while done < count {

@@ -16,7 +16,11 @@ extension SQLiteStore {
       let frozen = FrozenFile(
         file, pageCount: page[header: .pageCount], followedBy: self.effects.parts?.content,
         at: self.path
-      ) { [weak self] in self?.fail($0) }
+      ) { [weak self] in
+        self?.fail($0)
+      } onEnd: { [weak self, account = self.account] in
+        account?.withMachine(needsSlot: false) { [weak self] in self?.closeFileIfUnused() }
+      }
       // While another process reads an old state, the newer pages stay in the write-ahead log.
       for number in isCopied ? [] : try writer.log.uncopiedPages() {
         try writer.log.read(number, into: page)

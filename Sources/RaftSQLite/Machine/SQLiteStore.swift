@@ -27,9 +27,12 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   let logger: NodeLogger
   let effects = EffectState()
   private let health = Guarded(Health())
-  /// Only whoever has the node's machine uses these two; `nil` while the database is closed.
-  private(set) var writer: Writer?
-  private(set) var file: (any File)?
+  /// Only whoever has the node's machine uses these three; all are `nil` while the database is closed.
+  var writer: Writer?
+  var file: (any File)?
+  var asleep: Summary?
+  /// `nil` unless the database is on a host; set before it is opened.
+  var account: DatabaseAccount?
 
   package convenience init(in directory: String) {
     self.init(in: directory, SQLExtensions(), logger: .standardError())
@@ -46,7 +49,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   deinit { self.disconnect() }
 
-  /// Runs the body on a read-only connection, beside writes and up to seven other queries.
+  /// Runs the body on a read-only connection, beside writes and other queries.
+  ///
+  /// Eight queries run at once; on a `RaftHost`, three in one database and ten in all. Further ones
+  /// wait, which counts towards their limit.
   ///
   /// It sees one state, which has at least what the machine had applied before the call. It may run
   /// more than once: a snapshot, or 256 MiB of writes, interrupt it and let it begin again.
@@ -107,12 +113,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   func connect() throws(StorageError) {
     try self.guarded {
-      let writer = try Writer(self.path, self.layer, self.readers)
-      self.writer = writer
-      writer.pages?.buffer.onFailure = { [weak self] in self?.fail($0) }
-      self.readers.buffer.withLock { $0 = writer.pages?.buffer }
-      self.file = try self.files.open(self.path, .readOnly)
-      self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
+      let writer = try self.openFiles()
       try self.files.syncDirectory(FilePath.parent(of: self.path))
       self.discardPending()
       try self.checkSchema()
@@ -122,10 +123,22 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
   }
 
+  func openFiles() throws -> Writer {
+    self.layer.register()
+    let writer = try Writer(self.path, self.layer, self.readers)
+    (self.writer, self.asleep) = (writer, nil)
+    writer.pages?.buffer.onFailure = { [weak self] in self?.fail($0) }
+    writer.pages?.buffer.budget = self.account?.budget
+    self.readers.buffer.withLock { $0 = writer.pages?.buffer }
+    if self.file == nil { self.file = try self.files.open(self.path, .readOnly) }
+    self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
+    return writer
+  }
+
   private func disconnect() {
     self.readers.disconnect()
     self.layer.closeFrozenFiles()
-    (self.writer, self.effects.parts, self.effects.image) = (nil, nil, nil)
+    (self.writer, self.effects.parts, self.effects.image, self.asleep) = (nil, nil, nil, nil)
     self.discardPending()
     // Closing any descriptor of the file releases the locks of all connections.
     self.file.take()?.close()
@@ -151,10 +164,11 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   public func close() {
     self.readers.reject(with: .storeClosed)
     self.readers.disconnect()
-    _ = try? self.use {
-      try !$0.isInTransaction && $0.copyLog(SQLITE_CHECKPOINT_TRUNCATE)
+    if self.isAwake {
+      _ = try? self.use { try !$0.isInTransaction && $0.copyLog(SQLITE_CHECKPOINT_TRUNCATE) }
     }
     self.disconnect()
+    self.account?.close()
     // The handler holds the node, which holds this store.
     self.health.withLock { $0.handler = nil }
   }
@@ -192,6 +206,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   func use<Value>(keepingBuffer: Bool = false, _ body: (Writer) throws -> Value)
     throws(StorageError) -> Value
   {
+    try self.wakeUp()
     guard let writer else { throw self.health.withLock { $0.failure } ?? .storeClosed }
     return try self.guarded {
       if !keepingBuffer { try writer.pages?.buffer.flush() }
@@ -202,7 +217,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   // MARK: Commands
 
   /// The checksum of the pages; in format 1, the sum of a hash for each change of a row.
-  var digest: UInt64? { self.writer?.digest }
+  var digest: UInt64? { self.writer?.digest ?? self.asleep?.digest }
 
   /// Runs an application's command, which has no effect if it fails.
   func perform<Output>(
@@ -230,7 +245,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   }
 
   /// The size of the database file.
-  public var byteCount: UInt64 { UInt64((try? self.file?.size()) ?? 0) }
+  public var byteCount: UInt64 { self.asleep?.byteCount ?? UInt64((try? self.file?.size()) ?? 0) }
 
   /// Commits the batch's transaction.
   public func commit(through position: LogID, notes: [UInt8]) throws(StorageError) {
@@ -240,6 +255,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     try self.use(keepingBuffer: true) { writer in
       try self.effects.parts?.sync()
       writer.position = position
+      if let budget = self.account?.budget { writer.limitLog(to: budget.logBytesShare) }
       try writer.commit(notes: notes)
       if let leadership = self.effects.parts?.leadership, leadership != position.leader {
         try self.removeParts(after: position)
@@ -253,6 +269,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// Syncs the write-ahead log.
   public func sync(discardingNotesThrough index: LogIndex?) throws(StorageError) {
+    // A host marks idle groups to compact its log, which need not wake them.
+    if let asleep, asleep.isSynced, asleep.takesEffects {
+      return try self.guarded { if let index { try self.discardFormerNotes(through: index) } }
+    }
     try self.use { writer in
       if let index { try self.discardFormerNotes(through: index) }
       guard self.conversion == nil else { return }

@@ -1,0 +1,186 @@
+import RaftCollections
+package import RaftConcurrency
+
+/// Limits how many databases of a host are open, and has the threads that they share.
+///
+/// An open database holds a *slot*. A job that needs one waits for it, in order and without a thread,
+/// while the databases that were unused for longest go to sleep. A holder never waits for another
+/// slot, so each wait ends. Only a database's own worker opens and closes it.
+package final class DatabaseBudget: Sendable {
+  private struct State {
+    var holders: [DatabaseAccount] = []
+    var waiting = Deque<(account: DatabaseAccount, turn: Promise<Void>)>()
+    /// Counts the uses of all databases.
+    var useCount: UInt64 = 0
+    /// The count at the last sweep, and at the one before it.
+    var swept: (last: UInt64, before: UInt64) = (0, 0)
+    var hasTimer = false
+  }
+
+  /// How far a holder is in going to sleep.
+  enum Phase {
+    case staying
+    /// Its worker has the job.
+    case asked
+    case closing
+    /// It could not close, and is not asked again before its next use or the next sweep.
+    case unable
+  }
+
+  package static let defaultSlotCount = 32
+  /// The queries that run at once on a host, and in one of its databases.
+  package static let queriesMax = (host: 10, database: 3)
+  /// The pause between sweeps; a database sleeps if it was not used between two of them.
+  static let sweepNanoseconds: Int64 = 3_000_000_000
+  /// What the write-ahead logs of the open databases share.
+  private static let logBytes = 32 << 20
+  private static let machineThreadsMax = 4
+
+  private let slotCount: Int
+  private let afterPause: @Sendable (@escaping @Sendable () -> Void) -> Void
+  private let state = Guarded(State())
+  private let pools = Guarded<[String: ThreadPool]>([:])
+
+  /// - Parameter afterPause: Runs its argument when the next sweep is due.
+  package init(
+    slotCount: Int, afterPause: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void
+  ) {
+    (self.slotCount, self.afterPause) = (slotCount, afterPause)
+  }
+
+  /// How many databases hold a slot.
+  package var openCount: Int { self.state.withLock { $0.holders.count } }
+
+  /// The length at which the write-ahead log of a database is copied into its file.
+  package var logBytesShare: Int { max(1 << 20, Self.logBytes / max(1, self.openCount)) }
+
+  // MARK: Threads
+
+  /// The threads that run and apply commands; `nil` if the system provides none.
+  var machineThreads: ThreadPool? { try? self.pool("raft-machine", Self.machineThreadsMax) }
+
+  /// The threads of queries.
+  package func queryThreads() throws(ThreadCreationError) -> ThreadPool {
+    try self.pool("raft-query", Self.queriesMax.host)
+  }
+
+  private func pool(_ name: String, _ count: Int) throws(ThreadCreationError) -> ThreadPool {
+    try self.pools.withLock { (pools) throws(ThreadCreationError) in
+      if let pool = pools[name] { return pool }
+      let pool = try ThreadPool(named: name, threadsMax: count)
+      pools[name] = pool
+      return pool
+    }
+  }
+
+  // MARK: Slots
+
+  /// Notes a job or query; returns what to wait for if it needs a slot that the database lacks.
+  func begin(_ account: DatabaseAccount, needsSlot: Bool) -> Promise<Void>? {
+    self.change { state in
+      account.userCount += 1
+      guard needsSlot, !account.hasSlot else { return nil }
+      let turn = Promise<Void>()
+      state.waiting.append((account, turn))
+      return turn
+    }
+  }
+
+  /// Notes the end of a job or query.
+  func end(_ account: DatabaseAccount, isUse: Bool) {
+    self.change { state in
+      account.userCount -= 1
+      guard isUse else { return }
+      state.useCount += 1
+      account.lastUse = state.useCount
+      if account.phase == .unable { account.phase = .staying }
+    }
+  }
+
+  /// Gives a slot to a database that has opened without one; `false` if none is free.
+  func admit(_ account: DatabaseAccount, evenIfFull: Bool) -> Bool {
+    self.change { state in
+      guard !account.hasSlot else { return true }
+      guard evenIfFull || state.holders.count < self.slotCount else { return false }
+      self.hold(account, &state)
+      return true
+    }
+  }
+
+  /// Takes back the slot of a database that is closed, if it has one.
+  func release(_ account: DatabaseAccount) {
+    self.change { state in
+      if account.hasSlot { state.holders.removeAll { $0 === account } }
+      (account.hasSlot, account.phase) = (false, .staying)
+    }
+  }
+
+  /// Whether a database that was asked to sleep still has to.
+  func beginClosing(_ account: DatabaseAccount) -> Bool {
+    self.change { state in
+      guard account.phase == .asked else { return false }
+      let closing = state.holders.count { $0.phase == .closing }
+      let isDue = account.lastUse <= state.swept.before || self.shortage(state) > closing
+      account.phase = isDue ? .closing : .staying
+      return isDue
+    }
+  }
+
+  func noteUnableToClose(_ account: DatabaseAccount) {
+    self.change { _ in account.phase = .unable }
+  }
+
+  private func shortage(_ state: State) -> Int {
+    state.holders.count + state.waiting.count - self.slotCount
+  }
+
+  private func hold(_ account: DatabaseAccount, _ state: inout State) {
+    state.holders.append(account)
+    state.useCount += 1
+    (account.hasSlot, account.lastUse) = (true, state.useCount)
+  }
+
+  /// Changes the state, hands out the free slots, and asks for those that are lacking.
+  private func change<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
+    var (turns, asked, needsTimer) = ([Promise<Void>](), [DatabaseAccount](), false)
+    let value = self.state.withLock { state in
+      let value = body(&state)
+      while state.holders.count < self.slotCount, let next = state.waiting.popFirst() {
+        self.hold(next.account, &state)
+        turns.append(next.turn)
+      }
+      if self.shortage(state) > 0 { asked = self.chooseSleepers(state) }
+      needsTimer = !state.holders.isEmpty && !exchange(&state.hasTimer, with: true)
+      return value
+    }
+    for turn in turns { turn.fulfill(()) }
+    for account in asked { account.post(.sleep) }
+    if needsTimer { self.afterPause { [weak self] in self?.sweep() } }
+    return value
+  }
+
+  /// A holder that is in use may stay so for long, so it does not count even if it was asked.
+  private func chooseSleepers(_ state: State) -> [DatabaseAccount] {
+    let expected = state.holders.count {
+      $0.phase == .closing || $0.phase == .asked && $0.userCount == 0
+    }
+    let chosen = state.holders.filter { $0.phase == .staying && $0.userCount == 0 }
+      .sorted { $0.lastUse < $1.lastUse }.prefix(max(0, self.shortage(state) - expected))
+    for account in chosen { account.phase = .asked }
+    return Array(chosen)
+  }
+
+  /// Sends the databases to sleep that were not used since the last sweep.
+  private func sweep() {
+    let idle = self.change { state in
+      (state.swept, state.hasTimer) = ((state.useCount, state.swept.last), false)
+      for account in state.holders where account.phase == .unable { account.phase = .staying }
+      let idle = state.holders.filter { [last = state.swept.before] in
+        $0.phase == .staying && $0.userCount == 0 && $0.lastUse <= last
+      }
+      for account in idle { account.phase = .asked }
+      return idle
+    }
+    for account in idle { account.post(.sleep) }
+  }
+}

@@ -1,0 +1,60 @@
+import RaftConcurrency
+
+// Keeps the database of a hosted machine within the budget of its host.
+extension MachineWorker {
+  /// Joins the budget if the machine has a ``SleepingStore``, and waits until that may be opened.
+  ///
+  /// The node's start counts as one job, which ends when the worker runs.
+  func joinDatabaseBudget() async {
+    guard let host = self.hosting?.host, let durability,
+      let store = durability.store as? any SleepingStore
+    else { return }
+    let account = DatabaseAccount(in: host.databases) { [weak self] in self?.add($0) }
+    durability.shared = (store, account)
+    store.join(account)
+    await account.beginJob(needsSlot: true)
+  }
+
+  /// Where the worker of a durable machine runs; `nil` for the global pool.
+  ///
+  /// An application's own store keeps one thread, since its transactions may be bound to that.
+  var machineThreads: (any TaskExecutor)? {
+    guard let durability else { return nil }
+    guard let budget = durability.shared?.account.budget, self.clock is SystemClock else {
+      return self.backgroundThread(named: "raft-machine", isUrgent: true)
+    }
+    return budget.machineThreads
+  }
+
+  /// Waits for a slot if the job needs one.
+  func beginUse(for job: Job, of account: DatabaseAccount) async throws(NodeFailure) {
+    guard let needsSlot = job.needsDatabase else { return }
+    await account.beginJob(needsSlot: needsSlot)
+    // The node has given the worker up, so the directory may already be that of another replica.
+    guard Task.isCancelled else { return }
+    self.reject(job)
+    throw .shutdown
+  }
+
+  /// Ends a job, or with `nil` the start.
+  func endUse(for job: Job?) {
+    guard let (store, account) = self.durability?.shared,
+      let isUse = job == nil ? true : job?.needsDatabase
+    else { return }
+    // A paused machine may have an unfinished batch, and so could never sleep.
+    if self.workerState.failure != nil { store.close() }
+    account.endJob(in: store, isUse: isUse)
+  }
+}
+
+extension MachineWorker.Job {
+  /// Whether it is likely to use the database; `nil` for the job that closes that.
+  fileprivate var needsDatabase: Bool? {
+    switch self {
+    case .apply, .applyStored, .install: true
+    case .lend(let loan): loan.needsDatabase
+    case .buildSnapshot, .abandon, .digestIfIdle: false
+    case .sleep: nil
+    }
+  }
+}

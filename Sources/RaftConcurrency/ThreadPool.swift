@@ -1,0 +1,56 @@
+/// A few threads for blocking calls, which take their jobs from one queue.
+///
+/// So a job waits only while all threads are busy. A thread starts when it is first needed, and all
+/// end with the last reference to this object; waiting jobs are still run.
+package final class ThreadPool: TaskExecutor {
+  private struct State {
+    var idle: [WorkerThread]
+    var threadCount = 1
+    /// The waiting jobs: the next one is the last of `early`, or else the first of `late`.
+    var early: [WorkerThread.Job] = []
+    var late: [WorkerThread.Job] = []
+  }
+
+  private let name: String
+  private let threadsMax: Int
+  private let state: Guarded<State>
+
+  /// Starts the first thread; if the system denies a further one, the others do its jobs.
+  ///
+  /// - Throws: ``ThreadCreationError`` if the system provides no thread.
+  package init(named name: String, threadsMax: Int) throws(ThreadCreationError) {
+    (self.name, self.threadsMax) = (name, threadsMax)
+    self.state = Guarded(State(idle: [try WorkerThread(named: name)]))
+  }
+
+  /// Adds a job; jobs begin in their order.
+  package func submit(_ job: @escaping WorkerThread.Job) {
+    let thread = self.state.withLock { state -> WorkerThread? in
+      state.late.append(job)
+      if let thread = state.idle.popLast() { return thread }
+      guard state.threadCount < self.threadsMax, let thread = try? WorkerThread(named: self.name)
+      else { return nil }
+      state.threadCount += 1
+      return thread
+    }
+    guard let thread else { return }
+    _ = thread.submit { while let job = self.nextJob(for: thread) { job() } }
+  }
+
+  package func enqueue(_ job: consuming ExecutorJob) {
+    let job = UnownedJob(job)
+    self.submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+  }
+
+  /// Takes a job, or else notes that the thread is idle.
+  private func nextJob(for thread: WorkerThread) -> WorkerThread.Job? {
+    self.state.withLock { state in
+      if state.early.isEmpty {
+        state.late.reverse()
+        (state.early, state.late) = (state.late, state.early)
+      }
+      if state.early.isEmpty { state.idle.append(thread) }
+      return state.early.popLast()
+    }
+  }
+}

@@ -1,0 +1,79 @@
+#if SQLite
+import CSQLite
+package import Raft
+import RaftConcurrency
+import RaftFiles
+
+// On a host, a database sleeps while it is idle, or its slot is needed. Going to sleep is a checkpoint
+// and the end of the last connection, and waking only opens one, so a crash at any point of either leaves
+// files that `open` accepts. Pending effects and frozen states outlast the sleep.
+extension SQLiteStore: SleepingStore {
+  /// What is known of a sleeping database.
+  struct Summary {
+    let position: LogID?
+    let digest: UInt64
+    let takesEffects: Bool
+    let byteCount: UInt64
+    /// `false` if a reader in another process has kept pages in the write-ahead log.
+    let isSynced: Bool
+  }
+
+  /// A copy of the base up to this size is built again after a sleep, to save its descriptor.
+  private static let droppedImageMax = 4 << 20
+
+  package var isAwake: Bool { self.writer != nil }
+
+  /// The position of the last batch.
+  var position: LogID? { self.writer?.position ?? self.asleep?.position }
+
+  /// Whether the database is in format 2; `nil` while it is closed.
+  var takesEffects: Bool? { self.writer.map { $0.pages != nil } ?? self.asleep?.takesEffects }
+
+  package func join(_ account: DatabaseAccount) {
+    self.account = account
+    self.readers.join(account) { [weak self] in
+      // An error stops the node, and fails the queries.
+      account.withMachine(needsSlot: true) { [weak self] in try? self?.wakeUp() }
+    }
+  }
+
+  package func fallAsleep() {
+    guard self.writer?.isInTransaction == false, self.readers.fallAsleep() else { return }
+    let summary = try? self.use { writer in
+      try self.effects.parts?.sync()
+      let isSynced = try writer.prepareToClose()
+      return Summary(
+        position: writer.position, digest: writer.digest, takesEffects: writer.pages != nil,
+        byteCount: self.byteCount, isSynced: isSynced)
+    }
+    // After an error the node stops, and closes the database.
+    guard let summary else { return }
+    if self.effects.evaluator?.disconnect() != true { self.effects.evaluator = nil }
+    if self.effects.image?.offset ?? 0 <= Self.droppedImageMax { self.effects.image = nil }
+    (self.asleep, self.writer, self.effects.parts) = (summary, nil, nil)
+    self.layer.withdraw()
+    self.closeFileIfUnused()
+  }
+
+  /// Opens the database again if it sleeps.
+  func wakeUp() throws(StorageError) {
+    guard let summary = self.asleep else { return }
+    try self.guarded {
+      // SQLite would create a new one.
+      guard try self.files.status(of: self.path) != nil else {
+        throw StorageError.corruption(self.path, "it was removed while it was closed")
+      }
+      let writer = try self.openFiles()
+      guard writer.position == summary.position, writer.digest == summary.digest else {
+        throw StorageError.corruption(self.path, "it was replaced while it was closed")
+      }
+    }
+    self.readers.wakeUp()
+  }
+
+  /// Closes the last descriptor of a sleeping database, unless a frozen state reads through it.
+  func closeFileIfUnused() {
+    if self.asleep != nil, !self.layer.hasFrozenFiles { self.file.take()?.close() }
+  }
+}
+#endif
