@@ -37,6 +37,19 @@ struct ThreadTests {
     #expect(numbers.count == 4)
   }
 
+  @Test("A blocked thread of a pool delays no job, and the other does them in their order")
+  func pool() async throws {
+    let pool = try ThreadPool(named: "pool", threadsMax: 2)
+    let (gate, order, ended) = (Monitor(false), Guarded<[Int]>([]), Promise<Void>())
+    pool.submit { _ = gate.wait { $0 ? true : nil } }
+    for number in 0..<1000 { pool.submit { order.withLock { $0.append(number) } } }
+    pool.submit { ended.fulfill(()) }
+    await ended.wait()
+    gate.withLock { $0 = true }
+    gate.wake()
+    #expect(order.withLock { $0 } == Array(0..<1000))
+  }
+
   @Test("The system shows the first 15 bytes of a name", .linuxOnly("/proc"))
   func names() async throws {
     let worker = try WorkerThread(named: "raft-with-a-long-name")

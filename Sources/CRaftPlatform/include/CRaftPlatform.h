@@ -159,6 +159,16 @@ void raft_name_thread(const char *name);
 /// macOS: the quality of service "utility".
 void raft_lower_priority(void);
 
+/// Returns the allocator's free pages to the system.
+///
+/// glibc keeps all that are not at the end of a heap. Others: nothing, since they return them.
+static inline void raft_trim_heap(void) {
+#ifdef __GLIBC__
+  extern int malloc_trim(size_t);
+  malloc_trim(0);
+#endif
+}
+
 /// A number that no other running thread has, and that is not 0.
 static inline uintptr_t raft_thread_number(void) { return (uintptr_t)pthread_self(); }
 

@@ -1,5 +1,6 @@
 import RaftCollections
 package import RaftConcurrency
+import RaftPlatform
 
 /// Limits how many databases of a host are open, and has the threads that they share.
 ///
@@ -15,6 +16,8 @@ package final class DatabaseBudget: Sendable {
     /// The count at the last sweep, and at the one before it.
     var swept: (last: UInt64, before: UInt64) = (0, 0)
     var hasTimer = false
+    /// How many databases have closed since the heap was trimmed.
+    var closedCount = 0
   }
 
   /// How far a holder is in going to sleep.
@@ -35,6 +38,8 @@ package final class DatabaseBudget: Sendable {
   /// What the write-ahead logs of the open databases share.
   private static let logBytes = 32 << 20
   private static let machineThreadsMax = 4
+  /// The caches of so many databases are worth returning to the system, when the last one closes.
+  private static let trimmedCount = 16
 
   private let slotCount: Int
   private let afterPause: @Sendable (@escaping @Sendable () -> Void) -> Void
@@ -109,10 +114,17 @@ package final class DatabaseBudget: Sendable {
 
   /// Takes back the slot of a database that is closed, if it has one.
   func release(_ account: DatabaseAccount) {
-    self.change { state in
-      if account.hasSlot { state.holders.removeAll { $0 === account } }
-      (account.hasSlot, account.phase) = (false, .staying)
+    let endsBurst = self.change { state in
+      guard exchange(&account.hasSlot, with: false) else { return false }
+      state.holders.removeAll { $0 === account }
+      account.phase = .staying
+      state.closedCount += 1
+      guard state.holders.isEmpty, state.waiting.isEmpty, state.closedCount >= Self.trimmedCount
+      else { return false }
+      state.closedCount = 0
+      return true
     }
+    if endsBurst { raft_trim_heap() }
   }
 
   /// Whether a database that was asked to sleep still has to.

@@ -15,7 +15,8 @@ import RaftSQLite
 ///
 /// It takes the writes and reads of raft-kv, and spreads their keys over the groups `g0`, `g1` and so on.
 package struct GroupServer: Sendable {
-  private enum Store: String, CaseIterable {
+  /// Where the groups keep their state.
+  package enum Store: String, CaseIterable, Sendable {
     case file
     case sqlite
   }

@@ -89,6 +89,7 @@ extension Help {
     summary: "Measures three servers that each have a replica of many groups.",
     options: [
       Option("groups", "LIST", "The numbers of groups; each is one row. Default: 1000."),
+      Option("store", "file|sqlite", "sqlite keeps each group in a database. Default: file."),
       Option("peer", nil, "Also measure the streams of nats-server, up to 1000."),
       Option("seconds", "N", "How long idling and each rate are measured. Default: 10."),
       Option("directory", "DIR", "Where temporary data goes. Default: the working directory."),
@@ -100,8 +101,15 @@ extension Help {
       server is killed; the failover ends when every group has acknowledged a write. Its start ends
       when it is ready. 64 clients then write at all servers, to 1000 groups and to one. Last, all
       servers are killed; the start of the cluster ends when every group has acknowledged a write.
+
+      With sqlite, which needs the trait SQLite, it also reports the disk space after idling, and the
+      most threads and descriptors during the whole run. Up to 200 idle groups each get two
+      linearizable queries: the first wakes the database, and the second finds it awake.
       """,
-    examples: ["raft-bench groups --groups 100,1000,10000 --peer --format json"])
+    examples: [
+      "raft-bench groups --groups 100,1000,10000 --peer --format json",
+      "raft-bench groups --groups 2000 --store sqlite",
+    ])
 
   static let cluster = Help(
     summary: "Measures real servers: raft-kv, and etcd where it is installed.",

@@ -144,14 +144,8 @@ struct StateBench: Sendable {
 
   /// The largest database and directory of the servers, in bytes.
   private static func sizes(of group: ServerGroup) -> (database: Double, all: Double) {
-    let files = SystemFileSystem()
-    func size(_ path: String) -> Double {
-      guard let status = try? files.status(of: path) else { return 0 }
-      let names = status.kind == .directory ? (try? files.names(in: path)) ?? [] : []
-      return names.reduce(Double(status.size)) { $0 + size("\(path)/\($1)") }
-    }
-    let paths = group.servers.all.map(\.data)
-    return (paths.map { size($0 + "/state.sqlite") }.max() ?? 0, paths.map(size).max() ?? 0)
+    let sizes = group.servers.all.map { DiskUsage(of: $0.data) }
+    return (sizes.map(\.databases).max() ?? 0, sizes.map(\.all).max() ?? 0)
   }
 
   private func report(_ rows: [Figures]) -> Report {

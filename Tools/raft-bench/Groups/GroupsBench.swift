@@ -23,6 +23,7 @@ struct GroupsBench: Sendable {
 
   private let counts: [Int]
   private let hasPeer: Bool
+  private let store: GroupServer.Store
   private let options: ClusterOptions
 
   init(_ arguments: Arguments) throws {
@@ -31,6 +32,7 @@ struct GroupsBench: Sendable {
     self.options = options
     self.counts = try ClusterOptions.list("groups", of: arguments, in: 1...1_000_000) ?? [1000]
     self.hasPeer = arguments.has("peer")
+    self.store = try arguments.choice("store") ?? .file
   }
 
   /// Measures, and reports; no process and no file is left, whatever happens.
@@ -40,15 +42,12 @@ struct GroupsBench: Sendable {
       let result = await outcome {
         var rows: [(system: String, figures: Figures)] = []
         for count in self.counts {
-          let own = try HostCluster(groups: count, in: "\(directory)/\(rows.count)", http)
-          rows.append(
-            (
-              "swift-raft",
-              try await self.measure(own, count) { try await self.load(own, on: loop) }
-            ))
+          let own = try HostCluster(
+            groups: count, store: self.store, in: "\(directory)/\(rows.count)", http)
+          rows.append(("swift-raft", try await self.measure(own, on: loop)))
           guard self.hasPeer, count <= Self.peerGroupsMax else { continue }
           let peer = try NATSCluster(streams: count, in: "\(directory)/\(rows.count)")
-          rows.append(("nats", try await self.measure(peer, count) { [] }))
+          rows.append(("nats", try await self.measure(peer, count, load: { [] })))
         }
         return rows
       }
@@ -57,9 +56,23 @@ struct GroupsBench: Sendable {
     }
   }
 
-  private func measure(_ cluster: some GroupCluster, _ count: Int, load: () async throws -> Figures)
-    async throws -> Figures
-  {
+  private func measure(_ cluster: HostCluster, on loop: EventLoop) async throws -> Figures {
+    let load = { try await self.load(cluster, on: loop) }
+    guard self.store == .sqlite else {
+      return try await self.measure(cluster, cluster.groups, load: load)
+    }
+    let peaks = Task { await Self.peaks(of: cluster.servers.all) }
+    defer { peaks.cancel() }
+    let figures = try await self.measure(
+      cluster, cluster.groups, whileIdle: { try await self.databases(of: cluster) }, load: load)
+    peaks.cancel()
+    return figures + (await peaks.value)
+  }
+
+  private func measure(
+    _ cluster: some GroupCluster, _ count: Int, whileIdle: () async throws -> Figures = { [] },
+    load: () async throws -> Figures
+  ) async throws -> Figures {
     let (servers, progress) = (cluster.servers.all, ProgressLine())
     defer { progress.clear() }
     func seconds(_ name: String, _ body: () async throws -> Void) async throws -> Figures {
@@ -79,6 +92,7 @@ struct GroupsBench: Sendable {
         try await cluster.writeToAll()
       }
       figures += try await self.idle(servers, count, since: empty)
+      figures += try await whileIdle()
       await servers[0].kill()
       figures += try await seconds("failoverSeconds", cluster.writeToAll)
       figures += try await seconds("startSeconds") { try await start([servers[0]]) }
@@ -115,6 +129,32 @@ struct GroupsBench: Sendable {
       ("threads", after.map { Double($0.threads) }),
       ("descriptors", after.map { Double($0.descriptors) }),
     ].map { ($0, $1.max() ?? 0) }
+  }
+
+  /// The disk space of the server that uses most, and the queries of groups that have idled.
+  private func databases(of cluster: HostCluster) async throws -> Figures {
+    let disk = cluster.servers.all.map { DiskUsage(of: $0.data) }.max { $0.all < $1.all }
+    var (first, second) = ([Double](), [Double]())
+    for group in 0..<min(cluster.groups, 200) {
+      first.append(try await cluster.query(group) / .milliseconds(1))
+      second.append(try await cluster.query(group) / .milliseconds(1))
+    }
+    return [
+      ("diskMiB", (disk?.all ?? 0) / 0x1p20), ("databasesMiB", (disk?.databases ?? 0) / 0x1p20),
+      ("sleepingQueryP50Ms", [Measured].median(first)),
+      ("awakeQueryP50Ms", [Measured].median(second)),
+    ]
+  }
+
+  /// The most that any server has, in ten samples a second, until the task is cancelled.
+  private static func peaks(of servers: [ServerProcess<Int>]) async -> Figures {
+    var (threads, descriptors) = (0, 0)
+    while (try? await ContinuousClock().sleep(for: .milliseconds(100))) != nil {
+      for usage in servers.compactMap({ try? Usage($0) }) {
+        (threads, descriptors) = (max(threads, usage.threads), max(descriptors, usage.descriptors))
+      }
+    }
+    return [("threadsMax", Double(threads)), ("descriptorsMax", Double(descriptors))]
   }
 
   /// 64 writers at all servers, over at most 1,000 groups and in one.
@@ -159,7 +199,7 @@ private struct HostCluster: GroupCluster {
   let groups: Int
   private let http: HTTPClient
 
-  init(groups: Int, in directory: String, _ http: HTTPClient) throws {
+  init(groups: Int, store: GroupServer.Store, in directory: String, _ http: HTTPClient) throws {
     (self.groups, self.http) = (groups, http)
     let (program, indices) = (
       try CurrentExecutable.path(),
@@ -167,6 +207,7 @@ private struct HostCluster: GroupCluster {
     )
     let options = [
       "--groups", "\(groups)", "--peers", indices.map { "\($0.raft)" }.joined(separator: ","),
+      "--store", store.rawValue,
     ]
     for (id, index) in zip(1..., indices) {
       self.servers.add(ServerProcess(id, at: index) { $0.serve(program, id: id) + options })
@@ -180,6 +221,14 @@ private struct HostCluster: GroupCluster {
   func createGroups() async throws { try await self.ask(self.servers.all[2], "/create") }
 
   func writeToAll() async throws { try await self.ask(self.servers.all[2], "/write-all") }
+
+  /// How long a linearizable query of a group takes.
+  func query(_ group: Int) async throws -> Duration {
+    let key = Array("\"\(GroupServer.key(group))\"".utf8)
+    return try await ContinuousClock().measure {
+      try await self.ask(self.servers.all[2], "/linearizable_read", key)
+    }
+  }
 
   /// Waits until no group has been awake for a second; returns the leaderships of each server.
   func waitUntilQuiescent() async throws -> [Int] {
@@ -199,9 +248,11 @@ private struct HostCluster: GroupCluster {
   }
 
   @discardableResult
-  private func ask(_ server: ServerProcess<Int>, _ path: String) async throws -> [UInt8] {
+  private func ask(_ server: ServerProcess<Int>, _ path: String, _ body: [UInt8] = []) async throws
+    -> [UInt8]
+  {
     let response = try await self.http.send(
-      HTTPRequest(.get, path), to: server.api, within: .seconds(290))
+      HTTPRequest(.get, path, body: body), to: server.api, within: .seconds(290))
     guard response.status == .ok else { throw Failure(.failed, "\(path): \(response.text)") }
     return response.body
   }

@@ -37,7 +37,7 @@ extension [Measured] {
     Self.median(self.compactMap { $0.parts.indices.contains(index) ? $0.parts[index][name] : nil })
   }
 
-  private static func median(_ values: [Double]) -> Double {
+  static func median(_ values: [Double]) -> Double {
     values.isEmpty ? 0 : values.sorted()[values.count / 2]
   }
 }

@@ -1,0 +1,192 @@
+#if SQLite
+import RaftConcurrency
+import RaftFiles
+import TestPace
+import TestServers
+import Testing
+
+@testable import RaftSQLite
+@testable import RaftService
+
+@Suite("The databases of a host", .realTime, .serialized, .timeLimit(.minutes(5)))
+struct TenantTests {
+  private typealias Hosts = ServerCluster<RaftHost<SQLMachine>>
+
+  private static let limit = Hosts.limit
+  /// More than may be open.
+  private static let names = (0..<DatabaseBudget.defaultSlotCount + 8).map { "t\($0)" }
+  private static let twice = SQLFunction("twice") {
+    .text(String(repeating: $0[0].text ?? "", count: 2))
+  }
+
+  private static func start(_ site: Hosts) async throws -> [RaftHost<SQLMachine>] {
+    try await site.startAll {
+      try await RaftHost(at: $0, in: $1, peers: site.addresses) {
+        SQLMachine(in: $0.directory, functions: [Self.twice], logger: site.logger)
+      } configure: {
+        $0.server.logger = site.logger
+      }
+    }
+  }
+
+  /// Creates a group whose table has one row.
+  @discardableResult
+  private static func create(_ name: String, on host: RaftHost<SQLMachine>) async throws
+    -> SQLiteStore
+  {
+    try await host.createGroup(name, within: Self.limit)
+    let server = try await host.group(name, within: Self.limit)
+    try await server.migrate(["CREATE TABLE t (body)"], within: Self.limit)
+    try await server.execute("INSERT INTO t VALUES (\(name))", within: Self.limit)
+    return try await server.read(within: Self.limit) { $0.store }
+  }
+
+  private static func forEachName(_ body: @escaping @Sendable (String) async throws -> Void)
+    async throws
+  {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      for name in Self.names { group.addTask { try await body(name) } }
+      try await group.waitForAll()
+    }
+  }
+
+  private static func rows(of name: String, on host: RaftHost<SQLMachine>) async throws -> [String]
+  {
+    try await host.group(name, within: Self.limit)
+      .query("SELECT twice(body) FROM t", within: Self.limit)
+  }
+
+  private static func hasLog(_ store: SQLiteStore) throws -> Bool {
+    try ["-wal", "-shm"].contains { try SystemFileSystem().status(of: store.path + $0) != nil }
+  }
+
+  @Test("More tenants than slots are written, queried and restarted together")
+  func manyTenants() async throws {
+    try await Hosts.run(addresses: 1) { site in
+      let stores = Guarded<[SQLiteStore]>([])
+      let first = try await Self.start(site)[0]
+      try await Self.forEachName { name in
+        let store = try await Self.create(name, on: first)
+        stores.withLock { $0.append(store) }
+      }
+      let logCount = try stores.withLock { $0 }.count(where: Self.hasLog)
+      #expect(logCount <= DatabaseBudget.defaultSlotCount)
+      await site.stopAll()
+      #expect(first.nodes.databases.openCount == 0)
+
+      let host = try await Self.start(site)[0]
+      try await Self.forEachName { name in
+        try await host.group(name, within: Self.limit)
+          .execute("INSERT INTO t VALUES (twice('x'))", within: Self.limit)
+        for _ in 0..<3 {
+          #expect(try await Self.rows(of: name, on: host) == [name + name, "xxxx"])
+          #expect(host.nodes.databases.openCount <= DatabaseBudget.defaultSlotCount)
+        }
+      }
+    }
+  }
+
+  @Test("Idle replicas sleep, and wake for a backup, a write at a follower, and a query")
+  func idle() async throws {
+    try await Hosts.run(addresses: 3) { site in
+      let hosts = try await Self.start(site)
+      let store = try await Self.create("a", on: hosts[0])
+      try await Hosts.until { hosts.allSatisfy { $0.nodes.databases.openCount == 0 } }
+      #expect(try !Self.hasLog(store))
+      #expect(
+        try await store.query { try $0.query("SELECT body FROM t", as: String.self) } == ["a"])
+      let backup = site.directory + "/backup"
+      _ = try await hosts[1].group("a").backUp(to: backup)
+      try await hosts[2].group("a").execute("INSERT INTO t VALUES ('b')", within: Self.limit)
+      for host in hosts { #expect(try await Self.rows(of: "a", on: host) == ["aa", "bb"]) }
+      try await hosts[0].createGroup("copy", restoring: backup, within: Self.limit)
+      #expect(try await Self.rows(of: "copy", on: hosts[0]) == ["aa"])
+    }
+  }
+
+  @Test("Slow queries of one tenant take three threads, keep their state, and delay no other")
+  func slowQueries() async throws {
+    try await Hosts.run(addresses: 1) { site in
+      let host = try await Self.start(site)[0]
+      let store = try await Self.create("slow", on: host)
+      let gate = Monitor((running: 0, isOpen: false))
+      let queries = (0..<2 * DatabaseBudget.queriesMax.host).map { _ in
+        Task {
+          try await store.query(within: Self.limit * 4) {
+            gate.withLock { $0.running += 1 }
+            _ = gate.wait { $0.isOpen ? true : nil }
+            return try $0.query("SELECT body FROM t", as: String.self)
+          }
+        }
+      }
+      func open() {
+        gate.withLock { $0.isOpen = true }
+        gate.wake()
+      }
+      defer { open() }
+      try await Hosts.until { gate.withLock { $0.running } >= 3 }
+      try await Self.forEachName { name in
+        try await Self.create(name, on: host)
+        #expect(try await Self.rows(of: name, on: host) == [name + name])
+      }
+      #expect(gate.withLock { $0.running } == 3)
+      open()
+      for query in queries { #expect(try await query.value == ["slow"]) }
+    }
+  }
+
+  @Test("Replicas that pause applying give their slots back")
+  func pausedReplicas() async throws {
+    try await Hosts.run(addresses: 1) { site in
+      let newer = try await Self.start(site)[0]
+      try await Self.forEachName { name in
+        try await Self.create(name, on: newer)
+        try await newer.group(name).node.raiseMachineVersion(to: 2)
+      }
+      await site.stopAll()
+      let older = try await RaftHost(
+        at: site.addresses[0], in: site.directory + "/0", peers: site.addresses
+      ) {
+        SQLMachine(in: $0.directory, functions: [Self.twice], logger: site.logger)
+      } configure: {
+        ($0.server.logger, $0.configuration.machineVersionMax) = (site.logger, 1)
+      }
+      site.launch(older, as: 0)
+      try await Hosts.until {
+        older.nodes.nodes.count { $0.metrics?.pause != nil } == Self.names.count
+          && older.nodes.databases.openCount == 0
+      }
+      try await Self.create("new", on: older)
+      #expect(try await Self.rows(of: "new", on: older) == ["newnew"])
+    }
+  }
+
+  @Test("Nothing remains of a removed group")
+  func removed() async throws {
+    try await Hosts.run(addresses: 1) { site in
+      let host = try await Self.start(site)[0]
+      weak var store: SQLiteStore?
+      store = try await Self.create("a", on: host)
+      let path = try #require(store?.path)
+      #expect(try await Self.rows(of: "a", on: host) == ["aa"])
+      try await host.removeGroup("a", within: Self.limit)
+      try await Hosts.until { try store == nil && SystemFileSystem().status(of: path) == nil }
+      #expect(host.nodes.databases.openCount == 0)
+    }
+  }
+
+  @Test("The write-ahead log of a busy tenant keeps to its share")
+  func logShare() throws {
+    let log = try EffectLog()
+    try log.execute("CREATE TABLE t (body)")
+    try log.execute("INSERT INTO t VALUES (randomblob(4000000))")
+    let store = log.follower.machine.store
+    store.writer?.limitLog(to: 1 << 20)
+    for _ in 0..<3 {
+      try log.execute("UPDATE t SET body = randomblob(10)")
+      try store.sync(discardingNotesThrough: nil)
+    }
+    #expect(try #require(try SystemFileSystem().status(of: store.path + "-wal")).size <= 3 << 19)
+  }
+}
+#endif

@@ -1,0 +1,135 @@
+import RaftConcurrency
+import Testing
+
+@testable import Raft
+
+@Suite("The budget of open databases")
+struct DatabaseBudgetTests {
+  /// A database and its worker, whose steps the test takes.
+  private final class Tenant: SleepingStore, @unchecked Sendable {
+    let byteCount: UInt64 = 0
+    var isAwake = false
+    var canSleep = true
+    private let requests = Guarded(0)
+    private let account: DatabaseAccount
+    private var turn: Promise<Void>?
+
+    init(in budget: DatabaseBudget) {
+      self.account = DatabaseAccount(in: budget) { [requests] _ in requests.withLock { $0 += 1 } }
+    }
+
+    var isAsked: Bool { self.requests.withLock { $0 > 0 } }
+    var isWaiting: Bool { self.turn != nil && self.turn?.current == nil }
+
+    func begin(needsSlot: Bool = true) {
+      self.turn = self.account.budget.begin(self.account, needsSlot: needsSlot)
+    }
+
+    func end(isUse: Bool = true) {
+      #expect(!self.isWaiting)
+      self.isAwake = true
+      self.account.endJob(in: self, isUse: isUse)
+    }
+
+    func use() {
+      self.begin()
+      self.end()
+    }
+
+    func doRequest() {
+      #expect(self.isAsked)
+      self.requests.withLock { $0 -= 1 }
+      self.account.sendToSleep(self)
+    }
+
+    func join(_ account: DatabaseAccount) {}
+    func fallAsleep() { self.isAwake = !self.canSleep }
+    func commit(through position: LogID, notes: [UInt8]) {}
+    func sync(discardingNotesThrough index: LogIndex?) {}
+    func notes() -> [[UInt8]] { [] }
+  }
+
+  private let timers = Guarded<[@Sendable () -> Void]>([])
+  private let budget: DatabaseBudget
+  private let a: Tenant, b: Tenant, c: Tenant, d: Tenant
+
+  /// Two slots, which `a` and then `b` have used.
+  init() {
+    let budget = DatabaseBudget(slotCount: 2) { [timers] job in timers.withLock { $0.append(job) } }
+    self.budget = budget
+    (self.a, self.b) = (Tenant(in: budget), Tenant(in: budget))
+    (self.c, self.d) = (Tenant(in: budget), Tenant(in: budget))
+    self.a.use()
+    self.b.use()
+  }
+
+  private func sweep() { for job in self.timers.withLock({ exchange(&$0, with: []) }) { job() } }
+
+  @Test("The database that was unused for longest makes room, and jobs get slots in their order")
+  func order() {
+    self.a.use()
+    self.c.begin()
+    #expect(self.c.isWaiting && self.b.isAsked && !self.a.isAsked)
+    self.d.begin()
+    self.a.doRequest()
+    #expect(!self.c.isWaiting && self.d.isWaiting)
+    self.b.doRequest()
+    #expect(!self.d.isWaiting && self.budget.openCount == 2)
+  }
+
+  @Test("A job does not wait for a database that becomes busy after it was asked")
+  func busyHolder() {
+    self.c.begin()
+    self.a.begin(needsSlot: false)
+    self.b.doRequest()
+    #expect(!self.c.isWaiting)
+    self.a.end()
+    self.a.doRequest()
+    #expect(self.a.isAwake)
+  }
+
+  @Test("While all holders are busy, a job waits for the first that ends")
+  func allBusy() {
+    for tenant in [self.a, self.b, self.c] { tenant.begin() }
+    #expect(!self.a.isAsked && !self.b.isAsked)
+    self.b.end()
+    self.b.doRequest()
+    #expect(!self.c.isWaiting)
+  }
+
+  @Test("A database that cannot close is not asked again at once, and another makes room")
+  func unable() {
+    self.a.canSleep = false
+    self.c.begin()
+    self.a.doRequest()
+    #expect(!self.a.isAsked)
+    self.b.doRequest()
+    #expect(!self.c.isWaiting)
+  }
+
+  @Test("A database that wakes without a slot goes back to sleep if none is free")
+  func withoutSlot() {
+    self.c.begin(needsSlot: false)
+    self.c.end(isUse: false)
+    #expect(!self.c.isAwake && !self.a.isAsked && self.budget.openCount == 2)
+  }
+
+  @Test("A database sleeps if it is unused between two sweeps, and the timer ends with the last")
+  func idle() {
+    self.sweep()
+    self.b.use()
+    #expect(!self.a.isAsked)
+    self.sweep()
+    self.a.doRequest()
+    #expect(!self.a.isAwake && !self.b.isAsked)
+    self.sweep()
+    self.b.doRequest()
+    self.sweep()
+    #expect(self.budget.openCount == 0 && self.timers.withLock { $0.isEmpty })
+  }
+
+  @Test("The write-ahead logs share their bytes")
+  func logShare() {
+    #expect(self.budget.logBytesShare == 16 << 20)
+  }
+}
