@@ -112,6 +112,8 @@ package struct GroupServer: Sendable {
     guard let loop = host.executor as? EventLoop else { return }
     var settings = HTTPServer.Configuration()
     settings.handlerExecutor = loop
+    // A write to each of thousands of new databases can take minutes.
+    settings.handlerTimeout = .seconds(290)
     let port = try await HTTPServer.bind(to: self.location.api, on: loop, settings) {
       await self.respond(to: $0, host)
     }
