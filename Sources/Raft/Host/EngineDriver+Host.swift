@@ -3,14 +3,24 @@ import Synchronization
 
 // The additional work in each turn of a node on a host.
 extension EngineDriver {
-  /// Reports to the engine which servers are present, if that has changed.
+  /// Reports to the engine which servers are present, if that has changed, and purges the kept
+  /// entries if the host wants their space.
   mutating func notePresence() {
+    defer { self.purgeKeptEntries() }
     guard let host = self.core.hosting?.host,
       case let version = host.presenceVersion.load(ordering: .acquiring),
       version != self.presenceVersion
     else { return }
     self.presenceVersion = version
     self.step(.presenceChanged(host.present))
+    self.execute()
+  }
+
+  private mutating func purgeKeptEntries() {
+    guard self.core.hosting?.takePurgeRequest() == true,
+      let through = (self.engine.firstNeeded ?? LogIndex(.max)).previous
+    else { return }
+    self.step(.purgeRequested(through: through))
     self.execute()
   }
 
@@ -26,7 +36,8 @@ extension EngineDriver {
     let (isQuiescent, memory) = (self.engine.isQuiescent, hosting.host.memory)
     if isQuiescent || memory.free < memory.size / 2 { self.tail.shrink() }
     let held = max(self.pendingBytes(of: core), self.tail.bytes)
-    hosting.settle(isQuiescent: isQuiescent, holding: held, until: deadline)
+    hosting.settle(
+      isQuiescent: isQuiescent, isAtRest: self.engine.isAtRest, holding: held, until: deadline)
     if isQuiescent { self.shrink() }
   }
 

@@ -1,4 +1,4 @@
-import RaftConcurrency
+package import RaftConcurrency
 import Synchronization
 
 /// A node's part in a ``NodeHost``.
@@ -13,6 +13,8 @@ package final class HostedNode: Sendable {
     var isLeader = false
     var isAwake = false
     var isOutsider = false
+    var isAtRest = false
+    var endOfRest: Promise<Void>?
     /// The bytes that count in the host's budget.
     var held = 0
     /// When the node needs its next turn, and when the earliest timer for it ends.
@@ -26,6 +28,7 @@ package final class HostedNode: Sendable {
   package let group: UInt64
   private let state: Guarded<State>
   private let tasksEnded = Promise<Void>()
+  private let isPurgeWanted = Atomic(false)
 
   fileprivate init<Machine>(_ node: RaftNode<Machine>, of group: UInt64, on host: NodeHost) {
     (self.host, self.group) = (host, group)
@@ -47,6 +50,15 @@ package final class HostedNode: Sendable {
 
   package var isQuiescent: Bool { self.state.withLock { !$0.isAwake } }
 
+  /// Kept when the node is no longer quiescent with a quorum present and its log applied; `nil` if
+  /// it is not so now.
+  package var endOfRest: Promise<Void>? {
+    self.state.withLock { state in
+      if state.isAtRest, state.endOfRest == nil { state.endOfRest = Promise() }
+      return state.endOfRest
+    }
+  }
+
   /// Whether the node knows that it is no member of its group: not yet, or no longer.
   package var isOutsider: Bool { self.state.withLock { $0.isOutsider } }
 
@@ -62,6 +74,14 @@ package final class HostedNode: Sendable {
   package func wake() { self.core?.post(.input(.woken)) }
 
   package func buildSnapshot() { self.core?.post(.input(.snapshotRequested)) }
+
+  /// Purges the entries that the snapshot has too, except those that a responsive peer needs.
+  ///
+  /// A quiescent node stays so.
+  package func purgeKeptEntries() {
+    self.isPurgeWanted.store(true, ordering: .releasing)
+    self.core?.post(.watched)
+  }
 
   /// Reads the stores and starts the node, which keeps no task beside those of core and machine.
   ///
@@ -100,15 +120,22 @@ package final class HostedNode: Sendable {
     observer?(vote, pause)
   }
 
+  func takePurgeRequest() -> Bool {
+    self.isPurgeWanted.load(ordering: .relaxed)
+      && self.isPurgeWanted.exchange(false, ordering: .acquiring)
+  }
+
   func note(isOutsider: Bool) { self.state.withLock { $0.isOutsider = isOutsider } }
 
   /// Notes the end of a turn, and sets a timer unless an earlier one is set.
-  func settle(isQuiescent: Bool, holding byteCount: Int, until deadline: Instant) {
-    let isEarlier = self.state.withLock { state in
+  func settle(isQuiescent: Bool, isAtRest: Bool, holding byteCount: Int, until deadline: Instant) {
+    let (isEarlier, endOfRest) = self.state.withLock { state in
       self.count(isLeader: state.isLeader, isAwake: !isQuiescent, held: byteCount, &state)
-      state.deadline = deadline
-      return exchange(&state.alarm, with: min(state.alarm, deadline)) > deadline
+      (state.deadline, state.isAtRest) = (deadline, isAtRest)
+      let isEarlier = exchange(&state.alarm, with: min(state.alarm, deadline)) > deadline
+      return (isEarlier, isAtRest ? nil : state.endOfRest.take())
     }
+    endOfRest?.fulfill(())
     if isEarlier { self.setTimer(for: deadline) }
   }
 
@@ -138,6 +165,7 @@ package final class HostedNode: Sendable {
       return exchange(&state, with: State())
     }
     self.host.remove(self)
+    former.endOfRest?.fulfill(())
     former.onStop?()
   }
 

@@ -27,6 +27,13 @@ extension Engine {
   /// Whether this node is quiescent: only a request, a message or its host wakes it.
   package var isQuiescent: Bool { self.quiescence.isQuiescent }
 
+  /// Whether this node is a quiescent member that has applied its log, with a quorum present; a
+  /// new entry would then wake it.
+  package var isAtRest: Bool {
+    self.isQuiescent && self.applied == self.log.last && self.isQuorumPresent
+      && self.effective?.isMember(self.id) == true
+  }
+
   /// Starts a follower as quiescent, assuming that its leader is alive; the host checks that.
   ///
   /// Otherwise a server that starts would wake all of its groups (cockroachdb/cockroach#51894).

@@ -276,7 +276,7 @@ extension Engine {
   ///
   /// A peer that gets a snapshot needs the entries after it. Otherwise it would need another
   /// snapshot at once.
-  private var firstNeeded: LogIndex? {
+  package var firstNeeded: LogIndex? {
     self.lead?.progress.compactMap { progress -> LogIndex? in
       // A database takes long to send, so its receiver counts even while it does not respond. The
       // transfer has its own timeout.

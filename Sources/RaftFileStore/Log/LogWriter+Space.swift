@@ -25,7 +25,7 @@ extension LogWriter {
     }
     try self.sync()
     try self.reclaim()
-    try onDisk { () throws(FileError) in _ = try self.directory.removeSpares() }
+    try self.removeSpares()
   }
 
   private func lacksSpace(for byteCount: Int) throws(StorageError) -> Bool {

@@ -157,6 +157,11 @@ struct LogWriter: Sendable {
     }
   }
 
+  /// Removes the files of all former segments.
+  mutating func removeSpares() throws(StorageError) {
+    try onDisk { () throws(FileError) in _ = try self.directory.removeSpares() }
+  }
+
   /// Appends the commit mark of a batch without other writes, and a seal; neither is synced.
   mutating func seal(after marks: LogBatch? = nil) throws(StorageError) {
     if let marks { try self.write(marks) }
@@ -211,7 +216,7 @@ struct LogWriter: Sendable {
   }
 
   /// Completes the segment with its index and begins the next one, whose header states its end.
-  private mutating func beginSegment() throws(StorageError) -> CommitResult.Seal {
+  mutating func beginSegment() throws(StorageError) -> CommitResult.Seal {
     let indexOffset = self.encoder.position.offset
     try self.write(.index(self.index))
     try self.sync()

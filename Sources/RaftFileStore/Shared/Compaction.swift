@@ -9,14 +9,19 @@ internal import RaftFiles
 ///
 /// Groups with long logs are first asked for snapshots. What is still needed then is copied to the
 /// end of the log, so no group can hold on to a segment.
+///
+/// The *budget* for what the groups need is half of the log's limit. While they exceed it, those
+/// with more than an equal share also give up the entries that they keep before their snapshots.
 struct Compaction: Sendable {
   /// About how many bytes one batch copies.
   private static let stepSize = 1 << 20
-  /// A shorter log is cheaper to copy than to replace by a snapshot.
-  private static let snapshotSizeMin = 16 << 10
+  /// How long a log without writes keeps its spares.
+  private static let spareTime = Duration.seconds(10)
 
   /// The log may always have so many bytes, and otherwise twice what is needed of it.
   private let sizeMax: Int
+  private let clock: any NodeClock
+  private var erasure: Erasure
   /// The segment that is being emptied, and the groups that may still need it.
   private var oldest: UInt64?
   private var groups: [GroupLog] = []
@@ -24,11 +29,16 @@ struct Compaction: Sendable {
   private var next: LogIndex = 0
   /// The end of the log at the last review.
   private var reviewed: (segment: UInt64, offset: Int) = (0, 0)
+  /// When a review last found that the log had grown.
+  private var changedAt: Instant
+  /// Whether each probe reviews the log, since a snapshot changes nothing in it.
+  private var isOverBudget = false
   /// Segments from this one on wait for the next review, so that copying cannot go on for ever.
   private var horizon: UInt64 = 0
 
-  init(sizeMax: Int) {
-    self.sizeMax = sizeMax
+  init(sizeMax: Int, erasure: Erasure, clock: any NodeClock) {
+    (self.sizeMax, self.erasure, self.clock) = (sizeMax, erasure, clock)
+    self.changedAt = clock.now()
   }
 
   var isUnderWay: Bool { self.oldest != nil }
@@ -76,6 +86,12 @@ struct Compaction: Sendable {
     }
   }
 
+  /// Notes that the last batch has removed a replica; call it before the next one.
+  mutating func noteRemoval(_ writer: inout LogWriter) throws(StorageError) {
+    self.erasure.newest = writer.currentIndex.segment.header.number
+    try writer.removeSpares()
+  }
+
   /// After the batch is durable: removes an emptied segment, and decides on the next one.
   mutating func finishStep(in shared: SharedLog, _ writer: inout LogWriter, isProbe: Bool)
     throws(StorageError)
@@ -87,60 +103,81 @@ struct Compaction: Sendable {
       }
       shared.state.withLock { $0.segments[oldest] = nil }
       try writer.removeOldest()
+      if oldest <= self.erasure.newest { try writer.removeSpares() }
+      self.erasure.noteRemoved(oldest, at: self.clock.now())
       self.oldest = nil
     } else {
-      guard
-        end.0 != self.reviewed.segment
-          || isProbe && (end != self.reviewed || shared.freeSpace.isLow)
-      else { return }
+      guard isProbe || end.0 != self.reviewed.segment else { return }
+      if end != self.reviewed {
+        self.changedAt = self.clock.now()
+      } else {
+        if self.changedAt + Self.spareTime <= self.clock.now() { try writer.removeSpares() }
+        let isErasing = writer.segments[0].file.header.number <= self.erasure.newest
+        guard self.isOverBudget || isErasing || shared.freeSpace.isLow else { return }
+      }
       self.horizon = end.0
     }
-    try self.review(
-      shared, writer, asking: end.0 != self.reviewed.segment || shared.freeSpace.isLow)
+    try self.review(shared, &writer)
     self.reviewed = end
   }
 
-  private mutating func review(_ shared: SharedLog, _ writer: LogWriter, asking: Bool)
+  private mutating func review(_ shared: SharedLog, _ writer: inout LogWriter)
     throws(StorageError)
   {
     let oldest = writer.segments[0].file.header.number
-    guard oldest < self.horizon else { return }
+    let isErasing = self.erasure.requires(oldest, at: self.clock.now())
+    self.isOverBudget = false
+    guard oldest < self.horizon || isErasing else { return }
     let total = writer.segments.dropFirst().reduce(0) {
       $0 + ($1.file.header.previousEnd?.offset ?? 0)
     }
     let sizeMax = shared.freeSpace.isLow ? 0 : self.sizeMax
-    let (logs, wantsSnapshot) = shared.state.withLock {
-      (Array($0.groups.values), $0.wantsSnapshot)
-    }
-    let middle = (oldest + self.horizon + 1) / 2
+    let logs = shared.state.withLock { Array($0.groups.values) }
     var (needed, neededOfOldest, users) = (0, 0, [GroupLog]())
-    for log in logs.sorted(by: { $0.group < $1.group }) {
-      var (size, ofOldest, isOld) = (0, 0, false)
-      for (_, run) in log.index.runs {
-        size += run.location.size
-        if run.location.segment == oldest { ofOldest += run.location.size }
-        isOld = isOld || run.location.segment < middle
+    for log in logs {
+      let usage = log.measure().usage
+      needed += usage.size
+      guard usage.oldest.segment == oldest else { continue }
+      neededOfOldest += usage.oldest.size
+      users.append(log)
+    }
+    self.isOverBudget = needed > sizeMax / 2
+    if self.isOverBudget || total > sizeMax / 2 {
+      self.ask(
+        logs, in: shared, olderThan: total > sizeMax / 2 ? (oldest + self.horizon + 1) / 2 : 0,
+        largerThan: self.isOverBudget ? sizeMax / 2 / logs.count : .max)
+    }
+    guard users.isEmpty || isErasing || total > max(sizeMax, 2 * needed) else { return }
+    let isCurrent = writer.segments.count == 1
+    if !users.isEmpty || isCurrent {
+      // A full disk in the middle of the copies would stop all groups.
+      let available = try onDisk { [writer] () throws(FileError) in try writer.reserve.available }
+      let reserved = writer.reserve.isHeld ? writer.reserve.size : 0
+      guard neededOfOldest + 2 * SegmentDirectory.preparedSize - reserved < available else {
+        return
       }
-      if asking, isOld, total > sizeMax / 2,
-        size >= max(Self.snapshotSizeMin, Int(clamping: log.snapshots.byteCount))
+    }
+    if isCurrent { _ = try writer.beginSegment() }
+    self.erasure.noteCopied(neededOfOldest)
+    (self.oldest, self.groups, self.next) = (oldest, users.sorted { $0.group < $1.group }, 0)
+  }
+
+  /// Asks the groups that have entries before a segment for snapshots, and those that take more
+  /// than a share also for their kept entries.
+  private func ask(
+    _ logs: [GroupLog], in shared: SharedLog, olderThan segment: UInt64, largerThan share: Int
+  ) {
+    guard let ask = shared.state.withLock({ $0.ask }) else { return }
+    let now = self.clock.now()
+    for log in logs {
+      let (usage, isWorthSnapshot) = log.measure()
+      let isLarge = usage.size > max(share, LogUsage.sizeMin)
+      if isLarge, usage.kept > 0 { ask(log.group, .purge) }
+      if isWorthSnapshot, isLarge || usage.oldestOfEntries < segment,
+        log.beginSnapshotRequest(after: usage.snapshotEnd, at: now)
       {
-        wantsSnapshot?(log.group)
+        ask(log.group, .snapshot)
       }
-      if let anchor = log.index.anchor {
-        size += anchor.size
-        if anchor.segment == oldest { ofOldest += anchor.size }
-      }
-      if ofOldest > 0 { users.append(log) }
-      (needed, neededOfOldest) = (needed + size, neededOfOldest + ofOldest)
     }
-    guard users.isEmpty || total > max(sizeMax, 2 * needed) else { return }
-    // A full disk in the middle of the copies would stop all groups.
-    let available = try onDisk { () throws(FileError) in try writer.reserve.available }
-    let reserved = writer.reserve.isHeld ? writer.reserve.size : 0
-    guard users.isEmpty || neededOfOldest + 2 * SegmentDirectory.preparedSize - reserved < available
-    else {
-      return
-    }
-    (self.oldest, self.groups, self.next) = (oldest, users, 0)
   }
 }

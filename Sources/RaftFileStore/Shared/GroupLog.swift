@@ -15,6 +15,11 @@ package final class GroupLog: LogStore, @unchecked Sendable {
   /// Whether the next batch, or the next one with commit marks, takes this queue.
   var listing = QueueRegistration.none
 
+  // Only on the writer's thread.
+  /// `nil` after a change of the index.
+  var usage: LogUsage?
+  var snapshotRequest: (after: LogIndex, time: Instant)?
+
   enum QueueRegistration { case none, marks, writes }
 
   init(_ group: UInt64, _ index: GroupIndex, in log: SharedLog) {

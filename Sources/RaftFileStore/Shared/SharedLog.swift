@@ -20,8 +20,8 @@ final class SharedLog: Sendable {
   struct State {
     var groups: [UInt64: GroupLog] = [:]
     var segments: [UInt64: SegmentFile] = [:]
-    /// Asks a group for a snapshot.
-    var wantsSnapshot: (@Sendable (UInt64) -> Void)?
+    /// Asks a group to shorten its log.
+    var ask: (@Sendable (UInt64, LogRequest) -> Void)?
     fileprivate var withWrites: [GroupLog] = []
     fileprivate var withMarks: [GroupLog] = []
     fileprivate var requests: [Waiting] = []
@@ -38,6 +38,7 @@ final class SharedLog: Sendable {
     var queues: [(log: GroupLog, completion: IOCompletion?)] = []
     var requests: [Waiting] = []
     var isProbe = false
+    var hasRemoval = false
 
     mutating func add(_ record: LogRecord, of log: GroupLog?, size: Int = 512) {
       self.records.append((log?.group ?? 0, record))
@@ -148,6 +149,7 @@ final class SharedLog: Sendable {
         self.take(into: &batch)
         try self.commit(batch, with: &log)
         for (_, completion) in exchange(&batch.queues, with: []) { completion?.flushed() }
+        if batch.hasRemoval { try compaction.noteRemoval(&log) }
         for (_, result) in exchange(&batch.requests, with: []) { result.fulfill(nil) }
         try compaction.finishStep(in: self, &log, isProbe: batch.isProbe)
         isCompacting = compaction.isUnderWay
@@ -189,7 +191,10 @@ final class SharedLog: Sendable {
     }
     for (request, _) in batch.requests {
       if case .create(let log, let state) = request { batch.add(.replica(state), of: log) }
-      if case .remove(let log) = request { batch.add(.replica(nil), of: log) }
+      if case .remove(let log) = request {
+        batch.add(.replica(nil), of: log)
+        batch.hasRemoval = true
+      }
     }
   }
 
@@ -209,6 +214,7 @@ final class SharedLog: Sendable {
         let (record, range) = (batch.records[index].record, ranges[index])
         log.index.apply(
           record, at: .init(segment: number, offset: range.lowerBound, size: range.count))
+        log.usage = nil
         if case .replica(let stated) = record {
           state.groups[log.group] = stated == nil ? nil : log
         }

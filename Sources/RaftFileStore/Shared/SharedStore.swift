@@ -33,7 +33,7 @@ package final class SharedStore: Sendable {
   ///   it.
   package static func open(
     directory: String, node: NodeID, sizeMax: Int, configuration: FileStoreConfiguration,
-    fileSystem: any FileSystem = SystemFileSystem()
+    fileSystem: any FileSystem = SystemFileSystem(), clock: any NodeClock = SystemClock()
   ) async throws(StorageError) -> SharedStore {
     let dir = try await LockedDirectory.open(
       directory, node: node, cluster: nil, fileSystem: fileSystem, configuration: configuration,
@@ -41,7 +41,7 @@ package final class SharedStore: Sendable {
     let store = try SharedStore(dir, configuration)
     do throws(StorageError) {
       let withFiles = try await store.log.writing.run { () throws(StorageError) in
-        try store.recover(configuration, sizeMax: sizeMax)
+        try store.recover(configuration, sizeMax: sizeMax, clock: clock)
         return try store.removeStrayFiles()
       }
       for log in withFiles { try await log.snapshots.prepare() }
@@ -68,13 +68,13 @@ package final class SharedStore: Sendable {
   /// Waits for a failure of the disk; `nil` if the task is cancelled.
   package func failure() async -> StorageError? { await self.log.failure.value() }
 
-  /// Sets the functions that ask a group for a snapshot, and that report corruption which scrubbing
-  /// finds.
+  /// Sets the functions that ask a group to shorten its log, and that report corruption which
+  /// scrubbing finds.
   package func observe(
-    wantsSnapshot: @escaping @Sendable (UInt64) -> Void,
+    requests: @escaping @Sendable (UInt64, LogRequest) -> Void,
     corruption: @escaping @Sendable (StorageError) -> Void
   ) {
-    self.log.state.withLock { $0.wantsSnapshot = wantsSnapshot }
+    self.log.state.withLock { $0.ask = requests }
     self.scrubber?.report(to: corruption)
   }
 
@@ -91,9 +91,12 @@ package final class SharedStore: Sendable {
   }
 
   /// Removes a replica with its files, durably.
+  ///
+  /// Later probes remove its bytes from the log; see `Erasure`.
   package func remove(_ log: GroupLog) async throws(StorageError) {
     await log.close()
     try await self.log.perform(.remove(log))
+    log.snapshots.rejectWrites()
     await self.removeFiles(at: log.directory)
   }
 
@@ -127,7 +130,9 @@ package final class SharedStore: Sendable {
 
   // MARK: Starting
 
-  private func recover(_ configuration: FileStoreConfiguration, sizeMax: Int) throws(StorageError) {
+  private func recover(_ configuration: FileStoreConfiguration, sizeMax: Int, clock: any NodeClock)
+    throws(StorageError)
+  {
     var recovered = try self.directory.recoverLog(configuration)
     // Unlike that of a single group, this log frees one segment for each that it needs.
     recovered.directory.spareLimit = 2
@@ -138,12 +143,15 @@ package final class SharedStore: Sendable {
         self.directory.layout.log, "its file \(self.directory.layout.segment(first)) is missing")
     }
     var indexes: [UInt64: GroupIndex] = [:]
+    var hasRemoval = false
     for (position, file) in files.enumerated() {
       let isLast = position + 1 == files.count
       let end = isLast ? recovered.encoder.position : files[position + 1].header.previousEnd
-      try Self.replay(file, through: end, into: &indexes)
+      if try Self.replay(file, through: end, into: &indexes) { hasRemoval = true }
       if !isLast { file.release() }
     }
+    // They may have bytes of a replica whose record of removal is gone.
+    try onDisk { () throws(FileError) in try recovered.directory.removeSurplus() }
     let writer = try LogWriter(
       recovered, segmentSize: configuration.segmentSize,
       reserve: self.directory.reserve(configuration),
@@ -155,16 +163,21 @@ package final class SharedStore: Sendable {
         state.groups[group] = GroupLog(group, index, in: self.log)
       }
     }
-    self.log.writer.withLock { $0 = (writer, Compaction(sizeMax: sizeMax)) }
+    // Through the last segment, since an earlier release may have reused spares after the removal.
+    let erasure = Erasure(through: hasRemoval ? files[files.count - 1].header.number : 0)
+    let compaction = Compaction(sizeMax: sizeMax, erasure: erasure, clock: clock)
+    self.log.writer.withLock { $0 = (writer, compaction) }
   }
 
+  /// Applies the records of a segment; returns whether one of them removes a replica.
   private static func replay(
     _ file: SegmentFile, through end: SegmentPosition?, into indexes: inout [UInt64: GroupIndex]
-  ) throws(StorageError) {
+  ) throws(StorageError) -> Bool {
     func index(_ header: RecordHeader) -> GroupIndex.Location {
       .init(segment: file.header.number, offset: header.offset, size: header.recordLength)
     }
     let found = Guarded(exchange(&indexes, with: [:]))
+    let hasRemoval = Guarded(false)
     defer { indexes = found.withLock { $0 } }
     let verdict = try SegmentScan.run(file, through: end) { header in
       let error = StorageError.corrupt(
@@ -181,10 +194,14 @@ package final class SharedStore: Sendable {
         return found.withLock { $0[group, default: GroupIndex()].add(run, at: index) }
       }
       let record = try scanned.record()
-      guard record != .replica(nil) else { return found.withLock { $0[group] = nil } }
+      guard record != .replica(nil) else {
+        hasRemoval.withLock { $0 = true }
+        return found.withLock { $0[group] = nil }
+      }
       found.withLock { $0[group, default: GroupIndex()].apply(record, at: index) }
     }
     _ = try SegmentScan.end(of: file, verdict, after: nil)
+    return hasRemoval.withLock { $0 }
   }
 
   /// Removes the directories of former replicas; returns the groups that have one.

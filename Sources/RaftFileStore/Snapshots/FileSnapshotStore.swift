@@ -45,8 +45,17 @@ public final class FileSnapshotStore: SnapshotStore {
     }
   }
 
-  /// The length of the newest snapshot's content.
-  var byteCount: UInt64 { self.catalog.withLock { $0.list.snapshots.last?.meta.byteCount ?? 0 } }
+  /// The index after the newest snapshot, and the length of its content.
+  var extent: (end: LogIndex, byteCount: UInt64) {
+    self.catalog.withLock { catalog in
+      catalog.list.snapshots.last.map { ($0.meta.lastLogID.index.next, $0.meta.byteCount) } ?? (
+        0, 0
+      )
+    }
+  }
+
+  /// Keeps a build that outlasts its replica from creating the replica's directory again.
+  func rejectWrites() { self.catalog.withLock { $0.isRemoved = true } }
 
   private func newest() throws(StorageError) -> FileSnapshot? {
     try self.catalog.withLock { (catalog) throws(StorageError) in try catalog.list.latest() }
@@ -57,6 +66,7 @@ public final class FileSnapshotStore: SnapshotStore {
     let path = self.layout.snapshot(self.catalog.withLock { $0.list.takeNumber() })
     let directory = self.directory
     let draft = try await directory.thread.run { () throws(StorageError) in
+      guard !self.catalog.withLock({ $0.isRemoved }) else { throw .storeClosed }
       if self.replica != nil, (try? self.newest()) == nil {
         try onDisk { () throws(FileError) in
           try directory.fileSystem.createDirectoryDurably(self.layout.snapshots)

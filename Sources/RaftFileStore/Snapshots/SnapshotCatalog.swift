@@ -5,6 +5,8 @@ internal import RaftFiles
 /// The snapshots in a directory.
 struct SnapshotCatalog: Sendable {
   var list = SnapshotList<FileSnapshot>()
+  /// Whether the snapshots belong to a replica that was removed from a shared store.
+  var isRemoved = false
   /// The paths of unreadable snapshots, in the order they were made.
   private var unreadable: [String] = []
 

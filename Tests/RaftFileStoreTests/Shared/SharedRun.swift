@@ -23,14 +23,15 @@ final class SharedRun: Sendable {
   /// Opens the store, and reads all of its groups.
   init(
     on disk: any FileSystem, directory: String = SharedRun.directory, sizeMax: Int = 8192,
-    reserve: Int = 0
+    reserve: Int = 0, allocation: SegmentAllocation = .asWritten,
+    clock: any NodeClock = SystemClock()
   ) async throws {
     self.store = try await SharedStore.open(
       directory: directory, node: 7, sizeMax: sizeMax,
       configuration: FileStoreConfiguration(
-        segmentSize: 2048, segmentAllocation: .asWritten, reserveSize: reserve, sealDelay: nil,
+        segmentSize: 2048, segmentAllocation: allocation, reserveSize: reserve, sealDelay: nil,
         scrubRate: nil),
-      fileSystem: disk)
+      fileSystem: disk, clock: clock)
     for log in self.store.groups {
       self.logs.withLock { $0[log.group] = log }
       guard log.corruption == nil else { continue }

@@ -87,7 +87,7 @@ struct SharedStoreTests {
   func asksForSnapshots() async throws {
     let run = try await Self.start(on: SimulatedFileSystem(journal: .nothing))
     let asked = Guarded<Set<UInt64>>([])
-    run.store.observe { group in
+    run.store.observe { group, _ in
       asked.withLock { _ = $0.insert(group) }
     } corruption: { _ in
     }
