@@ -1,4 +1,5 @@
 import Raft
+import RaftConcurrency
 import RaftSessions
 
 /// The changes of keys with a prefix, one transaction after the other, without a gap.
@@ -10,7 +11,9 @@ import RaftSessions
 /// cluster was restored from a backup.
 ///
 /// No event means that nothing has changed: if no server confirms that for 5 seconds, because it is
-/// cut off, removed, or without a leader, the watch throws.
+/// cut off, removed, or without a leader, the watch throws. The watch of a `RaftServer` is woken by
+/// the changes that the server applies, and asks for that confirmation once a second. In an idle
+/// group of a host it asks nothing while the host reaches the leader and a majority.
 ///
 /// It ends if the task is cancelled. After an error, watch again from the last revision.
 public struct ChangeWatch: AsyncSequence, Sendable {
@@ -56,6 +59,15 @@ public struct ChangeWatch: AsyncSequence, Sendable {
     return nil
   }
 
+  /// Waits until there may be changes, or a server has to confirm that there are none.
+  private func wait(for commit: Promise<Void>?) async {
+    let clock = self.client.clock
+    guard let commit, let replica = self.client.replica else {
+      return await clock.sleep(for: self.client.pause)
+    }
+    _ = await commit.race { await replica.waitUntilUnconfirmed(on: clock) }
+  }
+
   /// Reads the changes in order.
   public struct Iterator: AsyncIteratorProtocol {
     let watch: ChangeWatch
@@ -72,6 +84,7 @@ public struct ChangeWatch: AsyncSequence, Sendable {
       while !Task.isCancelled {
         if let commit = self.commits.popFirst() { return .commit(commit) }
         let query = Coordination.Query.changes(under: self.watch.prefix, since: self.revision)
+        let commit = client.replica?.signals.nextCommit()
         guard let response = try await self.watch.ask(query) else { break }
         guard case .changes(let changes) = response else { throw CoordinationError.wrongAnswer }
         switch changes {
@@ -79,7 +92,7 @@ public struct ChangeWatch: AsyncSequence, Sendable {
           self.revision = revision
           return .gap(revision: revision)
         case .commits(let commits, let revision):
-          if revision == self.revision { await client.clock.sleep(for: client.pause) }
+          if revision == self.revision { await self.watch.wait(for: commit) }
           self.commits = commits[...]
           self.revision = revision
         }

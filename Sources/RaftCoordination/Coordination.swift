@@ -39,6 +39,9 @@ public struct Coordination: SynchronousStateMachine, Codable {
   /// How many claims there are, with ended ones that are not removed yet.
   public var claimCount: Int { self.locks.count }
 
+  /// The claims that got a permit by the last command.
+  var lastGranted: [UInt64] { self.locks.granted }
+
   /// The log index of the last change of a key; 0 before the first one.
   public var revision: UInt64 { self.tree.revision }
 

@@ -133,14 +133,18 @@ extension CoordinationClient {
   private func wait(
     for claim: UInt64, toHold name: String, until end: Instant
   ) async throws {
+    let signals = self.replica?.signals
+    defer { signals?.forget(claim) }
     while self.clock.now() < end {
-      await self.clock.sleep(until: min(self.clock.now() + self.pause, end))
+      let grant = signals?.nextGrant(to: claim)
+      if grant == nil { await self.clock.sleep(until: min(self.clock.now() + self.pause, end)) }
       try Task.checkCancellation()
-      // If no server responds, the next renewal finds out.
+      // If no server responds, the next renewal finds out. It also ends the lease of a dead holder.
       let holders = await self.clock.result(before: end) {
         (try? await self.holders(of: name)) ?? []
       }
       if holders?.contains(where: { $0.claim == claim }) == true { return }
+      _ = await grant?.race { await self.clock.sleep(until: end) }
     }
   }
 

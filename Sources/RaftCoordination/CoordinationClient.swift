@@ -21,6 +21,8 @@ public struct CoordinationClient: Sendable {
   let write: Write
   let read: Read
   let clock: any NodeClock
+  /// The replica that serves the reads, if it wakes those who wait; they then need not ask.
+  package var replica: LocalReplica?
 
   /// Creates a client of servers that your program reaches in its own way, or of a ``Coordination``
   /// within your own machine.

@@ -56,6 +56,9 @@ struct LockTable: Sendable, Codable {
   /// The bytes of the name and owner of each claim; follows from the locks.
   private var bytes = 0
 
+  /// The claims that got a permit by the last command; no part of the replicated state.
+  private(set) var granted: [UInt64] = []
+
   /// How many claims there are, with void ones that are not removed yet.
   var count: Int { self.ends.count }
 
@@ -65,6 +68,7 @@ struct LockTable: Sendable, Codable {
 
   /// Goes on to the time of a command, and hands on what has become free, the oldest first.
   mutating func advance(to context: ApplyContext) {
+    self.granted.removeAll(keepingCapacity: true)
     self.time = max(self.time, context.timestamp.nanoseconds)
     // Claims have numbers of the log, or greater ones if a command needs several.
     self.last = max(self.last, max(1, context.logID.index.rawValue) - 1)
@@ -177,6 +181,7 @@ struct LockTable: Sendable, Codable {
       lock.claims[index].token = self.nextNumber()
       lock.claims[index].end = self.end(after: .nanoseconds(Int64(lock.claims[index].lease)))
       self.ends[lock.claims[index].expiry] = lock.name
+      self.granted.append(lock.claims[index].number)
       free -= 1
     }
   }

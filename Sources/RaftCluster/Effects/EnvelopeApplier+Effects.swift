@@ -39,9 +39,7 @@ extension EnvelopeApplier {
   private func finish(_ write: EffectEntry.Write, with response: [UInt8], in context: ApplyContext)
     -> Outbox.Outcome
   {
-    if let command = write.envelope.coordination {
-      return .applied(self.state.coordination.apply(command, in: context))
-    }
+    if let command = write.envelope.coordination { return self.coordinate(command, in: context) }
     if let key = write.envelope.key {
       if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
       if write.kind == .ran { self.keep(response, nil, for: key, in: context) }

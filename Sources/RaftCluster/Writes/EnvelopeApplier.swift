@@ -8,6 +8,7 @@ import Synchronization
 final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   var state = ServiceState()
   let gauge = KeyService.Gauge()
+  let signals = CoordinationSignals()
   /// Called when the first key is stored, also after a time without any; set before the node runs.
   var onKeys: @Sendable () -> Void = {}
   let outbox: Outbox
@@ -74,9 +75,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private func outcomeWithoutMachine(of envelope: WriteEnvelope, in context: ApplyContext)
     -> Outbox.Outcome?
   {
-    if let command = envelope.coordination {
-      return .applied(self.state.coordination.apply(command, in: context))
-    }
+    if let command = envelope.coordination { return self.coordinate(command, in: context) }
     if let key = envelope.key {
       if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
       if let earlier = self.state.keys.record(of: key.text, at: context.timestamp) {
@@ -87,6 +86,13 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
       }
     }
     return self.rejection(of: envelope, at: context.timestamp).map { .failed($0) }
+  }
+
+  /// Applies a command of locks or configuration, and wakes those who wait for it.
+  func coordinate(_ command: Coordination.Command, in context: ApplyContext) -> Outbox.Outcome {
+    let response = self.state.coordination.apply(command, in: context)
+    self.signals.noteApplied(response, to: self.state.coordination)
+    return .applied(response)
   }
 
   /// The record of a key that has not expired by the time of the last applied envelope.
@@ -161,6 +167,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.state = ServiceState()
     let (state, rest) = try await ServiceState.read(from: snapshot, content)
     self.state = state
+    self.signals.noteRestored()
     self.measureKeys()
     return rest
   }

@@ -139,7 +139,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   /// A client of the locks and the configuration that are replicated beside the machine.
   package var coordination: CoordinationClient {
-    CoordinationClient(clock: self.node.clock) { command, limit throws(SessionError) in
+    var client = CoordinationClient(clock: self.node.clock) { command, limit throws(SessionError) in
       do throws(ClusterError) {
         return try await self.submit(
           WriteEnvelope(coordination: command), version: 1, within: limit
@@ -154,6 +154,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         self.applier.state.coordination.answer(query)
       }
     }
+    client.replica = LocalReplica(self.node, self.applier.signals)
+    return client
   }
 
   /// Whether this server has applied a write with this key, which has not expired by its clock.
