@@ -67,7 +67,8 @@ struct InvocationTests {
     let operand =
       [
         "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR",
-        "backup": "FILE", "can-stop": "ID ADDR", "recover": "GROUP ADDR",
+        "backup": "FILE", "can-stop": "ID ADDR", "recover": "GROUP ADDR", "promote": "ID ADDR",
+        "demote": "ID ADDR", "rebalance": "ADDR",
       ][words[0]]
     #expect(
       Invocation.help(on: subcommand).contains("Usage: raftctl \(subcommand) \(operand ?? "DIR")"))

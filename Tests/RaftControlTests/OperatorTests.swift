@@ -129,6 +129,40 @@ struct OperatorTests {
     }
   }
 
+  @Test("A member is demoted and promoted, and a single group cannot be rebalanced")
+  func roles() async throws {
+    try await Self.with(servers: 3) { servers, addresses, _ in
+      for (command, role) in [("demote", "learner"), ("promote", "voter")] {
+        let report = try await Self.run(command, "3", addresses[1], "--timeout", "60")
+        #expect(report == Report(output: "server 3 is a \(role)\n"))
+        try await servers[0].read(within: Self.limit) { _ in }
+        #expect(await servers[0].status.members[2].isVoter == (role == "voter"))
+        #expect(try await Self.run(command, "9", addresses[0], "--timeout", "60").code == .noMatch)
+      }
+      #expect(try await Self.run("rebalance", addresses[0]).note?.contains("single group") == true)
+    }
+  }
+
+  @Test("A rebalancing goes on beyond the timeout, and counts its moves")
+  func rebalancing() async throws {
+    try await ServerCluster<RaftHost<Sum>>.run(addresses: 2) { cluster in
+      let hosts = try await cluster.startAll {
+        try await RaftHost(at: $0, in: $1, peers: cluster.addresses) { _ in
+          Sum()
+        } configure: {
+          ($0.server.allowsOperators, $0.server.logger, $0.replicaCount) = (true, cluster.logger, 1)
+        }
+      }
+      for number in 1...6 {
+        try await hosts[0].createGroup("g\(number)", on: [1], within: Self.limit)
+      }
+      let report = try await Self.run(
+        "rebalance", cluster.addresses[1], "--per-second", "1", "--timeout", "1")
+      #expect(report == Report(output: "the replicas are spread after 3 moves\n"))
+      #expect(await hosts[1].status.groups.count { $0.servers == [2] } == 3)
+    }
+  }
+
   @Test("The exit status says whether a server can be stopped")
   func canStop() async throws {
     try await Self.with(servers: 3) { servers, addresses, _ in

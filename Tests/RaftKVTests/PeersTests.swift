@@ -33,7 +33,7 @@ struct PeersTests {
     func schedule(_ words: String...) throws -> BackupSchedule? {
       let common = ["serve", "--api-addr", "b:1", "--raft-addr", "b:2", "--id", "1"]
       guard case .serve(let options) = try Invocation(common + words) else { return nil }
-      return options.backups
+      return options.autopilot.backups
     }
     #expect(try schedule() == nil)
     #expect(try schedule("--backup-dir", "d") == BackupSchedule(in: "d"))

@@ -60,6 +60,25 @@ struct TenantTests {
     try ["-wal", "-shm"].contains { try SystemFileSystem().status(of: store.path + $0) != nil }
   }
 
+  @Test(
+    "A migration that a tenant has already writes nothing; a changed or a new one is still seen")
+  func repeatedMigration() async throws {
+    try await Hosts.run(addresses: 1) { site in
+      let host = try await Self.start(site)[0]
+      try await Self.create("acme", on: host)
+      let server = try await host.group("acme")
+      let end = server.node.metrics.lastLogID
+      try await server.migrate(["CREATE  TABLE t (body)"], within: Self.limit)
+      #expect(try await server.node.withState(\.lastLogID) == end)
+      await #expect(throws: SQLiteError.self) {
+        try await server.migrate(["CREATE TABLE u (body)"])
+      }
+      try await server.migrate(
+        ["CREATE TABLE t (body)", "CREATE TABLE u (body)"], within: Self.limit)
+      #expect(try await server.query("SELECT count(*) FROM u", as: Int.self) == [0])
+    }
+  }
+
   @Test("More tenants than slots are written, queried and restarted together")
   func manyTenants() async throws {
     try await Hosts.run(addresses: 1) { site in

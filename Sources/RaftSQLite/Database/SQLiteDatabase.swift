@@ -76,6 +76,12 @@ public struct SQLiteDatabase {
     return migrations.count - done.count
   }
 
+  /// Whether ``migrate(_:)`` would find all of these applied.
+  func hasRun(_ migrations: [String]) throws -> Bool {
+    let done = try self.connection.runInternal("SELECT sql FROM _raft_migrations ORDER BY number")
+    return done.map { Self.words($0[0].text ?? "") }.starts(with: migrations.map(Self.words))
+  }
+
   /// Indentation and line ends do not count.
   private static func words(_ text: String) -> [[UInt8]] {
     text.utf8.split { $0 <= UInt8(ascii: " ") }.map(Array.init)

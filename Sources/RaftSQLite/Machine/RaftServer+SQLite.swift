@@ -89,10 +89,17 @@ extension RaftServer where Machine == SQLMachine {
 
   /// Runs the migrations that the cluster has not run yet; every server can call it at each start.
   ///
+  /// The replica of a group writes nothing if its own database has them all.
   /// Raise `workLimit` for a migration that reads more than a few million rows.
   public func migrate(
     _ migrations: [String], workLimit: Int = 100_000_000, within limit: Duration = .seconds(60)
   ) async throws {
+    // Otherwise each start of a host would wake all its groups, and need their majorities.
+    if self.node.hosting != nil,
+      (try? await self.query(.local, within: .seconds(1)) { try $0.hasRun(migrations) }) == true
+    {
+      return
+    }
     try await self.execute(
       SQLCommand([], migrations: migrations, workLimit: workLimit), within: limit)
   }

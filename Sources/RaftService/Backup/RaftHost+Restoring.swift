@@ -55,12 +55,13 @@ extension RaftHost {
     else { throw ClusterError(.invalid, "the group '\(name)' exists: remove it first") }
     let server: RaftServer<Machine>
     do {
-      server = try await self.group(name, within: deadline - self.clock.now())
+      server = try await self.replica(of: name, within: deadline - self.clock.now())
       let group = try await self.lookUp(name, within: deadline - self.clock.now())
       guard group.number == number, server.node.hosting?.group == number else {
         throw ClusterError(.unavailable, "the group '\(name)' was removed while it was restored")
       }
-      try await server.readSeed(from: path)?.bootstrap(self.members(of: group.assignments))
+      try await server.readSeed(from: path)?.bootstrap(
+        self.members(of: group.assignments, supporting: group.machineVersion))
     } catch {
       // The name may belong to another group by now.
       let removal = Task { try await self.remove(name, number: number, within: .seconds(30)) }
@@ -190,7 +191,7 @@ extension RaftHost {
         first.incarnation == log.identity?.incarnation
       else { throw ClusterError(.unavailable, "its replicas have changed") }
       try await server.readSeed(from: "\(Self.uploads(of: log))/\(checksum)")?
-        .bootstrap(self.members(of: group.assignments))
+        .bootstrap(self.members(of: group.assignments, supporting: group.machineVersion))
     }
     try await server.read { _ in }
   }

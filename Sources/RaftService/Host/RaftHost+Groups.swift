@@ -61,7 +61,8 @@ extension RaftHost {
   /// Removes a group with all its data; when the method returns, after a second or so, the group
   /// commits no more writes and serves no linearizable reads.
   ///
-  /// Servers that are down delete their replicas when they return. The call waits for a majority of
+  /// Each running server deletes the group's files at once, and its entries from the shared log within
+  /// five minutes. Servers that are down do so when they return. The call waits for a majority of
   /// the replicas, and during a move for all; drain and remove a server that is gone for good.
   ///
   /// - Returns: `false` if there was no such group, or its removal had begun before.

@@ -41,8 +41,11 @@ extension RaftHost {
   private func serve(_ work: (@Sendable () async throws -> Void)?) async throws {
     self.network.serve(self)
     self.registry.host = self
-    self.store.observe { [nodes] in
-      nodes.node(of: $0)?.buildSnapshot()
+    self.store.observe { [nodes] group, request in
+      switch request {
+      case .snapshot: nodes.node(of: group)?.buildSnapshot()
+      case .purge: nodes.node(of: group)?.purgeKeptEntries()
+      }
     } corruption: { [logger] in
       logger.log(.error, "corruption found", ["reason": $0])
     }

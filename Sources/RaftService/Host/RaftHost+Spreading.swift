@@ -24,11 +24,21 @@ extension RaftHost {
     movesAtOnce: Int = 4, movesPerSecond: Double = 10, within limit: Duration = .seconds(3600),
     where isMovable: @Sendable (String) -> Bool = { _ in true }
   ) async throws(ClusterError) -> Int {
+    var count = 0
+    try await self.rebalance(
+      movesAtOnce, movesPerSecond, within: limit, where: isMovable, counting: &count)
+    return count
+  }
+
+  func rebalance(
+    _ movesAtOnce: Int, _ movesPerSecond: Double, within limit: Duration,
+    where isMovable: @Sendable (String) -> Bool, counting count: inout Int
+  ) async throws(ClusterError) {
     guard movesAtOnce >= 1, movesPerSecond >= 1e-6 else {
       throw ClusterError(.invalid, "movesAtOnce and movesPerSecond must be positive")
     }
     let deadline = self.clock.now() + limit
-    var (count, next) = (0, self.clock.now())
+    var next = self.clock.now()
     func waitUntilMoving(fewerThan most: Int) async throws(ClusterError) {
       while try await self.registry.read(.local, self.movingCount) >= most {
         try await self.pause(
@@ -58,7 +68,7 @@ extension RaftHost {
       }
       let wasMoving = try await self.registry.read(.local, self.movingCount) > 0
       try await waitUntilMoving(fewerThan: 1)
-      guard count > before || wasMoving else { return count }
+      guard count > before || wasMoving else { return }
     }
   }
 

@@ -30,10 +30,11 @@ public struct RaftHostOptions: Sendable {
   ///
   /// A group can take at most two thirds of what the others leave. Further writes fail as `overloaded`.
   public var memoryBytesMax = 256 << 20
-  /// The log of all groups is compacted when it exceeds this size, and twice that of the entries that are
-  /// still needed; default 64 MiB.
+  /// The log of all groups is compacted when its complete segments exceed this size, and twice that
+  /// of the entries that are still needed; default 64 MiB.
   ///
-  /// A start reads the whole log.
+  /// While the groups need more than half of it, those with more than an equal share build snapshots,
+  /// and keep no entries before them unless a peer is catching up. A start reads the whole log.
   public var logBytesMax = 64 << 20
   /// The segments, reserve and scrubbing of that log; by default 8 MiB, 16 MiB and 128 KiB a second.
   public var store = FileStoreConfiguration(

@@ -3,17 +3,19 @@ package import RaftCluster
 
 /// The service calls of operators, after `ServiceRequest.operatorPrefix`.
 enum OperatorCall: String {
-  case status, transfer, remove, backup, groups, recover
+  case status, transfer, remove, backup, groups, recover, promote, demote, rebalance
   case canStop = "can-stop"
   case hostBackup = "host-backup"
 
-  /// The body of `transfer`, `remove` and `can-stop`.
+  /// The body of the calls that concern a member, and of `rebalance`.
   struct Change: Hashable, Codable {
     /// The longest time for which a server retries.
     static let millisecondsMax: UInt32 = 240_000
 
     let node: NodeID?
     let milliseconds: UInt32
+    var movesAtOnce: Int?
+    var movesPerSecond: Int?
 
     var limit: Duration { .milliseconds(min(self.milliseconds, Self.millisecondsMax)) }
   }
@@ -24,6 +26,8 @@ enum OperatorCall: String {
     case removed
     case notMember
     case checked(ProbeResult)
+    case changedRole
+    case rebalanced(moves: Int, isDone: Bool)
     case failed(ClusterError)
   }
 }
@@ -66,6 +70,21 @@ package struct OperatorClient: Sendable {
   /// Removes a member; `false` if there is none with this ID.
   package func removeMember(_ id: NodeID) async throws(ClusterError) -> Bool {
     try await self.change(.remove, id) == .removed
+  }
+
+  /// Makes a member a voter, or a permanent learner.
+  package func changeRole(of id: NodeID, toVoter: Bool) async throws(ClusterError) {
+    _ = try await self.change(toVoter ? .promote : .demote, id)
+  }
+
+  /// Spreads the replicas of hosts until that is done, or the timeout is over.
+  package func rebalance(movesAtOnce: Int?, movesPerSecond: Int?) async throws(ClusterError)
+    -> (moves: Int, isDone: Bool)
+  {
+    let outcome = try await self.change(
+      .rebalance, nil, movesAtOnce: movesAtOnce, movesPerSecond: movesPerSecond)
+    guard case .rebalanced(let moves, let isDone) = outcome else { throw self.malformed }
+    return (moves, isDone)
   }
 
   /// Whether the cluster keeps its majorities without this member.
@@ -125,11 +144,14 @@ package struct OperatorClient: Sendable {
     }
   }
 
-  private func change(_ call: OperatorCall, _ id: NodeID?) async throws(ClusterError)
+  private func change(
+    _ call: OperatorCall, _ id: NodeID?, movesAtOnce: Int? = nil, movesPerSecond: Int? = nil
+  ) async throws(ClusterError)
     -> OperatorCall.Outcome
   {
     let change = OperatorCall.Change(
-      node: id, milliseconds: UInt32(clamping: Int(self.timeout / .milliseconds(1))))
+      node: id, milliseconds: UInt32(clamping: Int(self.timeout / .milliseconds(1))),
+      movesAtOnce: movesAtOnce, movesPerSecond: movesPerSecond)
     let outcome: OperatorCall.Outcome = try self.decode(
       await self.call(call, [UInt8](encoding: change), within: change.limit + Self.margin))
     if case .failed(let error) = outcome { throw error }
@@ -139,7 +161,7 @@ package struct OperatorClient: Sendable {
   private func call(_ call: OperatorCall, _ body: [UInt8], within limit: Duration)
     async throws(ClusterError) -> [UInt8]
   {
-    let changes = call == .transfer || call == .remove || call == .recover
+    let changes = [.transfer, .remove, .recover, .promote, .demote, .rebalance].contains(call)
     var retries = call == .backup || call == .hostBackup ? 2 : 0
     while true {
       do {

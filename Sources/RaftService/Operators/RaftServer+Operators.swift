@@ -41,13 +41,19 @@ extension RaftServer {
       }
     case .recover:
       return try await self.respondToRecovery(request.body)
-    case .transfer, .remove:
+    case .transfer, .remove, .promote, .demote, .rebalance:
       let change: OperatorCall.Change = try request.body.decoded()
       self.logger.log(
         .notice, "operator request", ["request": name, "member": change.node?.description ?? "any"])
       let outcome: OperatorCall.Outcome
       do throws(ClusterError) {
-        outcome = try await call == .transfer ? self.transfer(change) : self.remove(change)
+        outcome =
+          switch call {
+          case .transfer: try await self.transfer(change)
+          case .remove: try await self.remove(change)
+          case .rebalance: try await self.rebalance(change)
+          default: try await self.changeRole(change, toVoter: call == .promote)
+          }
       } catch {
         outcome = .failed(error)
       }
@@ -76,6 +82,37 @@ extension RaftServer {
     }
   }
 
+  private func changeRole(_ change: OperatorCall.Change, toVoter: Bool) async throws(ClusterError)
+    -> OperatorCall.Outcome
+  {
+    guard let id = change.node else { throw ClusterError(.invalid, "no member is named") }
+    switch (self.host, toVoter) {
+    case (let host?, true): try await host.promoteServer(id, within: change.limit)
+    case (let host?, false): try await host.demoteServer(id, within: change.limit)
+    case (nil, true): try await self.promoteMember(id, within: change.limit)
+    case (nil, false): try await self.demoteMember(id, within: change.limit)
+    }
+    return .changedRole
+  }
+
+  private func rebalance(_ change: OperatorCall.Change) async throws(ClusterError)
+    -> OperatorCall.Outcome
+  {
+    guard let host else { throw ClusterError(.invalid, "the server runs a single group") }
+    var moves = 0
+    do {
+      try await host.rebalance(
+        change.movesAtOnce ?? 4, Double(change.movesPerSecond ?? 10), within: change.limit,
+        where: { _ in true }, counting: &moves)
+    } catch {
+      guard error.kind == .outcomeUnknown || error.kind == .unavailable && moves > 0 else {
+        throw error
+      }
+      return .rebalanced(moves: moves, isDone: false)
+    }
+    return .rebalanced(moves: moves, isDone: true)
+  }
+
   private func remove(_ change: OperatorCall.Change) async throws(ClusterError)
     -> OperatorCall.Outcome
   {
@@ -84,7 +121,8 @@ extension RaftServer {
     try await self.confirmMembership(within: change.limit)
     let metrics = (try? await self.node.withState { $0 }) ?? self.node.metrics
     let memberships = [metrics.effectiveMembership, metrics.committedMembership]
-    guard memberships.contains(where: { $0.membership?.isMember(id) ?? true }) else {
+    let isDead = memberships[0].membership?.deadVoters.contains { $0.id == id } == true
+    guard isDead || memberships.contains(where: { $0.membership?.isMember(id) ?? true }) else {
       return .notMember
     }
     let rest = max(.zero, deadline - self.node.clock.now())
@@ -109,6 +147,12 @@ protocol OperatedHost: BackedUpHost {
   func describeGroups(of survey: Survey, in response: inout Survey.Response)
 
   func removeServer(_ id: NodeID, within limit: Duration) async throws(ClusterError)
+  func promoteServer(_ id: NodeID, within limit: Duration) async throws(ClusterError)
+  func demoteServer(_ id: NodeID, within limit: Duration) async throws(ClusterError)
+  func rebalance(
+    _ movesAtOnce: Int, _ movesPerSecond: Double, within limit: Duration,
+    where isMovable: @Sendable (String) -> Bool, counting count: inout Int
+  ) async throws(ClusterError)
   func obstacle(toRemoving id: NodeID) async -> String?
 
   func perform(_ request: GroupRecovery.Request) async throws(ClusterError) -> GroupRecovery

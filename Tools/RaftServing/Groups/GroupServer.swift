@@ -37,7 +37,7 @@ package struct GroupServer: Sendable {
         .init("groups", "N", "Over how many groups the keys are spread."),
         .init("election-timeout-min", "MS", "The election timeout with --small. Default: 500."),
         .init("small", nil, "Use short timeouts and small files, and check invariants."), .parent,
-      ],
+      ] + AutopilotOptions.help,
       examples: [
         "\(program) serve --id 1 --data d --api-addr [::1]:1 --raft-addr [::1]:2 --peers [::1]:2 --groups 9"
       ])
@@ -58,6 +58,7 @@ package struct GroupServer: Sendable {
   private let isSmall: Bool
   private let electionTimeout: Duration
   private let parent: Int32?
+  private let autopilot: AutopilotOptions
 
   /// The key with this number, which is in the group `number % groups`.
   package static func key(_ number: Int) -> String {
@@ -74,6 +75,7 @@ package struct GroupServer: Sendable {
     self.clusterName = arguments.value("cluster-name")
     self.store = try arguments.choice("store") ?? .file
     self.groups = try arguments.number("groups", in: 1...1_000_000) ?? 1
+    self.autopilot = try AutopilotOptions(arguments)
     self.isSmall = arguments.has("small")
     self.electionTimeout = .milliseconds(
       try arguments.number("election-timeout-min", in: 100...60_000) ?? 500)
@@ -128,6 +130,7 @@ package struct GroupServer: Sendable {
     (options.server.logger, options.server.allowsOperators) = (logger, true)
     options.server.advertisedAddress = self.advertised
     options.server.clusterName = self.clusterName
+    self.autopilot.apply(to: &options.server)
     guard self.isSmall else { return }
     for path in [\RaftHostOptions.configuration, \.server.configuration] {
       options[keyPath: path].electionTimeoutMin = self.electionTimeout

@@ -78,7 +78,7 @@ extension Orchestrator {
     let former = newest()
     try await self.production.wait(for: "a scheduled backup") {
       guard let path = newest(), path != former else { return "there is no new one" }
-      let report = try await self.site.raftctl(["verify", path])
+      let report = try await self.site.raftctl(["backup", "verify", path])
       return report.code == .done ? nil : report.text
     }
     self.site.count("scheduled backups verified")

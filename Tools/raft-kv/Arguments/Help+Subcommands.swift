@@ -33,12 +33,6 @@ extension Help {
       "Start a new cluster from this backup; a server that already has data ignores it. "
         + "Without --peers, the cluster has only this server. A bad file ends it with status 1."),
     Option(
-      "backup-dir", "DIR",
-      "Let the leader write backups to this existing directory, which the servers may share. "
-        + "Default: no scheduled backups."),
-    Option("backup-interval", "SECONDS", "The time between scheduled backups. Default: 3600."),
-    Option("backups-kept", "N", "How many scheduled backups DIR keeps. Default: 24."),
-    Option(
       "allow-operators", nil,
       "Let raftctl operate the server through its raft port; without --tls, anybody who reaches "
         + "that port can."),
@@ -96,7 +90,8 @@ extension Help {
       Option.server(
         data: "The data directory; created if missing. Default: memory only.",
         id: "Required without --peers; default: the position in that list, from 1."),
-      Option.group("Cluster", cluster), Option.group("Storage", storage),
+      Option.group("Cluster", cluster), Option.group("Autopilot", AutopilotOptions.help),
+      Option.group("Storage", storage),
       Option.group("Network", network), Setting.all.map(\.option),
       Option.group(Setting.Group.stopping.rawValue, [.shutdownDelay, .parent]),
       Option.group(Setting.Group.looking.rawValue, diagnosis),

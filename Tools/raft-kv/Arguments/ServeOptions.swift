@@ -45,8 +45,8 @@ struct ServeOptions: Equatable, HostOptions {
   var forwardsWrites = false
   /// The backup from which a new cluster takes its state.
   var restore: String?
-  /// The backups that the leader takes by itself.
-  var backups: BackupSchedule?
+  /// What the cluster does by itself.
+  var autopilot = AutopilotOptions()
   /// Whether `raftctl` may operate the server through its raft port.
   var allowsOperators = false
   /// The size of the map beyond which growth is rejected.
@@ -147,7 +147,7 @@ struct ServeOptions: Equatable, HostOptions {
     self.clusterName = named.clusterName
     self.restore = arguments.value("restore")
     if self.restore == "" { throw arguments.error("--restore is empty: give a file") }
-    try self.takeBackups(arguments)
+    self.autopilot = try AutopilotOptions(arguments)
     self.forwardsWrites = arguments.has("forward-writes")
     self.allowsOperators = arguments.has("allow-operators")
     self.shutdownDelay = try arguments.shutdownDelay()
@@ -158,22 +158,6 @@ struct ServeOptions: Equatable, HostOptions {
       throw arguments.error(
         "--quota-size is not supported by RocksDB: use --store file, sqlite or memory")
     }
-  }
-
-  private mutating func takeBackups(_ arguments: Arguments) throws(UsageError) {
-    let seconds = try arguments.number("backup-interval", in: 1...366 * 86400)
-    let count = try arguments.number("backups-kept", in: 1...Int.max)
-    guard let directory = arguments.value("backup-dir") else {
-      if seconds == nil, count == nil { return }
-      throw arguments.error("--backup-interval and --backups-kept need --backup-dir")
-    }
-    guard !directory.isEmpty else {
-      throw arguments.error("--backup-dir is empty: give a directory")
-    }
-    var schedule = BackupSchedule(in: directory)
-    if let seconds { schedule.interval = .seconds(seconds) }
-    if let count { schedule.keptCount = count }
-    self.backups = schedule
   }
 
   private mutating func takeStore(_ arguments: Arguments) throws(UsageError) {

@@ -75,7 +75,7 @@ struct KVServer: Sendable {
     host.settings.peers = self.options.peers.map { "\($0)" }
     host.settings.clusterName = self.options.clusterName
     host.settings.restore = self.options.restore
-    host.settings.backups = self.options.backups
+    self.options.autopilot.apply(to: &host.settings)
     host.settings.allowsOperators = self.options.allowsOperators
     host.settings.isStateInMemory = self.options.store != .rocksdb
     self.rebuilder?.prepare(&host.settings)

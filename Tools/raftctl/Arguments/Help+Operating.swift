@@ -58,6 +58,44 @@ extension Help {
       """,
     examples: ["raftctl remove 3 10.0.0.1:7000"])
 
+  static let promote = Help(
+    summary: "Makes a learner a voter.",
+    operands: ["ID", "ADDR"], options: connecting,
+    text: """
+      Any member takes the request. If the learner has not caught up within the timeout, the exit status
+      is 4, and it is still promoted later.
+
+      \(access)
+      """,
+    examples: ["raftctl promote 4 10.0.0.1:7000"])
+
+  static let demote = Help(
+    summary: "Makes a member a permanent learner.",
+    operands: ["ID", "ADDR"], options: connecting,
+    text: """
+      Any member takes the request. It is rejected if the voters that remain and respond would be no
+      majority. A host's replicas move to the others; while they do, the exit status is 4.
+
+      \(access)
+      """,
+    examples: ["raftctl demote 4 10.0.0.1:7000"])
+
+  static let rebalance = Help(
+    summary: "Spreads the replicas of running hosts over their servers and zones.",
+    operands: ["ADDR"],
+    options: [
+      Option("at-once", "N", "How many groups move at a time. Default: 4."),
+      Option("per-second", "N", "How many moves begin in a second at most. Default: 10."),
+    ] + connecting,
+    text: """
+      Groups with too few replicas get more, also those that were placed by hand. Groups with a replica
+      on a server that is down are left as they are. The command runs until it is done; each time the
+      timeout has passed, it reports its progress, or ends after Ctrl-C.
+
+      \(access)
+      """,
+    examples: ["raftctl rebalance 10.0.0.1:7000 --at-once 16"])
+
   static let canStop = Help(
     summary: "Says whether a server can be stopped now without costing a majority.",
     operands: ["ID", "ADDR"], options: connecting,

@@ -13,6 +13,8 @@ enum Invocation: Command, Equatable {
   case groups(GroupsSubcommand)
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
+  case changeRole(NodeID, toVoter: Bool, OperatorOptions)
+  case rebalance(atOnce: Int?, perSecond: Int?, OperatorOptions)
   case canStop(NodeID, OperatorOptions)
   case recover(RecoverSubcommand)
   case backUp(BackupSubcommand, OperatorOptions)
@@ -30,6 +32,14 @@ enum Invocation: Command, Equatable {
     },
     .init("remove", .remove) {
       try .remove(Self.id($0), OperatorOptions($0))
+    },
+    .init("promote", .promote) { try .changeRole(Self.id($0), toVoter: true, OperatorOptions($0)) },
+    .init("demote", .demote) { try .changeRole(Self.id($0), toVoter: false, OperatorOptions($0)) },
+    .init("rebalance", .rebalance) {
+      try .rebalance(
+        atOnce: $0.number("at-once", in: 1...1000),
+        perSecond: $0.number("per-second", in: 1...10_000),
+        OperatorOptions($0))
     },
     .init("can-stop", .canStop) { try .canStop(Self.id($0), OperatorOptions($0)) },
     .init("recover", .recover) { try .recover(RecoverSubcommand($0)) },
@@ -73,6 +83,10 @@ enum Invocation: Command, Equatable {
     case .transfer(let id, let options):
       try await MemberSubcommands(options: options).transfer(to: id)
     case .remove(let id, let options): try await MemberSubcommands(options: options).remove(id)
+    case .changeRole(let id, let toVoter, let options):
+      try await MemberSubcommands(options: options).changeRole(of: id, toVoter: toVoter)
+    case .rebalance(let atOnce, let perSecond, let options):
+      try await MemberSubcommands(options: options).rebalance(atOnce, perSecond, until: stop)
     case .canStop(let id, let options): try await MemberSubcommands(options: options).canStop(id)
     case .recover(let subcommand): try await subcommand.perform()
     case .backUp(let subcommand, let options): try await subcommand.take(options, until: stop)

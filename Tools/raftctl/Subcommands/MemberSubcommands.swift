@@ -1,7 +1,8 @@
 import RaftCommandLine
+import RaftConcurrency
 import RaftService
 
-/// The subcommands that change the leader and the members of a running cluster.
+/// The subcommands that change the leader, the members and the replicas of a running cluster.
 struct MemberSubcommands {
   let options: OperatorOptions
 
@@ -18,6 +19,39 @@ struct MemberSubcommands {
         throw Failure(.noMatch, "server \(id) is not a member; nothing was changed")
       }
       return self.report("server \(id) is removed", json: "{\"removed\":\(id)}")
+    }
+  }
+
+  func changeRole(of id: NodeID, toVoter: Bool) async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      do throws(ClusterError) {
+        try await client(self.options.servers[0]).changeRole(of: id, toVoter: toVoter)
+      } catch {
+        guard error.kind == .notFound else { throw error }
+        throw Failure(.noMatch, error.message)
+      }
+      return self.report(
+        "server \(id) is a \(toVoter ? "voter" : "learner")",
+        json: "{\"\(toVoter ? "promoted" : "demoted")\":\(id)}")
+    }
+  }
+
+  func rebalance(_ atOnce: Int?, _ perSecond: Int?, until stop: Promise<ExitCode>)
+    async throws(Failure) -> Report
+  {
+    try await self.options.connect { client in
+      var count = 0
+      while stop.current == nil {
+        let (moves, isDone) = try await client(self.options.servers[0])
+          .rebalance(movesAtOnce: atOnce, movesPerSecond: perSecond)
+        count += moves
+        guard !isDone else {
+          return self.report(
+            "the replicas are spread after \(counted(count, "move"))", json: "{\"moves\":\(count)}")
+        }
+        Output.writeError("\(counted(count, "move")) so far\n")
+      }
+      throw Failure(stop.current ?? .interrupted, "interrupted after \(counted(count, "move"))")
     }
   }
 
