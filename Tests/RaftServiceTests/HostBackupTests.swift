@@ -241,6 +241,23 @@ struct HostBackupTests {
     }
   }
 
+  @Test("Restored groups have their replicas in different zones", arguments: [false, true])
+  func zones(isAtStart: Bool) async throws {
+    try await Self.withBackup(of: ["a", "b", "c", "d"]) { path in
+      try await HostGroup.with(4) {
+        $0.place(in: "aabc", peers: 4)
+        $0.server.restore = isAtStart ? path : nil
+      } body: { hosts in
+        if !isAtStart { try await hosts[1].restore(from: path, retryingFor: Self.limit) }
+        for (index, name) in ["a", "b", "c", "d"].enumerated() {
+          #expect(try await Self.read(name, in: hosts) == [index])
+          let servers = try await hosts[1].servers(of: name, within: Self.limit)
+          #expect(servers.compactMap(\.zone).sorted() == ["a", "b", "c"])
+        }
+      }
+    }
+  }
+
   @Test("With the option, a restore continues after all servers have stopped")
   func continuedAtStart() async throws {
     try await Self.withBackup(of: ["a", "b"]) { path in

@@ -43,7 +43,7 @@ extension RaftHost: BackedUpHost {
       case .locate(let name, let isReserving):
         if isReserving {
           _ = try await self.create(
-            name, on: [], count: self.options.replicaCount, isRestored: true,
+            name, on: [], isRestored: true,
             until: self.clock.now() + .seconds(5))
         }
         return .located(self.location(of: try await self.lookUp(name, within: .seconds(5))))

@@ -50,7 +50,7 @@ extension RaftHost {
       try await HostBackupInfo.isDirectory(path) ? HostBackupInfo.file(of: name, in: path) : path
     guard
       let number = try await self.create(
-        name, on: [self.member.id], count: self.options.replicaCount, isRestored: true,
+        name, on: [self.member.id], isRestored: true,
         until: deadline)
     else { throw ClusterError(.invalid, "the group '\(name)' exists: remove it first") }
     let server: RaftServer<Machine>
@@ -80,20 +80,24 @@ extension RaftHost {
   func bootstrap(with members: [Member], reserving backup: HostBackupInfo) async throws {
     var registry = GroupRegistry()
     let first = LogID(leader: LeaderID(term: 0, node: self.member.id), index: 0)
+    var terms = Membership.Terms(featureLevel: Membership.Terms.initialFeatureLevel)
     func apply(_ command: GroupRegistry.Command) throws {
+      terms.machineVersion = max(terms.machineVersion, GroupRegistry.version(of: command))
       let response = registry.apply(command, in: ApplyContext(logID: first, timestamp: .epoch))
       if case .rejected(let error) = response { throw error }
     }
     for member in members {
       try await apply(.register(member.id, store: self.registry.call(.store, at: member)))
+      if let zone = member.zone { try apply(.describe(member.id, .init(zone: zone), avoiding: [])) }
     }
+    let count =
+      self.options.hasChosenReplicaCount ? self.options.replicaCount : min(3, members.count)
     for (index, group) in backup.groups.enumerated() {
       try apply(
         .create(
-          group.name, on: [members[index % members.count].id], count: self.options.replicaCount,
+          group.name, on: [members[index % members.count].id], count: count,
           avoiding: [], isRestored: true))
     }
-    let terms = Membership.Terms(featureLevel: Membership.Terms.initialFeatureLevel)
     let membership = try Membership(voters: members, terms: terms)
     let bytes = [UInt8](encoding: registry)
     let meta = SnapshotMeta(
