@@ -213,7 +213,9 @@ struct BackupScheduleTests {
     let root = try TemporaryDirectory(prefix: "raft-backups-")
     defer { root.remove() }
     let schedule = Guarded<BackupSchedule?>(nil)
-    try await HostGroup.with(3, { $0.server.backups = schedule.withLock { $0 } }) { hosts in
+    try await HostGroup.with(3) {
+      $0.server.backups = schedule.withLock { $0 }
+    } body: { hosts in
       try await hosts[1].createGroup("broken at 123", within: HostGroup.limit)
       let directory = "\(root.path)/\(try #require(hosts[1].registry.node.metrics.cluster))"
       await hosts.stopAll()
@@ -236,7 +238,9 @@ struct BackupScheduleTests {
     let root = try TemporaryDirectory(prefix: "raft-backups-")
     defer { root.remove() }
     let schedule = BackupSchedule(in: root.path, every: .seconds(1), keeping: 1)
-    try await HostGroup.with(3, { $0.server.backups = schedule }) { hosts in
+    try await HostGroup.with(3) {
+      $0.server.backups = schedule
+    } body: { hosts in
       try await hosts[1].createGroup("a", within: HostGroup.limit)
       let leader = try #require(hosts[1].registry.node.metrics.leader)
       try await hosts.stop(Int(leader.rawValue))
@@ -249,7 +253,9 @@ struct BackupScheduleTests {
       let directory = try "\(root.path)/\(Self.files.names(in: root.path)[0])"
       let names = try Self.files.names(in: directory)
       try #require(names.count == 1)
-      try await HostGroup.with(1, { $0.server.restore = "\(directory)/\(names[0])" }) { new in
+      try await HostGroup.with(1) {
+        $0.server.restore = "\(directory)/\(names[0])"
+      } body: { new in
         let numbers = try await new.read("a", at: 1)
         #expect(numbers == [7])
       }

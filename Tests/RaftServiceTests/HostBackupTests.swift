@@ -191,10 +191,29 @@ struct HostBackupTests {
     }
   }
 
+  @Test(
+    "Nothing is sent while another replica is being restored, or does not respond",
+    arguments: [HostBackupCall.Response.filling, .failed(ClusterError(.unavailable, "down"))])
+  func otherReplica(state: HostBackupCall.Response) async throws {
+    try await Self.withBackup(of: ["a"]) { path in
+      let client = HostBackupClient(limit: .zero) { call in
+        switch call {
+        case .locate:
+          .located(.init(number: 1, servers: [1, 2], restorer: 1, hasLostMajority: false))
+        case .relay(.probe, _, let server): server == 1 ? .empty : state
+        default: .filled
+        }
+      }
+      await #expect(throws: HostBackupError.self) { try await client.restore(from: path) }
+    }
+  }
+
   @Test("A first replica that has lost its disk is filled by its group, not from the backup")
   func lostRestorer() async throws {
     try await Self.withBackup(of: ["a"]) { path in
-      try await HostGroup.with(3, { $0.server.restore = path }) { hosts in
+      try await HostGroup.with(3) {
+        $0.server.restore = path
+      } body: { hosts in
         for id in 1...3 { try await hosts.write(id, to: "a", at: id) }
         let first = try await hosts[1].lookUp("a", within: Self.limit).assignments[0].server
         try await hosts.stop(Int(first.rawValue), losingDisk: true)
@@ -245,7 +264,8 @@ struct HostBackupTests {
   func zones(isAtStart: Bool) async throws {
     try await Self.withBackup(of: ["a", "b", "c", "d"]) { path in
       try await HostGroup.with(4) {
-        $0.place(in: "aabc", peers: 4)
+        $0.server.zone =
+          ["a", "a", "b", "c"][$0.server.peers.firstIndex(of: $0.server.address) ?? 0]
         $0.server.restore = isAtStart ? path : nil
       } body: { hosts in
         if !isAtStart { try await hosts[1].restore(from: path, retryingFor: Self.limit) }

@@ -119,6 +119,10 @@ struct HostBackupClient: Sendable {
       do {
         let state = try await self.call(.relay(.probe, group: location.number, to: server))
         if state == .filled { return server }
+        // A move has changed the first replica, and two must not bootstrap.
+        if state == .filling, server != location.restorer {
+          throw ClusterError(.unavailable, "server \(server) is still restoring it")
+        }
       } catch {
         failure = error
       }
