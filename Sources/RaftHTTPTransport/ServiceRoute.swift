@@ -5,8 +5,11 @@ internal import RaftSockets
 /// Service calls as `POST /service/NAME` with binary bodies.
 package enum ServiceRoute {
   private static let prefix = "/service/"
-  /// The longest body of an operator's request.
-  static let operatorBytesMax = 1024
+
+  /// The longest body of an operator's request; the restore of a host sends pieces of 256 KiB.
+  static func operatorBytesMax(of request: HTTPRequest) -> Int {
+    request.path == Self.prefix + ServiceRequest.operatorPrefix + "host-backup" ? 257 << 10 : 1024
+  }
 
   /// Whether operators may send the request, and not only members.
   static func isForOperators(_ request: HTTPRequest) -> Bool {

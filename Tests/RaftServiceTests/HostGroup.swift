@@ -24,7 +24,9 @@ extension HostGroup {
     }
   }
 
-  func start(_ id: Int, moving moved: Member? = nil, prepare: (Host) -> Void = { _ in }) async throws {
+  func start(_ id: Int, moving moved: Member? = nil, prepare: (Host) -> Void = { _ in })
+    async throws
+  {
     var addresses = self.addresses
     if let moved { addresses[Int(moved.id.rawValue) - 1] = moved.address }
     let host = try await Host(
@@ -115,7 +117,7 @@ func withSingleHost(
 
 extension RaftHostOptions {
   /// Gives the hosts the zones with these letters, in the order of their addresses; the first are the peers.
-  mutating func place(in zones: String, peers count: Int) {
+  mutating func assign(zones: String, peers count: Int) {
     let index = self.server.peers.firstIndex(of: self.server.address) ?? 0
     self.server.zone = zones.map(String.init)[index]
     self.server.peers = Array(self.server.peers.prefix(count))

@@ -3,14 +3,17 @@ import Testing
 
 @testable import RaftService
 
-@Suite("Hosts with zones, learners, dead servers and preferred leaders", .realTime, .timeLimit(.minutes(5)))
+@Suite(
+  "Hosts with zones, learners, dead servers and preferred leaders", .realTime,
+  .timeLimit(.minutes(5)))
 struct HostSpreadingTests {
   private static let names = (1...6).map { "g\($0)" }
 
   // rabbitmq/rabbitmq-server#3850
   @Test("Groups get the replicas that a grown cluster can give, the older ones by a rebalancing")
   func growth() async throws {
-    try await HostGroup.run(addresses: 4, configureHost: { $0.place(in: "aabc", peers: 1) }) { hosts in
+    try await HostGroup.run(addresses: 4, configureHost: { $0.assign(zones: "aabc", peers: 1) }) {
+      hosts in
       try await hosts.start(1)
       for name in Self.names { try await hosts[1].createGroup(name, within: HostGroup.limit) }
       try await hosts.write(7, to: "g1", at: 1)
@@ -21,7 +24,9 @@ struct HostSpreadingTests {
       #expect(try await hosts[1].prometheusText.contains("raft_groups_misplaced 6\n"))
       let moves = try await hosts[2].rebalance(within: HostGroup.limit) { $0 != "g6" }
       #expect(moves >= 10)
-      for name in Self.names { #expect(try await hosts.zones(of: name) == (name == "g6" ? "a" : "abc")) }
+      for name in Self.names {
+        #expect(try await hosts.zones(of: name) == (name == "g6" ? "a" : "abc"))
+      }
       #expect(try await hosts[2].rebalance(within: HostGroup.limit) { $0 != "g6" } == 0)
       let (first, second) = try await (hosts[1].status.replicaCount, hosts[2].status.replicaCount)
       #expect(first + second >= 7 && second >= 3)
@@ -32,7 +37,8 @@ struct HostSpreadingTests {
 
   @Test("A rebalancing begins no more moves than its rate allows")
   func rate() async throws {
-    try await HostGroup.run(addresses: 2, configureHost: { $0.place(in: "ab", peers: 1) }) { hosts in
+    try await HostGroup.run(addresses: 2, configureHost: { $0.assign(zones: "ab", peers: 1) }) {
+      hosts in
       try await hosts.start(1)
       for name in Self.names { try await hosts[1].createGroup(name, within: HostGroup.limit) }
       try await hosts.start(2)
@@ -50,7 +56,7 @@ struct HostSpreadingTests {
   func replacement() async throws {
     try await HostGroup.with(4) { options in
       options.server.joinsAsLearner = options.server.peers.last == options.server.address
-      options.place(in: "abcc", peers: 3)
+      options.assign(zones: "abcc", peers: 3)
       options.configuration.shortenElections()
       options.server.deadVoters = DeadVoterPolicy(after: .seconds(3), promotesLearners: true)
     } body: { hosts in
@@ -89,7 +95,7 @@ struct HostSpreadingTests {
   @Test("Leaderships go to the preferred zone, and are spread within it")
   func preference() async throws {
     try await HostGroup.with {
-      $0.place(in: "abb", peers: 3)
+      $0.assign(zones: "abb", peers: 3)
       $0.server.preferredZone = "b"
       $0.configuration.shortenElections()
     } body: { hosts in

@@ -173,7 +173,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       } else if let own = await self.discoveryMessage() {
         // Until it is committed, a new leader may drop the entry that added this server.
         let step = await self.nextStep(own)
-        if case .join = step, exchange(&hasSeed, with: false) {
+        if case .join = step, exchange(&hasSeed, with: false), Machine.self != GroupRegistry.self {
           self.logger.log(.notice, "backup is not restored here", ["reason": "a cluster exists"])
         }
         rounds = exchange(&former, with: step) == step ? rounds + 1 : 1

@@ -36,7 +36,7 @@ extension HTTPServer.Configuration {
     self.screen = { [report = self.reportInsecurity, security = self.security] request in
       let isForOperators = ServiceRoute.isForOperators(request)
       let admitted: HTTPServer.Screening =
-        isForOperators ? .limit(bodyBytes: ServiceRoute.operatorBytesMax) : .accept
+        isForOperators ? .limit(bodyBytes: ServiceRoute.operatorBytesMax(of: request)) : .accept
       guard let identity = request.identity, !identity.isMember else { return admitted }
       if isForOperators, identity.isOfCluster, let name = identity.name,
         security?.isOperator(name) == true

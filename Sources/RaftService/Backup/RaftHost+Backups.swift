@@ -33,12 +33,11 @@ extension RaftHost: BackedUpHost {
       switch call {
       case .list:
         let createdAt = self.clock.timestamp()
-        let names = try await self.registry.read { registry in
-          registry.groups.compactMap { $0.value.harmlessCount == nil ? $0.key : nil }
-        }
+        let names = try await self.groupNames()
+        let version = try await self.registry.read(.local) { $0.machineVersion }
         let info = HostBackupInfo(
           cluster: self.registry.node.metrics.cluster, node: self.member.id, createdAt: createdAt,
-          machineVersion: 1, groups: [])
+          machineVersion: version ?? 1, groups: [])
         return .listed(info, names: names)
       case .locate(let name, let isReserving):
         if isReserving {

@@ -78,6 +78,10 @@ extension RaftHost {
   // MARK: At the start
 
   func bootstrap(with members: [Member], reserving backup: HostBackupInfo) async throws {
+    guard backup.machineVersion <= Self.machineVersionMax(self.options) else {
+      throw ClusterError(
+        .unsupported, "the backup needs version \(backup.machineVersion) of the state machine")
+    }
     var registry = GroupRegistry()
     let first = LogID(leader: LeaderID(term: 0, node: self.member.id), index: 0)
     var terms = Membership.Terms(featureLevel: Membership.Terms.initialFeatureLevel)
@@ -97,6 +101,9 @@ extension RaftHost {
         .create(
           group.name, on: [members[index % members.count].id], count: count,
           avoiding: [], isRestored: true))
+    }
+    if backup.machineVersion > 1 {
+      try apply(.raise(backup.machineVersion, includesExisting: false))
     }
     let membership = try Membership(voters: members, terms: terms)
     let bytes = [UInt8](encoding: registry)
