@@ -197,10 +197,11 @@ private struct Usage {
 private struct HostCluster: GroupCluster {
   let servers = ServerList<Int>()
   let groups: Int
+  private let store: GroupServer.Store
   private let http: HTTPClient
 
   init(groups: Int, store: GroupServer.Store, in directory: String, _ http: HTTPClient) throws {
-    (self.groups, self.http) = (groups, http)
+    (self.groups, self.store, self.http) = (groups, store, http)
     let (program, indices) = (
       try CurrentExecutable.path(),
       try (1...3).map { try ServerLocation(data: "\(directory)-\($0)") }
@@ -218,7 +219,17 @@ private struct HostCluster: GroupCluster {
     try await self.servers.wait(for: "a server") { (try? await self.ask(server, "/readyz")) != nil }
   }
 
-  func createGroups() async throws { try await self.ask(self.servers.all[2], "/create") }
+  /// Waits for the replicas too, since thousands of databases may outlast the limit of a write.
+  func createGroups() async throws {
+    try await self.ask(self.servers.all[2], "/create")
+    for server in self.servers.all where self.store == .sqlite {
+      _ = try await self.servers.find("the replicas", within: .seconds(600)) {
+        try? await ContinuousClock().sleep(for: .seconds(1))
+        let status = GroupServerStatus(try? await self.ask(server, "/status"))
+        return status?.replicas == self.groups ? status : nil
+      }
+    }
+  }
 
   func writeToAll() async throws { try await self.ask(self.servers.all[2], "/write-all") }
 
