@@ -103,7 +103,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     do {
       self.nodes = try NodeHost(
         id: id, on: registry.executor, clock: options.server.clock,
-        memoryBytesMax: options.memoryBytesMax, flightRecords: options.configuration.flightRecords)
+        memoryBytesMax: options.memoryBytesMax, flightRecords: options.configuration.flightRecords,
+        openDatabasesMax: options.openDatabasesMax)
       self.store = try await SharedStore.open(
         directory: FilePath.joining(root, "groups"), node: id, sizeMax: options.logBytesMax,
         configuration: options.store, fileSystem: options.fileSystem)

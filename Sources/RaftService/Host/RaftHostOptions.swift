@@ -36,6 +36,11 @@ public struct RaftHostOptions: Sendable {
   /// While the groups need more than half of it, those with more than an equal share build snapshots,
   /// and keep no entries before them unless a peer is catching up. A start reads the whole log.
   public var logBytesMax = 64 << 20
+  /// How many SQLite databases of groups are open at once; default 32, at least 16.
+  ///
+  /// Each takes up to 10 descriptors and 14 MiB. The others sleep until they are needed, which costs a
+  /// write three syncs, so raise it to the number of groups that are busy together.
+  public var openDatabasesMax = DatabaseBudget.defaultSlotCount
   /// The segments, reserve and scrubbing of that log; by default 8 MiB, 16 MiB and 128 KiB a second.
   public var store = FileStoreConfiguration(
     segmentSize: 8 << 20, reserveSize: 16 << 20, scrubRate: 128 << 10)
@@ -79,6 +84,8 @@ public struct RaftHostOptions: Sendable {
       "replicaCount and logBytesMax must be at least 1"
     } else if self.memoryBytesMax / 4 < group.writeBytesMax {
       "memoryBytesMax must be at least four times writeBytesMax"
+    } else if self.openDatabasesMax < 16 {
+      "openDatabasesMax must be at least 16"
     } else if !self.server.transport.usesFrames {
       "a host needs frames"
     } else if group.role != .replica || self.server.configuration.role != .replica {
