@@ -216,7 +216,9 @@ private struct HostCluster: GroupCluster {
   }
 
   func waitUntilReady(_ server: ServerProcess<Int>) async throws {
-    try await self.servers.wait(for: "a server") { (try? await self.ask(server, "/readyz")) != nil }
+    try await self.servers.wait(for: "a server", within: .seconds(600)) {
+      (try? await self.ask(server, "/readyz")) != nil
+    }
   }
 
   /// Waits for the replicas too, since thousands of databases may outlast the limit of a write.
