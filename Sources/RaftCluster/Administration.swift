@@ -128,6 +128,10 @@ package struct Administration<Machine: StateMachine>: Sendable {
     if !toVoter, isVoter, await !self.hasQuorum(without: id) {
       return .tooFewResponses(without: id)
     }
+    // The vote of a learner that has just died could cost the majority.
+    if toVoter, !isVoter, await !self.mostRespond(of: [id]) {
+      return ClusterError(.unavailable, "node \(id) does not respond")
+    }
     let known = member
     (member.staysLearner, member.isPromotedWhenCaughtUp) = (!toVoter, toVoter && !isVoter)
     self.node.cancelAddition(of: id)
@@ -173,16 +177,25 @@ package struct Administration<Machine: StateMachine>: Sendable {
 
   /// Whether the other voters could commit a removal, which would otherwise stop the cluster.
   package func hasQuorum(without id: NodeID) async -> Bool {
-    let (own, asked) = (self.node.id, await self.node.standing.now)
     let rest = self.node.voterIDs.filter { $0 != id }
     // The node itself rejects the removal of the last voter.
     guard !rest.isEmpty else { return true }
-    // An earlier response may be the last one of a server that has just failed.
+    return await self.mostRespond(of: rest) { $0.isCurrent($1) }
+  }
+
+  /// Whether most of these members respond from now on, and are as wanted.
+  ///
+  /// An earlier response may be the last one of a server that has just failed.
+  private func mostRespond(
+    of ids: [NodeID],
+    where isWanted: @escaping @Sendable (Metrics, Metrics.Replication) -> Bool = { _, _ in true }
+  ) async -> Bool {
+    let (own, asked) = (self.node.id, await self.node.standing.now)
     let responded = WaitCondition("a majority responds") { metrics in
       let received = metrics.replication.filter {
-        metrics.isCurrent($0) && $0.acknowledgedAt ?? .epoch >= asked
+        isWanted(metrics, $0) && $0.acknowledgedAt ?? .epoch >= asked
       }
-      return rest.count { $0 == own || received.map(\.id).contains($0) } > rest.count / 2
+      return ids.count { $0 == own || received.map(\.id).contains($0) } > ids.count / 2
     }
     self.node.triggers.heartbeat()
     let limit = max(.milliseconds(300), self.node.configuration.heartbeatInterval * 3)

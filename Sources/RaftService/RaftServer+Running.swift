@@ -190,7 +190,7 @@ extension RaftServer: ServiceResponder {
       }
       // A host places the leader of its registry together with those of its groups.
       if !self.isRegistry {
-        group.addTask { await self.node.returnLeadership(logger: self.logger) }
+        group.addTask { await self.formation?.returnLeadership() }
       }
       group.addTask { await self.backups?.run(on: self) }
       group.addTask { if let error = await self.formation?.nameConflict() { fail(error) } }

@@ -68,7 +68,7 @@ public struct ServerOptions: Sendable {
   public var drainTimeout: Duration = .seconds(10)
   /// What clients and operators need to know of the server, such as an address for clients.
   ///
-  /// With ``peers``, the membership takes over the values of each start.
+  /// With ``peers``, the membership takes over the values of each start; keys that are left out stay.
   public var metadata: [String: String] = [:]
   /// The node's timeouts, limits and policies.
   ///

@@ -19,7 +19,9 @@ struct AutopilotRuleTests {
   }
 
   /// What happens to node 1, if it and these others do not work.
-  private static func decision(_ zones: String, silent: [NodeID] = [], minimum: Int = 3) throws -> String {
+  private static func decision(_ zones: String, silent: [NodeID] = [], minimum: Int = 3) throws
+    -> String
+  {
     let membership = try Self.membership(zones)
     let policy = DeadVoterPolicy(after: .seconds(1), minimumVoters: minimum, promotesLearners: true)
     let working = membership.members.map(\.id).filter { $0 != 1 && !silent.contains($0) }
@@ -54,7 +56,8 @@ struct AutopilotRuleTests {
     metrics.effectiveMembership = LoggedMembership(
       logID: LogID(leader: metrics.vote.leader, index: 0), membership: try Self.membership("--A"))
     metrics.replication = [2, 3].map {
-      .init(id: $0, matched: nil, acknowledgedAt: nil, trouble: nil, phase: .probing, replacedBy: nil)
+      .init(
+        id: $0, matched: nil, acknowledgedAt: nil, trouble: nil, phase: .probing, replacedBy: nil)
     }
     var (timer, now) = (SilenceTimer(), Instant(nanoseconds: 0))
     func silent(after seconds: Int, times: Int = 1) -> [NodeID] {
@@ -66,7 +69,7 @@ struct AutopilotRuleTests {
     }
     #expect(silent(after: 1, times: 3) == [])
     #expect(silent(after: 3600) == [])
-    // hashicorp/raft-autopilot#17: a learner is never dead.
+    // hashicorp/raft-autopilot#17: a permanent learner is never dead.
     #expect(silent(after: 1, times: 10) == [2])
     metrics.hasQuorumContact = false
     #expect(silent(after: 1, times: 20) == [])
@@ -78,7 +81,9 @@ struct AutopilotRuleTests {
 
   @Test("A preferred server that keeps failing waits longer each time, and is forgiven later")
   func flapping() {
-    var (preference, now) = (LeaderPreference(electionTimeout: .seconds(2)), Instant(nanoseconds: 0))
+    var (preference, now) = (
+      LeaderPreference(electionTimeout: .seconds(2)), Instant(nanoseconds: 0)
+    )
     func waitAndFail() -> Int {
       var seconds = 0
       while preference.due(among: [1], at: now).isEmpty {
@@ -90,10 +95,17 @@ struct AutopilotRuleTests {
     #expect((1...9).map { _ in waitAndFail() } == [10, 10, 20, 40, 80, 160, 320, 640, 640])
     now = now + .seconds(3600)
     #expect(waitAndFail() == 10)
+    // Turns that other leaders have given count too.
+    for _ in 1...2 {
+      preference.noteLeading(1, at: now)
+      _ = preference.due(among: [], at: now)
+    }
+    #expect(waitAndFail() == 40)
   }
 
   // yugabyte/yugabyte-db#6142, cockroachdb/cockroach#17971, elastic/elasticsearch#13667
-  @Test("New, drained and rebalanced groups give no zone a majority, and moves end", arguments: 0..<40)
+  @Test(
+    "New, drained and rebalanced groups give no zone a majority, and moves end", arguments: 0..<40)
   func zones(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
     var registry = GroupRegistry()
@@ -108,14 +120,19 @@ struct AutopilotRuleTests {
       apply(.register(id, store: id.rawValue))
     }
     func crowded() -> [String] {
-      registry.groups.filter { $1.servers.map { registry.profile(of: $0).zone }.hasZoneMajority }.map(\.key)
+      registry.groups.filter { $1.servers.map { registry.profile(of: $0).zone }.hasZoneMajority }
+        .map(\.key)
     }
     let count = seed.isMultiple(of: 2) ? 3 : 5
     // The first groups are created in one zone, with too few replicas.
     "aa".forEach(add)
-    for number in 0..<30 { apply(.create("\(number)", on: [], count: 2, avoiding: [], isRestored: false)) }
+    for number in 0..<30 {
+      apply(.create("\(number)", on: [], count: 2, avoiding: [], isRestored: false))
+    }
     "bbcc".forEach(add)
-    for _ in 0..<Int.random(in: 1...4, using: &random) { add("abcd".randomElement(using: &random) ?? "a") }
+    for _ in 0..<Int.random(in: 1...4, using: &random) {
+      add("abcd".randomElement(using: &random) ?? "a")
+    }
     for number in 30..<60 {
       let absent = registry.registered.filter { _ in Int.random(in: 0..<5, using: &random) == 0 }
       apply(.create("\(number)", on: [], count: count, avoiding: absent, isRestored: false))

@@ -31,6 +31,38 @@ struct AutopilotTests {
     }
   }
 
+  @Test("A learner that has just stopped is not promoted, which would cost the majority")
+  func deadLearner() async throws {
+    try await PeerGroup.with { group in
+      let id = try await group.start(3) { $0.joinsAsLearner = true }.member.id
+      try await group.waitUntilReady()
+      try await group.stop(2)
+      try await group[0].write(7, within: PeerGroup.limit)
+      try await group.stop(3)
+      await group.expect(.unavailable) { try await group[0].promoteMember(id, within: .zero) }
+      #expect(try await group[0].write(8, within: PeerGroup.limit) == 2)
+    }
+  }
+
+  @Test("A server that dies before it has its vote back is replaced too")
+  func deadWhileJoining() async throws {
+    let configure = Self.removing(promotesLearners: true)
+    try await PeerGroup.with(configure) { group in
+      try await group.start(3) {
+        configure(&$0)
+        $0.joinsAsLearner = true
+      }
+      try await group.until(voters: [0, 1, 2], learners: [3])
+      try await group[0].demoteMember(3, within: PeerGroup.limit)
+      try await group[0].transferLeadership(to: 1, within: PeerGroup.limit)
+      // Two voters are left, and a third that never catches up.
+      try await group[0].node.addLearner(
+        Member(id: 9, address: group.addresses[4], isPromotedWhenCaughtUp: true), admission: .atOnce
+      )
+      try await group.until(voters: [0, 1, 3], learners: [2])
+    }
+  }
+
   @Test("A demoted leader stays a learner, also with a new disk")
   func demotion() async throws {
     try await PeerGroup.with { group in
@@ -58,7 +90,8 @@ struct AutopilotTests {
       #expect(try await group[3].read(within: PeerGroup.limit) { $0.numbers } == [7])
       try await group.stop(3)
       try await group.until(voters: [0, 1, 2])
-      #expect(try group[0].node.metrics.committedMembership.membership?.deadVoters.map(\.id) == [id])
+      #expect(
+        try group[0].node.metrics.committedMembership.membership?.deadVoters.map(\.id) == [id])
       try await group[0].removeMember(id, within: PeerGroup.limit)
       try await group[0].read(within: PeerGroup.limit) { _ in }
       #expect(try group[0].node.metrics.committedMembership.membership?.deadVoters == [])
@@ -112,7 +145,9 @@ struct AutopilotTests {
     try await PeerGroup.with({ $0.metadata = ["http": "old", "rack": "7"] }) { group in
       try await group.stop(2)
       try await group.start(2) { $0.metadata = ["http": "new"] }
-      try await PeerGroup.until { try group[0].node.member(3)?.metadata == ["http": "new", "rack": "7"] }
+      try await PeerGroup.until {
+        try group[0].node.member(3)?.metadata == ["http": "new", "rack": "7"]
+      }
     }
   }
 
@@ -141,7 +176,8 @@ extension PeerGroup {
           return false
         }
         let found = [membership.voters, membership.learners].map { ids in
-          ids.compactMap { self.addresses.firstIndex(of: membership.member($0)?.address ?? "") }.sorted()
+          ids.compactMap { self.addresses.firstIndex(of: membership.member($0)?.address ?? "") }
+            .sorted()
         }
         return !membership.isJoint && found == [voters, learners]
       }

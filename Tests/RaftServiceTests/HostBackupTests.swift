@@ -240,7 +240,10 @@ struct HostBackupTests {
         for id in 1...4 { try await hosts.start(id) }
         for (index, name) in Self.names.enumerated().reversed() {
           #expect(try await !hosts[1].createGroup(name, within: Self.limit))
-          #expect(try await hosts.write(99, to: name, at: Self.server(of: name, in: hosts)) == 2)
+          // The first write waits for all groups that are restored before its own.
+          let replica = try await hosts[Self.server(of: name, in: hosts)].group(
+            name, within: Self.limit)
+          #expect(try await replica.write(99, within: Self.limit * Self.names.count) == 2)
           #expect(try await Self.read(name, in: hosts) == [index, 99])
         }
         let count = isEverywhere ? 4 : 1

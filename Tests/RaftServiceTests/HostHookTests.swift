@@ -40,6 +40,7 @@ struct HostHookTests {
         try await hosts[1].group("acme", within: .milliseconds(50))
       }
       #expect(error?.message.contains("the gate is closed") == true && jobs.withLock { $0.isEmpty })
+      #expect(try await hosts[1].status.groups[0].problem?.contains("the gate is closed") == true)
       gate.fulfill(())
       #expect(try await hosts.write(2, to: "acme", at: 1) == 2)
       try await hosts[1].moveGroup("acme", to: [2], within: HostGroup.limit)
@@ -47,6 +48,21 @@ struct HostHookTests {
       #expect(try await hosts.read("acme", at: 2) == [1, 2])
       try await hosts.stop(2)
       #expect(jobs.withLock { $0.last } == -2)
+    }
+  }
+
+  @Test("A replica that a move has added is prepared before it votes")
+  func arrivingReplica() async throws {
+    try await HostGroup.run(addresses: 3) { hosts in
+      for id in 1...3 {
+        try await hosts.start(id) { $0.prepareEachReplica { try await $1.read { _ in } } }
+      }
+      try await hosts[1].createGroup("acme", on: [1], within: HostGroup.limit)
+      try await hosts.waitUntilReady()
+      try await hosts.stop(3)
+      let move = Task { try await hosts[1].moveGroup("acme", to: [1, 2, 3]) }
+      defer { move.cancel() }
+      try await HostGroup.until { (try? await hosts.write(7, to: "acme", at: 2, key: "once")) == 1 }
     }
   }
 
@@ -72,7 +88,9 @@ struct HostHookTests {
     }
   }
 
-  private static func start(_ number: Int, in hosts: VersionedHosts, supporting version: Int) async throws {
+  private static func start(_ number: Int, in hosts: VersionedHosts, supporting version: Int)
+    async throws
+  {
     let host = try await RaftHost(
       at: hosts.addresses[number], in: "\(hosts.directory)/\(number)", peers: hosts.addresses
     ) { _ in
@@ -83,7 +101,9 @@ struct HostHookTests {
     hosts.launch(host, as: number)
   }
 
-  private static func write(_ command: Int, to name: String, in hosts: VersionedHosts) async throws -> Int {
+  private static func write(_ command: Int, to name: String, in hosts: VersionedHosts) async throws
+    -> Int
+  {
     try await hosts[0].createGroup(name, within: HostGroup.limit)
     return try await hosts[0].group(name).write(command, within: HostGroup.limit)
   }
@@ -91,7 +111,9 @@ struct HostHookTests {
   @Test("A version is raised in all groups, and in new ones while a server is down")
   func raising() async throws {
     try await VersionedHosts.run(addresses: 3) { hosts in
-      for number in 0...2 { try await Self.start(number, in: hosts, supporting: number == 2 ? 1 : 2) }
+      for number in 0...2 {
+        try await Self.start(number, in: hosts, supporting: number == 2 ? 1 : 2)
+      }
       try await hosts.waitUntilReady()
       #expect(try await Self.write(1, to: "old", in: hosts) == 1)
       await hosts.expect(.unsupported) { try await hosts[0].raiseMachineVersion() }
@@ -100,9 +122,16 @@ struct HostHookTests {
       try await hosts.waitUntilReady()
       #expect(try await Self.write(1, to: "upgraded", in: hosts) == 1)
       try await hosts[1].raiseMachineVersion(within: HostGroup.limit)
-      for name in ["old", "upgraded"] { #expect(try await hosts[2].group(name).node.metrics.machineVersion == 2) }
+      for name in ["old", "upgraded"] {
+        #expect(try await hosts[2].group(name).node.metrics.machineVersion == 2)
+      }
       try await hosts.stop(2)
       #expect(try await Self.write(1, to: "new", in: hosts) == 2)
+      try await Self.start(2, in: hosts, supporting: 1)
+      try await HostGroup.until {
+        try await hosts[2].readiness.description.contains("lacks version 2")
+      }
+      for name in ["a", "b", "c"] { #expect(try await Self.write(1, to: name, in: hosts) == 2) }
     }
   }
 

@@ -78,6 +78,21 @@ struct HostSpreadingTests {
     }
   }
 
+  @Test("The spare gets the replicas of the dead host, although other zones have room")
+  func spareInZone() async throws {
+    try await HostGroup.with(6) { options in
+      options.server.joinsAsLearner = options.server.peers.last == options.server.address
+      options.assign(zones: "aabbcc", peers: 6)
+      options.configuration.shortenElections()
+      options.server.deadVoters = DeadVoterPolicy(after: .seconds(3), promotesLearners: true)
+    } body: { hosts in
+      for name in ["g1", "g2"] { try await hosts[1].createGroup(name, within: HostGroup.limit) }
+      try await hosts.write(7, to: "g1", at: 5)
+      try await hosts.stop(5)
+      try await hosts.until { $0[4].replicaCount == 2 && $0.allSatisfy { $0.problemCount == 0 } }
+    }
+  }
+
   @Test("A dead host stays a member while a group has no majority without it")
   func neededHost() async throws {
     try await HostGroup.with(4) {
@@ -89,6 +104,9 @@ struct HostSpreadingTests {
       try await hosts.stop(4)
       try await HostGroup.until { hosts.count(ofMessage: "silent voter is kept") > 0 }
       #expect(try hosts[1].servers.count == 4)
+      // The new replica of a move is empty until the host returns.
+      await hosts.expect(.outcomeUnknown) { try await hosts[1].drainServer(4, within: .seconds(3)) }
+      #expect(try await hosts[1].obstacle(toRemoving: 4)?.contains("'alone'") == true)
     }
   }
 

@@ -30,7 +30,7 @@ public struct DeadVoterPolicy: Hashable, Sendable {
   ///
   /// - Parameter working: The members that are current, and have just failed to reach the voter.
   func decide(on dead: NodeID, in membership: Membership, working: [NodeID]) -> Decision {
-    let voters = membership.voters
+    let voters = membership.voters + (membership.isVoter(dead) ? [] : [dead])
     let silent = voters.filter { !working.contains($0) }
     // The other side of a partition looks like several dead servers.
     guard silent == [dead] || voters.count - silent.count > voters.count / 2 + 1 else {
@@ -71,7 +71,7 @@ struct SilenceTimer {
     let (former, before) = (exchange(&self.silences, with: [:]), exchange(&self.notedAt, with: now))
     guard isSame, leadership != nil, before <= now else { return }
     for peer in metrics.replication
-    where metrics.effectiveMembership.membership?.isVoter(peer.id) == true {
+    where metrics.effectiveMembership.membership?.shallVote(peer.id) == true {
       let known = former[peer.id].flatMap { $0.acknowledgedAt == peer.acknowledgedAt ? $0 : nil }
       let length = known.map { $0.length + min(now - before, step) } ?? .zero
       self.silences[peer.id] = (peer.acknowledgedAt, length)

@@ -43,7 +43,7 @@ extension Formation {
     let before = self.node.metrics
     let judged = before.effectiveMembership
     guard judged == before.committedMembership, let membership = judged.membership,
-      !membership.isJoint, membership.isVoter(id), let dead = membership.member(id)
+      !membership.isJoint, membership.shallVote(id), let dead = membership.member(id)
     else { return nil }
     let reports = await self.ask(membership.members.filter { $0.id != id }, about: dead)
     if let witness = reports.filter(\.value).keys.min() {
@@ -85,7 +85,7 @@ extension Formation {
   }
 
   /// Whether each of these members reaches the server; one that does not respond is left out.
-  private func ask(_ members: [Member], about target: Member) async -> [NodeID: Bool] {
+  func ask(_ members: [Member], about target: Member) async -> [NodeID: Bool] {
     await withTaskGroup(of: (NodeID, Bool?).self) { group in
       for member in members {
         let query = ReachQuery(

@@ -21,6 +21,12 @@ package struct LeaderPreference {
 
   package init(electionTimeout: Duration) { self.delay = electionTimeout * 5 }
 
+  /// Notes that a server has its turn, whoever gave it that.
+  mutating func noteLeading(_ id: NodeID, at now: Instant) {
+    let wait = self.delay * (1 << Self.doublingsMax)
+    self.servers[id, default: History()].since = now.advanced(byNanoseconds: -wait.nanoseconds)
+  }
+
   /// Notes the preferred servers that work now, and returns those that have waited.
   package mutating func due(among working: [NodeID], at now: Instant) -> [NodeID] {
     let memory = self.delay * (3 << Self.doublingsMax)
@@ -47,32 +53,60 @@ package struct LeaderPreference {
   }
 }
 
-extension RaftNode {
+extension Formation {
   /// As a leader that is not preferred, hands over to a preferred voter, until the task is cancelled.
-  package func returnLeadership(logger: NodeLogger) async {
-    let timeout = self.configuration.electionTimeoutMax
+  ///
+  /// Followers count the turns of preferred servers too, since any of them may lead next.
+  package func returnLeadership() async {
+    let (node, timeout) = (self.node, self.node.configuration.electionTimeoutMax)
     var preference = LeaderPreference(electionTimeout: timeout)
-    while await self.watch(\.effectiveMembership).contains(where: {
+    var former: NodeID?
+    while await node.watch(\.effectiveMembership).contains(where: {
       $0.membership?.members.contains(where: \.isPreferredLeader) == true
-    }), !Task.isCancelled, case let metrics = self.metrics, metrics.failure == nil {
-      let membership = metrics.effectiveMembership.membership
+    }), !Task.isCancelled, node.metrics.failure == nil {
+      await node.clock.sleep(for: timeout / 4)
+      let (metrics, now) = (node.metrics, node.clock.now())
+      guard let leader = metrics.leader, let membership = metrics.effectiveMembership.membership
+      else { continue }
       func isPreferred(_ id: NodeID) -> Bool {
-        membership?.member(id)?.isPreferredLeader == true && membership?.isVoter(id) == true
-          && membership?.isWitness(id) == false
+        membership.member(id)?.isPreferredLeader == true && membership.isVoter(id)
+          && !membership.isWitness(id)
       }
-      let working = isPreferred(self.id) ? [] : Redundancy(of: self)?.current.filter(isPreferred)
-      let due = preference.due(among: working ?? [], at: self.clock.now())
+      if let ended = exchange(&former, with: leader), ended != leader, isPreferred(ended) {
+        _ = preference.due(among: [], at: now)
+      }
+      guard !isPreferred(leader) else {
+        preference.noteLeading(leader, at: now)
+        continue
+      }
+      let current = Redundancy(of: node)?.current ?? []
+      let due = preference.due(among: current.filter(isPreferred), at: now)
       // Writes wait during a transfer, so the successor must have nearly all entries.
-      if let successor = metrics.replication.first(where: {
-        due.contains($0.id) && MoveStep.isCurrent($0, in: metrics)
-      }), membership?.isJoint == false {
-        logger.log(.info, "leadership returns to a preferred server", ["member": successor.id])
-        _ = try? await self.transferLeadership(to: successor.id)
-        // A transfer that fails counts too.
+      guard !membership.isJoint,
+        let id = metrics.replication.first(where: {
+          due.contains($0.id) && MoveStep.isCurrent($0, in: metrics)
+        })?.id
+      else { continue }
+      if await self.handOver(to: id, reaching: current, in: membership) {
+        former = id
+        preference.noteLeading(id, at: node.clock.now())
+      } else {
         _ = preference.due(
-          among: working?.filter { $0 != successor.id } ?? [], at: self.clock.now())
+          among: current.filter { isPreferred($0) && $0 != id }, at: node.clock.now())
       }
-      await self.clock.sleep(for: timeout / 4)
     }
+  }
+
+  /// Transfers the leadership, if the successor reaches the voters among these members.
+  private func handOver(to id: NodeID, reaching others: [NodeID], in membership: Membership) async
+    -> Bool
+  {
+    guard let successor = membership.member(id) else { return false }
+    for member in membership.members
+    where member.id != id && others.contains(member.id) && membership.isVoter(member.id) {
+      guard await self.ask([successor], about: member)[id] == true else { return false }
+    }
+    self.logger.log(.info, "leadership returns to a preferred server", ["member": id])
+    return (try? await self.node.transferLeadership(to: id)) != nil
   }
 }

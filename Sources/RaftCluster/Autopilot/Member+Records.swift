@@ -44,6 +44,11 @@ extension Membership {
     return member.staysLearner && !member.isPromotedWhenCaughtUp && !self.isVoter(id)
   }
 
+  /// Whether the member votes, or will when it has caught up, as after the loss of its disk.
+  func shallVote(_ id: NodeID) -> Bool {
+    self.isVoter(id) || self.member(id)?.isPromotedWhenCaughtUp == true
+  }
+
   /// The voters that were last removed as dead, oldest first.
   package var deadVoters: [DeadVoter] {
     let text = self.members.lazy.compactMap { $0.metadata[Member.deadVotersKey] }.first

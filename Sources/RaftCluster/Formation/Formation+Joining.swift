@@ -164,8 +164,8 @@ extension Formation {
     guard known?.incarnation != member.incarnation, record != nil || !isReturning else { return }
     var member = member
     if let known {
-      let votes = membership.isVoter(known.id) || known.isPromotedWhenCaughtUp
-      member.staysLearner = !votes && (known.staysLearner || member.staysLearner)
+      member.staysLearner =
+        !membership.shallVote(known.id) && (known.staysLearner || member.staysLearner)
     } else if let record {
       member.staysLearner = record.isReplaced || member.staysLearner && !isReturning
     }

@@ -128,6 +128,9 @@ enum FormationStep: Hashable, Sendable {
     if let other = restoring.first(where: { $0.backup != restoring[0].backup }) {
       return .conflict("\(restoring[0].member) and \(other.member) have different backups")
     }
+    if let holder = restoring.first, restoring.allSatisfy(\.member.staysLearner) {
+      return .conflict("only the learner \(holder.member) has the backup: give it to a voter")
+    }
     guard let first = (restoring.isEmpty ? servers : restoring).first(where: \.canBootstrap) else {
       return .conflict(
         "no peer can bootstrap: they are witnesses or learners, or have voted in a lost cluster")

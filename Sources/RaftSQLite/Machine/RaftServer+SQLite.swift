@@ -64,7 +64,14 @@ extension RaftServer {
     _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value where Machine == SQLiteMachine<Command> {
-    try await self.read(consistency, within: limit) { $0.store }.query(within: limit, body)
+    let store = try await self.read(consistency, within: limit) { $0.store }
+    do { return try await store.query(within: limit, body) } catch let error as StorageError
+      where self.node.hosting != nil && error == .storeClosed
+    {
+      throw ClusterError(
+        .unavailable, "this replica has stopped, for example because its group was moved or removed"
+      )
+    }
   }
 
   /// Runs a statement as ``query(_:within:_:)`` does, and decodes its rows.

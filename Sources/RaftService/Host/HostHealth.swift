@@ -15,6 +15,8 @@ final class HostHealth: Sendable {
     /// The revision that they last followed, and the last one whose versions they have all reached.
     var revision: UInt64?
     var raisedRevision: UInt64?
+    /// The version of the machine that new groups have.
+    var machineVersion = 1
     /// Whether the replicas are those that the directory names.
     var isCurrent: Bool { self.firstRevision != nil }
     /// Whether the server has been drained, or is shutting down.

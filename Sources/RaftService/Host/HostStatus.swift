@@ -62,12 +62,23 @@ extension RaftHost {
     get async {
       let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
       let (present, replicas) = (self.nodes.present, self.replicas.withLock { $0.all })
+      let unprepared = self.replicas.withLock { $0.unprepared }
       var groups: [HostStatus.Group] = []
       for (name, group) in registry.groups {
         var status = HostStatus.Group(name: name, servers: group.assignments.map(\.server).sorted())
         await status.describe(
           replicas[group.number], of: group,
           isMoving: registry.unsettled[name] != nil, present: present)
+        if status.problem == nil, let server = replicas[group.number]?.server,
+          let error = unprepared[ObjectIdentifier(server)], !error.isEmpty
+        {
+          status.problem = "its preparation fails: \(error)"
+        }
+        if status.problem == nil,
+          let id = group.servers.first(where: { registry.profile(of: $0).isExcluded })
+        {
+          status.problem = "no other server takes its replica from server \(id): add or promote one"
+        }
         groups.append(status)
       }
       return HostStatus(

@@ -39,7 +39,7 @@ extension RaftHost {
     }
     let response = try await self.assign(until: deadline) {
       .create(
-        name, on: servers, count: count ?? self.replicaCount(in: registry), avoiding: self.absent,
+        name, on: servers, count: count ?? self.replicaCount(in: registry), avoiding: self.avoided,
         isRestored: isRestored)
     }
     // This server may still run the replica of a former group with the name.
@@ -53,9 +53,11 @@ extension RaftHost {
     return if case .created(let number) = response { number } else { nil }
   }
 
-  var absent: [NodeID] {
+  /// The servers that are down, or lack the version of the machine that new groups have.
+  var avoided: [NodeID] {
     let present = self.nodes.present
-    return self.servers.map(\.id).filter { !present.contains($0) }
+    let outdated = self.servers(lacking: self.health.state.withLock { $0.machineVersion })
+    return self.servers.map(\.id).filter { !present.contains($0) || outdated.contains($0) }
   }
 
   /// Removes a group with all its data; when the method returns, after a second or so, the group
@@ -118,7 +120,7 @@ extension RaftHost {
   {
     let deadline = self.clock.now() + limit
     try await self.writeToRegistry(
-      .drain(id, isDraining: true, avoiding: self.absent), until: deadline)
+      .drain(id, isDraining: true, avoiding: self.avoided), until: deadline)
     try await self.wait(until: deadline, "server \(id) still has replicas") { !$0.needs(id) }
   }
 
@@ -167,7 +169,7 @@ extension RaftHost {
       (try? await self.writeToRegistry(.register(id, store: store.rawValue), until: deadline))
         != nil
     else { return false }
-    let drain = GroupRegistry.Command.drain(id, isDraining: isDraining, avoiding: self.absent)
+    let drain = GroupRegistry.Command.drain(id, isDraining: isDraining, avoiding: self.avoided)
     return (try? await self.writeToRegistry(drain, until: deadline)) != nil
   }
 

@@ -58,10 +58,10 @@ extension RaftHost {
     let (key, id) = (ObjectIdentifier(server), self.member.id)
     Task.detached {
       _ = await server.replica.releasing.race {
-        // A replica that is still being filled or restored can neither read nor write.
+        // Until a move or a restore makes it a member, a replica can neither read nor write.
         guard
           await server.node.watch(\.effectiveMembership).contains(where: {
-            $0.membership?.isVoter(id) == true
+            $0.membership?.isMember(id) == true
           })
         else { return }
         for step in hooks.preparations {

@@ -70,6 +70,9 @@ extension RaftHost {
     {
       return reason
     }
+    guard state.machineVersion <= Self.machineVersionMax(self.options) else {
+      return "the server lacks version \(state.machineVersion) of the state machine: upgrade it"
+    }
     guard !state.isForgotten else { return "the server is being removed" }
     let hasRegistry = await self.registry.node.hasLeaderContact
     guard state.isOpen, state.isCurrent || !hasRegistry,

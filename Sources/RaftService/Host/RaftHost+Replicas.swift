@@ -42,7 +42,7 @@ struct ReplicaTable<Machine: StateMachine> {
   var running: [String: RaftServer<Machine>] = [:]
   /// For each group whose order is being carried out, the newest one that waits behind it.
   var pendingDirectives: [UInt64: ReplicaDirective?] = [:]
-  /// The replicas that the application has not prepared yet, with the reason.
+  /// The replicas that the application has not prepared yet, with its last error if there is one.
   var unprepared: [ObjectIdentifier: String] = [:]
   /// The versions that the registry demands of groups which may not have them yet.
   var unraised: [UInt64: Int] = [:]
@@ -110,7 +110,7 @@ extension RaftHost {
     self.replicas.withLock { table in
       table.all[group] = replica
       if let server = replica.server {
-        if needsPreparation { table.unprepared[ObjectIdentifier(server)] = "that is under way" }
+        if needsPreparation { table.unprepared[ObjectIdentifier(server)] = "" }
         server.forwarding.requireVersion(table.unraised[group] ?? 1)
       }
       // The name of a replica that is restarted may have passed to a newer group.
@@ -152,15 +152,13 @@ extension RaftHost {
     let id = self.member.id
     var revision: UInt64?
     for await _ in self.registry.node.watch(\.applied) {
-      guard
-        let (orders, next, isDraining, store) = try? await self.registry.node.read({ [revision] in
-          (
-            self.directives(in: $0, after: revision), $0.revision,
-            $0.isDraining(id) || $0.profile(of: id).isExcluded,
-            $0.store(of: id)
-          )
-        })
-      else { continue }
+      guard let registry = try? await self.registry.node.read({ $0 }) else { continue }
+      let orders = self.directives(in: registry, after: revision)
+      let (next, version) = (registry.revision, registry.machineVersion ?? 1)
+      let isDraining = registry.isDraining(id) || registry.profile(of: id).isExcluded
+      let store = registry.store(of: id)
+      // A copy that is held would make the next command copy the whole registry.
+      _ = consume registry
       self.noteVersions(of: orders)
       // A name may pass from a removed group to a new one.
       await orders.filter { $0.record == nil }.forEach(atOnce: 256) { await self.submit($0) }
@@ -168,6 +166,7 @@ extension RaftHost {
       revision = next
       self.health.state.withLock {
         ($0.firstRevision, $0.revision) = ($0.firstRevision ?? next, next)
+        $0.machineVersion = version
         $0.firstFollowedAt = $0.firstFollowedAt ?? self.clock.now()
         ($0.isDraining, $0.isForgotten) = (isDraining, store == nil)
       }
@@ -196,7 +195,7 @@ extension RaftHost {
           return false
         }
         // Placement must know the server's zone and role as soon as it knows the server.
-        if await self.updateProfile(of: id, in: registry) {
+        if await self.describeSelf(to: registry) {
           _ = try? await self.registry.write(.register(id, store: store.rawValue))
         }
       }

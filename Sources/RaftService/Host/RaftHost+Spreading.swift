@@ -59,7 +59,8 @@ extension RaftHost {
         guard let servers = try await self.betterServers(for: name) else { continue }
         next = self.clock.now() + .seconds(1 / movesPerSecond)
         do throws(ClusterError) {
-          try await self.writeToRegistry(.move(name, to: servers), until: deadline)
+          try await self.writeToRegistry(
+            .move(name, to: servers), until: max(deadline, self.clock.now() + .seconds(5)))
           count += 1
         } catch {
           // The group was removed meanwhile, or a server was drained.
@@ -82,7 +83,7 @@ extension RaftHost {
   }
 
   private func betterServers(for name: String) async throws(ClusterError) -> [NodeID]? {
-    let absent = self.absent
+    let absent = self.avoided
     return try await self.registry.read(.local) { registry in
       guard let servers = (try? registry.group(name))?.servers, registry.unsettled[name] == nil,
         !servers.contains(where: absent.contains)
@@ -161,41 +162,54 @@ extension RaftHost {
     }
     let present = self.nodes.present
     let needing = registry.groups.first { _, group in
-      let working = group.servers.count {
-        $0 != id && present.contains($0) && !group.lost.contains($0)
+      // A replica that a move is still filling may be empty.
+      let filled = (group.servers + group.leaving.map(\.server)).filter {
+        !group.arriving.contains($0)
       }
-      return (group.servers + group.leaving.map(\.server)).contains(id)
-        && group.harmlessCount == nil && working * 2 <= group.servers.count
+      let working = filled.count { $0 != id && present.contains($0) && !group.lost.contains($0) }
+      return filled.contains(id) && group.harmlessCount == nil && working * 2 <= filled.count
     }
     return needing.map { "the group '\($0.key)' has no majority without it" }
   }
 
-  /// Tells the registry what the membership says about a server, if it does not know that yet.
-  ///
-  /// - Returns: `false` if the registry would still give it replicas that it must not get.
-  @discardableResult
-  func updateProfile(of id: NodeID, in registry: GroupRegistry) async -> Bool {
-    guard let membership = self.registry.node.metrics.committedMembership.membership else {
-      return false
-    }
+  /// What the membership says about a server, if the registry has to be told that.
+  private func newProfile(of id: NodeID, in registry: GroupRegistry) -> GroupRegistry.Profile? {
+    let membership = self.registry.node.metrics.committedMembership.membership
     let known = registry.profile(of: id)
     var wanted = known
-    if let member = membership.member(id) {
-      wanted = .init(zone: member.zone, isExcluded: membership.isPermanentLearner(id))
-    } else if membership.deadVoters.contains(where: { $0.id == id }) {
+    if let member = membership?.member(id) {
+      wanted = .init(zone: member.zone, isExcluded: membership?.isPermanentLearner(id) == true)
+    } else if membership?.deadVoters.contains(where: { $0.id == id }) == true {
       wanted.isExcluded = true
     }
-    guard wanted != known || wanted.isExcluded && registry.hasSuccessor(of: id) else { return true }
-    let command = GroupRegistry.Command.describe(id, wanted, avoiding: self.absent)
-    return (try? await self.registry.write(command, within: .seconds(2))) != nil
-      || !wanted.isExcluded
+    return wanted != known || wanted.isExcluded && registry.hasSuccessor(of: id) ? wanted : nil
+  }
+
+  private func describe(_ id: NodeID, as profile: GroupRegistry.Profile) async -> Bool {
+    (try? await self.registry.write(
+      .describe(id, profile, avoiding: self.avoided), within: .seconds(2))) != nil
+  }
+
+  /// Tells the registry of this server's zone and role; `false` if it would give a learner replicas.
+  func describeSelf(to registry: GroupRegistry) async -> Bool {
+    guard let profile = self.newProfile(of: self.member.id, in: registry) else { return true }
+    return await self.describe(self.member.id, as: profile) || !profile.isExcluded
   }
 
   /// As the registry's leader, keeps it in line with the membership, until the task is cancelled.
   func updateProfiles() async {
     while !Task.isCancelled {
       if self.registry.node.isLeader, let registry = try? await self.registry.node.read({ $0 }) {
-        for id in registry.registered { await self.updateProfile(of: id, in: registry) }
+        let seen = self.registry.node.metrics.committedMembership
+        let news = registry.registered.compactMap { id in
+          self.newProfile(of: id, in: registry).map { (id, $0) }
+        }
+        // A promoted spare comes first, so that it gets the replicas of the server that it replaces.
+        for (id, profile) in news.filter({ !$1.isExcluded }) + news.filter(\.1.isExcluded) {
+          guard self.registry.node.metrics.committedMembership == seen,
+            await self.describe(id, as: profile)
+          else { break }
+        }
       }
       await self.clock.sleep(for: self.heartbeats.interval * 2)
     }

@@ -48,8 +48,9 @@ extension RaftHost {
     id == self.member.id ? self.health.beat : self.heartbeats.heartbeats[id]
   }
 
-  private func servers(lacking version: Int) -> [NodeID] {
-    self.servers.map(\.id).filter { self.heartbeat(of: $0)?.machineVersion ?? 1 < version }
+  func servers(lacking version: Int) -> [NodeID] {
+    guard version > 1 else { return [] }
+    return self.servers.map(\.id).filter { self.heartbeat(of: $0)?.machineVersion ?? 1 < version }
   }
 
   /// Lets new groups begin with the version that a command has put into force in a group here, if all

@@ -157,7 +157,9 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       }
       let end = deadline ?? self.clock.now() + limit
       deadline = end
-      try await self.pause(until: end, "the replica of '\(name)' is not prepared: \(reason)")
+      try await self.pause(
+        until: end,
+        "the replica of '\(name)' is not prepared\(reason.isEmpty ? " yet" : ": \(reason)")")
     }
   }
 

@@ -72,8 +72,11 @@ struct BackupSubcommand: Equatable, Sendable {
       guard self.format == .table else {
         return Report(output: JSONWriter.line { $0.member("restored_earlier", kept) })
       }
-      let note = kept.isEmpty ? "" : "; \(kept.count) of them earlier, and not again"
-      return Report(output: "\(self.path): all groups are restored\(note)\n")
+      guard !kept.isEmpty else { return Report(output: "\(self.path): all groups are restored\n") }
+      return Report(
+        output:
+          "\(self.path): \(counted(kept.count, "group")) left unchanged, since this or another "
+          + "backup was restored there earlier; any others are restored\n")
     }
   }
 
