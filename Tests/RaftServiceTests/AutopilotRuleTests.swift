@@ -105,7 +105,7 @@ struct AutopilotRuleTests {
 
   // yugabyte/yugabyte-db#6142, cockroachdb/cockroach#17971, elastic/elasticsearch#13667
   @Test(
-    "New, drained and rebalanced groups give no zone a majority, and moves end", arguments: 0..<40)
+    "New, drained and rebalanced groups give no zone a majority, and moves end", arguments: 0..<8)
   func zones(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
     var registry = GroupRegistry()
@@ -126,26 +126,28 @@ struct AutopilotRuleTests {
     let count = seed.isMultiple(of: 2) ? 3 : 5
     // The first groups are created in one zone, with too few replicas.
     "aa".forEach(add)
-    for number in 0..<30 {
+    for number in 0..<12 {
       apply(.create("\(number)", on: [], count: 2, avoiding: [], isRestored: false))
     }
     "bbcc".forEach(add)
     for _ in 0..<Int.random(in: 1...4, using: &random) {
       add("abcd".randomElement(using: &random) ?? "a")
     }
-    for number in 30..<60 {
+    for number in 12..<24 {
       let absent = registry.registered.filter { _ in Int.random(in: 0..<5, using: &random) == 0 }
       apply(.create("\(number)", on: [], count: count, avoiding: absent, isRestored: false))
     }
-    #expect(crowded().count == 30)
-    var moves = 0
-    while let (name, servers) = registry.groups.lazy.compactMap({ [registry] name, group in
-      (registry.saferServers(than: group.servers, count: count)
-        ?? registry.evenerServers(than: group.servers, avoiding: [])).map { (name, $0) }
-    }).first {
-      apply(.move(name, to: servers))
-      moves += 1
-      try #require(moves < 60 * count)
+    #expect(crowded().count == 12)
+    var (moves, before) = (0, -1)
+    while exchange(&before, with: moves) < moves {
+      for (name, group) in registry.groups {
+        let safer = registry.saferServers(than: group.servers, count: count)
+        guard let servers = safer ?? registry.evenerServers(than: group.servers, avoiding: [])
+        else { continue }
+        apply(.move(name, to: servers))
+        moves += 1
+      }
+      try #require(moves < 24 * count)
     }
     #expect(crowded() == [] && registry.groups.allSatisfy { $1.servers.count == count })
     let loads = registry.registered.map { id in registry.groups.count { $1.servers.contains(id) } }

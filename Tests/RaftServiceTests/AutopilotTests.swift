@@ -2,7 +2,7 @@ import RaftService
 import TestPace
 import Testing
 
-@Suite("Learners, dead voters and preferred leaders of servers", .realTime, .timeLimit(.minutes(5)))
+@Suite("Learners, dead voters and preferred leaders of servers", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct AutopilotTests {
   private static func removing(promotesLearners: Bool = false) -> (inout ServerOptions) -> Void {
     {
@@ -53,13 +53,11 @@ struct AutopilotTests {
         $0.joinsAsLearner = true
       }
       try await group.until(voters: [0, 1, 2], learners: [3])
-      try await group[0].demoteMember(3, within: PeerGroup.limit)
       try await group[0].transferLeadership(to: 1, within: PeerGroup.limit)
-      // Two voters are left, and a third that never catches up.
       try await group[0].node.addLearner(
         Member(id: 9, address: group.addresses[4], isPromotedWhenCaughtUp: true), admission: .atOnce
       )
-      try await group.until(voters: [0, 1, 3], learners: [2])
+      try await group.until(voters: [0, 1, 2, 3])
     }
   }
 

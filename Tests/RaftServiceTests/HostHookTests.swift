@@ -1,9 +1,10 @@
 import RaftConcurrency
-import RaftService
 import TestPace
 import Testing
 
-@Suite("What a host does for its application", .realTime, .timeLimit(.minutes(5)))
+@testable import RaftService
+
+@Suite("What a host does for its application", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct HostHookTests {
   /// Responds with the version under which a command is applied; the command is the one that it needs.
   private struct Versions: SynchronousStateMachine, Codable {
@@ -131,7 +132,8 @@ struct HostHookTests {
       try await HostGroup.until {
         try await hosts[2].readiness.description.contains("lacks version 2")
       }
-      for name in ["a", "b", "c"] { #expect(try await Self.write(1, to: name, in: hosts) == 2) }
+      try await HostGroup.until { try hosts[0].nodes.present.count == 3 }
+      #expect(try hosts[0].avoided == [3])
     }
   }
 

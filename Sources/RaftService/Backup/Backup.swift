@@ -135,6 +135,9 @@ package enum Backup {
   }
 
   /// Runs file operations on a thread of their own, also if the task is cancelled.
+  ///
+  /// It is not inlined, since Swift 6.3.1 then crashes while it optimizes a caller.
+  @inline(never)
   static func withFiles<Value: Sendable>(
     _ body: @escaping @Sendable (SystemFileSystem) throws -> Value
   ) async throws(StorageError) -> Value {

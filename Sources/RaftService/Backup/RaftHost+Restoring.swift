@@ -162,12 +162,12 @@ extension RaftHost {
     guard (0...1 << 50).contains(offset) else { throw ClusterError(.invalid, "no such offset") }
     let state = try await self.restoreState(of: server, log)
     guard state == .empty else { return state }
-    try await Backup.withFiles { files in
-      let directory = Self.uploads(of: log)
+    let directory = Self.uploads(of: log)
+    return try await Backup.withFiles { files in
       if try files.status(of: directory) == nil { try files.createDirectoryDurably(directory) }
       try files.open("\(directory)/\(checksum)", .createIfMissing).write(piece, at: offset)
+      return state
     }
-    return state
   }
 
   /// Begins to restore an uploaded file, or waits briefly for the end of that.

@@ -40,6 +40,15 @@ struct ClusterRunTests {
     }
   }
 
+  @Test("Dead voters are removed and return, and those behind a partition are kept", .exitsProcess)
+  func deadVoters() async {
+    await #expect(processExitsWith: .success) {
+      var met = Coverage()
+      for seed: UInt64 in [1, 7, 10] { met.add(Self.run(seed, .calm, steps: 5000).coverage) }
+      #expect(met.deadVotersRemoved > 0 && met.longPartitions > 0)
+    }
+  }
+
   @Test("Effects break no rule, also when several are in flight or are discarded", .exitsProcess)
   func effects() async {
     await #expect(processExitsWith: .success) {
