@@ -2,7 +2,7 @@ import RaftService
 import TestPace
 import Testing
 
-@Suite("Learners, dead voters and preferred leaders of servers", .realTime, .serialized, .timeLimit(.minutes(5)))
+@Suite("Servers look after their cluster", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct AutopilotTests {
   private static func removing(promotesLearners: Bool = false) -> (inout ServerOptions) -> Void {
     {
@@ -140,7 +140,9 @@ struct AutopilotTests {
 
   @Test("The membership takes over the metadata of a restarted server")
   func metadata() async throws {
-    try await PeerGroup.with({ $0.metadata = ["http": "old", "rack": "7"] }) { group in
+    try await PeerGroup.with {
+      $0.metadata = ["http": "old", "rack": "7"]
+    } body: { group in
       try await group.stop(2)
       try await group.start(2) { $0.metadata = ["http": "new"] }
       try await PeerGroup.until {

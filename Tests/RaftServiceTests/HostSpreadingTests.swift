@@ -12,8 +12,9 @@ struct HostSpreadingTests {
   // rabbitmq/rabbitmq-server#3850
   @Test("Groups get the replicas that a grown cluster can give, the older ones by a rebalancing")
   func growth() async throws {
-    try await HostGroup.run(addresses: 4, configureHost: { $0.assign(zones: "aabc", peers: 1) }) {
-      hosts in
+    try await HostGroup.run(addresses: 4) {
+      $0.assign(zones: "aabc", peers: 1)
+    } body: { hosts in
       try await hosts.start(1)
       for name in Self.names { try await hosts[1].createGroup(name, within: HostGroup.limit) }
       try await hosts.write(7, to: "g1", at: 1)
@@ -37,8 +38,9 @@ struct HostSpreadingTests {
 
   @Test("A rebalancing begins no more moves than its rate allows")
   func rate() async throws {
-    try await HostGroup.run(addresses: 2, configureHost: { $0.assign(zones: "ab", peers: 1) }) {
-      hosts in
+    try await HostGroup.run(addresses: 2) {
+      $0.assign(zones: "ab", peers: 1)
+    } body: { hosts in
       try await hosts.start(1)
       for name in Self.names { try await hosts[1].createGroup(name, within: HostGroup.limit) }
       try await hosts.start(2)

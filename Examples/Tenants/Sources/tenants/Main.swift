@@ -1,7 +1,9 @@
 import RaftHTTP
 import RaftSQLite
 
-/// Keeps the notes of each tenant for 30 days, in a database of its own. Takes its number, 1 to 4.
+/// Keeps the notes of each tenant for 30 days, in a database of its own.
+///
+/// The argument is the number of the server, 1 to 4.
 @main
 enum Main {
   static let migrations = [
