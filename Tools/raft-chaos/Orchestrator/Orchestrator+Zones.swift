@@ -85,18 +85,29 @@ extension Orchestrator {
   }
 }
 
-extension Deployment {
-  /// The members by their ordinals, as the leader knows them; `nil` without one.
-  fileprivate func roles() async throws -> (leader: Int, voters: [Int], learners: [Int])? {
-    let json = try await self.raftctl(["status"], ["--format", "json"]).output
-    guard let node = try? Self.leader(inStatus: json) else { return nil }
-    func ordinal(_ node: JSONNode) throws -> Int {
-      try self.addresses.map(ChaosEnvironment.name).firstIndex(of: node["raft_addr"].string()) ?? -1
+/// The members by their ordinals, as the leader knows them.
+private struct Roles {
+  let leader: Int
+  let voters: [Int]
+  let learners: [Int]
+
+  init?(status json: String, addresses: [String]) {
+    func ordinal(_ node: JSONNode) -> Int {
+      (try? node["raft_addr"].string()).flatMap(addresses.firstIndex) ?? -1
     }
-    let members = try node["members"].elements().map { try (ordinal($0), $0["voter"].bool()) }
-    return try (
-      ordinal(node), members.filter(\.1).map(\.0).sorted(),
-      members.filter { !$0.1 }.map(\.0).sorted()
-    )
+    guard let node = try? Deployment.leader(inStatus: json),
+      let members = try? node["members"].elements()
+    else { return nil }
+    let voters = members.filter { (try? $0["voter"].bool()) == true }.map(ordinal).sorted()
+    (self.leader, self.voters) = (ordinal(node), voters)
+    self.learners = members.map(ordinal).filter { !voters.contains($0) }.sorted()
+  }
+}
+
+extension Deployment {
+  /// `nil` without a leader.
+  fileprivate func roles() async throws(Failure) -> Roles? {
+    let report = try await self.raftctl(["status"], ["--format", "json"])
+    return Roles(status: report.output, addresses: self.addresses.map(ChaosEnvironment.name))
   }
 }
