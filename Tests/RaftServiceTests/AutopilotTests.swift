@@ -44,7 +44,7 @@ struct AutopilotTests {
     }
   }
 
-  @Test("A server that dies before it has its vote back is replaced too")
+  @Test("A server that dies before it votes is removed, and replaced only below the minimum")
   func deadWhileJoining() async throws {
     let configure = Self.removing(promotesLearners: true)
     try await PeerGroup.with(configure) { group in
@@ -53,11 +53,16 @@ struct AutopilotTests {
         $0.joinsAsLearner = true
       }
       try await group.until(voters: [0, 1, 2], learners: [3])
+      let dead = Member(id: 9, address: group.addresses[4], isPromotedWhenCaughtUp: true)
       try await group[0].transferLeadership(to: 1, within: PeerGroup.limit)
-      try await group[0].node.addLearner(
-        Member(id: 9, address: group.addresses[4], isPromotedWhenCaughtUp: true), admission: .atOnce
-      )
-      try await group.until(voters: [0, 1, 2, 3])
+      try await group[0].node.addLearner(dead, admission: .atOnce)
+      try await PeerGroup.until { group.count(ofMessage: "dead voter removed") == 1 }
+      try await group.until(voters: [0, 1, 2], learners: [3])
+      try await group[0].removeMember(3, within: PeerGroup.limit)
+      try await group.stop(2)
+      try await group[0].transferLeadership(to: 1, within: PeerGroup.limit)
+      try await group[0].node.addLearner(dead, admission: .atOnce)
+      try await group.until(voters: [0, 1, 3])
     }
   }
 

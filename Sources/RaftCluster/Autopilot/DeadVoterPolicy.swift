@@ -36,6 +36,10 @@ public struct DeadVoterPolicy: Hashable, Sendable {
     guard silent == [dead] || voters.count - silent.count > voters.count / 2 + 1 else {
       return .keep("the voters \(silent) do not work, which may be a partition")
     }
+    // A newcomer that never voted must not use up a spare.
+    guard membership.isVoter(dead) || membership.voters.count < self.minimumVoters else {
+      return .remove
+    }
     func hasZoneMajority(_ ids: [NodeID]) -> Bool {
       ids.map { membership.member($0)?.zone }.hasZoneMajority
     }

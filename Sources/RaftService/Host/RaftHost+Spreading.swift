@@ -162,12 +162,17 @@ extension RaftHost {
     }
     let present = self.nodes.present
     let needing = registry.groups.first { _, group in
-      // A replica that a move is still filling may be empty.
-      let filled = (group.servers + group.leaving.map(\.server)).filter {
+      // During a move, either the former servers or the new ones may be the voters.
+      let former = (group.servers + group.leaving.map(\.server)).filter {
         !group.arriving.contains($0)
       }
-      let working = filled.count { $0 != id && present.contains($0) && !group.lost.contains($0) }
-      return filled.contains(id) && group.harmlessCount == nil && working * 2 <= filled.count
+      return group.harmlessCount == nil
+        && [former, group.servers].contains { servers in
+          let working = servers.count {
+            $0 != id && present.contains($0) && !group.lost.contains($0)
+          }
+          return servers.contains(id) && working * 2 <= servers.count
+        }
     }
     return needing.map { "the group '\($0.key)' has no majority without it" }
   }
