@@ -29,6 +29,8 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case notFound
     /// This server has no replica of the group; ask one of ``ClusterError/servers``.
     case misdirected
+    /// The events after a position are no longer kept, or the position is not of this cluster.
+    case eventsLost
   }
 
   /// The cause.
@@ -66,7 +68,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case .invalid: 400
     case .notFound: 404
     case .lockLost: 409
-    case .responseDiscarded: 410
+    case .responseDiscarded, .eventsLost: 410
     case .tooLarge: 413
     case .misdirected: 421
     case .keyReused: 422
@@ -82,7 +84,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
   public var description: String {
     switch self.kind {
     case .outcomeUnknown: "outcome unknown: \(self.message)"
-    case .responseDiscarded: self.message
+    case .responseDiscarded, .eventsLost: self.message
     default: "no effect: \(self.message)"
     }
   }

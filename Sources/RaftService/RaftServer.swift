@@ -216,7 +216,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       self.node, caller: caller, on: self.shared.transport.executor,
       keyLifetime: options.keyLifetime,
       keys: KeyService(self.node, caller: caller, keysMax: options.keyCountMax, logger: logger),
-      isStateInMemory: options.isStateInMemory)
+      isStateInMemory: options.isStateInMemory, limits: options.applicationLimits)
     self.replica = ReplicaService(forwarding, formation: formation)
     self.node.setServerRecorder(lifecycle.measures)
     (logStore as? FileLogStore)?.reportDamage { [corruption] error in
@@ -235,7 +235,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     self.replica = ReplicaService(
       Forwarding(
         node, caller: caller, on: host.executor, keyLifetime: host.options.keyLifetime,
-        keys: host.forwarding.keys, isStateInMemory: host.options.isStateInMemory))
+        keys: host.forwarding.keys, isStateInMemory: host.options.isStateInMemory,
+        limits: host.options.applicationLimits))
     node.reportWarnings(to: logger)
   }
 

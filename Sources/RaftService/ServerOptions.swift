@@ -57,6 +57,13 @@ public struct ServerOptions: Sendable {
   /// While that many have not expired, writes with new keys are rejected as `overloaded`. A key takes
   /// about 64 bytes and its response. Give all servers the same value.
   public var keyCountMax = 10_000_000
+  /// How much memory the newest events of a `RaftApplication` take, on a server or in each group.
+  ///
+  /// An event counts with its encoding and 64 bytes. A subscriber that falls further behind gets an
+  /// error. Snapshots have these events too.
+  public var eventBytesMax = 4 << 20
+  /// How many side effects may be pending before writes are rejected as `overloaded`, and timers wait.
+  public var effectCountMax = 10_000
   /// Declares that the machine stores nothing itself although it implements `recover()`.
   ///
   /// Locks and idempotency keys need a machine in memory, or a `DurableStateMachine`.

@@ -30,7 +30,8 @@ final class DurablePart: @unchecked Sendable {
   var shared: (store: any SleepingStore, account: DatabaseAccount)?
   private let journal = ResponseJournal()
   private let finishBatch: () throws -> Void
-  private let envelopes: (_ onlyIfUsed: Bool) -> (any EnvelopeHandler)?
+  private let envelopes: () -> (any EnvelopeHandler)?
+  private let hasEnvelopes: () -> Bool
   private var memory: Memory
   private var isPartly = false
   /// The last entry that the state in memory has.
@@ -62,7 +63,7 @@ final class DurablePart: @unchecked Sendable {
     guard let store = box.machine.durableStore else { return nil }
     self.store = store
     self.finishBatch = { try box.machine.finishBatch() }
-    self.envelopes = { $0 && !box.hasEnvelopes ? nil : box.envelopes }
+    (self.envelopes, self.hasEnvelopes) = ({ box.envelopes }, { box.hasEnvelopes })
     self.memory = Memory(replay: { try box.replay($0, by: nil) })
   }
 
@@ -75,7 +76,7 @@ final class DurablePart: @unchecked Sendable {
       try await machine.recover()
     }
     self.cluster = try self.journal.load(self.store.notes()).map { ($0, false) }
-    self.envelopes(false)?.keepResponses(in: self.journal)
+    self.envelopes()?.keepResponses(in: self.journal)
     return position
   }
 
@@ -122,13 +123,13 @@ final class DurablePart: @unchecked Sendable {
   /// The content of a mark.
   func freezeMemory() -> any FrozenState {
     let state = self.memory.freeze(MarkEnd())
-    return self.envelopes(true)?.freeze(before: state) ?? state
+    return self.envelopes()?.freeze(before: state, hasEnvelopes: self.hasEnvelopes()) ?? state
   }
 
   /// Replaces the state in memory by that of a mark, or of a snapshot that the database already
   /// has.
   func restoreMemory(from meta: SnapshotMeta, reading content: any SnapshotReader) async throws {
-    let own = try await self.envelopes(false)?.restore(from: meta, reading: content) ?? content
+    let own = try await self.envelopes()?.restore(from: meta, reading: content) ?? content
     let rest = PiecewiseReader(try await self.memory.restore(own))
     self.reached = meta.lastLogID.index
     guard meta.form == .handle else { return }
@@ -152,13 +153,15 @@ extension MachineBox {
       let payload = PayloadReader(chunk.bytes, chunk.payloadRange(at: offset))
       let context = ApplyContext(
         logID: LogID(leader: run.leader, index: run.first + offset), timestamp: run.timestamp,
-        version: self.levels.version, featureLevel: self.levels.feature)
+        version: self.levels.version, featureLevel: self.levels.feature, actions: self.actions)
       guard self.hasEnvelopes, payload.isEnvelope else {
         try replay?(self.decode(payload, at: context.logID.index), context)
+        try self.envelopes?.replayActions(in: context)
         continue
       }
       guard let (command, needsResponse) = try self.open(payload, in: context) else { continue }
       try replay?(command, context)
+      try self.envelopes?.replayActions(in: context)
       if needsResponse { self.envelopes?.finishReplay() }
     }
   }

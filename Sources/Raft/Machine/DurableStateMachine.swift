@@ -26,7 +26,8 @@ extension DurableStateMachine {
 /// The database of a ``DurableStateMachine``; the node makes one call at a time, between commands.
 ///
 /// *Notes* are bytes that the node stores with a batch: the responses that a retry can ask for. If
-/// they are lost, such a retry learns that its response was discarded.
+/// they are lost, such a retry learns that its response was discarded. The notes of a
+/// `RaftApplication` also have its timers, events and effects, and must not be lost.
 public protocol DurableStore: AnyObject, Sendable {
   /// About how many bytes the state has; a larger state keeps more of the log for its peers.
   var byteCount: UInt64 { get }

@@ -14,10 +14,18 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func finish(with response: any Sendable)
   /// Ends the last envelope, whose command a durable machine had applied before the start.
   func finishReplay()
+  /// Where commands leave their timers, events and side effects; `nil` if the machine has none.
+  var actions: ActionBuffer? { get }
+  /// Applies the actions of the last command, before anybody gets its response.
+  func finishActions(in context: ApplyContext)
+  /// Applies the actions of a command that a durable machine had applied before the start.
+  func replayActions(in context: ApplyContext) throws
   /// Notes that all entries of earlier leaderships are applied.
   func reach(_ leadership: LeaderID)
   /// Returns the handler's state, followed by the machine's.
-  func freeze(before machine: any FrozenState) -> any FrozenState
+  ///
+  /// Until the log allows envelopes, the handler's state is left out unless it has actions.
+  func freeze(before machine: any FrozenState, hasEnvelopes: Bool) -> any FrozenState
   /// Replaces the handler's state, and returns the machine's part of the snapshot.
   func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async throws
     -> any SnapshotReader
@@ -54,6 +62,12 @@ extension PayloadWriter {
 }
 
 extension MachineBox {
+  /// Applies the actions of the command that the machine has just applied.
+  @inlinable @inline(__always)
+  func finishActions(in context: ApplyContext) {
+    if context.actions != nil { self.envelopes?.finishActions(in: context) }
+  }
+
   /// Opens an envelope, and returns the command that the machine shall apply.
   @inlinable
   func open(_ payload: PayloadReader, in context: ApplyContext) throws
@@ -77,6 +91,7 @@ extension MachineBox {
   func applyEnvelope(_ payload: PayloadReader, in context: ApplyContext) async throws {
     if let (command, needsResponse) = try self.open(payload, in: context) {
       let response = try await self.machine.apply(command, in: context)
+      self.finishActions(in: context)
       if needsResponse { self.envelopes?.finish(with: response) }
     }
     var next = 0
@@ -101,10 +116,11 @@ extension MachineBox {
       start = offset + 1
       let context = ApplyContext(
         logID: LogID(leader: run.leader, index: run.first + offset), timestamp: run.timestamp,
-        version: self.levels.version, featureLevel: self.levels.feature)
+        version: self.levels.version, featureLevel: self.levels.feature, actions: self.actions)
       self.marker?.mark(context.logID.index)
       if let (command, needsResponse) = try self.open(payload, in: context) {
         let response = try self.machine.apply(command, in: context)
+        self.finishActions(in: context)
         if needsResponse { self.envelopes?.finish(with: response) }
       }
       self.respondToEnvelope(at: context.logID, offset: offset, writers, &next)

@@ -16,6 +16,8 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @exclusivity(unchecked) @usableFromInline var envelopes: (any EnvelopeHandler)?
   /// Whether there is such a handler; cheaper to read for each write.
   @exclusivity(unchecked) @usableFromInline var acceptsEnvelopes = false
+  /// The handler's buffer of actions.
+  @exclusivity(unchecked) @usableFromInline var actions: ActionBuffer?
   /// Set before the node runs, for an ``EffectMachine``.
   @exclusivity(unchecked) @usableFromInline var diversion: (any CommandDiversion)?
   /// Whether the next entry may be an envelope.
@@ -73,7 +75,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     // The writers were noted by `expect`; followers have none.
     let isAwaited = self.writers.isAwaited(through: slice.last)
     let chunk = slice.chunk
-    let (levels, marker) = (self.levels, self.marker)
+    let (levels, marker, actions) = (self.levels, self.marker, self.actions)
     defer { marker?.clear() }
     for offset in slice.offsets {
       let index = run.first + offset
@@ -81,13 +83,14 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       let payload = PayloadReader(chunk.bytes, chunk.payloadRange(at: offset))
       let context = ApplyContext(
         logID: LogID(leader: run.leader, index: index), timestamp: run.timestamp,
-        version: levels.version, featureLevel: levels.feature)
+        version: levels.version, featureLevel: levels.feature, actions: actions)
       if self.hasEnvelopes, payload.isEnvelope {
         try await self.applyEnvelope(payload, in: context)
         continue
       }
       let command = try self.decode(payload, at: index)
       let response = try await self.machine.apply(command, in: context)
+      self.finishActions(in: context)
       if isAwaited, let writer = self.writers.writer(at: index) {
         self.respond(writer, response, at: index)
       }
@@ -124,7 +127,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     var start = slice.byteRange.lowerBound
     // The responses for the next writer, if it wrote several commands that are all in this slice.
     var responses: [Machine.Response] = []
-    let (levels, marker) = (self.levels, self.marker)
+    let (levels, marker, actions) = (self.levels, self.marker, self.actions)
     defer { marker?.clear() }
     for offset in slice.offsets {
       // The indexes of a chunk cannot overflow.
@@ -135,8 +138,9 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       start = end
       let context = ApplyContext(
         logID: LogID(leader: leader, index: index), timestamp: timestamp, version: levels.version,
-        featureLevel: levels.feature)
+        featureLevel: levels.feature, actions: actions)
       let response = try self.machine.apply(command, in: context)
+      self.finishActions(in: context)
       guard next < writers.count else {
         if isAwaited, let writer = self.writers.writer(at: index) {
           self.respond(writer, response, at: index)
@@ -231,7 +235,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @usableFromInline
   func freeze() async throws -> any FrozenState {
     let state = try await self.machine.freeze()
-    return self.hasEnvelopes ? self.envelopes?.freeze(before: state) ?? state : state
+    return self.envelopes?.freeze(before: state, hasEnvelopes: self.hasEnvelopes) ?? state
   }
 
   @usableFromInline

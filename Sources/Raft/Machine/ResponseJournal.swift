@@ -12,6 +12,8 @@ package final class ResponseJournal: @unchecked Sendable {
     case session = 2
     /// No response, but the cluster whose entries the database has; its index is 0.
     case cluster = 3
+    /// No response, but the timers, events and side effects of a command; they are never left out.
+    case actions = 4
   }
 
   private struct Location: Hashable {
@@ -36,7 +38,8 @@ package final class ResponseJournal: @unchecked Sendable {
 
   /// Adds an encoded response to the notes of the present batch.
   package func add(_ response: [UInt8], of keeper: Keeper, at index: LogIndex) {
-    guard response.count <= max(128, Self.bytesMax - self.bytesSinceMark) else { return }
+    guard keeper == .actions || response.count <= max(128, Self.bytesMax - self.bytesSinceMark)
+    else { return }
     self.bytesSinceMark += response.count
     self.batch.write(keeper.rawValue)
     self.batch.write(index.rawValue)

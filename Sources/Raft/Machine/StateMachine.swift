@@ -174,6 +174,8 @@ public struct ApplyContext: Hashable, Sendable {
   public let version: Int
   /// The library's own level at the entry: 3 if all members report a `MemberStatus`.
   @usableFromInline package let featureLevel: Int
+  /// Takes the timers, events and side effects of the command; `nil` unless the machine has any.
+  @usableFromInline package let actions: ActionBuffer?
 
   /// Creates a context under version 1, for tests of a machine.
   public init(logID: LogID, timestamp: Timestamp) {
@@ -186,11 +188,27 @@ public struct ApplyContext: Hashable, Sendable {
   }
 
   @inlinable
-  package init(logID: LogID, timestamp: Timestamp, version: Int, featureLevel: Int) {
+  package init(
+    logID: LogID, timestamp: Timestamp, version: Int, featureLevel: Int,
+    actions: ActionBuffer? = nil
+  ) {
     self.logID = logID
     self.timestamp = timestamp
     self.version = version
     self.featureLevel = featureLevel
+    self.actions = actions
+  }
+
+  /// Compares positions, times and versions.
+  public static func == (left: Self, right: Self) -> Bool {
+    (left.logID, left.timestamp, left.version, left.featureLevel)
+      == (right.logID, right.timestamp, right.version, right.featureLevel)
+  }
+
+  /// Hashes the position and the time.
+  public func hash(into hasher: inout Hasher) {
+    hasher.combine(self.logID)
+    hasher.combine(self.timestamp)
   }
 }
 

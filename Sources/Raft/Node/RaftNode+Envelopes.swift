@@ -5,6 +5,12 @@ extension RaftNode {
   /// Sets the handler of envelopes; call it before the node runs.
   package func handleEnvelopes(with handler: any EnvelopeHandler) {
     (self.box.envelopes, self.box.acceptsEnvelopes) = (handler, true)
+    self.box.actions = handler.actions
+  }
+
+  /// Logs as the node does with its own warnings, without keeping the node.
+  package var log: @Sendable (NodeLogger.Level, String, [String: Any]) -> Void {
+    { [weak core = self.core] in core?.log($0, $1, $2) }
   }
 
   /// Encodes an entry in the form and within the limits of this node's own writes.

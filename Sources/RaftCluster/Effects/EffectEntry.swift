@@ -14,13 +14,15 @@ package struct EffectEntry: Hashable, Sendable {
       case repeated
       /// Its command has not run, and the response is a ``ClusterError``.
       case failed
-      /// It is a command of coordination, which every replica applies; it has no response here.
+      /// It is a command of the library, which every replica applies; it has no response here.
       case coordination
     }
 
     package var envelope: WriteEnvelope
     package var kind: Kind
     package var responseLength: Int
+    /// The length of the command's encoded actions, which follow its response.
+    package var actionsLength = 0
 
     package init(_ envelope: WriteEnvelope, _ kind: Kind, responseLength: Int = 0) {
       (self.envelope, self.kind, self.responseLength) = (envelope, kind, responseLength)
@@ -29,6 +31,9 @@ package struct EffectEntry: Hashable, Sendable {
 
   /// Takes the place of an envelope's flags.
   private static let flag: UInt8 = 16
+
+  /// Takes the place of the kind `ran` for a write that has actions.
+  private static let actionsTag: UInt8 = 0x80
 
   /// An entry without content, which gives a write of the next effect a log index of its own.
   static let placeholder: [UInt8] = {
@@ -72,7 +77,9 @@ package struct EffectEntry: Hashable, Sendable {
     self.part = try reader.read(count: Int(reader.read(UInt32.self)))
     self.responses = try reader.read(count: Int(reader.read(UInt32.self)))
     while !reader.isAtEnd {
-      guard let kind = Write.Kind(rawValue: try reader.read()) else { throw unknown }
+      let tag = try reader.read(UInt8.self)
+      guard let kind = Write.Kind(rawValue: tag == Self.actionsTag ? 0 : tag) else { throw unknown }
+      let actionsLength = tag == Self.actionsTag ? Int(try reader.read(UInt32.self)) : 0
       let length = Int(try reader.read(UInt32.self))
       let envelope: WriteEnvelope
       if kind == .coordination {
@@ -82,8 +89,9 @@ package struct EffectEntry: Hashable, Sendable {
       } else {
         envelope = try WriteEnvelope(from: &reader)
       }
-      guard (kind == .coordination) == (envelope.coordination != nil) else { throw unknown }
+      guard (kind == .coordination) == envelope.isForLibrary else { throw unknown }
       self.writes.append(Write(envelope, kind, responseLength: kind == .coordination ? 0 : length))
+      self.writes[self.writes.count - 1].actionsLength = actionsLength
     }
   }
 
@@ -98,7 +106,8 @@ package struct EffectEntry: Hashable, Sendable {
       writer.write(content)
     }
     for write in self.writes {
-      writer.write(write.kind.rawValue)
+      writer.write(write.actionsLength > 0 ? Self.actionsTag : write.kind.rawValue)
+      if write.actionsLength > 0 { writer.write(UInt32(write.actionsLength)) }
       guard write.kind == .coordination else {
         writer.write(UInt32(write.responseLength))
         write.envelope.write(to: &writer)

@@ -12,16 +12,24 @@ extension EnvelopeApplier {
     self.state.effectTime = max(self.state.effectTime, entry.time)
     if entry.previous == 0 { self.state.responses = [] }
     self.state.responses += entry.responses
-    if !entry.writes.isEmpty { self.finish(entry.writes, in: context) }
+    if !entry.writes.isEmpty { try self.finish(entry.writes, in: context) }
     effects.sequencer.noteApplied(entry.number, at: context.logID)
   }
 
-  /// Stores the keys of the writes, and responds to those of this server.
-  private func finish(_ writes: [EffectEntry.Write], in last: ApplyContext) {
+  /// Stores the keys and applies the actions of the writes, and responds to those of this server.
+  private func finish(_ writes: [EffectEntry.Write], in last: ApplyContext) throws {
     var responses = exchange(&self.state.responses, with: [])[...]
     for (offset, write) in writes.enumerated() {
       let (envelope, response) = (write.envelope, responses.prefix(write.responseLength))
       responses = responses.dropFirst(write.responseLength)
+      if let timer = envelope.timer, write.kind == .ran {
+        _ = try self.requireApplication().removeTimer(timer)
+      }
+      if write.actionsLength > 0 {
+        let actions = try [Action](decoding: Array(responses.prefix(write.actionsLength)))
+        responses = responses.dropFirst(write.actionsLength)
+        try self.requireApplication().apply(actions, at: last.timestamp)
+      }
       let isOwn = envelope.origin == self.outbox.origin
       guard isOwn || envelope.flags != 0 else { continue }
       // The entry follows one placeholder for each of its other writes.
@@ -31,15 +39,17 @@ extension EnvelopeApplier {
       let context = ApplyContext(
         logID: LogID(leader: last.logID.leader, index: LogIndex(index)), timestamp: last.timestamp,
         version: last.version, featureLevel: last.featureLevel)
-      let outcome = self.finish(write, with: Array(response), in: context)
+      let outcome = try self.finish(write, with: Array(response), in: context)
       if isOwn { self.outbox.complete(envelope.serial, with: outcome) }
     }
   }
 
   private func finish(_ write: EffectEntry.Write, with response: [UInt8], in context: ApplyContext)
-    -> Outbox.Outcome
+    throws -> Outbox.Outcome
   {
-    if let command = write.envelope.coordination { return self.coordinate(command, in: context) }
+    if let outcome = try self.applyLibraryCommand(of: write.envelope, in: context) {
+      return outcome
+    }
     if let key = write.envelope.key {
       if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
       if write.kind == .ran { self.keep(response, nil, for: key, in: context) }

@@ -14,10 +14,18 @@ struct WriteEvaluator {
     var byteCount = 0
   }
 
-  /// What writes will add to the keys and locks when their entry is applied.
+  /// What writes will do to the keys, locks and timers when their entry is applied.
   private struct Additions {
     var keys: [[UInt8]] = []
     var hasCoordination = false
+    /// The timers that they fire, and the IDs of those that they set or cancel.
+    var firedTimers: Set<Ticket> = []
+    var timerIDs: Set<String> = []
+
+    var isEmpty: Bool {
+      self.keys.isEmpty && !self.hasCoordination && self.firedTimers.isEmpty
+        && self.timerIDs.isEmpty
+    }
   }
 
   private let store: any EffectStore
@@ -80,20 +88,60 @@ struct WriteEvaluator {
       guard let envelope = hasEnvelopes ? try? WriteEnvelope(from: &reader) : WriteEnvelope() else {
         continue
       }
-      guard envelope.coordination == nil else {
+      guard !envelope.isForLibrary else {
         batch.coordination.append(.init(envelope, .coordination))
-        self.unproposed.hasCoordination = true
+        if envelope.coordination != nil { self.unproposed.hasCoordination = true }
         continue
       }
+      let timer = envelope.timer.flatMap { self.fire($0) }
+      guard timer != nil || envelope.timer == nil else { continue }
+      if let timer { reader = PayloadReader(timer.command) }
       let context = ApplyContext(
         logID: LogID(leader: first.logID.leader, index: first.logID.index + batch.writes.count),
-        timestamp: self.time, version: self.version)
+        timestamp: self.time, version: self.version, featureLevel: first.featureLevel,
+        actions: self.applier.actions)
+      // What a failed command has left must not count for the next one.
+      defer { _ = self.applier.actions?.take() }
       let (kind, response) = try self.run(reader, in: envelope, context)
+      let actions = kind == .ran ? self.takeActions(at: context, of: timer, envelope) : []
       batch.writes.append(.init(envelope, kind, responseLength: response.count))
-      batch.responses += response
-      batch.byteCount += response.count
+      batch.writes[batch.writes.count - 1].actionsLength = actions.count
+      batch.responses += response + actions
+      batch.byteCount += response.count + actions.count
       if !hasEnvelopes { batch.jobs[batch.jobs.count - 1].responses.append(response) }
     }
+  }
+
+  /// Returns a timer if it is due, and no write in flight fires, replaces or cancels it.
+  ///
+  /// Otherwise the leader asks again if the timer outlasts those writes.
+  private mutating func fire(_ due: Ticket) -> ApplicationState.Timer? {
+    guard due.time <= self.time, let timer = self.applier.application?.read({ $0.timers[due] })
+    else { return nil }
+    func touches(_ additions: Additions) -> Bool {
+      additions.firedTimers.contains(due) || timer.id.map(additions.timerIDs.contains) == true
+    }
+    guard !touches(self.unproposed), !self.proposed.contains(where: { touches($0.additions) })
+    else {
+      return nil
+    }
+    self.unproposed.firedTimers.insert(due)
+    return timer
+  }
+
+  /// Returns the encoded actions of the command that has just run.
+  private mutating func takeActions(
+    at context: ApplyContext, of timer: ApplicationState.Timer?, _ envelope: WriteEnvelope
+  ) -> [UInt8] {
+    guard let application = self.applier.application else { return [] }
+    let actions = application.takeActions(at: context, of: timer?.id ?? envelope.timer?.text)
+    for action in actions {
+      switch action {
+      case .schedule(_, _, let id?), .cancel(let id): self.unproposed.timerIDs.insert(id)
+      default: break
+      }
+    }
+    return actions.bytes
   }
 
   private mutating func run(
@@ -132,9 +180,7 @@ struct WriteEvaluator {
   /// Notes the number of the entry that has the writes since the last call.
   mutating func noteProposed(as number: UInt64) {
     let additions = exchange(&self.unproposed, with: Additions())
-    if !additions.keys.isEmpty || additions.hasCoordination {
-      self.proposed.append((number, additions))
-    }
+    if !additions.isEmpty { self.proposed.append((number, additions)) }
   }
 
   /// Forgets the writes that will not be proposed.

@@ -12,6 +12,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   /// Called when the first key is stored, also after a time without any; set before the node runs.
   var onKeys: @Sendable () -> Void = {}
   let outbox: Outbox
+  /// `nil` unless the machine is a ``RaftApplication``.
+  let application: ApplicationService?
+  /// The name of the timer whose command the machine is applying.
+  var firedTimer: String?
   /// Set before the node runs, if the machine has effects.
   var effects: (store: any EffectStore, sequencer: EffectSequencer)?
   /// Returns the bytes of a response, or else the response itself if it stays in memory.
@@ -20,12 +24,15 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private var current: (envelope: WriteEnvelope, context: ApplyContext)?
   /// Its serial instead, if it is this server's and has no other parts.
   private var plain: UInt64?
-  private var journal: ResponseJournal?
+  private(set) var journal: ResponseJournal?
   /// The time of the last applied envelope.
   private var time = Timestamp.epoch
 
-  init(_ outbox: Outbox, encode: @escaping (any Sendable) -> ([UInt8], (any Sendable)?)) {
-    (self.outbox, self.encode) = (outbox, encode)
+  init(
+    _ outbox: Outbox, application: ApplicationService? = nil,
+    encode: @escaping (any Sendable) -> ([UInt8], (any Sendable)?)
+  ) {
+    (self.outbox, self.application, self.encode) = (outbox, application, encode)
   }
 
   /// Publishes the size of the table of keys.
@@ -62,8 +69,13 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
       return .skip
     }
     let envelope = try WriteEnvelope(from: &payload)
+    if let timer = envelope.timer {
+      guard let command = try self.fire(timer, at: context.timestamp) else { return .skip }
+      payload = command
+      return .apply
+    }
     let isOwn = envelope.origin == self.outbox.origin
-    if let outcome = self.outcomeWithoutMachine(of: envelope, in: context) {
+    if let outcome = try self.outcomeWithoutMachine(of: envelope, in: context) {
       if isOwn { self.outbox.complete(envelope.serial, with: outcome) }
       return .skip
     }
@@ -73,9 +85,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   private func outcomeWithoutMachine(of envelope: WriteEnvelope, in context: ApplyContext)
-    -> Outbox.Outcome?
+    throws -> Outbox.Outcome?
   {
-    if let command = envelope.coordination { return self.coordinate(command, in: context) }
+    if let outcome = try self.applyLibraryCommand(of: envelope, in: context) { return outcome }
     if let key = envelope.key {
       if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
       if let earlier = self.state.keys.record(of: key.text, at: context.timestamp) {
@@ -88,8 +100,14 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     return self.rejection(of: envelope, at: context.timestamp).map { .failed($0) }
   }
 
-  /// Applies a command of locks or configuration, and wakes those who wait for it.
-  func coordinate(_ command: Coordination.Command, in context: ApplyContext) -> Outbox.Outcome {
+  /// Applies a report of a side effect, or a command of locks or configuration; `nil` for others.
+  func applyLibraryCommand(of envelope: WriteEnvelope, in context: ApplyContext) throws
+    -> Outbox.Outcome?
+  {
+    if let report = envelope.report {
+      return .applied(try self.requireApplication().apply(report, at: context.timestamp))
+    }
+    guard let command = envelope.coordination else { return nil }
     let response = self.state.coordination.apply(command, in: context)
     self.signals.noteApplied(response, to: self.state.coordination)
     return .applied(response)
@@ -155,8 +173,11 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.effects?.sequencer.reach(leadership)
   }
 
-  func freeze(before machine: any FrozenState) -> any FrozenState {
-    ServiceState.Frozen(state: self.state, machine: machine)
+  func freeze(before machine: any FrozenState, hasEnvelopes: Bool) -> any FrozenState {
+    var state = self.state
+    state.application = self.application?.read { $0.isUnused ? nil : $0 }
+    guard hasEnvelopes || state.application != nil else { return machine }
+    return ServiceState.Frozen(state: state, machine: machine)
   }
 
   func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async throws
@@ -166,7 +187,11 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.effects?.sequencer.reach(nil)
     self.state = ServiceState()
     let (state, rest) = try await ServiceState.read(from: snapshot, content)
+    guard state.application == nil || self.application != nil else {
+      throw ApplyPause(at: snapshot.lastLogID.index, reason: ClusterError.noApplication.message)
+    }
     self.state = state
+    self.application?.restore(self.state.application.take() ?? ApplicationState())
     self.signals.noteRestored()
     self.measureKeys()
     return rest

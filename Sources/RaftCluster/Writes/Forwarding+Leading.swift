@@ -36,7 +36,7 @@ extension Forwarding {
     do {
       for bytes in batch.envelopes {
         var reader = PayloadReader(bytes).rejectingUnknownFields(of: Machine.self)
-        if try WriteEnvelope(from: &reader).coordination == nil { _ = try Machine.decode(reader) }
+        if try !WriteEnvelope(from: &reader).isForLibrary { _ = try Machine.decode(reader) }
       }
       return nil
     } catch {
@@ -47,6 +47,9 @@ extension Forwarding {
 
   /// Appends a batch; returns the reason if it never enters the log.
   func append(_ batch: ForwardedBatch, _ metrics: Metrics) async -> ClusterError? {
+    if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
+      return error
+    }
     do throws(WriteError) {
       if metrics.committedMembership.membership?.terms.hasEnvelopes != true {
         let lacking = try await self.node.allowEnvelopes(as: batch.leadership)

@@ -23,6 +23,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let applier: EnvelopeApplier
   /// `nil` unless the machine has effects.
   let pipeline: EffectPipeline<Machine>?
+  /// `nil` unless the machine is a ``RaftApplication``.
+  package let application: ApplicationService?
   let ledger = Guarded(BatchLedger())
 
   /// Lets the outbox call its owner without a reference cycle.
@@ -37,7 +39,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   package init(
     _ node: RaftNode<Machine>, caller: any ServiceCaller, on executor: (any TaskExecutor)? = nil,
     seed: UInt64 = .random(in: .min ... .max), keyLifetime: Duration = .seconds(600),
-    keys: KeyService? = nil, isStateInMemory: Bool = false
+    keys: KeyService? = nil, isStateInMemory: Bool = false,
+    limits: ApplicationLimits = ApplicationLimits()
   ) {
     (self.node, self.caller, self.keys) = (node, caller, keys)
     self.keyLifetime = UInt64(clamping: keyLifetime.nanoseconds)
@@ -48,14 +51,26 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     ) {
       Task.detached(executorPreference: executor) { await sender.forwarding?.sendNextBatch() }
     }
+    self.application =
+      Machine.self is any RaftApplication.Type ? ApplicationService(for: node, limits: limits) : nil
     // Weak, since the service holds the node, which holds the applier.
-    self.applier = EnvelopeApplier(self.outbox) { [coder, weak keys] in Self.encode($0, coder, keys)
+    self.applier = EnvelopeApplier(self.outbox, application: self.application) {
+      [coder, weak keys] in Self.encode($0, coder, keys)
     }
     self.pipeline = node.takeEffectStore().map { [applier] in
       EffectPipeline(node, $0, applier, on: executor)
     }
     sender.forwarding = self
     if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }
+    self.application?.fireTimers.withLock {
+      $0 = { [weak self] in
+        guard let self, let application = self.application else { return nil }
+        return Task.detached(executorPreference: executor) {
+          await self.fireTimers(of: application)
+        }
+      }
+    }
+    if self.application != nil { self.outbox.requireState() }
     node.handleEnvelopes(with: self.applier)
     if isStateInMemory { self.outbox.allowState() }
     if node.configuration.role == .witness { self.close("a witness takes no writes") }
@@ -63,6 +78,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       guard let pause else { return self?.follow(vote) ?? () }
       self?.outbox.close("\(pause)")
       self?.pipeline?.close()
+      self?.application?.close("\(pause)")
     }
   }
 
@@ -84,6 +100,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private func close(_ reason: String) {
     self.outbox.close(reason)
     self.pipeline?.close()
+    self.application?.close(reason)
     self.stopSweeping(isClosed: true)
   }
 
@@ -106,6 +123,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private func follow(_ vote: Vote) {
     self.outbox.setLeadership(vote.isCommitted ? vote.leader : nil)
     self.pipeline?.noteLeadershipChange()
+    self.application?.lead(vote.isCommitted && vote.leader.node == self.node.id ? vote.leader : nil)
   }
 
   // MARK: Writers
@@ -117,6 +135,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     do { try Machine.validate(command) } catch {
       throw ClusterError(.invalid, (error as? ClusterError)?.message ?? "\(error)")
     }
+    if let error = self.application?.backlogError { throw error }
+    let version = max(Machine.version(of: command), self.versionMin.load(ordering: .relaxed))
     var envelope = WriteEnvelope(fence: fence)
     if let key {
       envelope.key = try self.key(key, of: command)
@@ -124,17 +144,23 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       self.warnOfUncodableResponse()
     }
     do throws(ClusterError) {
-      let version = max(Machine.version(of: command), self.versionMin.load(ordering: .relaxed))
       return try await self.submit(envelope, version: version, within: limit, coder: self.coder) {
         $0.encode(command, of: Machine.self)
       }
     } catch {
       // Beside older releases, the leader still takes what it always took.
       guard error.kind == .unsupported, envelope.flags == 0, self.node.isLeader,
-        self.versionMin.load(ordering: .relaxed) == 1
+        self.versionMin.load(ordering: .relaxed) == 1, !self.mayHaveActions(under: version)
       else { throw error }
     }
     do { return try await self.node.write(command) } catch { throw ClusterError(error) }
+  }
+
+  /// Whether older releases would apply a command of this version otherwise than this one does.
+  ///
+  /// An existing machine becomes a ``RaftApplication`` with a new version, which they do not have.
+  func mayHaveActions(under version: Int) -> Bool {
+    self.application != nil && max(version, self.node.metrics.machineVersion) >= Machine.version
   }
 
   /// A client of the locks and the configuration that are replicated beside the machine.

@@ -15,6 +15,8 @@ package final class KeyService: Sendable {
   private struct State {
     /// The members whose last response showed that they read the newest version.
     var confirmed: Set<NodeID> = []
+    /// The members whose last response showed that they do not; `nil` before the first survey ends.
+    var older: Set<NodeID>?
     /// The last survey that a write has asked for, when it began, and its result.
     var survey: (task: Task<Bool, Never>, at: Instant)?
     var verdict: Bool?
@@ -77,21 +79,35 @@ package final class KeyService: Sendable {
 
   /// Whether all members have confirmed the newest version; if not, it warns of the consequence.
   func haveAllMembersUpgraded(or consequence: String) async -> Bool {
-    let now = self.clock.now()
-    let survey = self.state.withLock { state in
-      if state.survey.map({ $0.at + .seconds(2) <= now }) ?? true {
-        state.survey = (Task { await self.decide(consequence) }, now)
-      }
-      // After a failure, writes do not wait for members that may be down.
-      return state.verdict == false ? nil : state.survey?.task
-    }
-    return await survey?.value == true
+    let survey = self.recentSurvey(consequence)
+    // After a failure, writes do not wait for members that may be down.
+    guard self.state.withLock({ $0.verdict != false }) else { return false }
+    return await survey.value
   }
 
-  private func decide(_ consequence: String) async -> Bool {
+  /// The members that have responded as an older release; those that are down are not waited for.
+  func olderMembers() async -> [NodeID] {
+    guard self.state.withLock({ $0.older?.isEmpty != true }) else { return [] }
+    _ = await self.recentSurvey(nil).value
+    let older = self.state.withLock { $0.older } ?? []
+    return self.members().map(\.id).filter(older.contains)
+  }
+
+  private func recentSurvey(_ consequence: String?) -> Task<Bool, Never> {
+    let now = self.clock.now()
+    return self.state.withLock { state in
+      if let survey = state.survey, now < survey.at + .seconds(2) { return survey.task }
+      let task = Task { await self.decide(consequence) }
+      state.survey = (task, now)
+      return task
+    }
+  }
+
+  private func decide(_ consequence: String?) async -> Bool {
     let lacking = await self.survey(isComplete: true)
     self.state.withLock { $0.verdict = lacking?.isEmpty ?? $0.verdict }
     guard let lacking, !lacking.isEmpty else { return lacking != nil }
+    guard let consequence else { return false }
     self.warnOnce(
       "\(consequence) until these members are upgraded, started or removed", "members",
       lacking.map { "\($0)" }.joined(separator: ", "))
@@ -113,10 +129,17 @@ package final class KeyService: Sendable {
   private func survey(isComplete: Bool) async -> [NodeID]? {
     guard case let members = self.members(), !members.isEmpty else { return nil }
     let others = members.filter { $0.id != self.id && $0.role == .replica }
-    await withDiscardingTaskGroup { group in
+    let responses = await withTaskGroup(of: (NodeID, Bool?).self) { group in
       for member in others where isComplete || !self.hasConfirmed(member.id) {
-        group.addTask { await self.ask(member) }
+        group.addTask { (member.id, await self.isCurrent(member)) }
       }
+      return await group.reduce(into: [NodeID: Bool]()) { $0[$1.0] = $1.1 }
+    }
+    self.state.withLock { state in
+      let older = others.map(\.id).filter {
+        responses[$0].map(!) ?? state.older?.contains($0) == true
+      }
+      state.older = Set(older)
     }
     return others.map(\.id).filter { !self.hasConfirmed($0) }
   }
@@ -125,16 +148,20 @@ package final class KeyService: Sendable {
     self.state.withLock { $0.confirmed.contains(member) }
   }
 
-  private func ask(_ member: Member) async {
+  /// Whether the member reads the newest version; `nil` if it does not respond.
+  private func isCurrent(_ member: Member) async -> Bool? {
     // Writes may wait for this, and a confirmed member is asked only to notice a rollback.
     let limit = Duration.milliseconds(self.hasConfirmed(member.id) ? 300 : 1500)
     do {
       let reply = try await self.caller.call(
         Self.call, [], at: member.address, member: member.id, within: limit)
-      guard reply.first ?? 0 >= ServiceState.version else { return }
+      guard reply.first ?? 0 >= ServiceState.version else { return false }
       self.state.withLock { _ = $0.confirmed.insert(member.id) }
+      return true
     } catch {
-      if case .unsupported = error { self.state.withLock { _ = $0.confirmed.remove(member.id) } }
+      guard case .unsupported = error else { return nil }
+      self.state.withLock { _ = $0.confirmed.remove(member.id) }
+      return false
     }
   }
 }

@@ -59,6 +59,8 @@ final class Outbox: Sendable {
     /// No deadline is before this.
     var earliest = Instant(nanoseconds: .max)
     var allowsState = false
+    /// Whether all writes need that, since any command may have actions.
+    var requiresState = false
     var closed: String?
     /// The memory of the host, in which ``bytes`` count.
     var budget: Budget?
@@ -138,6 +140,8 @@ final class Outbox: Sendable {
   var allowsState: Bool { self.state.withLock { $0.allowsState } }
 
   func allowState() { self.state.withLock { $0.allowsState = true } }
+
+  func requireState() { self.state.withLock { $0.requiresState = true } }
 
   // MARK: Writers
 
@@ -254,7 +258,7 @@ final class Outbox: Sendable {
         oldest: state.inFlight.first?.number ?? number)
       var (serials, bytes): ([UInt64], Int) = ([], 0)
       while let serial = state.queue.first?.key, let write = state.writes[serial] {
-        guard state.allowsState || !write.needsState else {
+        guard state.allowsState || !write.needsState && !state.requiresState else {
           state.end(serial, with: .failed(.durableMachine))
           continue
         }
@@ -369,6 +373,6 @@ final class Outbox: Sendable {
 extension ClusterError {
   static let durableMachine = ClusterError(
     .unsupported,
-    "locks and idempotency keys need a state machine in memory or a DurableStateMachine; if this "
-      + "one implements recover() but stores nothing, set ServerOptions.isStateInMemory")
+    "timers, locks and idempotency keys need a state machine in memory or a DurableStateMachine; if "
+      + "this one implements recover() but stores nothing, set ServerOptions.isStateInMemory")
 }

@@ -11,27 +11,28 @@ package struct ServiceState: Sendable {
   var effectTime = Timestamp.epoch
   /// The responses in the entries of an effect that is not complete yet.
   var responses: [UInt8] = []
+  /// Only on the way to and from a snapshot; otherwise the ``ApplicationService`` has it.
+  var application: ApplicationState?
 
   /// The newest version of the state in snapshots.
-  package static let version: UInt8 = 3
+  package static let version: UInt8 = 4
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws
     -> (state: ServiceState, rest: any SnapshotReader)
   {
     var state = ServiceState()
-    guard snapshot.membership.membership?.terms.hasEnvelopes == true else {
-      return (state, content)
-    }
+    let hasEnvelopes = snapshot.membership.membership?.terms.hasEnvelopes == true
     let reader = PiecewiseReader(content)
-    guard let head = try await reader.peek(9), PayloadReader(head).isEnvelope else {
-      return (state, reader)
-    }
+    // Commands without an envelope can set timers too.
+    guard let head = try await reader.peek(9), PayloadReader(head).isEnvelope,
+      hasEnvelopes || head[8] == 4
+    else { return (state, reader) }
     let version = try await reader.read(9)[8]
     if version == 2 {
       var limit = PayloadReader(try await reader.read(4))
       state.keys.keysMax = Int(try limit.read(UInt32.self))
-    } else if version == 3 {
+    } else if version == 3 || version == 4 {
       var fields = PayloadReader(try await reader.read(28))
       if case let limit = Int(try fields.read(UInt32.self)), limit > 0 {
         state.keys.keysMax = limit
@@ -46,6 +47,7 @@ package struct ServiceState: Sendable {
     }
     state.coordination = try locks.decode()
     try await state.keys.read(from: reader)
+    if version == 4 { state.application = try await ApplicationState(from: reader) }
     return (state, reader)
   }
 
@@ -55,12 +57,14 @@ package struct ServiceState: Sendable {
     let lastEffect: UInt64
     let effectTime: Timestamp
     let responses: [UInt8]
+    let application: ApplicationState?
     let machine: any FrozenState
 
     init(state: ServiceState, machine: any FrozenState) {
       (self.coordination, self.keys) = (state.coordination, state.keys.freeze())
       (self.lastEffect, self.machine) = (state.lastEffect, machine)
       (self.effectTime, self.responses) = (state.effectTime, state.responses)
+      self.application = state.application
     }
 
     var form: SnapshotMeta.Form { self.machine.form }
@@ -69,7 +73,8 @@ package struct ServiceState: Sendable {
       try await sink.write {
         $0.write(PayloadReader.envelopeMark)
         // The lowest version that suffices, so that older releases can read it for longer.
-        let version: UInt8 = self.lastEffect != 0 ? 3 : self.keys.keysMax != nil ? 2 : 1
+        let version: UInt8 =
+          self.application != nil ? 4 : self.lastEffect != 0 ? 3 : self.keys.keysMax != nil ? 2 : 1
         $0.write(version)
         if version >= 2 { $0.write(UInt32(self.keys.keysMax ?? 0)) }
         guard version >= 3 else { return }
@@ -83,6 +88,7 @@ package struct ServiceState: Sendable {
       try await sink.write(piece: locks)
       try await self.keys.write(to: sink)
       try await sink.write(piece: PayloadWriter())
+      try await self.application?.write(to: sink)
       try await self.machine.write(to: sink)
     }
   }

@@ -35,11 +35,19 @@ package struct WriteEnvelope: Hashable, Sendable {
   package var fence: Fence?
   /// Takes the place of the application's command.
   package var coordination: Coordination.Command?
+  /// Takes the place of the application's command: this timer fires, and has the command.
+  package var timer: Ticket?
+  /// Takes the place of the application's command.
+  package var report: EffectReport?
 
-  /// One bit for each part that needs the replicated keys or locks.
+  /// Whether it has a command of the library, which the machine never sees.
+  var isForLibrary: Bool { self.coordination != nil || self.report != nil }
+
+  /// One bit for each part that needs the state beside the machine.
   var flags: UInt8 {
     (self.key == nil ? 0 : 1) | (self.fence == nil ? 0 : 2) | (self.coordination == nil ? 0 : 4)
-      | (self.key?.keysMax == nil ? 0 : 8)
+      | (self.key?.keysMax == nil ? 0 : 8) | (self.timer == nil ? 0 : 32)
+      | (self.report == nil ? 0 : 64)
   }
 }
 
@@ -47,7 +55,7 @@ extension WriteEnvelope {
   /// Reads the envelope, and leaves the reader before the command.
   package init(from reader: inout PayloadReader) throws {
     guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,
-      case let flags = try reader.read(UInt8.self), flags <= 4 || flags | 2 == 11
+      case let flags = try reader.read(UInt8.self), flags <= 4 || [9, 11, 32, 64].contains(flags)
     else { throw ClusterError(.unsupported, "the envelope has an unknown form") }
     self.origin = try reader.read()
     self.serial = try reader.read()
@@ -63,6 +71,10 @@ extension WriteEnvelope {
     }
     if flags & 2 != 0 { self.fence = try Fence(name: reader.read(), token: reader.read()) }
     if flags & 4 != 0 { self.coordination = try Coordination.decode(reader) }
+    if flags == 32 { self.timer = try reader.readTicket() }
+    if flags == 64 {
+      self.report = try EffectReport(reader.readTicket(), failure: reader.readOptionalText())
+    }
   }
 
   /// Reads the most frequent envelope quickly: one without flags; `nil`, reading nothing, for others.
@@ -88,5 +100,10 @@ extension WriteEnvelope {
       writer.write(fence.token)
     }
     if let coordination { Coordination.encode(coordination, into: &writer) }
+    if let timer { writer.write(timer) }
+    if let report {
+      writer.write(report.effect)
+      writer.write(optional: report.failure)
+    }
   }
 }

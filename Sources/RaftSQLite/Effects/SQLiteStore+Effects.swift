@@ -26,9 +26,10 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     let command = try SQLiteMachine<Command>.decode(command)
     let result = try self.store.evaluate { (evaluator) throws(StorageError) in
       try evaluator.run(context, workLimit: command.workLimit) {
-        try command.apply(to: $0, in: context)
+        try command.applyWhole(to: $0, in: context)
       }
     }
+    if case .failure(let error) = result { context.actions?.discard(because: error) }
     if Command.self == SQLCommand.self, let results = (try? result.get()) as? [SQLResult] {
       return DirectCoding.bytes(of: results)
     }

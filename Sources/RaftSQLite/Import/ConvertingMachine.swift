@@ -99,6 +99,8 @@ where Former.Command: SQLiteCommand, Former.Response == Former.Command.Output {
         "\(Command.self).conversionVersion must be above \(Former.version), and at most its version"
       )
     }
+    guard !(Former.self is any RaftApplication.Type), !(Command.self is any RaftApplication.Type)
+    else { throw SQLiteError(.rejected, "timers, events and effects cannot be converted") }
     if let position = try self.sqlite.recover() { return position }
     guard try await self.holder?.machine.recover() == nil else {
       throw SQLiteError(.rejected, "only a machine in memory can be converted")

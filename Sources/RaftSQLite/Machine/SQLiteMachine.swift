@@ -165,8 +165,9 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
       if context.version >= Command.sqlCorrectionsVersion ?? .max {
         try ($0.rules as? CommandRules)?.useCorrections()
       }
-      return try command.apply(to: $0, in: context)
+      return try command.applyWhole(to: $0, in: context)
     }
+    if case .failure(let error) = result { context.actions?.discard(because: error) }
     return SQLiteResponse(result)
   }
 

@@ -44,6 +44,8 @@ public struct SQLiteError: Error, Hashable, Sendable, Codable, CustomStringConve
   /// It is `nil` if the error is not SQLite's own, or is a response that release 0.3.0 stored. It
   /// does not count for equality.
   public let extendedCode: Int32?
+  /// The encoded error of a ``SQLiteOperation``.
+  var result: [UInt8]?
 
   /// Creates an error, which a command can throw.
   public init(_ kind: Kind, _ message: String) { self.init(kind, message, extendedCode: nil) }

@@ -100,6 +100,7 @@ extension RaftHost {
       _ = node.join(self.nodes, as: group)
       replica = Replica(
         log: log, server: RaftServer(node, beside: self.registry, caller: view, logger: logger))
+      replica.server?.forwarding.application?.name = name
     } catch {
       replica = Replica(log: log, server: nil)
       self.replicas.withLock { $0.all[group] = replica }

@@ -1,0 +1,50 @@
+import RaftConcurrency
+
+/// A change of the timers, events or side effects that are replicated beside the machine.
+package enum Action: Hashable, Sendable {
+  /// Sets a timer for an encoded command, in place of the one with the same ID.
+  case schedule([UInt8], at: Timestamp, id: String?)
+  case cancel(id: String)
+  case publish([UInt8])
+  case perform([UInt8])
+}
+
+/// Collects the actions of the command that is being applied, which reaches it through its context.
+@usableFromInline
+package final class ActionBuffer: Sendable {
+  /// What one command has left.
+  package struct Content: Sendable {
+    package var actions: [Action] = []
+    /// Why an action could not be encoded.
+    package var fault: String?
+    /// The error with which the command has failed.
+    package var failure: (any Error)?
+  }
+
+  /// Encodes the command of a timer as the node's machine does.
+  package let encodeCommand: @Sendable (any Sendable, inout PayloadWriter) -> Void
+  private let content = Guarded(Content())
+
+  package init<Machine: StateMachine>(for _: Machine.Type) {
+    self.encodeCommand = { command, writer in
+      guard let command = command as? Machine.Command else {
+        return writer.reject("\(type(of: command)) is no command of \(Machine.self)", from: 0)
+      }
+      writer.encode(command, of: Machine.self)
+    }
+  }
+
+  package var fault: String? { self.content.withLock { $0.fault } }
+
+  package func add(_ action: Action) { self.content.withLock { $0.actions.append(action) } }
+
+  package func note(fault: String) { self.content.withLock { $0.fault = $0.fault ?? fault } }
+
+  /// Drops the actions of a command that has failed.
+  package func discard(because error: any Error) {
+    self.content.withLock { $0 = Content(failure: error) }
+  }
+
+  /// Ends the command.
+  package func take() -> Content { self.content.withLock { exchange(&$0, with: Content()) } }
+}

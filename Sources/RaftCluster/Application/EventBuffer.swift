@@ -1,0 +1,107 @@
+import Raft
+import RaftCollections
+
+/// The position of an event, after which a subscriber can resume at any server.
+///
+/// Store it as `Codable` or as its description. It has the event's time as well as its number, so a
+/// position of another cluster, or of a history that a restore has undone, is not mistaken for one of
+/// this cluster.
+public struct EventPosition: Hashable, Comparable, Sendable, Codable, LosslessStringConvertible {
+  /// The position before the first event.
+  public static let start = EventPosition(Ticket(time: .epoch, number: 0))
+
+  package let ticket: Ticket
+
+  package init(_ ticket: Ticket) { self.ticket = ticket }
+
+  /// Reads a description.
+  public init?(_ description: String) {
+    guard let ticket = Ticket(text: description[...]) else { return nil }
+    self.ticket = ticket
+  }
+
+  /// Decodes the description.
+  public init(from decoder: any Decoder) throws {
+    let container = try decoder.singleValueContainer()
+    guard let position = Self(try container.decode(String.self)) else {
+      throw DecodingError.dataCorruptedError(in: container, debugDescription: "no event position")
+    }
+    self = position
+  }
+
+  /// Encodes the description.
+  public func encode(to encoder: any Encoder) throws {
+    var container = encoder.singleValueContainer()
+    try container.encode(self.description)
+  }
+
+  /// The time and the number, separated by a hyphen.
+  public var description: String { self.ticket.text }
+
+  /// Orders positions as their events were published.
+  public static func < (left: Self, right: Self) -> Bool { left.ticket < right.ticket }
+}
+
+/// The newest events, numbered from 1 without gaps.
+struct EventBuffer: Sendable {
+  /// The memory that an event takes beside its bytes.
+  private static let overhead = 64
+
+  private(set) var events = Deque<(time: Timestamp, bytes: [UInt8])>()
+  /// The position before the oldest event that is kept.
+  private(set) var dropped: EventPosition
+  private var byteCount = 0
+
+  init(after dropped: EventPosition = .start) { self.dropped = dropped }
+
+  var last: EventPosition { self.position(after: self.events.count) }
+
+  private func position(after count: Int) -> EventPosition {
+    guard count > 0 else { return self.dropped }
+    return EventPosition(
+      Ticket(time: self.events[count - 1].time, number: self.dropped.ticket.number + UInt64(count)))
+  }
+
+  mutating func append(_ bytes: [UInt8], at time: Timestamp) {
+    self.events.append((time, bytes))
+    self.byteCount += bytes.count + Self.overhead
+  }
+
+  /// Drops the oldest events until the others take at most this much memory.
+  mutating func trim(to bytesMax: Int) {
+    while self.byteCount > bytesMax, !self.events.isEmpty {
+      self.dropped = self.position(after: 1)
+      self.byteCount -= self.events.removeFirst().bytes.count + Self.overhead
+    }
+  }
+
+  /// The next events, of about 256 KiB at most; `nil` if this replica has not reached the position.
+  func events(after position: EventPosition) throws(ClusterError) -> [EncodedEvent]? {
+    guard position.ticket.number <= self.last.ticket.number else { return nil }
+    guard position.ticket.number >= self.dropped.ticket.number else {
+      throw ClusterError(
+        .eventsLost,
+        "the events after \(position) are no longer kept; the oldest one follows \(self.dropped)")
+    }
+    var count = Int(position.ticket.number - self.dropped.ticket.number)
+    guard self.position(after: count) == position else { throw .unknown(position) }
+    var (batch, bytes) = ([EncodedEvent](), 0)
+    while count < self.events.count, bytes < 1 << 18 {
+      batch.append((self.events[count].bytes, self.position(after: count + 1)))
+      bytes += self.events[count].bytes.count + Self.overhead
+      count += 1
+    }
+    return batch
+  }
+}
+
+/// An event as it is stored.
+package typealias EncodedEvent = (bytes: [UInt8], position: EventPosition)
+
+extension ClusterError {
+  static func unknown(_ position: EventPosition) -> ClusterError {
+    ClusterError(
+      .eventsLost,
+      "no event has the position \(position): it is of another cluster, or was undone by a restore")
+  }
+}

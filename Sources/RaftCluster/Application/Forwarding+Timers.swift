@@ -1,0 +1,117 @@
+import Raft
+import RaftCollections
+import RaftConcurrency
+
+// The leader fires timers by entries that name them. Every replica then checks that the timer is
+// pending and due, so an entry that is repeated, late or early does nothing.
+extension Forwarding {
+  func requireApplication() throws(ClusterError) -> ApplicationService {
+    guard let application else {
+      throw ClusterError(.unsupported, "\(Machine.self) is no RaftApplication")
+    }
+    guard self.node.configuration.role == .replica else {
+      throw ClusterError(.unsupported, "a witness has no state")
+    }
+    return application
+  }
+
+  /// The cluster's time if this node knows it, or else that of its own clock.
+  var now: Timestamp { self.node.clusterTime ?? self.node.clock.timestamp() }
+
+  /// Waits for the signal or until this time, but for a minute at most, since clocks can be set.
+  func wait(for signal: Promise<Void>, until time: Timestamp?) async {
+    guard let time else { return await signal.value() ?? () }
+    let clock = self.node.clock
+    // A quiescent leader learns only from its peers that all clocks were set forward.
+    if time + .seconds(1) < clock.timestamp() { self.node.hosting?.wake() }
+    let deadline = clock.now() + min(time - self.now, .seconds(60))
+    _ = await signal.race { await clock.sleep(until: deadline) }
+  }
+
+  /// Appends envelopes that have no writer, and waits until they are applied or given up.
+  func append(_ envelopes: [WriteEnvelope], version: Int = 1, as leadership: LeaderID) async
+    -> ClusterError?
+  {
+    if let error = await self.olderReleaseError() { return error }
+    var batch = ForwardedBatch(leadership: leadership, origin: 0, number: 0, oldest: 0)
+    batch.version = version
+    batch.envelopes = envelopes.map { envelope in
+      var writer = PayloadWriter()
+      envelope.write(to: &writer)
+      return writer.bytes
+    }
+    return await self.append(batch, self.node.metrics)
+  }
+
+  /// The error for members that are known to have a library without timers, events and effects.
+  func olderReleaseError() async -> ClusterError? {
+    guard let members = await self.keys?.olderMembers(), !members.isEmpty else { return nil }
+    return ClusterError(
+      .unsupported,
+      "a RaftApplication needs this release of the library on all members: upgrade or remove "
+        + members.map { "node \($0)" }.joined(separator: ", ")
+        + "; for a rolling upgrade, raise the machine's version and use Step only under that version"
+    )
+  }
+
+  /// Fires timers while this node leads and has any.
+  func fireTimers(of application: ApplicationService) async {
+    let clock = self.node.clock
+    // These cannot fire for now, and must not hold up the others.
+    var held: (timers: Set<Ticket>, until: Instant) = ([], clock.now())
+    var pause = Outbox.tick
+    while case let signal = application.signal(for: .timerTask),
+      let leadership = application.nextRound()
+    {
+      if held.until <= clock.now() { held = ([], clock.now() + .seconds(60)) }
+      let now = self.now
+      let (due, next) = application.read { state in
+        let timers = state.timers.lazy.filter { !held.timers.contains($0.key) }
+        return (Array(timers.prefix { $0.key.time <= now }.prefix(512)), timers.first?.key.time)
+      }
+      guard !due.isEmpty else {
+        await self.wait(for: signal, until: next ?? now + .seconds(60))
+        continue
+      }
+      // Timers wait like other commands while the backlog of effects is full.
+      if application.backlogError == nil {
+        held.timers.formUnion(await self.fire(due, of: application, as: leadership))
+      }
+      let isStuck = application.read { state in due.allSatisfy { state.timers[$0.key] != nil } }
+      if isStuck { await clock.sleep(for: pause) }
+      pause = isStuck ? min(pause * 2, .seconds(1)) : Outbox.tick
+    }
+  }
+
+  /// Appends an entry for each timer, and returns those that this cluster cannot apply now.
+  private func fire(
+    _ timers: [(key: Ticket, value: ApplicationState.Timer)], of application: ApplicationService,
+    as leadership: LeaderID
+  ) async -> [Ticket] {
+    var (versions, held, reason) = (SortedMap<Int, [Ticket]>(), [Ticket](), "")
+    let inForce = self.node.metrics.machineVersion
+    for (due, timer) in timers {
+      do {
+        // Every replica would pause at a command that it cannot decode.
+        let reader = PayloadReader(timer.command).rejectingUnknownFields(of: Machine.self)
+        let version = Machine.version(of: try Machine.decode(reader))
+        versions[version > inForce ? version : 1, default: []].append(due)
+      } catch {
+        held.append(due)
+        reason = "the command of '\(timer.id ?? due.text)' cannot be decoded: \(error)"
+      }
+    }
+    for (version, timers) in versions {
+      let envelopes = timers.map { WriteEnvelope(timer: $0) }
+      guard let error = await self.append(envelopes, version: version, as: leadership),
+        error.kind == .unsupported
+      else { continue }
+      held += timers
+      reason = error.message
+    }
+    if !held.isEmpty {
+      application.log(.error, "timers cannot fire", ["count": held.count, "reason": reason])
+    }
+    return held
+  }
+}

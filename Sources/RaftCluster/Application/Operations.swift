@@ -1,0 +1,205 @@
+import Raft
+
+/// The operations of an application, by their names in the log.
+///
+/// A name must stay for as long as a log or a timer has it. A type with several names is written
+/// under the first.
+public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryLiteral, Sendable {
+  /// One listed type.
+  package final class Entry: Sendable {
+    package let name: String
+    package let type: any RaftOperation.Type
+    /// `nil` unless it is a ``ReplicatedOperation``.
+    let applier: OperationApplier<Application>?
+    /// The part of the response's type that is not `Codable`.
+    package let uncodable: Any.Type?
+
+    init(_ name: String, _ type: any RaftOperation.Type) {
+      (self.name, self.type, self.uncodable) = (name, type, type.uncodableResponse)
+      self.applier = (type as? any ReplicatedOperation.Type)?.applier as? OperationApplier
+    }
+  }
+
+  package let byName: [String: Entry]
+  package let byType: [ObjectIdentifier: Entry]
+
+  /// Creates the list.
+  ///
+  /// - Precondition: No name occurs twice.
+  public init(dictionaryLiteral elements: (String, any RaftOperation<Application>.Type)...) {
+    var entries: [Entry] = []
+    for (name, type) in elements { entries.append(Entry(name, type)) }
+    self.byName = Dictionary(entries.map { ($0.name, $0) }) { entry, _ in
+      preconditionFailure("\(Application.self).operations has the name '\(entry.name)' twice")
+    }
+    self.byType = Dictionary(entries.map { (ObjectIdentifier($0.type), $0) }) { first, _ in first }
+  }
+}
+
+/// One of the operations of an application: the command of its state machine.
+///
+/// It is encoded as the case of an enum is: as its name, followed by its properties.
+public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
+  private struct Name: CodingKey {
+    let stringValue: String
+    var intValue: Int? { nil }
+
+    init(stringValue: String) { self.stringValue = stringValue }
+    init?(intValue: Int) { nil }
+  }
+
+  /// The operation.
+  public let operation: any WriteOperation
+  /// `nil` if its type is not listed.
+  package let entry: Operations<Application>.Entry?
+
+  /// Wraps an operation.
+  public init<Operation: WriteOperation<Application>>(_ operation: Operation) {
+    self.operation = operation
+    self.entry = Application.operations.byType[ObjectIdentifier(Operation.self)]
+  }
+
+  /// Decodes an operation of the type that is listed under its name.
+  public init(from decoder: any Decoder) throws {
+    let container = try decoder.container(keyedBy: Name.self)
+    let names = container.allKeys
+    guard names.count == 1, let entry = Application.operations.byName[names[0].stringValue],
+      let operation = try entry.type.decode(from: container, forKey: names[0])
+    else {
+      let text = names.prefix(2).map { $0.stringValue.prefix(100) }.joined(separator: ", ")
+      throw DecodingError.dataCorrupted(
+        .init(
+          codingPath: decoder.codingPath,
+          debugDescription: "\(Application.self) has no operation '\(text)'"))
+    }
+    (self.operation, self.entry) = (operation, entry)
+  }
+
+  /// Encodes the operation under its name.
+  public func encode(to encoder: any Encoder) throws {
+    var container = encoder.container(keyedBy: Name.self)
+    try container.encode(self.operation, forKey: Name(stringValue: self.listedEntry().name))
+  }
+
+  /// Throws unless the operation may enter the log.
+  package func check() throws {
+    if let type = try self.listedEntry().uncodable {
+      throw ClusterError(
+        .invalid,
+        "the response of \(Swift.type(of: self.operation)) has \(type), which is not Codable")
+    }
+    try self.operation.validate()
+  }
+
+  private func listedEntry() throws(ClusterError) -> Operations<Application>.Entry {
+    if let entry { return entry }
+    throw ClusterError(
+      .invalid, "\(type(of: self.operation)) is not listed in \(Application.self).operations")
+  }
+}
+
+/// The response or the error of an operation: the response of its state machine.
+public struct OperationResult: Codable, Sendable {
+  private enum Content {
+    case value(any Sendable, any ResultEncoder)
+    case encoded([UInt8])
+    /// The operation took effect, but not completely.
+    case fault(String)
+  }
+
+  /// Begins the encoding of a fault; ``ResponseCoder`` has the lower tags.
+  private static let faultTag: UInt8 = 9
+
+  private let content: Content
+
+  package init<Success: Sendable, Failure>(
+    _ result: Result<Success, Failure>, _ coder: ResponseCoder<Result<Success, Failure>>
+  ) {
+    self.content = .value(result, coder)
+  }
+
+  package init(encoded bytes: [UInt8]) { self.content = .encoded(bytes) }
+
+  init(fault: String) { self.content = .fault(fault) }
+
+  /// Reads a result whose type is not known yet.
+  public init(from decoder: any Decoder) throws {
+    self.content = .encoded(try decoder.singleValueContainer().decode([UInt8].self))
+  }
+
+  /// Writes the result as bytes.
+  public func encode(to encoder: any Encoder) throws {
+    var container = encoder.singleValueContainer()
+    try container.encode(self.bytes())
+  }
+
+  package func bytes() throws -> [UInt8] {
+    var writer = PayloadWriter()
+    switch self.content {
+    case .encoded(let bytes): return bytes
+    case .value(let value, let coder): coder.write(value, to: &writer)
+    case .fault(let text): writer.write([Self.faultTag] + text.utf8)
+    }
+    return try writer.checked()
+  }
+
+  /// Returns the response of an operation of this type, or throws its error.
+  ///
+  /// - Throws: Also a ``ClusterError`` of the kind `responseDiscarded`.
+  public func get<Operation: RaftOperation>(as _: Operation.Type) throws -> Operation.Response {
+    if case .value(let result as Result<Operation.Response, Operation.Failure>, _) = self.content {
+      return try result.get()
+    }
+    let bytes = (try? self.bytes()) ?? []
+    var reader = PayloadReader(bytes)
+    if let result = try? Operation.resultCoder.decode(&reader) { return try result.get() }
+    let reason =
+      bytes.first == Self.faultTag
+      ? String(decoding: bytes.dropFirst(), as: UTF8.self) : "its response has another type"
+    throw ClusterError(.responseDiscarded, "the operation took effect, but \(reason)")
+  }
+}
+
+/// The response of a machine whose commands are operations.
+package protocol OperationResponse {
+  /// Returns the result, or throws an error that is not the operation's own.
+  func operationResult() throws -> OperationResult
+}
+
+extension OperationResult: OperationResponse {
+  package func operationResult() -> OperationResult { self }
+
+  /// Returns what a machine's response has for an operation of this type, or throws its error.
+  package static func get<Operation: RaftOperation>(
+    _ type: Operation.Type, from response: some Sendable
+  ) throws -> Operation.Response {
+    guard
+      let result = try response as? Self ?? (response as? any OperationResponse)?.operationResult()
+    else { throw ClusterError(.responseDiscarded, "the machine's response is no OperationResult") }
+    return try result.get(as: type)
+  }
+}
+
+private protocol ResultEncoder: Sendable {
+  func write(_ value: any Sendable, to writer: inout PayloadWriter)
+}
+
+extension ResponseCoder: ResultEncoder {
+  fileprivate func write(_ value: any Sendable, to writer: inout PayloadWriter) {
+    guard (value as? Value).map({ self.encode($0, &writer) }) != true else { return }
+    writer.rejection = writer.rejection ?? "\(Value.self) cannot be encoded"
+  }
+}
+
+extension RaftOperation {
+  package static var resultCoder: ResponseCoder<Result<Response, Failure>> { .make() }
+
+  fileprivate static var uncodableResponse: Any.Type? { self.resultCoder.uncodable }
+
+  /// Decodes an operation of this type; `nil` unless that is a ``WriteOperation``.
+  fileprivate static func decode<Key>(from container: KeyedDecodingContainer<Key>, forKey key: Key)
+    throws -> (any WriteOperation)?
+  {
+    try container.decode(Self.self, forKey: key) as? any WriteOperation
+  }
+}

@@ -1,0 +1,101 @@
+public import Raft
+import RaftConcurrency
+
+/// An application with timers, events, side effects or typed operations.
+///
+/// A new application conforms through ``ReplicatedState``. An existing `StateMachine` or
+/// `SQLiteCommand` adds this conformance, raises its version, and creates a ``Step`` in `apply`. It
+/// must be the machine of a `RaftServer` or a `RaftHost`, without a wrapper.
+public protocol RaftApplication: SendableMetatype {
+  /// What ``Step/publish(_:)`` sends to subscribers.
+  associatedtype Event: Codable & Sendable = Never
+  /// What ``Step/perform(_:)`` asks for, such as a call of a webhook.
+  associatedtype Effect: Codable & Sendable = Never
+
+  /// The types of the operations, by their names in the log; none by default.
+  ///
+  /// Declare it with `static let`, so that it is built once.
+  static var operations: Operations<Self> { get }
+}
+
+extension RaftApplication {
+  /// No operations.
+  public static var operations: Operations<Self> { [:] }
+}
+
+/// The entry that is being applied, through which a command sets timers, publishes events and asks
+/// for side effects.
+///
+/// These take effect together with the command, once, and are replicated like the state. Use a step
+/// only until `apply` returns.
+public struct Step<Application: RaftApplication> {
+  /// The position, time and version of the entry.
+  public let context: ApplyContext
+
+  /// Creates the step of the command that a `StateMachine` or a `SQLiteCommand` is applying.
+  public init(_ context: ApplyContext) { self.context = context }
+
+  /// The time of the log, which is the same on all replicas and never decreases.
+  public var now: Timestamp { self.context.timestamp }
+
+  /// Sets a timer, which applies the operation once when the log's time has reached `time`.
+  ///
+  /// A timer with an ID replaces the pending one with that ID, and can be cancelled.
+  public func schedule<Operation: WriteOperation<Application>>(
+    _ operation: Operation, at time: Timestamp, id: String? = nil
+  ) {
+    self.schedule(command: AnyOperation(operation), at: time, id: id)
+  }
+
+  /// Sets a timer, which applies the command once when the log's time has reached `time`.
+  ///
+  /// A timer with an ID replaces the pending one with that ID, and can be cancelled.
+  public func schedule(_ command: Application.Command, at time: Timestamp, id: String? = nil)
+  where Application: StateMachine {
+    self.schedule(command: command, at: time, id: id)
+  }
+
+  /// Cancels the pending timer with this ID, if there is one; it then never fires.
+  public func cancelTimer(_ id: String) { self.buffer?.add(.cancel(id: id)) }
+
+  /// Publishes an event to the subscribers at all servers.
+  public func publish(_ event: Application.Event) {
+    self.add("an event", Action.publish) { _, writer in writer.encode(event) }
+  }
+
+  /// Asks for a side effect, which the leader performs at least once after the commit.
+  public func perform(_ effect: Application.Effect) {
+    self.add("an effect", Action.perform) { _, writer in writer.encode(effect) }
+  }
+
+  package func schedule(command: any Sendable, at time: Timestamp, id: String?) {
+    let action = { Action.schedule($0, at: time, id: id) }
+    self.add("a timer", action) { $0.encodeCommand(command, &$1) }
+  }
+
+  private func add(
+    _ name: String, _ action: ([UInt8]) -> Action,
+    encode: (ActionBuffer, inout PayloadWriter) -> Void
+  ) {
+    guard let buffer else { return }
+    var writer = PayloadWriter()
+    encode(buffer, &writer)
+    if let reason = writer.rejection { return buffer.note(fault: "\(name) was dropped: \(reason)") }
+    // The copy has no spare capacity, which would stay in memory with it.
+    buffer.add(action(writer.bytes.withUnsafeBytes { [UInt8]($0) }))
+  }
+
+  private var buffer: ActionBuffer? {
+    if let buffer = self.context.actions { return buffer }
+    if applicationsWithoutServer.withLock({ $0.insert(ObjectIdentifier(Application.self)).inserted }
+    ) {
+      NodeLogger.standardError().log(
+        .warning, "timers, events and effects are dropped",
+        ["reason": "\(Application.self) is not the machine of a RaftServer or RaftHost"])
+    }
+    return nil
+  }
+}
+
+/// The applications that have been warned.
+private let applicationsWithoutServer = Guarded<Set<ObjectIdentifier>>([])

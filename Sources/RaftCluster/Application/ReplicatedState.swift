@@ -1,0 +1,103 @@
+public import Raft
+
+/// A state in memory that ``ReplicatedOperation``s change.
+///
+/// ```swift
+/// struct Flags: ReplicatedState {
+///   static let operations: Operations<Flags> = ["set": SetFlag.self]
+///   var values: [String: Bool] = [:]
+/// }
+/// ```
+///
+/// It is a `StateMachine`, whose other requirements have defaults.
+public protocol ReplicatedState: RaftApplication, SynchronousStateMachine, Codable
+where Command == AnyOperation<Self>, Response == OperationResult {}
+
+extension ReplicatedState {
+  /// The version that the operation requires.
+  public static func version(of command: AnyOperation<Self>) -> Int {
+    command.operation.requiredVersion
+  }
+
+  /// Checks that the operation is listed, and lets it check itself.
+  public static func validate(_ command: AnyOperation<Self>) throws { try command.check() }
+
+  /// Applies the operation.
+  public mutating func apply(_ command: AnyOperation<Self>, in context: ApplyContext)
+    -> OperationResult
+  {
+    guard let apply = command.entry?.applier?.apply else {
+      return OperationResult(
+        fault: "\(type(of: command.operation)) is no listed ReplicatedOperation")
+    }
+    let result = apply(command.operation, &self, Step(context))
+    return context.actions?.fault.map { OperationResult(fault: $0) } ?? result
+  }
+}
+
+/// A request with a type of its own, which an application lists in ``RaftApplication/operations``.
+///
+/// Conform to a protocol that refines it, such as ``ReplicatedOperation``.
+public protocol RaftOperation<State>: Codable, Sendable {
+  /// The application.
+  associatedtype State: RaftApplication
+  /// What the caller gets: a `Codable` type, or `Void`.
+  associatedtype Response: Sendable
+  /// The error of the operation, which the caller gets with its type.
+  associatedtype Failure: Error & Codable = Never
+}
+
+/// An operation that goes through the log: a ``ReplicatedOperation`` or a `SQLiteOperation`.
+public protocol WriteOperation<State>: RaftOperation {
+  /// The lowest version of the application that understands this operation; 1 by default.
+  var requiredVersion: Int { get }
+
+  /// Checks the operation before it enters the log; the default accepts it.
+  ///
+  /// - Throws: Any error; the write fails with a ``ClusterError`` of the kind `invalid`.
+  func validate() throws
+}
+
+extension WriteOperation {
+  /// Every version understands the operation.
+  public var requiredVersion: Int { 1 }
+
+  /// Accepts the operation.
+  public func validate() throws {}
+}
+
+/// A command of a ``ReplicatedState``, with its own response and its own error.
+public protocol ReplicatedOperation<State>: WriteOperation where State: ReplicatedState {
+  /// The state that the operation changes.
+  associatedtype State
+  /// What the caller gets: a `Codable` type, or `Void`.
+  associatedtype Response
+  /// The type in `throws(…)`, which must be `Codable`.
+  associatedtype Failure = Never
+
+  /// Changes the state, in the same way on every replica and in every replay.
+  ///
+  /// - Throws: An error for the caller; the server goes on. The step's timers, events and effects
+  ///   are dropped, but changes of the state remain, so check first and change afterwards.
+  func apply(to state: inout State, in step: Step<State>) throws(Failure) -> Response
+}
+
+/// Applies the operations of one type without a cast to their protocol, which would be slow.
+struct OperationApplier<State: RaftApplication>: Sendable {
+  let apply: @Sendable (any WriteOperation, inout State, Step<State>) -> OperationResult
+}
+
+extension ReplicatedOperation {
+  static var applier: any Sendable {
+    let coder = Self.resultCoder
+    return OperationApplier<State> { operation, state, step in
+      guard let operation = operation as? Self else { preconditionFailure("another type") }
+      do throws(Failure) {
+        return OperationResult(.success(try operation.apply(to: &state, in: step)), coder)
+      } catch {
+        step.context.actions?.discard(because: error)
+        return OperationResult(.failure(error), coder)
+      }
+    }
+  }
+}

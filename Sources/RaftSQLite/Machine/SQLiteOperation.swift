@@ -1,0 +1,132 @@
+#if SQLite
+public import Raft
+public import RaftCluster
+
+/// An application whose state is a SQLite database, which ``SQLiteOperation``s change.
+///
+/// ```swift
+/// enum Shop: SQLiteApplication {
+///   static let operations: Operations<Shop> = ["order": PlaceOrder.self]
+/// }
+/// let machine = Shop.Machine(in: "data")
+/// ```
+public protocol SQLiteApplication: RaftApplication {
+  /// The newest version of the operations, as `StateMachine.version`; 1 by default.
+  static var version: Int { get }
+
+  /// The fields that earlier versions wrote, as `StateMachine.retiredFields`; none by default.
+  static var retiredFields: Set<String> { get }
+}
+
+extension SQLiteApplication {
+  /// The state machine of the application.
+  public typealias Machine = SQLiteMachine<AnyOperation<Self>>
+
+  /// The first version.
+  public static var version: Int { 1 }
+  /// No field was removed.
+  public static var retiredFields: Set<String> { [] }
+}
+
+/// A transaction of a ``SQLiteApplication``, with its own response and its own error.
+public protocol SQLiteOperation<State>: WriteOperation where State: SQLiteApplication {
+  /// The application.
+  associatedtype State
+  /// What the caller gets: a `Codable` type, or `Void`.
+  associatedtype Response
+
+  /// How much work the operation may do, as ``SQLiteCommand/workLimit``.
+  var workLimit: Int { get }
+
+  /// Reads and changes the database, as ``SQLiteCommand/apply(to:in:)`` does.
+  ///
+  /// - Throws: Any error; the operation then has no effect, and its timers, events and effects are
+  ///   dropped. The caller gets an error of the type `Failure` as it is, and any other as a
+  ///   ``SQLiteError``.
+  func apply(to database: SQLiteDatabase, in step: Step<State>) throws -> Response
+}
+
+extension SQLiteOperation {
+  /// A hundred million.
+  public var workLimit: Int { 100_000_000 }
+
+  fileprivate func result(in database: SQLiteDatabase, _ context: ApplyContext) throws
+    -> OperationResult
+  {
+    do {
+      return OperationResult(
+        .success(try self.apply(to: database, in: Step(context))), Self.resultCoder)
+    } catch let failure as Failure {
+      var error = SQLiteError(.application, "\(failure)")
+      error.result = try OperationResult(.failure(failure), Self.resultCoder).bytes()
+      throw error
+    }
+  }
+}
+
+extension AnyOperation: SQLiteCommand where Application: SQLiteApplication {
+  /// The version of the application.
+  public static var version: Int { Application.version }
+  /// The retired fields of the application.
+  public static var retiredFields: Set<String> { Application.retiredFields }
+  /// The corrections apply from the start.
+  public static var sqlCorrectionsVersion: Int? { 1 }
+  /// The version that the operation requires.
+  public var requiredVersion: Int { self.operation.requiredVersion }
+  /// The limit of the operation.
+  public var workLimit: Int { (self.operation as? any SQLiteOperation)?.workLimit ?? 0 }
+
+  /// Checks that the operation is listed, and lets it check itself.
+  public func validate() throws { try self.check() }
+
+  /// Applies the operation.
+  public func apply(to database: SQLiteDatabase, in context: ApplyContext) throws -> OperationResult
+  {
+    guard let operation = self.operation as? any SQLiteOperation else {
+      throw SQLiteError(.rejected, "\(type(of: self.operation)) is no SQLiteOperation")
+    }
+    return try operation.result(in: database, context)
+  }
+}
+
+extension AnyOperation: RaftApplication {
+  /// The events of the application.
+  public typealias Event = Application.Event
+  /// The side effects of the application.
+  public typealias Effect = Application.Effect
+}
+
+extension SQLiteMachine: RaftApplication where Command: RaftApplication {
+  /// The events of the commands.
+  public typealias Event = Command.Event
+  /// The side effects of the commands.
+  public typealias Effect = Command.Effect
+}
+
+extension SQLiteResponse: OperationResponse where Output == OperationResult {
+  package func operationResult() throws -> OperationResult {
+    if case .failure(let error) = self, let bytes = error.result {
+      return OperationResult(encoded: bytes)
+    }
+    return try self.get()
+  }
+}
+
+extension Step where Application: SQLiteCommand {
+  /// Sets a timer, which applies the command once when the log's time has reached `time`.
+  ///
+  /// A timer with an ID replaces the pending one with that ID, and can be cancelled.
+  public func schedule(_ command: Application, at time: Timestamp, id: String? = nil) {
+    self.schedule(command: command, at: time, id: id)
+  }
+}
+
+extension SQLiteCommand {
+  /// Applies the command, which fails if one of its timers, events or effects cannot be encoded.
+  func applyWhole(to database: SQLiteDatabase, in context: ApplyContext) throws -> Output {
+    let output = try self.apply(to: database, in: context)
+    if let fault = context.actions?.fault { throw SQLiteError(.rejected, fault) }
+    return output
+  }
+}
+#endif

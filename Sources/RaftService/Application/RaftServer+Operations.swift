@@ -1,0 +1,100 @@
+public import Raft
+public import RaftCluster
+
+extension RaftServer {
+  /// Replicates an operation from any server, applies it exactly once, and returns its response.
+  ///
+  /// The key and the limit are those of a write of a command.
+  ///
+  /// - Throws: The operation's own error; `ClusterError`, which says whether the operation may have
+  ///   taken effect.
+  @discardableResult
+  public func write<Operation: WriteOperation>(
+    _ operation: Operation, key: String? = nil, within limit: Duration = .seconds(10)
+  ) async throws -> Operation.Response where Machine.Command == AnyOperation<Operation.State> {
+    let response = try await self.write(AnyOperation(operation), key: key, within: limit)
+    return try OperationResult.get(Operation.self, from: response)
+  }
+}
+
+extension HeldLock {
+  /// Writes an operation as the server does, but only while the lock is held.
+  ///
+  /// - Throws: The operation's own error; `ClusterError`, of the kind `lockLost` if the lease had ended.
+  @discardableResult
+  public func write<Operation: WriteOperation>(
+    _ operation: Operation, key: String? = nil, within limit: Duration = .seconds(10)
+  ) async throws -> Operation.Response where Machine.Command == AnyOperation<Operation.State> {
+    let response = try await self.write(AnyOperation(operation), key: key, within: limit)
+    return try OperationResult.get(Operation.self, from: response)
+  }
+}
+
+extension RaftServer where Machine: RaftApplication {
+  /// The events after a position, as this server applies them.
+  ///
+  /// The sequence waits while the server has no contact with a majority, and throws a `ClusterError`
+  /// when it stops. Resume at any server with the position of the last event that you have handled.
+  public func events(after position: EventPosition) -> EventSequence<Machine.Event> {
+    EventSequence(after: position) { [forwarding] position throws(ClusterError) in
+      try await forwarding.events(after: position)
+    }
+  }
+
+  /// The events that are published from now on.
+  public func events(within limit: Duration = .seconds(10)) async throws(ClusterError)
+    -> EventSequence<Machine.Event>
+  {
+    self.events(after: try await self.eventPosition(within: limit))
+  }
+
+  /// The position of the last event of all writes that any server has acknowledged.
+  public func eventPosition(within limit: Duration = .seconds(10)) async throws(ClusterError)
+    -> EventPosition
+  {
+    try await self.forwarding.eventPosition(within: limit)
+  }
+
+  /// Performs the side effects of committed commands, until the server stops or the task is cancelled.
+  ///
+  /// Call it once on every server; the handler runs on the one that leads. An effect is repeated with
+  /// the same ID until its handler has returned and that is in the log, so the receiver should drop
+  /// IDs that it has seen. After a failure it waits a second, and twice as long after each further
+  /// one, up to five minutes. Other effects go on meanwhile, so effects have no order.
+  ///
+  /// - Parameters:
+  ///   - concurrency: How many effects are performed at once.
+  ///   - timeout: After how long the handler is cancelled, which counts as a failure. It is also
+  ///     cancelled when the leadership ends.
+  ///   - handler: Performs an effect, or throws.
+  /// - Throws: `ClusterError` if another call runs on this server.
+  public func performEffects(
+    concurrency: Int = 16, timeout: Duration = .seconds(60),
+    _ handler: @escaping @Sendable (Machine.Effect, _ id: String) async throws -> Void
+  ) async throws(ClusterError) {
+    try await self.forwarding.performEffects(concurrency: concurrency, timeout: timeout, handler)
+  }
+
+  /// The oldest side effects that are not performed yet, with their failures; call it on any server.
+  public func pendingEffects(limit count: Int = 100, within limit: Duration = .seconds(10))
+    async throws(ClusterError) -> [PendingEffect<Machine.Effect>]
+  {
+    try await self.forwarding.pendingEffects(limit: count, within: limit)
+  }
+
+  /// Gives a side effect up, and returns whether it was pending; call it on any server.
+  ///
+  /// An attempt that has begun is not cancelled.
+  @discardableResult
+  public func removeEffect(_ id: String, within limit: Duration = .seconds(10))
+    async throws(ClusterError) -> Bool
+  {
+    try await self.forwarding.removeEffect(id, within: limit)
+  }
+}
+
+extension ServerOptions {
+  var applicationLimits: ApplicationLimits {
+    ApplicationLimits(eventBytesMax: self.eventBytesMax, effectCountMax: self.effectCountMax)
+  }
+}
