@@ -4,7 +4,8 @@ import Synchronization
 
 /// A network of nodes in one process; a request is a function call, and each link can be cut.
 ///
-/// For tests, examples and benchmarks. All methods may be called from any thread.
+/// For tests, examples and benchmarks. A bare node uses ``transport(for:)``, and a server
+/// ``makeTransport(on:)``. All methods may be called from any thread.
 public final class InProcessNetwork: Sendable {
   private struct Link: Hashable {
     let from: NodeID
@@ -18,6 +19,8 @@ public final class InProcessNetwork: Sendable {
   }
 
   private let state = Guarded(State())
+  /// The servers, which have addresses; its lock comes before that of `state`.
+  let servers = Guarded(ServerTable())
   /// Whether any link is cut.
   private let isCut = Atomic<Bool>(false)
   /// Ends calls that take too long; `nil` for no limit.
@@ -70,8 +73,9 @@ public final class InProcessNetwork: Sendable {
     }
   }
 
-  /// Restores all links.
+  /// Restores all links, and ends the isolation of all servers.
   public func heal() {
+    self.servers.withLock { $0.isolated = [] }
     self.state.withLock { state in
       state.cut = []
       self.isCut.store(false, ordering: .releasing)
@@ -80,7 +84,7 @@ public final class InProcessNetwork: Sendable {
 
   /// The transport for the node with this ID; the addresses of members are ignored.
   public func transport(for id: NodeID) -> any Transport {
-    InProcessTransport(network: self, from: id)
+    NodeTransport(network: self, from: id)
   }
 
   /// The entry point of a node; throws if it is not attached, or the link is cut.
@@ -113,7 +117,7 @@ public final class InProcessNetwork: Sendable {
   }
 }
 
-private struct InProcessTransport: Transport {
+private struct NodeTransport: Transport {
   let network: InProcessNetwork
   let from: NodeID
 

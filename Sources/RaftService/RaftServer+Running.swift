@@ -1,7 +1,6 @@
 public import Raft
 import RaftCluster
 import RaftConcurrency
-import RaftTCPTransport
 
 extension RaftServer: ServiceResponder {
   /// Takes part in the cluster until the task is cancelled or ``shutdown()`` is called.
@@ -111,7 +110,7 @@ extension RaftServer: ServiceResponder {
     // In tasks of their own, which the caller's cancellation does not reach before their turn.
     let (failure, drained) = (Promise<NodeFailure>(), Promise<Void>())
     let node = Task {
-      do throws(NodeFailure) { try await self.transport.run(self.node) } catch {
+      do throws(NodeFailure) { try await self.node.run(on: self.executor) } catch {
         failure.fulfill(error)
       }
       self.replica.stopping.fulfill(())
@@ -148,7 +147,7 @@ extension RaftServer: ServiceResponder {
       await clock.sleep(for: self.options.shutdownDelay)
     }
     application.cancel()
-    if await drained.value(within: limit) == nil {
+    if await drained.value(within: limit, on: clock) == nil {
       self.logger.log(.warning, "application did not drain in time", ["timeout": limit])
     }
     let deadline = clock.now() + limit
@@ -240,9 +239,8 @@ extension RaftServer: ServiceResponder {
 
   private func close(_ lifecycle: Lifecycle) async {
     self.replica.close()
-    await self.shared.port.close()
-    lifecycle.responder.withLock { $0 = nil }
     await self.transport.close()
+    lifecycle.responder.withLock { $0 = nil }
     await self.node.finishLogs()
   }
 }

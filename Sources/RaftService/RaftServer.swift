@@ -4,7 +4,6 @@ import RaftConcurrency
 public import RaftFileStore
 import RaftPlatform
 public import RaftSockets
-import RaftTCPTransport
 
 /// One server of a replicated service: a node, its stores, its port, its log and their shutdown.
 ///
@@ -16,8 +15,9 @@ import RaftTCPTransport
 /// }
 /// ```
 ///
-/// Messages travel over `RaftTCPTransport`. A server that is created from a directory uses
-/// `RaftFileStore`, and `Configuration.writeBytesMax` can be raised to 1 KiB less than 64 MiB. For other
+/// Messages travel over `RaftTCPTransport`, unless ``ServerOptions/makeTransport`` is set. A server that
+/// is created from a directory uses `RaftFileStore`,
+/// and `Configuration.writeBytesMax` can be raised to 1 KiB less than 64 MiB. For other
 /// stores and limits, pass the stores and ``ServerOptions``.
 public final class RaftServer<Machine: StateMachine>: Sendable {
   /// The node, for its metrics and events, and for all requests that only the leader takes.
@@ -29,7 +29,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   let role: ServerRole
   let shared: SharedResources
   let logger: NodeLogger
-  let transfers = BackupTransfers()
+  let transfers: BackupTransfers
   /// `nil` without ``ServerOptions/backups``, and for the replica of a group.
   let backups: BackupScheduler?
   /// Set when corruption is found for which the server must stop.
@@ -167,34 +167,28 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     _ makeNode: (any Transport) throws -> RaftNode<Machine>
   ) async throws {
     let logger = options.logger.of(id)
-    var settings = options.transport
-    if settings.log == nil {
-      settings.log = { logger.log(.info, "connection failed", ["reason": $0]) }
-    }
     if options.raisesDescriptorLimit { raft_raise_descriptor_limit() }
     let lifecycle = Lifecycle()
     let formation: Formation<Machine>
-    var opened: TCPTransport?
+    var opened: (any ServerTransport)?
     do {
       try options.checkClusterName()
       let metadata = try options.memberMetadata()
-      self.backups = try options.backups.map(BackupScheduler.init)
+      self.backups = try options.backups.map { try BackupScheduler($0, clock: options.clock) }
       let (address, peers) = try (options.announcedAddress(), options.peerAddresses())
-      let transport = try TCPTransport(for: Machine.self, settings)
+      let transport = try options.openTransport(for: Machine.self, reportingTo: logger)
       opened = transport
       let wrapped = options.wrapTransport(
         options.relocation?.transport(over: transport) ?? transport)
       // A wrapper may not pass the limit on, and a longer command would block the log.
       let node = try makeNode(
         WrappingTransport(wrapped, commandBytesMax: transport.commandBytesMax) { peer, _ in peer })
-      let port = try await transport.open(options.address, for: node) {
-        $0.complete(at: address, peers: peers, options.relocation, logger)
-      } services: { request in
-        try await lifecycle.respond(to: request)
-      }
-      (self.node, self.shared) = (node, SharedResources(options, transport, port))
+      let endpoint = ServerEndpoint(of: node) { try await lifecycle.respond(to: $0) }
+      let listening = try await options.serve(endpoint, over: transport, logger)
+      (self.node, self.shared) = (node, SharedResources(options, transport, endpoint, listening))
+      let port = address.port == 0 ? try SocketAddress(parsing: listening).port : address.port
       self.member = Member(
-        id: id, address: "\(address.port == 0 ? address.withPort(port.port) : address)",
+        id: id, address: "\(address.withPort(port))",
         metadata: metadata, role: options.configuration.role)
       // A backup is restored by a formation, if need be of one server.
       let isAlone = peers.isEmpty && options.restore != nil
@@ -204,13 +198,14 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
         relocation: options.relocation)
       formation = Formation(
         node, as: self.member, identity, caller: transport, logger: logger,
-        hadData: options.isRebuilding, resolve: { await TCPTransport.addresses(of: $0) })
+        hadData: options.isRebuilding, resolve: { await transport.resolve($0) })
     } catch {
       await logStore.close()
       await opened?.close()
       throw error
     }
     (self.logger, self.role) = (logger, .standalone(lifecycle))
+    self.transfers = BackupTransfers(clock: options.clock)
     let caller = formation.memberCaller
     let forwarding = Forwarding(
       self.node, caller: caller, on: self.shared.transport.executor,
@@ -232,6 +227,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   ) {
     (self.node, self.member, self.shared) = (node, host.member, host.shared)
     (self.logger, self.role, self.backups) = (logger, .group, nil)
+    self.transfers = BackupTransfers(clock: node.clock)
     self.replica = ReplicaService(
       Forwarding(
         node, caller: caller, on: host.executor, keyLifetime: host.options.keyLifetime,
@@ -241,7 +237,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   }
 
   var options: ServerOptions { self.shared.options }
-  var transport: TCPTransport { self.shared.transport }
+  var transport: any ServerTransport { self.shared.transport }
   package var forwarding: Forwarding<Machine> { self.replica.forwarding }
   var formation: Formation<Machine>? { self.replica.formation }
 
@@ -257,12 +253,13 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   }
 
   /// The `host:port` at which the server listens, with the host resolved.
-  public var listeningAddress: String { self.shared.port.address }
+  public var listeningAddress: String { self.shared.listeningAddress }
 
   /// The thread that serves the sockets and runs the node, until ``run()`` returns.
   ///
   /// A task that prefers this executor writes and reads without a change of threads. It must not
   /// block or compute for long, since heartbeats wait meanwhile. Start such tasks in
-  /// ``run(alongside:)``. The executor is an `EventLoop`, on which `RaftHTTP` can open a port.
+  /// ``run(alongside:)``. It is the transport's; that of TCP is an `EventLoop`, on which `RaftHTTP` can
+  /// open a port.
   public var executor: any TaskExecutor { self.transport.executor }
 }

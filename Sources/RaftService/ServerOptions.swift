@@ -82,11 +82,16 @@ public struct ServerOptions: Sendable {
   /// The default timeouts also suit servers on different continents: elections start after 1 to 2 s
   /// without a leader, and reads and appends may take 1 s.
   public var configuration = Configuration().forServers
-  /// The encryption and the limits of connections between servers.
+  /// The encryption and the limits of TCP connections between servers.
   public var transport = TCPTransport.Configuration()
+  /// Creates another transport than TCP; all servers need the same kind.
+  ///
+  /// The server closes it when it stops, and rejects any change of ``transport``. Addresses keep the
+  /// form `host:port`. Encryption, and who may send messages and calls, are up to that transport.
+  public var makeTransport: (@Sendable () throws -> any ServerTransport)?
   /// Wraps the transport, for example to count messages or to inject faults.
   public var wrapTransport: @Sendable (any Transport) -> any Transport = { $0 }
-  /// The node's source of time, for example a wrong one in tests of faults.
+  /// The source of time for all of the server's timeouts and pauses, for example a test's own.
   public var clock: any NodeClock = SystemClock()
   /// New addresses of the members, which the server uses until the membership has them.
   public var relocation: Relocation?
@@ -148,7 +153,9 @@ public struct ServerOptions: Sendable {
     // Room for long commands in Base64, but for none whose frame a server with the default limit
     // would reject.
     let limit = TCPTransport.Configuration().messageBytesMax
-    if self.configuration.writeBytesMax > limit / 2, self.transport.messageBytesMax == limit {
+    if self.makeTransport == nil, self.configuration.writeBytesMax > limit / 2,
+      self.transport.messageBytesMax == limit
+    {
       self.transport.messageBytesMax = limit / 3 * 4
     }
   }
@@ -161,7 +168,7 @@ public struct ServerOptions: Sendable {
   package func nodeID(in directory: String? = nil) throws(TCPTransportError) -> NodeID {
     let own = "\(try self.announcedAddress())".lowercased()
     let position = try self.peerAddresses().firstIndex(of: own)
-    return directory.flatMap(FileStore.node(in:)) ?? position.map { NodeID(UInt64($0 + 1)) }
+    return directory.flatMap { FileStore.node(in: $0) } ?? position.map { NodeID(UInt64($0 + 1)) }
       ?? NodeID(derivedFrom: own)
   }
 

@@ -1,6 +1,5 @@
 import Raft
 import RaftConcurrency
-import RaftTCPTransport
 
 /// Who runs the replica of a ``RaftServer``.
 enum ServerRole: Sendable {
@@ -13,10 +12,15 @@ enum ServerRole: Sendable {
 /// What the server of a host shares with the replicas of its groups.
 final class SharedResources: Sendable {
   let options: ServerOptions
-  let transport: TCPTransport
-  let port: RaftPort
+  let transport: any ServerTransport
+  let endpoint: ServerEndpoint
+  let listeningAddress: String
 
-  init(_ options: ServerOptions, _ transport: TCPTransport, _ port: RaftPort) {
-    (self.options, self.transport, self.port) = (options, transport, port)
+  init(
+    _ options: ServerOptions, _ transport: any ServerTransport, _ endpoint: ServerEndpoint,
+    _ listeningAddress: String
+  ) {
+    (self.options, self.transport) = (options, transport)
+    (self.endpoint, self.listeningAddress) = (endpoint, listeningAddress)
   }
 }

@@ -63,8 +63,8 @@ public final class TCPTransport: Transport {
   private let http: HTTPClient
   private let json: HTTPTransport
   private let pace: SnapshotRateLimiter
-  /// The further groups of the port, if it is a host's.
-  let groups = Guarded<GroupNetwork?>(nil)
+  /// The port that ``serve(_:at:)`` has opened.
+  let port = Guarded<RaftPort?>(nil)
 
   /// Creates a transport and starts its thread.
   ///
@@ -148,8 +148,9 @@ public final class TCPTransport: Transport {
   /// Opens the port, which also takes service calls.
   ///
   /// - Parameter securing: Adds to what the check of certificates knows about the node.
-  package func open<Machine>(
+  func open<Machine>(
     _ address: String, for node: RaftNode<Machine>, group: UInt64 = 0,
+    groups: Guarded<GroupNetwork?> = Guarded(nil),
     securing: (inout SecuredServer) -> Void = { _ in }, services: @escaping ServiceRequest.Handler
   ) async throws(TCPTransportError) -> RaftPort {
     let handler = RaftHTTPHandler(node, group: group)
@@ -165,7 +166,7 @@ public final class TCPTransport: Transport {
     if self.configuration.usesFrames {
       let port = PortContext(
         NodeEndpoint(of: node), group: group, frameBytesMax: self.configuration.messageBytesMax,
-        idleTimeout: self.configuration.idleTimeout, self.log, groups: self.groups)
+        idleTimeout: self.configuration.idleTimeout, self.log, groups: groups)
       configuration.upgrade = FrameUpgrade.offer(at: port)
     }
     let watch = self.configuration.security.map { security in
@@ -213,13 +214,15 @@ public final class TCPTransport: Transport {
   /// Closes all connections and ends the transport's thread; call it after the node has stopped and
   /// its port is closed.
   public func close() async {
+    await self.port.withLock { $0.take() }?.close()
     await self.http.close()
     await self.loop.shutdown()
   }
 }
 
 extension TCPTransport: ServiceCaller {
-  package func call(
+  /// Sends a service call once, and returns the body of the response.
+  public func call(
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
   ) async throws(TransportError) -> [UInt8] {
     try await ServiceRoute.call(

@@ -1,8 +1,16 @@
-/// Sends requests that are no part of the protocol, such as forwarded writes, to a raft port.
-package protocol ServiceCaller: Sendable {
-  /// Sends a request once, and returns the body of the response.
+/// Sends service calls: named requests that are no part of the protocol, such as forwarded writes.
+public protocol ServiceCaller: Sendable {
+  /// Sends a call at most once, and returns the body of the response.
   ///
-  /// With `member`, the server's certificate must name that node.
+  /// - Parameters:
+  ///   - name: ASCII letters, digits, `-` and `/`.
+  ///   - body: The body of the request.
+  ///   - address: The `host:port` of the server.
+  ///   - member: The node that a transport which authenticates servers must find there; `nil` for any.
+  ///   - limit: The timeout. The call also ends when its task is cancelled.
+  /// - Throws: ``TransportError/unreachable(_:)`` only if the call was certainly not delivered,
+  ///   ``TransportError/unsupported(_:)`` if the server does not know the name, and
+  ///   ``TransportError/remote(_:)`` with the description of an error that the server threw.
   func call(
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
   ) async throws(TransportError) -> [UInt8]

@@ -21,16 +21,17 @@ final class BackupScheduler: Sendable {
     var newest: [NodeID: Int] = [:]
     var id: NodeID?
     /// The server lets the others wait for at most an interval, since its directory may hang.
-    var busySince: ContinuousClock.Instant? = .now
+    var busySince: Instant?
     /// Keeps attempts apart, whatever the time of day does.
     var notBefore: Instant?
     var failureCount = 0
   }
 
   private let schedule: BackupSchedule
-  private let state = Guarded(State())
+  private let clock: any NodeClock
+  private let state: Guarded<State>
 
-  init(_ schedule: BackupSchedule) throws(ClusterError) {
+  init(_ schedule: BackupSchedule, clock: any NodeClock = SystemClock()) throws(ClusterError) {
     guard !schedule.directory.isEmpty, schedule.keptCount >= 1,
       (.seconds(1) ... .seconds(366 * 86400)).contains(schedule.interval)
     else {
@@ -39,14 +40,15 @@ final class BackupScheduler: Sendable {
         "backups need a directory, an interval of a second to a year, and a keptCount of at least 1"
       )
     }
-    self.schedule = schedule
+    (self.schedule, self.clock) = (schedule, clock)
+    self.state = Guarded(State(busySince: clock.now()))
   }
 
   var report: Report {
     self.state.withLock { state in
       Report(
         newest: state.id.flatMap { state.newest[$0] },
-        isBusy: state.busySince.map { .now < $0 + self.schedule.interval } ?? false)
+        isBusy: state.busySince.map { self.clock.now() < $0 + self.schedule.interval } ?? false)
     }
   }
 
@@ -81,7 +83,7 @@ final class BackupScheduler: Sendable {
       metrics.state == .leader
     else { return }
     // A successor that asks from now on waits; one that has asked before has ended this term.
-    self.state.withLock { $0.busySince = .now }
+    self.state.withLock { $0.busySince = self.clock.now() }
     defer { self.state.withLock { $0.busySince = nil } }
     guard node.metrics.state == .leader, node.metrics.term == metrics.term else { return }
     let start = clock.now()

@@ -14,21 +14,24 @@ final class BackupTransfers: Sendable {
       var source: BackupSource?
       var last: (offset: UInt64, bytes: [UInt8]) = (0, [])
       var failure: ClusterError?
-      var usedAt = ContinuousClock.now
+      var usedAt: Instant
     }
 
-    let state = Guarded(State())
+    let state: Guarded<State>
     let prepared = Promise<Void>()
     let ended = Promise<Void>()
+
+    init(at time: Instant) { self.state = Guarded(State(usedAt: time)) }
   }
 
   /// After how long without a request a transfer ends; after a twentieth of that, it makes room for
   /// another.
   private let idleTimeout: Duration
+  private let clock: any NodeClock
   private let open = Guarded<[UInt64: Transfer]>([:])
 
-  init(idleTimeout: Duration = .seconds(60)) {
-    self.idleTimeout = idleTimeout
+  init(idleTimeout: Duration = .seconds(60), clock: any NodeClock = SystemClock()) {
+    (self.idleTimeout, self.clock) = (idleTimeout, clock)
   }
 
   var count: Int { self.open.withLock { $0.count } }
@@ -38,11 +41,12 @@ final class BackupTransfers: Sendable {
     until stopped: Promise<Void>,
     _ prepare: @escaping @Sendable () async throws(ClusterError) -> BackupSource
   ) throws(ClusterError) -> UInt64 {
-    let (id, transfer) = (UInt64.random(in: 0 ... .max), Transfer())
+    let now = self.clock.now()
+    let (id, transfer) = (UInt64.random(in: 0 ... .max), Transfer(at: now))
     try self.open.withLock { (open) throws(ClusterError) in
       // A client that was interrupted must not keep others out.
-      if open.count >= Self.countMax, case let limit = ContinuousClock.now - self.idleTimeout / 20,
-        let idle = open.first(where: { $0.value.state.withLock { $0.usedAt < limit } })
+      if open.count >= Self.countMax, case let limit = self.idleTimeout / 20,
+        let idle = open.first(where: { $0.value.state.withLock { $0.usedAt + limit < now } })
       {
         open.removeValue(forKey: idle.key)?.ended.fulfill(())
       }
@@ -70,8 +74,10 @@ final class BackupTransfers: Sendable {
 
   private func waitForEnd(of transfer: Transfer) async {
     while !Task.isCancelled {
-      let rest = transfer.state.withLock { $0.usedAt } + self.idleTimeout - .now
-      guard rest > .zero, await transfer.ended.value(within: rest) == nil else { return }
+      let rest = transfer.state.withLock { $0.usedAt } + self.idleTimeout - self.clock.now()
+      guard rest > .zero, await transfer.ended.value(within: rest, on: self.clock) == nil else {
+        return
+      }
     }
   }
 
@@ -79,14 +85,16 @@ final class BackupTransfers: Sendable {
     guard let transfer = self.open.withLock({ $0[id] }) else {
       throw ClusterError(.unavailable, "the backup has expired, or the server has restarted")
     }
-    transfer.state.withLock { $0.usedAt = .now }
-    if transfer.prepared.current == nil { _ = await transfer.prepared.value(within: Self.timeout) }
+    transfer.state.withLock { $0.usedAt = self.clock.now() }
+    if transfer.prepared.current == nil {
+      _ = await transfer.prepared.value(within: Self.timeout, on: self.clock)
+    }
     let (taken, last, failure) = transfer.state.withLock { ($0.source.take(), $0.last, $0.failure) }
     if let failure { throw failure }
     guard var source = taken else {
       // A retry may overtake the read that it repeats.
       if transfer.prepared.current != nil {
-        _ = await transfer.ended.value(within: .milliseconds(10))
+        _ = await transfer.ended.value(within: .milliseconds(10), on: self.clock)
       }
       return .pending
     }

@@ -59,6 +59,7 @@ struct MemberBackupCall: Hashable, Sendable, Codable {
 
 /// What backups need of the host that a server belongs to.
 protocol BackedUpHost: Sendable {
+  var clock: any NodeClock { get }
   var storeIncarnation: Incarnation { get }
 
   func respond(to call: HostBackupCall) async -> HostBackupCall.Response

@@ -14,6 +14,7 @@ struct HostBackupClient: Sendable {
 
   /// How long a group is retried after its first failure.
   let limit: Duration
+  var clock: any NodeClock = SystemClock()
   let send: @Sendable (HostBackupCall) async throws -> HostBackupCall.Response
 
   // MARK: Backing up
@@ -188,19 +189,19 @@ struct HostBackupClient: Sendable {
       guard state.withLock({ $0.timeouts < Self.timeoutsMax }) else {
         return state.withLock { $0.untried.append(names[index]) }
       }
-      var deadline: ContinuousClock.Instant?
+      var deadline: Instant?
       for attempt in 0... {
         do { return try await body(index, attempt) } catch {
-          let (cause, end) = (error as? ClusterError, deadline ?? .now + self.limit)
+          let (cause, end) = (error as? ClusterError, deadline ?? self.clock.now() + self.limit)
           let mayPass = cause != nil && cause?.kind != .invalid
-          guard mayPass, .now < end, !Task.isCancelled else {
+          guard mayPass, self.clock.now() < end, !Task.isCancelled else {
             return state.withLock {
               $0.failures[names[index]] = cause?.message ?? "\(error)"
               $0.timeouts += mayPass ? 1 : 0
             }
           }
           deadline = end
-          await SystemClock().sleep(for: .milliseconds(10 << min(attempt, 6)))
+          await self.clock.sleep(for: .milliseconds(10 << min(attempt, 6)))
         }
       }
     }

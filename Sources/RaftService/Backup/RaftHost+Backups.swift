@@ -92,6 +92,6 @@ extension RaftHost: BackedUpHost {
 
 extension BackedUpHost {
   func backupClient(retryingFor limit: Duration = .seconds(30)) -> HostBackupClient {
-    HostBackupClient(limit: limit) { await self.respond(to: $0) }
+    HostBackupClient(limit: limit, clock: self.clock) { await self.respond(to: $0) }
   }
 }

@@ -186,7 +186,9 @@ extension RaftHost {
       }
       return outcome
     }
-    guard let failure = await outcome.value(within: .milliseconds(500)) else { return .filling }
+    guard let failure = await outcome.value(within: .milliseconds(500), on: self.clock) else {
+      return .filling
+    }
     self.fills.withLock { if $0[log.group] === outcome { $0[log.group] = nil } }
     if let failure { throw failure }
     return .filled

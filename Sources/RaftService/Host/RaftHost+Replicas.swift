@@ -4,7 +4,6 @@ import RaftCollections
 import RaftConcurrency
 import RaftFileStore
 import RaftFiles
-import RaftTCPTransport
 
 /// What the directory says about a group; without a record, it has no replica here.
 struct ReplicaDirective: Sendable {
@@ -258,7 +257,7 @@ extension RaftHost {
       }
       done.fulfill(())
     }
-    _ = await exists ? done.value(within: .milliseconds(250)) : done.value()
+    _ = await exists ? done.value(within: .milliseconds(250), on: self.clock) : done.value()
   }
 
   private func execute(_ order: Directive) async {

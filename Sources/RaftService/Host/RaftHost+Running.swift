@@ -2,7 +2,6 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 import RaftFileStore
-import RaftTCPTransport
 
 extension RaftHost {
   /// Runs the groups and the application's work, as ``RaftServer/run(alongside:)`` does for one

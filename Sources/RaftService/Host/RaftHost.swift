@@ -3,7 +3,6 @@ public import RaftCluster
 import RaftConcurrency
 import RaftFileStore
 import RaftFiles
-import RaftTCPTransport
 
 /// One server of many Raft groups, which share its port, its log and its threads.
 ///
@@ -91,12 +90,12 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   ) async throws {
     let path = FilePath.joining(root, "directory")
     let options = try RaftHostOptions(address, path, peers: peers, configure)
-    guard FileStore.node(in: root) == nil else {
+    guard FileStore.node(in: root, of: options.fileSystem) == nil else {
       throw StorageError(
         .foreign, "\(root) holds the data of a single group: correct the directory")
     }
-    let id = try id ?? options.server.nodeID(in: path)
-    let own = try await FileStore.open(directory: path, node: id)
+    let id = try id ?? FileStore.node(in: path, of: options.fileSystem) ?? options.server.nodeID()
+    let own = try await FileStore.open(directory: path, node: id, fileSystem: options.fileSystem)
     let registry = try await RaftServer(
       id: id, machine: GroupRegistry(), logStore: own.log, snapshotStore: own.snapshots,
       options: options.server)
@@ -107,13 +106,14 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
         openDatabasesMax: options.openDatabasesMax)
       self.store = try await SharedStore.open(
         directory: FilePath.joining(root, "groups"), node: id, sizeMax: options.logBytesMax,
-        configuration: options.store, fileSystem: options.fileSystem)
+        configuration: options.store, fileSystem: options.fileSystem, clock: options.server.clock)
     } catch {
       await registry.shutdown()
       throw error
     }
     (self.options, self.registry, self.makeNode) = (options, registry, makeNode)
-    self.network = GroupNetwork(over: registry.transport, for: self.nodes)
+    self.network = GroupNetwork(
+      over: registry.transport, at: registry.shared.endpoint, as: registry.member, for: self.nodes)
     self.health = HostHealth(
       registry.node, self.store, limit: options.configuration.diskStallLimit,
       machineVersion: Self.machineVersionMax(options))

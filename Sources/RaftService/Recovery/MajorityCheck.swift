@@ -1,7 +1,6 @@
 import Raft
 import RaftCluster
 import RaftFileStore
-import RaftTCPTransport
 
 /// Asks whether a cluster works without a server whose data is corrupt, and whose node has stopped.
 struct MajorityCheck {
@@ -37,7 +36,8 @@ struct MajorityCheck {
     let moved = self.options?.relocation?.moves.map(\.to) ?? []
     let others = ((self.members ?? []) + moved).filter { $0.id != self.node }
     let addresses = peers + others.map(\.address) + self.leaders + (further ?? [])
-    let transport = try TCPTransport(for: GroupRegistry.self, self.options?.transport ?? .init())
+    let transport = try (self.options ?? ServerOptions(address: "")).openTransport(
+      for: GroupRegistry.self)
     let survey = await PeerSurvey(
       of: addresses.filter { $0 != own }, as: Member(id: self.node ?? 0, address: own ?? ""),
       by: transport)

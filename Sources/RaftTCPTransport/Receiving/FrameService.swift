@@ -98,7 +98,7 @@ final class FrameService: UpgradedConnection {
     if let network, case .call(let name, let body) = frame.message {
       let request = ServiceRequest(name: name, body: body, sender: contact.sender)
       return self.ask(exchange, of: group, holding: body.count) {
-        await network.respond(to: request, in: group)
+        await network.message(respondingTo: request, in: group)
       }
     }
     guard

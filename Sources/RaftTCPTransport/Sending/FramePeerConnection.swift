@@ -6,7 +6,7 @@ import Synchronization
 
 /// The connection to one member: sends binary frames, or JSON if the member does not support
 /// frames.
-final class FramePeerConnection: AppendStreaming {
+final class FramePeerConnection: SharedConnection {
   private let lanes: LoopConfined<PeerLanes>
   private let json: any PeerConnection
   private let pace: SnapshotRateLimiter

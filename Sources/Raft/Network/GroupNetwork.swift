@@ -1,6 +1,4 @@
-package import Raft
-internal import RaftCodec
-internal import RaftConcurrency
+import RaftConcurrency
 
 /// Takes the service calls for the groups of a host.
 package protocol GroupResponder: AnyObject, Sendable {
@@ -16,26 +14,36 @@ package protocol GroupResponder: AnyObject, Sendable {
 /// Groups name servers by their IDs alone; the addresses come from ``connect(to:)``.
 package final class GroupNetwork: Sendable {
   private struct State {
-    var peers: [NodeID: (address: String, connection: FramePeerConnection)] = [:]
+    var peers: [NodeID: (address: String, connection: any SharedConnection)] = [:]
     var responder: (any GroupResponder)?
   }
 
   /// The group that service calls for the host itself name.
   package static let hostGroup = UInt64.max
 
-  let snapshots: IncomingSnapshots
-  private let transport: TCPTransport
+  package let snapshots: IncomingSnapshots
+  private let transport: any ServerTransport
+  private let endpoint: ServerEndpoint
+  /// Whether the transport's connections stream appends.
+  private let isStreaming: Bool
   private let host: NodeHost
   private let state = Guarded(State())
 
   /// Lets the transport's port take messages for the nodes of a host, until ``close()``.
-  package init(over transport: TCPTransport, for host: NodeHost) {
-    (self.transport, self.host) = (transport, host)
+  package init(
+    over transport: any ServerTransport, at endpoint: ServerEndpoint, as member: Member,
+    for host: NodeHost
+  ) {
+    (self.transport, self.endpoint, self.host) = (transport, endpoint, host)
+    // Nodes ask for connections before the servers are known; this one never connects.
+    let sample = transport.connection(to: member)
+    self.isStreaming = sample is any AppendStreaming
+    sample.close()
     self.snapshots = IncomingSnapshots(countMax: 32) { (request) async throws(RequestError) in
       guard let endpoint = host.node(of: request.contact.group)?.endpoint else { throw .busy }
       return try await endpoint.snapshot(request)
     }
-    transport.groups.withLock { $0 = self }
+    endpoint.groups.withLock { $0 = self }
   }
 
   package func serve(_ responder: any GroupResponder) {
@@ -50,7 +58,7 @@ package final class GroupNetwork: Sendable {
         let connection =
           former[server.id]?.address == server.address
           ? former.removeValue(forKey: server.id)?.connection
-          : self.transport.frameConnection(to: server, isShared: true)
+          : self.connection(to: server)
         state.peers[server.id] = connection.map { (server.address, $0) }
       }
       return former
@@ -60,10 +68,9 @@ package final class GroupNetwork: Sendable {
 
   /// Fails all that waits for a server, such as snapshots, which would hold up those for the others.
   package func reset(_ id: NodeID) {
-    let former = self.state.withLock { state -> FramePeerConnection? in
+    let former = self.state.withLock { state -> (any SharedConnection)? in
       guard let (address, former) = state.peers[id] else { return nil }
-      state.peers[id] = self.transport
-        .frameConnection(to: Member(id: id, address: address), isShared: true).map { (address, $0) }
+      state.peers[id] = self.connection(to: Member(id: id, address: address)).map { (address, $0) }
       return former
     }
     former?.close()
@@ -77,33 +84,34 @@ package final class GroupNetwork: Sendable {
   package func close() {
     self.connect(to: [])
     self.state.withLock { $0.responder = nil }
-    self.transport.groups.withLock { $0 = nil }
+    self.endpoint.groups.withLock { $0 = nil }
   }
 
   // MARK: Receiving
 
   /// Messages never create a group (cockroachdb/cockroach#2798).
-  func endpoint(of group: UInt64) -> NodeEndpoint? { self.host.node(of: group)?.endpoint }
+  package func endpoint(of group: UInt64) -> NodeEndpoint? { self.host.node(of: group)?.endpoint }
 
-  func respond(to request: ServiceRequest, in group: UInt64) async -> WireMessage {
-    guard let responder = self.state.withLock({ $0.responder }) else {
-      return .refusal(.overloaded)
-    }
-    do {
-      return try await responder.respond(to: request, in: group).map(WireMessage.callReply)
-        ?? .refusal(.unsupported("the call '\(request.name.prefix(100))'"))
-    } catch {
-      return .refusal(.failed("\("\(error)".prefix(1000))"))
-    }
+  /// Throws `RequestError.busy` while the host does not run.
+  package func respond(to request: ServiceRequest, in group: UInt64) async throws -> [UInt8]? {
+    guard let responder = self.state.withLock({ $0.responder }) else { throw RequestError.busy }
+    return try await responder.respond(to: request, in: group)
   }
 
-  func connectionEnded(with server: NodeID) {
+  package func connectionEnded(with server: NodeID) {
     self.state.withLock { $0.responder }?.connectionEnded(with: server)
   }
 
   // MARK: Sending
 
-  fileprivate func connection(to id: NodeID?) throws(TransportError) -> FramePeerConnection {
+  private func connection(to server: Member) -> (any SharedConnection)? {
+    guard let sharing = self.transport as? any SharingTransport else {
+      return OrdinarySharedConnection(to: server, over: self.transport)
+    }
+    return sharing.sharedConnection(to: server)
+  }
+
+  fileprivate func connection(to id: NodeID?) throws(TransportError) -> any SharedConnection {
     guard let id, let connection = self.state.withLock({ $0.peers[id]?.connection }) else {
       throw .unreachable("it is not among the servers")
     }
@@ -117,7 +125,9 @@ package final class GroupNetwork: Sendable {
     var commandBytesMax: Int? { self.network.transport.commandBytesMax }
 
     func connection(to member: Member) -> any PeerConnection {
-      GroupConnection(network: self.network, id: member.id)
+      self.network.isStreaming
+        ? GroupConnection<Streamed>(network: self.network, id: member.id)
+        : GroupConnection<Never>(network: self.network, id: member.id)
     }
 
     func call(
@@ -133,8 +143,11 @@ package final class GroupNetwork: Sendable {
   }
 }
 
+/// Marks the connections that stream appends.
+private enum Streamed {}
+
 /// One group's use of the connection to a server.
-private final class GroupConnection: AppendStreaming {
+private final class GroupConnection<Appends>: PeerConnection {
   private let network: GroupNetwork
   private let id: NodeID
   /// Ends the transfer of a snapshot; other requests end by their timeouts.
@@ -144,17 +157,11 @@ private final class GroupConnection: AppendStreaming {
     (self.network, self.id) = (network, id)
   }
 
-  private var shared: FramePeerConnection {
+  private var shared: any SharedConnection {
     get throws(TransportError) { try self.network.connection(to: self.id) }
   }
 
   func close() { self.closing.fulfill(()) }
-
-  func stream(_ request: consuming AppendRequest, reply: consuming AppendReply) {
-    let shared: FramePeerConnection
-    do { shared = try self.shared } catch { return reply(.failure(error)) }
-    shared.stream(request, reply: reply)
-  }
 
   func append(_ request: AppendRequest, within limit: Duration) async throws(TransportError)
     -> AppendResponse
@@ -190,5 +197,13 @@ private final class GroupConnection: AppendStreaming {
     async throws(TransportError) -> SnapshotResponse
   {
     try await self.shared.installSnapshot(request, within: limit, until: self.closing)
+  }
+}
+
+extension GroupConnection<Streamed>: AppendStreaming {
+  func stream(_ request: consuming AppendRequest, reply: consuming AppendReply) {
+    let shared: any SharedConnection
+    do { shared = try self.shared } catch { return reply(.failure(error)) }
+    shared.stream(request, reply: reply)
   }
 }

@@ -1,0 +1,45 @@
+public import Raft
+internal import RaftCodec
+internal import RaftConcurrency
+package import RaftSockets
+
+extension TCPTransport: ServerTransport, SharingTransport {
+  /// Opens the port of a server, until ``close()``.
+  ///
+  /// - Throws: ``TCPTransportError`` if the port cannot be opened.
+  public func serve(_ endpoint: ServerEndpoint, at address: String) async throws -> String {
+    try await self.serve(endpoint, at: address) { _ in }
+  }
+
+  /// Opens the port of a server; `securing` adds to what the check of certificates knows.
+  package func serve(
+    _ endpoint: ServerEndpoint, at address: String, securing: (inout SecuredServer) -> Void
+  ) async throws -> String {
+    func open(for node: some AnyRaftNode) async throws -> RaftPort {
+      try await self.open(address, for: node.typed, groups: endpoint.groups, securing: securing) {
+        try await endpoint.respond(to: $0)
+      }
+    }
+    let port = try await open(for: endpoint.node)
+    self.port.withLock { $0 = port }
+    return port.address
+  }
+
+  package func sharedConnection(to member: Member) -> (any SharedConnection)? {
+    self.frameConnection(to: member, isShared: true)
+  }
+}
+
+extension GroupNetwork {
+  /// The frame with the response to a service call.
+  func message(respondingTo request: ServiceRequest, in group: UInt64) async -> WireMessage {
+    do {
+      return try await self.respond(to: request, in: group).map(WireMessage.callReply)
+        ?? .refusal(.unsupported("the call '\(request.name.prefix(100))'"))
+    } catch RequestError.busy {
+      return .refusal(.overloaded)
+    } catch {
+      return .refusal(.failed("\("\(error)".prefix(1000))"))
+    }
+  }
+}
