@@ -43,8 +43,9 @@ extension Decoder {
       Decoder("service-calls", oneOf: serviceCalls),
       // Only a node writes the state, so the bytes stay as they are.
       Decoder(
-        "service-states", [nil, 3].map(serviceState), write: { $0 },
+        "service-states", [nil, 3].map(serviceState) + [applicationState], write: { $0 },
         read: Self.checked(serviceState:)),
+      Decoder("actions", [[], actions], write: { $0.bytes }, read: { try [Action](decoding: $0) }),
       Decoder("responses", responses, write: Self.bytes(of:), read: Self.responses(in:)),
     ]
   }
@@ -132,15 +133,42 @@ extension Decoder {
       WriteEnvelope(key: key, fence: fence),
       WriteEnvelope(key: .init(text: "order-2", fingerprint: 3, lifetime: 4, keysMax: 5)),
       WriteEnvelope(coordination: .release(name: "job", claim: 6)),
+      WriteEnvelope(timer: Ticket(time: .epoch, number: 7)),
+      WriteEnvelope(report: EffectReport(Ticket(time: .epoch, number: 8), failure: "no")),
     ]
+  }
+
+  private static var actions: [Action] {
+    [
+      .schedule([1], at: .epoch, id: "a"), .schedule([], at: .epoch, id: nil), .cancel(id: "b"),
+      .publish([2]), .perform([3]),
+    ]
+  }
+
+  private static var applicationState: [UInt8] {
+    var state = PayloadWriter()
+    state.write(PayloadReader.envelopeMark)
+    state.write([4] + [UInt8](repeating: 0, count: 28))
+    state.write(Self.serviceState(keysMax: nil).dropFirst(9))
+    let (number, bytes): ([UInt8], [UInt8]) = ([1, 0, 0, 0, 0, 0, 0, 0], [1, 0, 0, 0, 65])
+    let ticket = number + number
+    state.write(number + ticket)
+    let effect = [ticket, bytes, [2, 0, 0, 0], bytes, number]
+    for parts in [[ticket, [1], bytes, bytes], effect, [bytes, number]] {
+      state.write(UInt32(parts.joined().count))
+      state.write(parts.joined())
+      state.write(UInt32(0))
+    }
+    return state.bytes
   }
 
   private static var effectEntries: [EffectEntry?] {
     var entry = EffectEntry(number: 9, previous: 7)
     (entry.part, entry.responses) = ([1, 2], [3, 4, 5])
     entry.writes = Self.envelopes.map {
-      $0.coordination == nil ? .init($0, .ran, responseLength: 1) : .init($0, .coordination)
+      $0.isForLibrary ? .init($0, .coordination) : .init($0, .ran, responseLength: 1)
     }
+    entry.writes[0].actionsLength = 2
     return [nil, EffectEntry(number: 1, previous: 0), entry]
   }
 

@@ -114,7 +114,10 @@ extension RaftHost {
       page.gauge(
         "raft_groups_memory_bytes", self.nodes.memory.size - self.nodes.memory.free,
         "Memory of waiting writes and recent entries.")
-      return await self.registry.prometheusText + page.text
+      let applications = self.replicas.withLock {
+        $0.all.values.compactMap { $0.server?.forwarding.application }
+      }
+      return await self.registry.prometheusText + page.text + applications.prometheusText
     }
   }
 }

@@ -110,6 +110,7 @@ extension RaftServer {
         isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated)
       return (measures?.text ?? "") + gauges.text
         + (self.forwarding.keys?.prometheusText ?? "")
+        + [self.forwarding.application].compactMap(\.self).prometheusText
         + (self.backups?.prometheusText(at: self.node.clock.timestamp()) ?? "")
         + (self.options.transport.security?.prometheusText ?? "")
     }

@@ -62,8 +62,9 @@ extension Help {
     text: """
       Three servers with peers run in this process, and replicate a Codable dictionary over TCP. Each
       task has one write in flight at the leader. Each row has a new cluster: write is
-      RaftServer.write, key adds a new idempotency key to each write, and node is RaftNode.write. CPU
-      is that of all servers, per write.
+      RaftServer.write, key adds a new idempotency key to each write, and node is RaftNode.write. The
+      row operation writes a ReplicatedOperation, event lets it publish its key, and subscriber adds
+      one subscriber at the leader. CPU is that of all servers, per write.
       """,
     examples: ["raft-bench embedded --clients 1,64,256"])
 

@@ -6,7 +6,7 @@ import RaftServing
 import RaftSockets
 import Synchronization
 
-/// Writes as the tutorial does: through a `RaftServer` in the application's own process.
+/// Writes through a `RaftServer` in the application's own process.
 struct EmbeddedBench: Sendable {
   private struct Map: StateMachine, Codable {
     struct Put: Codable {
@@ -21,8 +21,26 @@ struct EmbeddedBench: Sendable {
     }
   }
 
+  private struct Table: ReplicatedState {
+    struct Put: ReplicatedOperation {
+      var key: String
+      var value: String
+      var publishes: Bool?
+
+      func apply(to table: inout Table, in step: Step<Table>) -> Bool {
+        if self.publishes == true { step.publish(self.key) }
+        return table.values.updateValue(self.value, forKey: self.key) == nil
+      }
+    }
+
+    typealias Event = String
+    static let operations: Operations<Table> = ["put": Put.self]
+
+    var values: [String: String] = [:]
+  }
+
   private enum Call: String, CaseIterable {
-    case write, key, node
+    case write, key, node, operation, event, subscriber
   }
 
   private let options: ClusterOptions
@@ -57,29 +75,53 @@ struct EmbeddedBench: Sendable {
   }
 
   private func measure(_ call: Call, _ clients: Int, in directory: String) async throws -> Figures {
+    let value = String(repeating: "x", count: self.options.valueBytes)
+    guard [.operation, .event, .subscriber].contains(call) else {
+      return try await self.measure(Map(), clients, in: directory) { leader, key, number in
+        let put = Map.Put(key: key, value: value)
+        switch call {
+        case .key: try await leader.write(put, key: "request-\(number)")
+        case .node: _ = try await leader.node.write(put)
+        default: try await leader.write(put)
+        }
+      }
+    }
+    let publishes = call == .operation ? nil : true
+    let subscribe: @Sendable (RaftServer<Table>) async throws -> Void = { leader in
+      if call == .subscriber { for try await _ in try await leader.events() {} }
+    }
+    return try await self.measure(Table(), clients, in: directory, beside: subscribe) {
+      leader, key, _ in
+      try await leader.write(Table.Put(key: key, value: value, publishes: publishes))
+    }
+  }
+
+  private func measure<Machine: StateMachine>(
+    _ machine: Machine, _ clients: Int, in directory: String,
+    beside work: @escaping @Sendable (RaftServer<Machine>) async throws -> Void = { _ in },
+    write: @escaping @Sendable (RaftServer<Machine>, _ key: String, Int) async throws -> Void
+  ) async throws -> Figures {
     let peers = try (0..<self.options.servers).map { _ in "\(try SocketAddress.freePort())" }
-    var servers: [RaftServer<Map>] = []
+    var servers: [RaftServer<Machine>] = []
     for address in peers {
       let path = "\(directory)-\(servers.count)"
       servers.append(
-        try await RaftServer(Map(), at: address, in: path, peers: peers) {
+        try await RaftServer(machine, at: address, in: path, peers: peers) {
           $0.logger = .standardError(level: .error)
         })
     }
     return try await Self.running(servers) { leader in
       try await leader.waitUntilReady()
       try await leader.transferLeadership(to: leader.node.id)
-      try await leader.write(Map.Put(key: "first", value: ""))
-      let value = String(repeating: "x", count: self.options.valueBytes)
+      try await write(leader, "first", -1)
+      let task = Task { try await work(leader) }
       let end = ContinuousClock.now + .seconds(self.options.seconds)
-      return try await Self.load(clients: clients, while: { _ in .now < end }) { number in
-        let put = Map.Put(key: "k\(number % self.options.keys)", value: value)
-        switch call {
-        case .write: try await leader.write(put)
-        case .key: try await leader.write(put, key: "request-\(number)")
-        case .node: _ = try await leader.node.write(put)
-        }
+      let figures = try await Self.load(clients: clients, while: { _ in .now < end }) { number in
+        try await write(leader, "k\(number % self.options.keys)", number)
       }
+      task.cancel()
+      try await task.value
+      return figures
     }
   }
 
