@@ -104,7 +104,7 @@ package final class ApplicationService: Sendable {
   func apply(_ actions: [Action], at time: Timestamp) {
     guard !actions.isEmpty else { return }
     self.change { state in
-      // Before the new events, so that a subscriber who waits for them can always get them.
+      // Before the new events, so that a large one is not dropped at once.
       state.replicated.events.trim(to: self.limits.eventBytesMax)
       var waiters: [Waiter] = []
       for action in actions {

@@ -70,7 +70,8 @@ extension Forwarding {
         let (signal, now) = (application.signal(for: .effectTask), self.now)
         // While reports cannot enter the log, few further effects begin.
         let (begun, room, reports) = attempts.withLock { state in
-          let reports = state.isReporting ? [] : exchange(&state.reports, with: [])
+          let reports = Array(state.reports.prefix(state.isReporting ? 0 : self.batchCountMax))
+          state.reports.removeFirst(reports.count)
           state.isReporting = state.isReporting || !reports.isEmpty
           let room = state.reports.count < 256 ? concurrency - state.runningCount : 0
           return (state.begun, room, reports)

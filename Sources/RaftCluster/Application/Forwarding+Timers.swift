@@ -15,6 +15,9 @@ extension Forwarding {
     return application
   }
 
+  /// How many timers or reports are appended together; on SQLite, they share one entry.
+  var batchCountMax: Int { min(max(self.node.entryBytesMax / 2048, 1), 512) }
+
   /// The cluster's time if this node knows it, or else that of its own clock.
   var now: Timestamp { self.node.clusterTime ?? self.node.clock.timestamp() }
 
@@ -67,7 +70,10 @@ extension Forwarding {
       let now = self.now
       let (due, next) = application.read { state in
         let timers = state.timers.lazy.filter { !held.timers.contains($0.key) }
-        return (Array(timers.prefix { $0.key.time <= now }.prefix(512)), timers.first?.key.time)
+        return (
+          Array(timers.prefix { $0.key.time <= now }.prefix(self.batchCountMax)),
+          timers.first?.key.time
+        )
       }
       guard !due.isEmpty else {
         await self.wait(for: signal, until: next ?? now + .seconds(60))
