@@ -22,8 +22,7 @@ let package = Package(
       dependencies: [
         "jobs",
         .product(name: "RaftHTTP", package: "swift-raft"),
-        .product(name: "RaftService", package: "swift-raft"),
-        .product(name: "RaftStoreTesting", package: "swift-raft"),
+        .product(name: "RaftTesting", package: "swift-raft"),
       ]),
   ]
 )

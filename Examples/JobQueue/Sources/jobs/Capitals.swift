@@ -1,5 +1,5 @@
 /// The work of this example: writes a text in capital letters, a word in a tenth of a second.
-func capitalize(_ job: JobQueue.Assignment, in results: Results) async throws {
+func capitalize(_ job: Job, in results: Results) async throws {
   guard try results.begin(job.name, token: job.token) else {
     return print("\(job.name) was done by a worker that could not report it")
   }

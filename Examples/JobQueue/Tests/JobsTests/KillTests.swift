@@ -1,4 +1,5 @@
 import Foundation
+import RaftService
 import Testing
 
 @testable import jobs
@@ -19,7 +20,7 @@ struct KillTests {
   }
 
   private struct StillWaiting: Error {
-    let jobs: [JobQueue.Job]
+    let jobs: [Job]
   }
 
   @Test(
@@ -55,9 +56,9 @@ struct KillTests {
   /// Adds all jobs, two between each kill and the next, and waits until the queue is empty.
   private static func addJobs(to processes: Processes, killing kills: Seeded) async throws {
     var random = kills
-    let queue = try QueueClient(of: processes.cluster)
+    let queue = try RaftClient<JobQueue>(processes.peers)
     for (index, job) in self.jobs.dropLast().enumerated() {
-      #expect(try await queue.send(.add(name: job.name, work: job.text)) == .done)
+      try await queue.write(Add(name: job.name, work: job.text), within: .seconds(30))
       guard index % 2 == 1 else { continue }
       let pause = Duration.milliseconds(Int.random(in: 0...300, using: &random))
       try await ContinuousClock().sleep(for: pause)
@@ -76,7 +77,7 @@ struct KillTests {
     if let last = self.jobs.last { #expect(try processes.run("add", last.name, last.text) == 0) }
 
     let deadline = ContinuousClock.now + .seconds(30)
-    while case let waiting = try await queue.jobs(), !waiting.isEmpty {
+    while case let waiting = try await queue.read(List()), !waiting.isEmpty {
       guard ContinuousClock.now < deadline else { throw StillWaiting(jobs: waiting) }
       try await ContinuousClock().sleep(for: .milliseconds(100))
     }

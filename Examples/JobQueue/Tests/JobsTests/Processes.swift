@@ -2,11 +2,9 @@ import Foundation
 import RaftHTTP
 import Testing
 
-@testable import jobs
-
 /// Three servers and some workers, each a process of its own, in a temporary directory.
 final class Processes {
-  let cluster: Cluster
+  let peers: [String]
   let directory = FileManager.default.temporaryDirectory.appending(path: "jobs-\(UUID())").path
   private(set) var servers: [Process] = []
   private(set) var workers: [Process] = []
@@ -19,7 +17,7 @@ final class Processes {
   }
 
   init(workers: Int) async throws {
-    self.cluster = try await Self.freeCluster()
+    self.peers = try await Self.freeAddresses()
     try FileManager.default.createDirectory(
       atPath: self.directory, withIntermediateDirectories: true)
     // Each process adds its lines at the end.
@@ -100,9 +98,7 @@ final class Processes {
       .deletingLastPathComponent().appending(path: "jobs")
     process.arguments = arguments
     process.currentDirectoryURL = URL(fileURLWithPath: self.directory)
-    process.environment = [
-      "JOB_SERVERS": self.cluster.servers.map { "\($0)" }.joined(separator: ",")
-    ]
+    process.environment = ["JOB_SERVERS": self.peers.joined(separator: ",")]
     process.standardOutput = self.log
     process.standardError = self.log
     try process.run()
@@ -110,20 +106,19 @@ final class Processes {
   }
 
   /// Three servers at ports that nobody uses, below those that systems give to clients.
-  private static func freeCluster() async throws -> Cluster {
+  private static func freeAddresses() async throws -> [String] {
     let loop = try EventLoop.start(named: "ports")
     while true {
       let first = UInt16.random(in: 20_000..<32_000)
       var isFree = true
-      for port in first..<first + 6 where isFree {
+      for port in first..<first + 3 where isFree {
         let listener = try? await Listener.bind(to: .loopback(port: port), on: loop) { $0.close() }
         isFree = listener != nil
         await listener?.close()
       }
       guard isFree else { continue }
       await loop.shutdown()
-      return try Cluster(
-        parsing: "127.0.0.1:\(first),127.0.0.1:\(first + 2),127.0.0.1:\(first + 4)")
+      return (first..<first + 3).map { "127.0.0.1:\($0)" }
     }
   }
 }
