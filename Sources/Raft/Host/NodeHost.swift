@@ -81,7 +81,7 @@ package final class NodeHost: Sendable {
   /// How many nodes have stopped so far.
   package var stopCount: UInt64 { self.stops.load(ordering: .relaxed) }
 
-  func add(_ node: HostedNode) { self.table.withLock { $0[node.group] = node } }
+  package func add(_ node: HostedNode) { self.table.withLock { $0[node.group] = node } }
 
   func remove(_ node: HostedNode) {
     self.table.withLock { if $0[node.group] === node { $0[node.group] = nil } }

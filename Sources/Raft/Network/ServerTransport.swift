@@ -16,6 +16,8 @@ public protocol ServerTransport: Transport, ServiceCaller {
   var executor: any TaskExecutor { get }
 
   /// Stops serving, frees the address, and ends the calls in flight with an error.
+  ///
+  /// It may be called more than once.
   func close() async
 }
 

@@ -7,6 +7,7 @@ internal import RaftStoreTesting
 final class Call<Response: Sendable>: Sendable {
   private let results = Inbox<Result<Response, TransportError>>()
   private let timeout: Duration
+  private let task: Task<Void, Never>
   /// The message, with an article.
   let name: String
 
@@ -17,7 +18,7 @@ final class Call<Response: Sendable>: Sendable {
     self.name = name
     self.timeout = timeout
     let results = self.results
-    Task {
+    self.task = Task {
       do throws(TransportError) {
         results.add(.success(try await body()))
       } catch {
@@ -25,6 +26,8 @@ final class Call<Response: Sendable>: Sendable {
       }
     }
   }
+
+  func cancel() { self.task.cancel() }
 
   /// Whether the call has ended, and its result was not taken.
   var hasEnded: Bool { self.results.count > 0 }

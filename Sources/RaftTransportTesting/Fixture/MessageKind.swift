@@ -22,22 +22,23 @@ enum MessageKind: CaseIterable, Sendable {
 
   /// Sends a message of this kind, and returns the response in words.
   func send(
-    over connection: any PeerConnection, within limit: Duration
+    over connection: any PeerConnection, in group: UInt64 = 0, within limit: Duration
   ) async throws(TransportError) -> String {
-    let contact = Samples.contact
+    var contact = Samples.contact
+    contact.group = group
     let vote = VoteRequest(vote: Samples.vote.uncommitted, lastLogID: Samples.position(3))
     switch self {
-    case .append:
-      let request = Samples.append([Samples.entries(from: 4, [[1, 2, 3]])])
+    case .append, .heartbeat:
+      var request = Samples.append(self == .append ? [Samples.entries(from: 4, [[1, 2, 3]])] : [])
+      request.contact = contact
       return "\(try await connection.append(request, within: limit))"
-    case .heartbeat:
-      return "\(try await connection.append(Samples.append([]), within: limit))"
     case .vote:
       return "\(try await connection.vote(vote, contact: contact, within: limit))"
     case .preVote:
       return "\(try await connection.preVote(vote, contact: contact, within: limit))"
     case .snapshot:
-      let request = Samples.snapshot(Array("a small state".utf8))
+      var request = Samples.snapshot(Array("a small state".utf8))
+      request.contact = contact
       return "\(try await connection.installSnapshot(request, within: limit))"
     case .transfer:
       let request = TransferRequest(from: Samples.vote, to: 2, lastLogID: Samples.position(3))

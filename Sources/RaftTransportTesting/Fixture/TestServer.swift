@@ -20,9 +20,7 @@ final class TestServer: Sendable {
     _ id: NodeID, waitingAtMost timeout: Duration,
     opening open: (RaftNode<NoOpMachine>) async throws -> TransportDoor
   ) async throws {
-    let node = try RaftNode(
-      id: id, machine: NoOpMachine(), logStore: MemoryLogStore(),
-      snapshotStore: MemorySnapshotStore(), transport: NoTransport(), seed: id.rawValue)
+    let node = try RaftNode.idle(id)
     let arrivals = Inbox<ReceivedMessage>()
     let ended = Inbox<NodeID>()
     let known = Guarded<[ReceivedMessage]?>([])
@@ -104,6 +102,15 @@ final class TestServer: Sendable {
     await self.endpoint.close()
     self.task.cancel()
     await self.task.value
+  }
+}
+
+extension RaftNode<NoOpMachine> {
+  /// A node that is never run.
+  static func idle(_ id: NodeID) throws -> Self {
+    try Self(
+      id: id, machine: NoOpMachine(), logStore: MemoryLogStore(),
+      snapshotStore: MemorySnapshotStore(), transport: NoTransport(), seed: id.rawValue)
   }
 }
 

@@ -6,6 +6,12 @@ final class TransportFixture: Sendable {
   typealias Opening =
     @Sendable (RaftNode<NoOpMachine>, String?) async throws -> TransportDoor
 
+  /// The functions of a ``ServerTransportFactory``.
+  struct Services {
+    let makeTransport: @Sendable () async throws -> any ServerTransport
+    let serve: @Sendable (ServerEndpoint, String?) async throws -> TransportDoor
+  }
+
   /// The longest wait for something that must happen.
   let timeout: Duration
   /// The limit of the factory.
@@ -14,7 +20,10 @@ final class TransportFixture: Sendable {
   let reportsEndedConnections: Bool
   /// Cuts the links, or mends them; `nil` if the factory cannot.
   let setCut: (@Sendable (Bool) async throws -> Void)?
+  /// `nil` if the transports are not those of servers.
+  let services: Services?
   private let open: Opening
+  private let cleanups = Guarded<[@Sendable () async -> Void]>([])
   private let servers = Guarded<[TestServer]>([])
 
   init<Factory: TransportFactory>(
@@ -25,13 +34,19 @@ final class TransportFixture: Sendable {
     self.reportsEndedConnections = factory.reportsEndedConnections
     self.open = { try await factory.open($0, at: $1, in: network) }
     self.setCut = (factory as? any CuttingTransportFactory)?.cutter(of: network)
+    self.services = (factory as? any ServerTransportFactory)?.services(in: network)
   }
 
   /// Opens a server, at this address if there is one.
   func server(_ id: NodeID, at address: String? = nil) async throws -> TestServer {
-    let server = try await TestServer(id, waitingAtMost: self.timeout) {
-      try await self.open($0, address)
-    }
+    try await self.server(id) { try await self.open($0, address) }
+  }
+
+  /// Opens a server whose node the closure makes reachable.
+  func server(_ id: NodeID, opening open: (RaftNode<NoOpMachine>) async throws -> TransportDoor)
+    async throws -> TestServer
+  {
+    let server = try await TestServer(id, waitingAtMost: self.timeout, opening: open)
     self.servers.withLock { $0.append(server) }
     return server
   }
@@ -56,9 +71,24 @@ final class TransportFixture: Sendable {
     await server.stop()
   }
 
+  /// Runs the closure at the end of the case, before those that were added earlier.
+  func atClose(_ cleanup: @escaping @Sendable () async -> Void) {
+    self.cleanups.withLock { $0.append(cleanup) }
+  }
+
   /// Stops all servers.
   func close() async {
     for server in self.servers.withLock({ $0 }) { await server.stop() }
+    for cleanup in self.cleanups.withLock({ $0 }).reversed() { await cleanup() }
+  }
+}
+
+extension ServerTransportFactory {
+  fileprivate func services(in network: any Sendable) -> TransportFixture.Services? {
+    guard let network = network as? Network else { return nil }
+    return TransportFixture.Services(
+      makeTransport: { try await self.makeTransport(in: network) },
+      serve: { try await self.serve($0, at: $1, in: network) })
   }
 }
 
