@@ -44,7 +44,7 @@ enum ServiceRules {
     contract: "Calls carry forwarded commands and pieces of backups"
   ) { fixture in
     var body = (0..<251).map { UInt8($0) }
-    let count = min(fixture.client.commandBytesMax ?? .max, 4 << 20) + 256
+    let count = max(min(fixture.client.commandBytesMax ?? .max, 4 << 20) + 256, 512 << 10)
     while body.count < count { body += body.prefix(count - body.count) }
     try await Self.exchange("large", body, on: fixture)
   }
