@@ -152,7 +152,7 @@ extension CoordinationClient {
   private func release(_ claim: UInt64, of request: Coordination.Acquisition) async {
     // It may have to wait behind many other writes of the session.
     let limit = max(.seconds(1), Task.isCancelled ? .zero : min(request.lease / 3, .seconds(5)))
-    _ = await Task {
+    _ = await Task(executorPreference: self.clock.taskExecutor) {
       try? await self.write(.release(name: request.name, claim: claim), limit)
     }.value
   }

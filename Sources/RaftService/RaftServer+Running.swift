@@ -91,7 +91,7 @@ extension RaftServer: ServiceResponder {
     if case .standalone(let lifecycle) = self.role {
       return try await self.run(lifecycle, heedingSignals: heedingSignals, work)
     }
-    let application = Task { await work() }
+    let application = Task(executorPreference: self.node.clock.taskExecutor) { await work() }
     _ = await workFailure.race { await self.waitForShutdown(heedingSignals: heedingSignals) }
     application.cancel()
     await application.value
@@ -109,20 +109,24 @@ extension RaftServer: ServiceResponder {
     lifecycle.responder.withLock { $0 = self }
     // In tasks of their own, which the caller's cancellation does not reach before their turn.
     let (failure, drained) = (Promise<NodeFailure>(), Promise<Void>())
-    let node = Task {
+    let node = Task(executorPreference: self.node.clock.taskExecutor) {
       do throws(NodeFailure) { try await self.node.run(on: self.executor) } catch {
         failure.fulfill(error)
       }
       self.replica.stopping.fulfill(())
     }
-    let maintenance = Task { await self.maintain(reportingTo: failure) }
-    let application = Task {
+    let maintenance = Task(executorPreference: self.node.clock.taskExecutor) {
+      await self.maintain(reportingTo: failure)
+    }
+    let application = Task(executorPreference: self.node.clock.taskExecutor) {
       await Lifecycle.isInWork.withValue(true) { await work() }
       drained.fulfill(())
       self.replica.stopping.fulfill(())
     }
     await self.waitForShutdown(heedingSignals: heedingSignals)
-    await Task { await self.stop(application, until: drained) }.value
+    await Task(executorPreference: self.node.clock.taskExecutor) {
+      await self.stop(application, until: drained)
+    }.value
     await node.value
     maintenance.cancel()
     _ = await (maintenance.value, application.value)

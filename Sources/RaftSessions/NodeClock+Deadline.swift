@@ -12,9 +12,9 @@ extension NodeClock {
   ) async -> Value? {
     let first = Promise<Value?>()
     // Not a task group, which would wait for the body.
-    let work = Task {
+    let work = Task(executorPreference: self.taskExecutor) {
       let deadline = max(deadline, self.now() + grace)
-      let alarm = Task {
+      let alarm = Task(executorPreference: self.taskExecutor) {
         // The runtime keeps a cancelled timer until it is due, so each is short.
         while !Task.isCancelled, case let now = self.now(), now < deadline {
           await self.sleep(until: min(deadline, now + .milliseconds(500)))

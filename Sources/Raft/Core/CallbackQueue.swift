@@ -9,6 +9,8 @@ final class CallbackQueue: Sendable {
   private let count = Atomic<Int>(0)
   /// The task, from the first notice on.
   private let deliveryTask = Guarded<Task<Void, Never>?>(nil)
+  /// The executor that this task prefers.
+  let executor = Guarded<(any TaskExecutor)?>(nil)
   private let hasMessenger = Atomic(false)
 
   @usableFromInline
@@ -22,7 +24,10 @@ final class CallbackQueue: Sendable {
   func add(_ notice: @escaping @Sendable () -> Void) {
     self.count.wrappingAdd(1, ordering: .relaxed)
     if !self.hasMessenger.load(ordering: .relaxed) {
-      self.deliveryTask.withLock { $0 = $0 ?? Task.detached { await self.deliver() } }
+      let executor = self.executor.withLock { $0 }
+      self.deliveryTask.withLock {
+        $0 = $0 ?? Task.detached(executorPreference: executor) { await self.deliver() }
+      }
       self.hasMessenger.store(true, ordering: .relaxed)
     }
     if self.queue.add(notice) { return }

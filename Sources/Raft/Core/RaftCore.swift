@@ -88,6 +88,7 @@ final class RaftCore: Sendable {
     let isWitness = configuration.role == .witness
     self.machine = isWitness ? WitnessMachine(machine) : machine
     self.notices = notices
+    notices.executor.withLock { $0 = clock.taskExecutor }
     let version = min(machine.version, configuration.machineVersionMax ?? .max)
     self.machineVersion = UInt16(version)
     self.encodesAhead = machine.hasCostlyCoding
@@ -230,7 +231,9 @@ final class RaftCore: Sendable {
         Task { await work() }
       }
     let driver =
-      executor.map { executor in Task(executorPreference: executor) { await self.run(runner) } }
+      (executor ?? self.clock.taskExecutor).map { executor in
+        Task(executorPreference: executor) { await self.run(runner) }
+      }
       ?? Task { await self.run(runner) }
     return [driver, machine]
   }
@@ -273,13 +276,13 @@ final class RaftCore: Sendable {
   /// limit.
   private func hasJoined(_ tasks: [Task<Void, Never>]) async -> Bool {
     let joined = Promise<Bool>()
-    Task {
+    Task(executorPreference: self.clock.taskExecutor) {
       for task in tasks { await task.value }
       joined.fulfill(true)
     }
     let deadline = self.clock.now()
       .advanced(byNanoseconds: self.configuration.shutdownTimeout.nanoseconds)
-    let alarm = Task {
+    let alarm = Task(executorPreference: self.clock.taskExecutor) {
       await self.clock.sleep(until: deadline)
       joined.fulfill(false)
     }

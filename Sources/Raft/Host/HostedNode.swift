@@ -91,7 +91,7 @@ package final class HostedNode: Sendable {
     self.host.add(self)
     let tasks = await core.launch(on: self.host.executor) ?? []
     let onStop: @Sendable () -> Void = { [tasksEnded] in
-      Task.detached {
+      Task.detached(executorPreference: core.clock.taskExecutor) {
         ended(await core.join(tasks))
         for task in tasks { await task.value }
         tasksEnded.fulfill(())

@@ -144,7 +144,7 @@ package final class NodeHost: Sendable {
   ) {
     if let timer { return timer.run(after: nanoseconds, job) }
     let deadline = clock.now().advanced(byNanoseconds: nanoseconds)
-    Task {
+    Task(executorPreference: clock.taskExecutor) {
       await clock.sleep(until: deadline)
       job()
     }

@@ -65,10 +65,10 @@ final class FrozenSnapshot: StoredSnapshot {
 
   let meta: SnapshotMeta
   private let frozen: MachineWorker.Frozen
-  private let thread: BackgroundThread?
+  private let thread: (any TaskExecutor)?
 
   /// Serializes the state once to compute its length and hash, which a transfer sends first.
-  init(_ frozen: MachineWorker.Frozen, on thread: BackgroundThread?) async throws(StorageError) {
+  init(_ frozen: MachineWorker.Frozen, on thread: (any TaskExecutor)?) async throws(StorageError) {
     let hash = Monitor(ContentHash())
     try await withTaskExecutorPreference(thread) { () throws(StorageError) in
       try await Self.write(frozen) { bytes in hash.withLock { $0.update(with: bytes) } }

@@ -19,7 +19,7 @@ extension MachineWorker {
   ///
   /// An application's own store keeps one thread, since its transactions may be bound to that.
   var machineThreads: (any TaskExecutor)? {
-    guard let durability else { return nil }
+    guard let durability else { return self.clock.taskExecutor }
     guard let budget = durability.shared?.account.budget, self.clock is SystemClock else {
       return self.backgroundThread(named: "raft-machine", isUrgent: true)
     }

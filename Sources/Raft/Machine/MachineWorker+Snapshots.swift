@@ -112,8 +112,8 @@ extension MachineWorker {
   ///
   /// Simulators control all tasks, so they get none. If no thread can be created, the task runs in
   /// the global pool.
-  func backgroundThread(named name: String, isUrgent: Bool = false) -> BackgroundThread? {
-    guard self.clock is SystemClock else { return nil }
+  func backgroundThread(named name: String, isUrgent: Bool = false) -> (any TaskExecutor)? {
+    guard self.clock is SystemClock else { return self.clock.taskExecutor }
     if let hosting { return hosting.host.thread(named: name, isUrgent: isUrgent) }
     return try? BackgroundThread(named: name, isUrgent: isUrgent)
   }

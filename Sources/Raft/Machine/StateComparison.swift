@@ -26,7 +26,7 @@ final class StateComparison: Sendable {
   }
 
   private struct Demand {
-    let thread: BackgroundThread?
+    let thread: (any TaskExecutor)?
     let report: @Sendable (StateDigest) -> Void
   }
 
@@ -123,8 +123,9 @@ final class StateComparison: Sendable {
   }
 
   /// Hashes copies until ``close()``, without a task that waits for them.
-  func runOnDemand(on thread: BackgroundThread?, report: @escaping @Sendable (StateDigest) -> Void)
-  {
+  func runOnDemand(
+    on thread: (any TaskExecutor)?, report: @escaping @Sendable (StateDigest) -> Void
+  ) {
     self.state.withLock { $0.demand = Demand(thread: thread, report: report) }
     self.periodShift.store(Self.hostedPeriodShiftMin, ordering: .relaxed)
   }

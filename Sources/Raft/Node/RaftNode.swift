@@ -118,7 +118,7 @@ public struct RaftNode<Machine: StateMachine>: Sendable {
     let core = self.core
     // In a task of its own, the work is not cancelled: cancellation asks the node to stop.
     let failure = await withTaskCancellationHandler {
-      await Task { await core.run(on: executor) }.value
+      await Task(executorPreference: core.clock.taskExecutor) { await core.run(on: executor) }.value
     } onCancel: {
       core.post(.stop(.shutdown))
     }

@@ -43,7 +43,9 @@ extension Forwarding {
     self.sweeper.withLock { sweeper in
       guard sweeper.task == nil, !sweeper.isClosed else { return }
       self.keys?.add(self.applier.gauge)
-      sweeper.task = Task.detached { await self.sweep() }
+      sweeper.task = Task.detached(executorPreference: self.node.clock.taskExecutor) {
+        await self.sweep()
+      }
     }
   }
 

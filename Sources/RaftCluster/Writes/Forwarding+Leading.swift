@@ -15,7 +15,9 @@ extension Forwarding {
       // Long commands are not decoded on the thread that sends heartbeats.
       var rejection =
         request.body.count > 1 << 16
-        ? await Task { Self.check(batch, metrics) }.value : Self.check(batch, metrics)
+        ? await Task(executorPreference: self.node.clock.taskExecutor) {
+          Self.check(batch, metrics)
+        }.value : Self.check(batch, metrics)
       if rejection == nil {
         self.node.expectWrites(forwardedBy: batch.sender)
         rejection = await self.append(batch, metrics)

@@ -97,7 +97,9 @@ package final class KeyService: Sendable {
     let now = self.clock.now()
     return self.state.withLock { state in
       if let survey = state.survey, now < survey.at + .seconds(2) { return survey.task }
-      let task = Task { await self.decide(consequence) }
+      let task = Task(executorPreference: self.clock.taskExecutor) {
+        await self.decide(consequence)
+      }
       state.survey = (task, now)
       return task
     }

@@ -166,7 +166,9 @@ final class Outbox: Sendable {
       }
     } onCancel: {
       // The runtime holds the task's lock here, which resuming the writer under ours also takes.
-      Task { self.state.withLock { $0.limit(serial, to: self.clock.now() + Self.grace) } }
+      Task(executorPreference: self.clock.taskExecutor) {
+        self.state.withLock { $0.limit(serial, to: self.clock.now() + Self.grace) }
+      }
     }
   }
 
@@ -191,7 +193,9 @@ final class Outbox: Sendable {
 
   private func startTicking() {
     guard let host else {
-      Task { repeat { await self.clock.sleep(for: Self.tick) } while self.expire() }
+      Task(executorPreference: self.clock.taskExecutor) {
+        repeat { await self.clock.sleep(for: Self.tick) } while self.expire()
+      }
       return
     }
     host.run(after: Self.tick.nanoseconds) { if self.expire() { self.startTicking() } }

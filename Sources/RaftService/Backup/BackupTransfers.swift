@@ -55,7 +55,7 @@ final class BackupTransfers: Sendable {
       }
       open[id] = transfer
     }
-    let preparation = Task {
+    let preparation = Task(executorPreference: self.clock.taskExecutor) {
       do throws(ClusterError) {
         let source = try await prepare()
         transfer.state.withLock { $0.source = source }
@@ -64,7 +64,7 @@ final class BackupTransfers: Sendable {
       }
       transfer.prepared.fulfill(())
     }
-    Task {
+    Task(executorPreference: self.clock.taskExecutor) {
       _ = await stopped.race { await self.waitForEnd(of: transfer) }
       preparation.cancel()
       self.end(id)

@@ -64,7 +64,9 @@ extension RaftHost {
         self.members(of: group.assignments, supporting: group.machineVersion))
     } catch {
       // The name may belong to another group by now.
-      let removal = Task { try await self.remove(name, number: number, within: .seconds(30)) }
+      let removal = Task(executorPreference: self.clock.taskExecutor) {
+        try await self.remove(name, number: number, within: .seconds(30))
+      }
       guard (try? await removal.value) == nil else { throw error }
       throw ClusterError(.outcomeUnknown, "the group '\(name)' may be left unrestored: \(error)")
     }
@@ -178,7 +180,7 @@ extension RaftHost {
       if let running = fills[log.group] { return running }
       let outcome = Promise<(any Error)?>()
       fills[log.group] = outcome
-      Task {
+      Task(executorPreference: self.clock.taskExecutor) {
         var failure: (any Error)?
         do { try await self.bootstrap(server, log, from: checksum) } catch { failure = error }
         try? await Backup.withFiles { try $0.removeAll(Self.uploads(of: log)) }

@@ -56,7 +56,7 @@ extension RaftHost {
     }
     guard !hooks.isEmpty else { return }
     let (key, id) = (ObjectIdentifier(server), self.member.id)
-    Task.detached {
+    Task.detached(executorPreference: self.clock.taskExecutor) {
       _ = await server.replica.releasing.race {
         // Until a move or a restore makes it a member, a replica can neither read nor write.
         guard

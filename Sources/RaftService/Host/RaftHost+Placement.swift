@@ -68,7 +68,8 @@ extension RaftHost {
       }
       busy.withLock { _ = $0.insert(group.number) }
       // A change can wait for a majority as long as the node runs.
-      Task { [change, expected = metrics.effectiveMembership.logID] in
+      Task(executorPreference: self.clock.taskExecutor) {
+        [change, expected = metrics.effectiveMembership.logID] in
         defer { busy.withLock { _ = $0.remove(group.number) } }
         if let change {
           if case .replaceVoters(let ids) = change, await !Self.majorityWorks(of: ids, node) {

@@ -247,7 +247,7 @@ extension RaftHost {
     }
     guard !isBusy else { return }
     let done = Promise<Void>()
-    Task {
+    Task(executorPreference: self.clock.taskExecutor) {
       while let next = self.replicas.withLock({ table in
         let next = table.pendingDirectives.updateValue(nil, forKey: number) ?? nil
         if next == nil { table.pendingDirectives.removeValue(forKey: number) }
@@ -277,7 +277,7 @@ extension RaftHost {
     guard let (name, group) = order.record, let assignment else { return }
     guard isWanted else {
       guard self.replicas.withLock({ $0.all[order.number] == nil }) else { return }
-      Task {
+      Task(executorPreference: self.clock.taskExecutor) {
         // A leader's lease may rest on this replica's promise, and must end before the name is
         // free.
         await self.clock.sleep(for: self.options.configuration.effectivePromise)
@@ -323,7 +323,9 @@ extension RaftHost {
     let delay = node.configuration.electionTimeoutMax.nanoseconds * Int64(index)
     self.nodes.run(after: delay) {
       guard node.metrics.lastLogID == nil else { return }
-      Task { await self.bootstrap(node, with: members, cluster: cluster) }
+      Task(executorPreference: self.clock.taskExecutor) {
+        await self.bootstrap(node, with: members, cluster: cluster)
+      }
     }
   }
 

@@ -49,7 +49,7 @@ extension RaftHost {
       logger.log(.error, "corruption found", ["reason": $0])
     }
     // In tasks of their own, which the cancellation of the work does not reach before their turn.
-    let steward = Task {
+    let steward = Task(executorPreference: self.clock.taskExecutor) {
       await self.registry.waitWhileHeld()
       await self.openReplicas()
       await withDiscardingTaskGroup { group in
@@ -64,7 +64,7 @@ extension RaftHost {
         group.addTask { await self.raiseGroups() }
       }
     }
-    let watch = Task {
+    let watch = Task(executorPreference: self.clock.taskExecutor) {
       await withDiscardingTaskGroup { group in
         group.addTask { await self.watchServers() }
         group.addTask { await self.health.probe() }
@@ -72,7 +72,7 @@ extension RaftHost {
       }
     }
     let ended = Promise<Void>()
-    let stop = Task {
+    let stop = Task(executorPreference: self.clock.taskExecutor) {
       // Work that outlasts `drainTimeout` does not hold up the groups.
       _ = await ended.race { await self.registry.replica.releasing.value() }
       steward.cancel()

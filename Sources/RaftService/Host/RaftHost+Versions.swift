@@ -109,7 +109,7 @@ extension RaftHost {
       for case (let number, let version, let node?) in nodes where node.hosting?.isLeader == true {
         guard busy.withLock({ $0.count < 256 && $0.insert(number).inserted }) else { continue }
         // It can wait for a change of the membership as long as the node runs.
-        Task {
+        Task(executorPreference: self.clock.taskExecutor) {
           if (try? await node.raiseMachineVersion(to: version)) == nil {
             await self.clock.sleep(for: .seconds(1))
           }

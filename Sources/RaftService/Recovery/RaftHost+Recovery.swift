@@ -171,7 +171,7 @@ extension RaftHost {
       try await self.pause(until: deadline, "the replica is busy")
     }
     // A cancellation must not leave the replica stopped.
-    let result = await Task {
+    let result = await Task(executorPreference: self.clock.taskExecutor) {
       guard !self.health.state.withLock({ $0.isStopping }),
         let replica = self.replicas.withLock({ $0.all[number] })
       else { throw ClusterError(.unavailable, "the replica has stopped") }
