@@ -25,6 +25,8 @@ extension RaftServer {
   }
 
   /// Reads this server's machine, which shows every write that any server has acknowledged.
+  ///
+  /// If the body throws, so does the call, whose error type is then `any Error`.
   public func read<Value: Sendable>(
     within limit: Duration = .seconds(10), _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
@@ -36,7 +38,8 @@ extension RaftServer {
   /// - Parameters:
   ///   - consistency: How current the state must be.
   ///   - limit: How long to retry while there is no leader.
-  ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile.
+  ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile. If it
+  ///     throws, so does the call, whose error type is then `any Error`.
   public func read<Value: Sendable>(
     _ consistency: ReadConsistency, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) -> Value
@@ -44,6 +47,17 @@ extension RaftServer {
     do { return try await self.node.read(consistency, retryingFor: limit, body) } catch {
       throw self.replica.explained(error)
     }
+  }
+
+  /// Reads this server's machine, with a body whose error reaches the caller.
+  // Disfavored, so that other bodies keep the typed error; hidden, so that links stay unambiguous.
+  @_disfavoredOverload @_documentation(visibility: internal)
+  public func read<Value: Sendable>(
+    _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
+    _ body: @escaping @Sendable (Machine) throws -> Value
+  ) async throws -> Value {
+    try await self.read(consistency, within: limit) { machine in Result { try body(machine) } }
+      .get()
   }
 
   /// Removes a member, from any server; nothing happens if it is none.

@@ -12,7 +12,8 @@ extension RaftNode {
   ///
   /// - Parameters:
   ///   - consistency: How current the state must be.
-  ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile.
+  ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile. If it
+  ///     throws, so does the call, whose error type is then `any Error`.
   /// - Throws: ``ReadError``. With ``ReadError/notLeader(_:)``, ask the hinted leader: this node
   ///   could not reach it, lags behind it, or the leader runs a version without such reads.
   public func read<Value: Sendable>(
@@ -102,5 +103,35 @@ extension RaftNode {
       }
     }
     throw .stopped(self.metrics.failure ?? .shutdown)
+  }
+}
+
+// The variants for a body that throws. They are disfavored, so that other bodies keep the typed
+// errors, and hidden from the documentation, so that links to `read` stay unambiguous.
+extension RaftNode {
+  /// Reads the machine as it is, with a body whose error reaches the caller.
+  @_disfavoredOverload @_documentation(visibility: internal)
+  public func read<Value: Sendable>(_ body: @escaping @Sendable (Machine) throws -> Value)
+    async throws -> Value
+  {
+    try await self.read { machine in Result { try body(machine) } }.get()
+  }
+
+  /// Reads the machine as soon as it is current, with a body whose error reaches the caller.
+  @_disfavoredOverload @_documentation(visibility: internal)
+  public func read<Value: Sendable>(
+    _ consistency: ReadConsistency, _ body: @escaping @Sendable (Machine) throws -> Value
+  ) async throws -> Value {
+    try await self.read(consistency) { machine in Result { try body(machine) } }.get()
+  }
+}
+
+extension RaftNode.Leadership {
+  /// Reads the machine under this leadership, with a body whose error reaches the caller.
+  @_disfavoredOverload @_documentation(visibility: internal)
+  public func read<Value: Sendable>(
+    _ policy: ReadPolicy = .readIndex, _ body: @escaping @Sendable (Machine) throws -> Value
+  ) async throws -> Value {
+    try await self.read(policy) { machine in Result { try body(machine) } }.get()
   }
 }
