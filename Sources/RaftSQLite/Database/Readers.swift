@@ -16,6 +16,7 @@ final class Readers: Sendable {
 
     /// Runs the query, and returns what gives its caller the result.
     let run: @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void
+    let isPaced = Readers.isPaced.get()
     let isAbandoned = Atomic(false)
     let isInterrupted = Atomic(false)
     var byteCount = 0
@@ -107,6 +108,8 @@ final class Readers: Sendable {
     "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
     "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
   ]
+  /// Whether the task pauses between its queries, so that pages are still worth collecting.
+  static let isPaced = TaskLocal(wrappedValue: false)
   private static let (countMax, waitingMax) = (8, 10_000)
 
   private let path: String
@@ -214,7 +217,7 @@ final class Readers: Sendable {
   }
 
   private func begin(_ job: Job, on reader: Reader) throws(StorageError) -> SQLiteDatabase {
-    try self.buffer.withLock { $0 }?.flush(isForQuery: true)
+    try self.buffer.withLock { $0 }?.flush(isForQuery: !job.isPaced)
     let changes = self.schemaChanges.load(ordering: .acquiring)
     if exchange(&reader.schemaChanges, with: changes) != changes { reader.connection = nil }
     let connection =
