@@ -1,0 +1,34 @@
+#if SQLite
+import Raft
+public import RaftService
+
+extension RaftServer {
+  /// The value that the body computes from this server's database: now, and after each change.
+  ///
+  /// The body runs as in ``query(_:within:_:)``, again after every write to any table.
+  ///
+  /// - Parameters:
+  ///   - limit: How long the first value waits for a leader, and how long each query may take.
+  ///   - body: Reads the database.
+  public func observe<Command, Value: Equatable & Sendable>(
+    within limit: Duration = .seconds(10),
+    _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
+  ) -> ObservedValues<Value> where Machine == SQLiteMachine<Command> {
+    // A query makes the writer commit the pages that it has collected in memory.
+    ObservedValues(at: self, overhead: .milliseconds(2)) { consistency, meter in
+      try await Readers.isPaced.withValue(true) {
+        try await self.query(consistency, within: limit) { database in
+          try meter.measure { try body(database) }
+        }
+      }
+    }
+  }
+
+  /// The decoded rows of a statement: now, and whenever they differ.
+  public func observe<Command, Row: Decodable & Equatable & Sendable>(
+    _ sql: SQL, as type: Row.Type = Row.self, within limit: Duration = .seconds(10)
+  ) -> ObservedValues<[Row]> where Machine == SQLiteMachine<Command> {
+    self.observe(within: limit) { (database: SQLiteDatabase) in try database.query(sql, as: type) }
+  }
+}
+#endif

@@ -1,0 +1,149 @@
+package import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftPlatform
+
+extension RaftServer {
+  /// The value that the body computes from this server's machine: now, and after each change.
+  ///
+  /// ```swift
+  /// for try await flag in server.observe({ $0.flags["dark"] }) { update(flag) }
+  /// ```
+  ///
+  /// - Parameters:
+  ///   - limit: How long the first value waits for a leader.
+  ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile.
+  // Disfavored, so that the body of an observed query needs no type annotation.
+  @_disfavoredOverload
+  public func observe<Value: Equatable & Sendable>(
+    within limit: Duration = .seconds(10), _ body: @escaping @Sendable (Machine) throws -> Value
+  ) -> ObservedValues<Value> {
+    ObservedValues(at: self, overhead: .microseconds(250)) { consistency, meter in
+      try await self.read(consistency, within: limit) { machine in
+        try meter.measure { try body(machine) }
+      }
+    }
+  }
+}
+
+/// A value of the replicated state: the current one, and then each different one.
+///
+/// The first value shows every write that any server had acknowledged. Later ones follow this
+/// server's state, and never go back; while the server is cut off, none arrives. A value is computed
+/// when it is asked for, so a slow reader skips values, gets the newest one, and uses no memory.
+/// While writes continue, evaluations are spaced so that they take a fortieth of the time.
+///
+/// The sequence ends only by an error: `CancellationError`, a `ClusterError` if the replica stops or
+/// pauses, or what the observed closure throws. Each iteration begins anew.
+public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendable {
+  private let evaluate: @Sendable (ReadConsistency, EvaluationMeter) async throws -> Value
+  private let applied: @Sendable () -> LogID?
+  /// Waits until an evaluation is due, and an entry after this one is applied.
+  private let wait: @Sendable (LogID?, EvaluationPace) async throws -> Void
+  private let overhead: Duration
+
+  /// Creates the sequence of what a function returns.
+  ///
+  /// - Parameter overhead: What an evaluation costs the writers, besides what it measures itself.
+  package init<Machine>(
+    at server: RaftServer<Machine>, overhead: Duration,
+    _ evaluate: @escaping @Sendable (ReadConsistency, EvaluationMeter) async throws -> Value
+  ) {
+    let replica = server.replica
+    (self.evaluate, self.overhead) = (evaluate, overhead)
+    self.applied = { replica.node.metrics.applied }
+    self.wait = { try await replica.waitForEntry(after: $0, at: $1) }
+  }
+
+  /// Begins an iteration.
+  public func makeAsyncIterator() -> Iterator { Iterator(of: self) }
+
+  /// Reads the values in order.
+  public struct Iterator: AsyncIteratorProtocol {
+    private let values: ObservedValues
+    /// The last value, and an entry that was applied before it was last computed.
+    private var last: (value: Value, applied: LogID?)?
+    private var pace = EvaluationPace()
+    private var isFinished = false
+
+    fileprivate init(of values: ObservedValues) { self.values = values }
+
+    /// The newest value that differs from the one before; `nil` after an error was thrown.
+    public mutating func next() async throws -> Value? {
+      guard !self.isFinished else { return nil }
+      do { return try await self.nextValue() } catch {
+        (self.isFinished, self.last) = (true, nil)
+        throw Task.isCancelled ? CancellationError() : error
+      }
+    }
+
+    private mutating func nextValue() async throws -> Value {
+      while true {
+        if let last { try await self.values.wait(last.applied, self.pace) }
+        try Task.checkCancellation()
+        // The position is taken first, so a change during the evaluation leads to another one.
+        let (applied, meter) = (self.values.applied(), EvaluationMeter())
+        let value = try await self.values.evaluate(self.last == nil ? .linearizable : .local, meter)
+        let isNew = meter.measure { self.last.map { $0.value != value } ?? true }
+        self.pace.spend(meter.cost + self.values.overhead, at: SystemClock().now())
+        self.last = (value, applied)
+        if isNew { return value }
+      }
+    }
+  }
+}
+
+/// Adds up the processor time of an evaluation, which no waiting and no suspension of the process
+/// can inflate.
+package final class EvaluationMeter: Sendable {
+  private let total = Guarded(Duration.zero)
+
+  var cost: Duration { self.total.withLock { $0 } }
+
+  package func measure<Value>(_ body: () throws -> Value) rethrows -> Value {
+    let start = Self.threadTime()
+    defer { self.total.withLock { $0 += Self.threadTime() - start } }
+    return try body()
+  }
+
+  private static func threadTime() -> Duration {
+    var time = timespec()
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+    return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+  }
+}
+
+/// Limits the share of time that the evaluations of one observer take.
+struct EvaluationPace {
+  private static let timePerCost = 40
+  /// How much of an idle time counts, so that occasional changes are shown at once.
+  private static let credit = Duration.milliseconds(250)
+
+  /// When the next evaluation may begin.
+  private(set) var due = Instant(nanoseconds: .min)
+
+  mutating func spend(_ cost: Duration, at now: Instant) {
+    self.due = max(self.due, now + (.zero - Self.credit)) + cost * Self.timePerCost
+  }
+}
+
+extension ReplicaService {
+  fileprivate func waitForEntry(after applied: LogID?, at pace: EvaluationPace) async throws {
+    // Under the clock of a test there is no pause, since time may stand still there.
+    if self.node.clock is SystemClock, case let pause = pace.due - self.node.clock.now(),
+      pause > .zero
+    {
+      _ = await self.stopped.value(within: pause)
+    }
+    guard let applied else { return }
+    let next = LogID(leader: applied.leader, index: applied.index.next)
+    if let failure = await self.failure(before: next) { throw self.explained(failure) }
+  }
+
+  private func failure(before entry: LogID) async -> ClusterError? {
+    do { try await self.node.waitUntilApplied(through: entry) } catch {
+      return ClusterError(.unavailable, "\(error)")
+    }
+    return nil
+  }
+}
