@@ -5,7 +5,7 @@ import RaftFiles
 
 /// Backs up and restores all groups through one server, which may be in another process.
 struct HostBackupClient: Sendable {
-  private typealias Location = HostBackupCall.Location
+  typealias Location = HostBackupCall.Location
 
   private static let groupsAtOnce = 4
   /// After so many groups have used up their time, the others are not tried.
@@ -39,11 +39,8 @@ struct HostBackupClient: Sendable {
         guard let location = try await self.locate(names[index]) else { return }
         let server = location.servers[attempt % location.servers.count]
         let file = FilePath.joining(draft, HostBackupInfo.Group.file(location.number))
-        let backup = try await Backup.download(to: file) { body in
-          let response = try await self.call(
-            .relay(.download(body), group: location.number, to: server))
-          guard case .downloaded(let bytes) = response else { throw Self.unexpected }
-          return bytes
+        let backup = try await Backup.download(to: file) {
+          try await self.download($0, of: location.number, at: server)
         }
         groups.withLock {
           $0.append(.init(name: names[index], backup: backup, number: location.number))
@@ -166,8 +163,15 @@ struct HostBackupClient: Sendable {
     return response
   }
 
+  /// Relays a call of `Backup.download` to a replica.
+  func download(_ body: [UInt8], of group: UInt64, at server: NodeID) async throws -> [UInt8] {
+    let response = try await self.call(.relay(.download(body), group: group, to: server))
+    guard case .downloaded(let bytes) = response else { throw Self.unexpected }
+    return bytes
+  }
+
   /// `nil` if there is no such group.
-  private func locate(_ name: String, isReserving: Bool = false) async throws -> Location? {
+  func locate(_ name: String, isReserving: Bool = false) async throws -> Location? {
     do {
       guard
         case .located(let location) = try await self.call(.locate(name, isReserving: isReserving)),

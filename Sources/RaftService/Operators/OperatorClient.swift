@@ -42,8 +42,8 @@ package struct OperatorClient: Sendable {
   /// The time for a server's last attempt, and for its response.
   private static let margin = Duration.seconds(10)
 
-  private let address: String
-  private let timeout: Duration
+  let address: String
+  let timeout: Duration
   private let send: Send
 
   package init(of address: String, timeout: Duration, send: @escaping Send) {
@@ -137,7 +137,7 @@ package struct OperatorClient: Sendable {
     return try await self.hostClient.restore(from: path)
   }
 
-  private var hostClient: HostBackupClient {
+  var hostClient: HostBackupClient {
     HostBackupClient(limit: self.timeout) {
       try self.decode(
         await self.call(.hostBackup, [UInt8](encoding: $0), within: self.timeout + Self.margin))
@@ -158,7 +158,7 @@ package struct OperatorClient: Sendable {
     return outcome
   }
 
-  private func call(_ call: OperatorCall, _ body: [UInt8], within limit: Duration)
+  func call(_ call: OperatorCall, _ body: [UInt8], within limit: Duration)
     async throws(ClusterError) -> [UInt8]
   {
     let changes = [.transfer, .remove, .recover, .promote, .demote, .rebalance].contains(call)
