@@ -119,6 +119,7 @@ extension ItemDecoder: SingleValueDecodingContainer {
     if self.mayBeStreamed, let collection = type as? any StreamedCollection.Type {
       return try collection.decode(type, from: self)
     }
+    if let fields = self.items.newFields { return try fields.decode(type, from: self) }
     return try Value(from: self)
   }
 
@@ -200,6 +201,9 @@ private final class MapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
   private func element(_ key: some CodingKey) throws -> ItemDecoder {
     guard let element = self.find(key) else {
+      if let value = try self.items.newFields?.value(for: key, inMapAt: self.first - 1) {
+        return value
+      }
       throw DecodingError.keyNotFound(
         key,
         DecodingError.Context(

@@ -134,7 +134,7 @@ extension ItemSource {
   }
 
   /// The value that these keys of nested maps lead to.
-  private func position(of path: [String]) -> Int? {
+  func position(of path: [String]) -> Int? {
     var position = self.start
     for name in path {
       guard self.first(at: position) == ItemLayout.map else { return nil }

@@ -69,7 +69,7 @@ extension ItemSource {
     return isCut ? text + "…" : text
   }
 
-  private func text(ofScalarAt position: Int, upTo limit: Int) -> String {
+  func text(ofScalarAt position: Int, upTo limit: Int) -> String {
     func shown(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
       bytes.prefix(max(0, limit - bytes.startIndex))
     }

@@ -88,10 +88,10 @@ public struct PayloadReader {
   }
 
   /// Reads a value, which may lose the fields that are equal in another item.
-  mutating func decode<Value: Decodable>(_ type: Value.Type, droppingFieldsOf other: ItemSource?)
-    throws -> Value
-  {
-    try CodingStack.run(CodingStack.reading) { try self.decodeOnThisStack(type, other) }
+  mutating func decode<Value: Decodable>(
+    _ type: Value.Type, droppingFieldsOf other: ItemSource?, adding fields: NewFields? = nil
+  ) throws -> Value {
+    try CodingStack.run(CodingStack.reading) { try self.decodeOnThisStack(type, other, fields) }
   }
 
   /// A copy that rejects the fields that this machine would lose, except for its retired ones.
@@ -111,10 +111,11 @@ public struct PayloadReader {
 
   /// Reads a value; the reader stays before it if the stack is too small.
   private mutating func decodeOnThisStack<Value: Decodable>(
-    _ type: Value.Type, _ droppable: ItemSource? = nil
+    _ type: Value.Type, _ droppable: ItemSource? = nil, _ fields: NewFields? = nil
   ) throws -> Value {
     let before = self.range
     let items = try self.item()
+    items.newFields = fields
     defer { if items.isExhausted { self.range = before } }
     return try self.decode(type, from: items, droppingFieldsOf: droppable)
   }

@@ -45,8 +45,8 @@ extension StateMachine where Self: Codable {
   /// Decodes the machine from a snapshot of ``freeze()``.
   ///
   /// A property that a build of a lower ``StateMachine/version`` did not have gets its initial
-  /// value. An unknown one from a build of a higher version is dropped only if it still has its
-  /// initial value.
+  /// value, or inside an optional or a collection that of ``DefaultsProviding/defaults``. An unknown
+  /// one from a build of a higher version is dropped only if it still has its initial value.
   public mutating func restore(
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
@@ -82,22 +82,29 @@ extension StateMachine where Self: Codable {
     // Each missing property costs another pass, so passes are limited: a large dictionary could
     // need one for each element.
     var passes = 0
+    let fields = writerVersion < Self.version ? NewFields() : nil
     while true {
       passes += 1
       do {
         var attempt = reader
-        self = try attempt.decode(Self.self, droppingFieldsOf: isNewer ? initial : nil)
-        return
+        let state = try attempt.decode(
+          Self.self, droppingFieldsOf: isNewer ? initial : nil, adding: fields)
+        if reader.rejectsUnknownFields || fields?.hasAdded != true {
+          self = state
+          return
+        }
       } catch DecodingError.keyNotFound(let key, let context) {
         let path = (context.codingPath + [key]).map(\.stringValue)
         guard writerVersion < Self.version, passes <= 100,
           let bytes = try self.adding(path, to: &reader)
         else {
-          throw Self.missing(key, in: context.codingPath, writerVersion: writerVersion)
+          throw Self.missing(
+            key, in: context.codingPath, of: fields?.incompleteType, writerVersion: writerVersion)
         }
-        // Otherwise a renamed property would be reset.
-        reader = PayloadReader(bytes).rejectingUnknownFields(of: Self.self)
+        reader = PayloadReader(bytes)
       }
+      // Otherwise a renamed property would be reset.
+      reader = reader.rejectingUnknownFields(of: Self.self)
     }
   }
 
@@ -117,7 +124,7 @@ extension StateMachine where Self: Codable {
   }
 
   private static func missing(
-    _ key: any CodingKey, in path: [any CodingKey], writerVersion: Int
+    _ key: any CodingKey, in path: [any CodingKey], of owner: Any.Type?, writerVersion: Int
   ) -> DecodingError {
     let name = (path.suffix(16) + [key]).map(\.stringValue).joined(separator: ".")
     let advice =
@@ -127,10 +134,25 @@ extension StateMachine where Self: Codable {
         "to add a property, raise the state machine's version, and change the property only under "
           + "that ApplyContext.version"
       } else {
-        "a new property of a collection's elements must be optional, or read with decodeIfPresent"
+        "the default of a new property is unknown inside an optional, an enum or a collection; "
+          + (owner.map { "conform \($0) to DefaultsProviding, or " } ?? "")
+          + "make the property optional"
       }
     let text = "the snapshot of \(Self.self) has no \"\(name)\": \(advice)"
     return .keyNotFound(key, .init(codingPath: path, debugDescription: text))
+  }
+}
+
+extension PayloadReader {
+  /// Writes the snapshot of a `Codable` machine as JSON, piece by piece; `false`, without any
+  /// output, for other bytes.
+  package func writeStateAsJSON(to output: (String) -> Void) -> Bool {
+    var rest = self
+    guard let state = try? rest.item(),
+      rest.isAtEnd || (try? rest.decode(SnapshotOrigin.self)) != nil && rest.isAtEnd
+    else { return false }
+    state.writeJSON(to: output)
+    return true
   }
 }
 
