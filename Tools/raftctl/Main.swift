@@ -5,9 +5,13 @@ import RaftServing
 enum Main {
   static func main() {
     let invocation = Invocation.parseOrExit()
-    // An interrupted backup removes its unfinished file.
+    // An interrupted download removes its unfinished file.
     let interruption: ProgramRun.Interruption =
-      if case .backUp = invocation { .stopsInOrder } else { .endsAtOnce }
+      switch invocation {
+      case .backUp: .stopsInOrder
+      case .state(let subcommand) where subcommand.server != nil: .stopsInOrder
+      default: .endsAtOnce
+      }
     ProgramRun(Invocation.program).perform(interruption) { stop throws(Failure) in
       try await invocation.perform(until: stop)
     }

@@ -108,6 +108,25 @@ extension Help {
       """,
     examples: ["raftctl can-stop 3 10.0.0.1:7000"])
 
+  static let state = Help(
+    summary: "Prints the state of a Codable state machine as JSON.",
+    operands: ["SOURCE"],
+    options: [
+      Option("group", "NAME", "The group, if SOURCE is a running host or the backup of one."),
+      Option("local", nil, "Take what this server has applied, which needs no majority."),
+    ] + connecting.dropLast(),
+    text: """
+      SOURCE is the address of a running server, a backup, or the directory of a stopped server. A
+      running server builds a snapshot, which has every write that was acknowledged before. Of a
+      directory, the newest snapshot is shown, without the entries after it. Standard error says
+      through which entry the state goes. The state must fit into memory.
+
+      Numbers have all their digits, and Data is in Base64. NaN and the infinities are strings.
+
+      \(access)
+      """,
+    examples: ["raftctl state 10.0.0.1:7000", "raftctl state tenants.backup --group acme"])
+
   static let backUp = Help(
     summary: "Writes the state of a running cluster to a file.",
     operands: ["FILE", "ADDR"],

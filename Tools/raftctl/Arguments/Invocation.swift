@@ -11,6 +11,7 @@ enum Invocation: Command, Equatable {
   case makeCertificates(CertificatesSubcommand)
   case status(OperatorOptions)
   case groups(GroupsSubcommand)
+  case state(StateSubcommand)
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
   case changeRole(NodeID, toVoter: Bool, OperatorOptions)
@@ -27,6 +28,7 @@ enum Invocation: Command, Equatable {
   static let subcommands: [Subcommand<Self>] = [
     .init("status", .status) { try .status(OperatorOptions($0, takesList: true)) },
     .init("groups", .groups) { try .groups(GroupsSubcommand($0)) },
+    .init("state", .state) { try .state(StateSubcommand($0)) },
     .init("transfer", .transfer) {
       try .transfer(to: $0.number("to", in: 0...UInt64.max).map { NodeID($0) }, OperatorOptions($0))
     },
@@ -80,6 +82,7 @@ enum Invocation: Command, Equatable {
     case .makeCertificates(let subcommand): try subcommand.make()
     case .status(let options): try await StatusSubcommand(options: options).status()
     case .groups(let subcommand): try await subcommand.show()
+    case .state(let subcommand): try await subcommand.show(until: stop)
     case .transfer(let id, let options):
       try await MemberSubcommands(options: options).transfer(to: id)
     case .remove(let id, let options): try await MemberSubcommands(options: options).remove(id)
