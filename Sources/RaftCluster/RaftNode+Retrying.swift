@@ -6,6 +6,25 @@ extension RaftNode {
     _ consistency: ReadConsistency, retryingFor limit: Duration,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
+    guard let clock = self.clock.executing else {
+      return try await self.retry(consistency, limit, body)
+    }
+    return try await clock.attend { await self.result(consistency, limit, body) }.get()
+  }
+
+  private func result<Value: Sendable>(
+    _ consistency: ReadConsistency, _ limit: Duration,
+    _ body: @escaping @Sendable (Machine) -> Value
+  ) async -> Result<Value, ClusterError> {
+    do { return .success(try await self.retry(consistency, limit, body)) } catch {
+      return .failure(error)
+    }
+  }
+
+  private func retry<Value: Sendable>(
+    _ consistency: ReadConsistency, _ limit: Duration,
+    _ body: @escaping @Sendable (Machine) -> Value
+  ) async throws(ClusterError) -> Value {
     let deadline = self.clock.now() + limit
     while true {
       let isWaiting = consistency == .local && !self.hasClusterState && self.canReceiveState

@@ -46,10 +46,16 @@ package final class Promise<Value: Sendable>: Sendable {
   }
 
   /// Waits for the value; `nil` after the limit, or if the task is cancelled.
-  package func value(within limit: Duration) async -> Value? {
+  ///
+  /// In a test with virtual time, the limit is in that time unless it is for the work of a thread.
+  package func value(within limit: Duration, isForThread: Bool = false) async -> Value? {
     // The clock traps on durations of centuries.
     let limit = min(max(limit, .zero), .seconds(1 << 31))
-    _ = await self.race { try? await ContinuousClock().sleep(for: limit) }
+    let time = isForThread ? nil : TestThread.time
+    _ = await self.race {
+      if let time { return await time.pause(for: limit) }
+      try? await ContinuousClock().sleep(for: limit)
+    }
     return self.current
   }
 
@@ -78,7 +84,9 @@ package final class Promise<Value: Sendable>: Sendable {
   }
 
   private func wait(as number: Int, isCancellable: Bool) async -> Value? {
-    await withCheckedContinuation { continuation in
+    let time = TestThread.beginWait()
+    defer { time?.endWait() }
+    return await withCheckedContinuation { continuation in
       let value = self.state.withLock { state -> Value?? in
         if let value = state.value { return .some(value) }
         // The task may have been cancelled before the wait began.

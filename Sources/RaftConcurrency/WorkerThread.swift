@@ -41,6 +41,17 @@ package final class WorkerThread: Sendable {
 
   /// Adds a job; returns `false` if the thread is stopped.
   package func submit(_ job: @escaping Job) -> Bool {
+    guard let time = TestThread.time else { return self.add(job) }
+    time.hold()
+    let isAccepted = self.add {
+      TestThread.run(for: time, job)
+      time.release()
+    }
+    if !isAccepted { time.release() }
+    return isAccepted
+  }
+
+  private func add(_ job: @escaping Job) -> Bool {
     let isAccepted = self.work.withLock { work in
       if !work.isStopping { work.jobs.append(job) }
       return !work.isStopping
@@ -63,6 +74,9 @@ package final class WorkerThread: Sendable {
 
   /// Finishes the waiting jobs, and returns when the thread has ended.
   package func stop() async {
+    let time = TestThread.time
+    time?.hold()
+    defer { time?.release() }
     await withCheckedContinuation { continuation in
       let hasEnded = self.work.withLock { work in
         work.isStopping = true

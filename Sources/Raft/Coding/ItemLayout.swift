@@ -13,17 +13,17 @@ package enum ItemLayout {
   package static let negative: UInt8 = 1 << 5
   package static let byteString: UInt8 = 2 << 5
   package static let text: UInt8 = 3 << 5
-  static let tag: UInt8 = 6 << 5
+  package static let tag: UInt8 = 6 << 5
   static let simple: UInt8 = 7 << 5
 
   // Whole first bytes.
   package static let array: UInt8 = 0x9F
   package static let map: UInt8 = 0xBF
   package static let end: UInt8 = 0xFF
-  static let no: UInt8 = 0xF4
-  static let yes: UInt8 = 0xF5
+  package static let no: UInt8 = 0xF4
+  package static let yes: UInt8 = 0xF5
   static let null: UInt8 = 0xF6
-  static let float: UInt8 = 0xFA
+  package static let float: UInt8 = 0xFA
   package static let double: UInt8 = 0xFB
   /// The tags of numbers of 128 bits; a string of 16 bytes follows.
   static let wideNatural: UInt8 = 0xC2

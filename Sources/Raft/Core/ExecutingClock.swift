@@ -1,11 +1,23 @@
 /// A clock of tests that also runs all tasks of its nodes, and so can tell when they have nothing to do.
 package protocol ExecutingClock: NodeClock {
   var executor: any TaskExecutor { get }
+
+  /// Runs a call that may need time, so that the clock moves if a test waits for it.
+  func attend<Value: Sendable>(_ call: @Sendable () async -> Value) async -> Value
+}
+
+extension ExecutingClock {
+  package func attend<Value: Sendable>(_ call: @Sendable () async -> Value) async -> Value {
+    await call()
+  }
 }
 
 extension NodeClock {
   /// The executor that each unstructured task of a node or server prefers, unless it needs a certain one.
-  package var taskExecutor: (any TaskExecutor)? {
-    self is SystemClock ? nil : (self as? any ExecutingClock)?.executor
+  package var taskExecutor: (any TaskExecutor)? { self.executing?.executor }
+
+  /// This clock, if it is that of a test.
+  package var executing: (any ExecutingClock)? {
+    self is SystemClock ? nil : self as? any ExecutingClock
   }
 }

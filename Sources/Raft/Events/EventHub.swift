@@ -153,6 +153,8 @@ final class EventHub: Sendable {
 
   /// Waits until this watcher has an event, or its task is cancelled.
   func wait(_ number: UInt64) async {
+    let time = TestThread.beginWait()
+    defer { time?.endWait() }
     await withTaskCancellationHandler {
       await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
         let isOver = self.state.withLock { state in

@@ -4,6 +4,9 @@ extension MachineWorker {
   /// Lets the machine open the state that it persisted itself.
   func recover() async throws(NodeFailure) -> (kept: LogID?, objection: (any Error)?) {
     await self.joinDatabaseBudget()
+    let time = TestThread.time
+    time?.hold()
+    defer { time?.release() }
     let objection = Guarded<(any Error)?>(nil)
     do {
       let kept = try await VolatileRecovery.startupError.withValue(objection) {

@@ -242,6 +242,10 @@ final class MachineWorker: Sendable {
     _ job: Job, _ position: inout Position, _ group: inout DiscardingTaskGroup,
     _ report: @escaping @Sendable (Event) -> Void
   ) async throws(NodeFailure) {
+    // The machine may wait for other threads, and a loan for anything.
+    let time: (any TestTime)? = if case .lend = job { nil } else { TestThread.time }
+    time?.hold()
+    defer { time?.release() }
     switch job {
     case .apply(let items):
       try await self.apply(items, &position, report)

@@ -96,6 +96,8 @@ final class MetricsBoard: Sendable {
 
   /// Waits until one of these parts is newer than this version, or the task is cancelled.
   func change(of parts: MetricsParts, after version: UInt64) async {
+    let time = TestThread.beginWait()
+    defer { time?.endWait() }
     let number = self.state.withLock { state in
       state.nextWaiter += 1
       return state.nextWaiter

@@ -24,6 +24,9 @@ extension RaftNode {
     self.core.supervision.withLock { $0 = supervision }
   }
 
+  /// Stops the node at once, as if its disk had failed.
+  package func halt(_ error: StorageError) { self.core.post(.stop(.storage(error))) }
+
   /// Lets a held node take part in its cluster.
   package func release() { self.core.send(ReleaseRequest()) }
 }

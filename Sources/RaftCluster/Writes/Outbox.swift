@@ -121,6 +121,7 @@ final class Outbox: Sendable {
   private let wake: @Sendable () -> Void
   private let host: NodeHost?
   private let clock: any NodeClock
+  private let testClock: (any ExecutingClock)?
   private let bytesMax: Int
   private let serials = Atomic<UInt64>(0)
   private let state = Guarded(State())
@@ -130,7 +131,7 @@ final class Outbox: Sendable {
     wake: @escaping @Sendable () -> Void
   ) {
     (self.origin, self.clock, self.bytesMax) = (origin, clock, bytesMax)
-    (self.host, self.wake) = (host, wake)
+    (self.host, self.wake, self.testClock) = (host, wake, clock.executing)
     self.state.withLock { $0.budget = host?.memory }
   }
 
@@ -151,6 +152,13 @@ final class Outbox: Sendable {
   func submit(_ envelope: WriteEnvelope, _ bytes: [UInt8], version: Int, within limit: Duration)
     async
     -> Outcome
+  {
+    guard let testClock else { return await self.queue(envelope, bytes, version, limit) }
+    return await testClock.attend { await self.queue(envelope, bytes, version, limit) }
+  }
+
+  private func queue(_ envelope: WriteEnvelope, _ bytes: [UInt8], _ version: Int, _ limit: Duration)
+    async -> Outcome
   {
     let (now, serial) = (self.clock.now(), envelope.serial)
     return await withTaskCancellationHandler {

@@ -142,7 +142,9 @@ final class Readers: Sendable {
       state.waiting.append(job)
       self.dispatch(&state)
     }
-    if let result = await promise.value(within: limit) { return try result.get() }
+    if let result = await promise.value(within: limit, isForThread: true) {
+      return try result.get()
+    }
     self.state.withLock { _ in job.isAbandoned.store(true, ordering: .relaxed) }
     self.state.wake()
     try Task.checkCancellation()

@@ -27,7 +27,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
   let options: RaftHostOptions
   /// The server of the directory, which also has the port.
-  let registry: RaftServer<GroupRegistry>
+  package let registry: RaftServer<GroupRegistry>
   let store: SharedStore
   let nodes: NodeHost
   let network: GroupNetwork
@@ -95,7 +95,9 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
         .foreign, "\(root) holds the data of a single group: correct the directory")
     }
     let id = try id ?? FileStore.node(in: path, of: options.fileSystem) ?? options.server.nodeID()
-    let own = try await FileStore.open(directory: path, node: id, fileSystem: options.fileSystem)
+    let own = try await FileStore.open(
+      directory: path, node: id, fileSystem: options.fileSystem,
+      configuration: options.registryStore)
     let registry = try await RaftServer(
       id: id, machine: GroupRegistry(), logStore: own.log, snapshotStore: own.snapshots,
       options: options.server)
@@ -133,6 +135,15 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
   /// The thread that serves the sockets and runs all nodes; see ``RaftServer/executor``.
   public var executor: any TaskExecutor { self.registry.executor }
+
+  /// The replicas that were started, by the names of their groups, with the reason if one has stopped.
+  package var startedReplicas:
+    [(group: String, server: RaftServer<Machine>?, failure: NodeFailure?)]
+  {
+    self.replicas.withLock {
+      $0.all.values.map { ($0.log.identity?.name ?? "", $0.server, $0.failure) }
+    }
+  }
 
   var logger: NodeLogger { self.registry.logger }
   var clock: any NodeClock { self.nodes.clock }

@@ -44,6 +44,8 @@ public struct RaftHostOptions: Sendable {
   /// The segments, reserve and scrubbing of that log; by default 8 MiB, 16 MiB and 128 KiB a second.
   public var store = FileStoreConfiguration(
     segmentSize: 8 << 20, reserveSize: 16 << 20, scrubRate: 128 << 10)
+  /// The settings of the registry's own log.
+  package var registryStore = FileStoreConfiguration()
   /// The file system of that log and of the registry's, for example one that fails in tests.
   public var fileSystem: any FileSystem = SystemFileSystem()
   /// Whether the server transfers leaderships to servers that have fewer; default `true`.
