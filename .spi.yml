@@ -20,6 +20,7 @@ builder:
         - RaftHTTP
         - RaftSockets
         - RaftTLS
+        - RaftTesting
         - RaftStoreTesting
         - RaftTransportTesting
         - RaftSimulator

@@ -96,6 +96,7 @@ let package = Package(
     .library(name: "RaftTLS", targets: ["RaftTLS"]),
     .library(name: "RaftStoreCoding", targets: ["RaftStoreCoding"]),
     .library(name: "RaftFiles", targets: ["RaftFiles"]),
+    .library(name: "RaftTesting", targets: ["RaftTesting"]),
     .library(name: "RaftStoreTesting", targets: ["RaftStoreTesting"]),
     .library(name: "RaftTransportTesting", targets: ["RaftTransportTesting"]),
     .library(name: "RaftSimulator", targets: ["RaftSimulator"]),
@@ -202,6 +203,12 @@ let package = Package(
         "RaftFiles", "RaftConcurrency", "RaftJSON", .sqlite("CSQLite"),
       ]),
     // Products for tests.
+    module(
+      "RaftTesting",
+      on: [
+        "RaftPlatform", "Raft", "RaftService", "RaftCluster", "RaftCollections", "RaftConcurrency",
+        "RaftFiles", "RaftFileStore", "RaftMemoryStore", "RaftStoreTesting",
+      ]),
     module(
       "RaftStoreTesting",
       on: ["RaftPlatform", "Raft", "RaftFiles", "RaftMemoryStore", "RaftConcurrency"]),
@@ -360,6 +367,7 @@ let package = Package(
         "RaftCoordination",
       ],
       besides: ["Transcripts"]),
+    tests(of: "RaftTesting", with: ["RaftConcurrency", "RaftFiles", .sqlite("RaftSQLite")]),
     tests(of: "RaftCommandLine", with: ["RaftConcurrency"]),
     tests(of: "RaftServing", with: ["Raft", "RaftCommandLine", "RaftHTTP", "RaftSockets"]),
     tests(of: "SensorFleetModel", with: ["RaftEngine", "RaftJSON"]),

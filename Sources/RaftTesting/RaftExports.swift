@@ -1,0 +1,2 @@
+// One import is enough for a test.
+@_exported public import RaftService

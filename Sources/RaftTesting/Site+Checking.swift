@@ -1,0 +1,84 @@
+import Raft
+import RaftConcurrency
+import RaftMemoryStore
+import RaftService
+
+// Checks a cluster at the end of its test.
+extension Site {
+  /// The first server or replica that has failed or paused.
+  var failure: TestClusterError? {
+    for (id, running, _) in self.running {
+      let (main, groups) = (running.process.main, running.process.groups)
+      if case let error?? = running.ended.current {
+        return TestClusterError("server \(id) has failed: \(error)")
+      }
+      let replicas = groups.map { ("group '\($0.group)': ", $0.server, $0.failure) }
+      for (prefix, replica, failure) in [("", main, nil)] + replicas.sorted(by: { $0.0 < $1.0 }) {
+        if let failure = failure ?? replica?.metrics.failure, failure != .shutdown {
+          return TestClusterError("\(prefix)server \(id) has failed: \(failure)")
+        }
+        if let pause = replica?.metrics.pause {
+          return TestClusterError("\(prefix)server \(id) has paused: \(pause)")
+        }
+      }
+    }
+    return nil
+  }
+
+  /// Heals the network, restarts the servers, and compares the replicas when they have caught up.
+  func check() async throws {
+    await self.clock.settle()
+    if let failure { throw failure }
+    for id in self.ids {
+      self.setIsolated(false, id)
+      guard let running = try self.server(id).running else { continue }
+      // The test has shut it down directly.
+      if running.ended.current != nil { try await self.stop(id) }
+    }
+    self.network.heal()
+    for id in self.ids where try self.server(id).running == nil { try await self.start(id) }
+    var states: [(group: ReplicaGroup, states: [(id: NodeID, state: ReplicaState)])] = []
+    let obstacle = try await self.wait {
+      if let failure { throw failure }
+      if let reason = await self.unreadiness() { return reason }
+      let groups = self.groups
+      if let backlog = groups.lazy.compactMap(\.backlog).first { return backlog }
+      states = []
+      for group in groups { states.append((group, try await Self.states(of: group))) }
+      let isUnchanged = groups.flatMap(\.members).allSatisfy {
+        $0.replica.metrics.applied == $0.metrics.applied
+      }
+      return isUnchanged ? nil : "the replicas do not come to rest"
+    }
+    if let obstacle { throw TestClusterError("the cluster does not recover: \(obstacle)") }
+    for (group, states) in states { try Self.compare(states, in: group) }
+  }
+
+  private static func states(of group: ReplicaGroup) async throws -> [(
+    id: NodeID, state: ReplicaState
+  )] {
+    var states: [(id: NodeID, state: ReplicaState)] = []
+    for (replica, metrics) in group.members where metrics.role == .replica {
+      states.append((metrics.id, try await replica.state()))
+    }
+    return states
+  }
+
+  /// Compares with the most frequent state first, so that the odd server is named.
+  private static func compare(_ states: [(id: NodeID, state: ReplicaState)], in group: ReplicaGroup)
+    throws
+  {
+    func count(_ state: ReplicaState) -> Int { states.count { $0.state == state } }
+    for usual in states.sorted(by: { count($0.state) > count($1.state) }) {
+      for (id, state) in states {
+        guard let difference = state.difference(from: usual.state) else { continue }
+        throw TestClusterError(
+          "\(group.prefix)server \(id) differs from server \(usual.id) \(difference)")
+      }
+    }
+    // A difference that a later command or snapshot has covered.
+    if let divergence = group.leader?.metrics.divergences.first {
+      throw TestClusterError("\(group.prefix)\(divergence)")
+    }
+  }
+}

@@ -1,0 +1,236 @@
+import Raft
+import RaftConcurrency
+import RaftFileStore
+import RaftFiles
+import RaftMemoryStore
+import RaftPlatform
+import RaftService
+import RaftStoreTesting
+
+/// The servers of a test cluster with their disks, their network and their clock, whatever they run.
+final class Site: Sendable {
+  /// What a start of a server gets.
+  struct Start: Sendable {
+    let site: Site
+    let id: NodeID
+    let disk: SimulatedFileSystem
+    let transport: InProcessTransport
+  }
+
+  /// Opens a server, and returns it with the application's work.
+  typealias Program =
+    @Sendable (Start) async throws -> (any Process, work: @Sendable () async throws -> Void)
+
+  struct Running: Sendable {
+    let process: any Process
+    let transport: InProcessTransport
+    /// Kept when the server has stopped, with its error if it has one.
+    let ended: Promise<(any Error)?>
+  }
+
+  struct Server: Sendable {
+    var program: Program
+    var disk = SimulatedFileSystem(journal: .nothing)
+    var running: Running?
+    var isIsolated = false
+  }
+
+  /// Without timers on the real clock, and without megabytes of zeros.
+  static let store = FileStoreConfiguration(
+    segmentSize: 1 << 20, segmentAllocation: .asWritten, reserveSize: 0, sealDelay: nil,
+    scrubRate: nil)
+
+  let clock: VirtualClock
+  let network: InProcessNetwork
+  /// The addresses of the first servers.
+  let peers: [String]
+  let servers = Guarded<[NodeID: Server]>([:])
+  let records = Guarded<[NodeLogger.Record]>([])
+  let isCheckedAtEnd = Guarded(true)
+  /// The real directory for the files of machines, once one has asked for it.
+  private let root = Guarded<String?>(nil)
+
+  init(serverCount: Int) throws {
+    guard serverCount > 0 else { throw TestClusterError("a cluster needs at least one server") }
+    self.clock = try VirtualClock()
+    self.network = InProcessNetwork(clock: self.clock)
+    self.peers = (1...serverCount).map { Self.address(of: NodeID(UInt64($0))) }
+  }
+
+  static func address(of id: NodeID) -> String { "server\(id):1" }
+
+  var ids: [NodeID] { self.servers.withLock { $0.keys.sorted() } }
+
+  /// The servers that were started and have been neither crashed nor stopped, in order.
+  var running: [(id: NodeID, running: Running, isIsolated: Bool)] {
+    self.servers.withLock {
+      $0.compactMap { id, server in server.running.map { (id, $0, server.isIsolated) } }
+    }
+    .sorted { $0.id < $1.id }
+  }
+
+  func server(_ id: NodeID) throws(TestClusterError) -> Server {
+    guard let server = self.servers.withLock({ $0[id] }) else {
+      throw TestClusterError("there is no server \(id): the cluster has \(self.ids)")
+    }
+    return server
+  }
+
+  func running(_ id: NodeID) throws(TestClusterError) -> Running {
+    guard let running = try self.server(id).running else {
+      throw TestClusterError("server \(id) is not running: restart it first")
+    }
+    return running
+  }
+
+  /// The real directory of a server; it may not exist yet.
+  func directory(of id: NodeID) throws -> String {
+    try self.root.withLock { root in
+      let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
+      var name = Array(FilePath.joining(parent, "raft-test-XXXXXX").utf8CString)
+      guard
+        let path = root
+          ?? mkdtemp(&name).map({ _ in
+            String(decoding: name.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
+          })
+      else {
+        throw TestClusterError("cannot create a directory in \(parent) (errno \(errno))")
+      }
+      root = path
+      return FilePath.joining(path, "\(id)")
+    }
+  }
+
+  // MARK: Starting and stopping
+
+  /// Starts a server that is not running; a new one needs a program.
+  func start(_ id: NodeID, with program: Program? = nil) async throws {
+    if let program {
+      self.servers.withLock { $0[id, default: Server(program: program)].program = program }
+    }
+    let server = try self.server(id)
+    guard server.running == nil else {
+      throw TestClusterError("server \(id) is running: crash or stop it first")
+    }
+    let start = Start(
+      site: self, id: id, disk: server.disk, transport: self.network.makeTransport(on: self.clock))
+    // The server's tasks keep the test's task-local values, but are not the test's.
+    try await Task(executorPreference: self.clock) {
+      try await VirtualClock.owner.withValue(nil) { try await self.launch(server.program, start) }
+    }.value
+    await self.clock.settle()
+  }
+
+  private func launch(_ program: Program, _ start: Start) async throws {
+    let (process, work) = try await program(start)
+    let running = Running(process: process, transport: start.transport, ended: Promise())
+    self.servers.withLock { $0[start.id]?.running = running }
+    Task(executorPreference: self.clock) {
+      do {
+        try await process.serve {
+          try await VirtualClock.owner.withValue(.application) { try await work() }
+          _ = await Promise<Void>().value()
+        }
+        running.ended.fulfill(nil)
+      } catch {
+        running.ended.fulfill(error)
+      }
+    }
+  }
+
+  /// Cuts a server off from its network and its disk at once, and then ends its tasks.
+  func crash(_ id: NodeID) async throws {
+    let (running, disk) = try (self.running(id), self.server(id).disk)
+    running.transport.disconnect()
+    // The old process keeps a disk that takes no more changes.
+    disk.failEverything(with: .crashed)
+    let rest = disk.copy()
+    rest.crash(.dropUnsynced)
+    self.servers.withLock {
+      $0[id]?.running = nil
+      $0[id]?.disk = rest
+    }
+    let error = StorageError(.closed, "the test has crashed this server")
+    for replica in running.process.groups.compactMap(\.server) + [running.process.main] {
+      replica.halt(error)
+    }
+    _ = try await self.end(of: running, id)
+  }
+
+  func stop(_ id: NodeID) async throws {
+    let running = try self.running(id)
+    self.servers.withLock { $0[id]?.running = nil }
+    Task(executorPreference: self.clock) { await running.process.shutdown() }
+    if let error = try await self.end(of: running, id) {
+      throw TestClusterError("server \(id) has failed: \(error)")
+    }
+  }
+
+  /// Lets time pass until the server's tasks have ended, also if the test is cancelled.
+  private func end(of running: Running, _ id: NodeID) async throws -> (any Error)? {
+    let clock = self.clock
+    let result = await Task(executorPreference: clock) {
+      await clock.settle()
+      // Work that ignores its cancellation for longer probably waits in real time.
+      let result = await clock.attend { await running.ended.value(within: .seconds(60)) }
+      return if let result { result } else { await running.ended.wait() }
+    }.value
+    await clock.settle()
+    return result
+  }
+
+  /// Replaces the disk and the directory of a server that is not running.
+  func erase(_ id: NodeID) throws {
+    self.servers.withLock { $0[id]?.disk = SimulatedFileSystem(journal: .nothing) }
+    if self.root.withLock({ $0 != nil }) {
+      try SystemFileSystem().removeAll(self.directory(of: id))
+    }
+  }
+
+  func setIsolated(_ isIsolated: Bool, _ id: NodeID) {
+    self.servers.withLock { $0[id]?.isIsolated = isIsolated }
+    let address = Self.address(of: id)
+    if isIsolated {
+      self.network.isolate(address: address)
+    } else {
+      self.network.heal(address: address)
+    }
+  }
+
+  /// Ends all servers, and removes their files.
+  func close() async {
+    for server in self.running { server.running.transport.disconnect() }
+    for server in self.running { try? await self.crash(server.id) }
+    self.servers.withLock { $0 = [:] }
+    if let root = self.root.withLock({ $0 }) { try? SystemFileSystem().removeAll(root) }
+  }
+}
+
+extension Site.Start {
+  var address: String { Site.address(of: self.id) }
+
+  /// Sets the defaults of a test, before its own changes.
+  func prepare(_ options: inout ServerOptions) {
+    let (records, clock) = (self.site.records, self.site.clock)
+    options.peers = self.site.peers
+    options.raisesDescriptorLimit = false
+    options.logger = NodeLogger { record in
+      var record = record
+      record.time = clock.timestamp()
+      records.withLock { $0.append(record) }
+    }
+    Self.prepare(&options.configuration)
+  }
+
+  /// Followers apply a write before the time moves, and few heartbeats are simulated.
+  static func prepare(_ configuration: inout Configuration) {
+    (configuration.commitNoticeDelay, configuration.heartbeatMinInterval) = (.zero, .zero)
+    configuration.heartbeatInterval = .milliseconds(250)
+  }
+
+  /// Sets what a test cannot change.
+  func complete(_ options: inout ServerOptions) {
+    options.clock = self.site.clock
+    options.makeTransport = { [transport] in transport }
+  }
+}

@@ -1,0 +1,78 @@
+public import Raft
+public import RaftService
+
+extension TestCluster {
+  /// Runs a test on a cluster of hosts, and then compares the replicas of each group.
+  ///
+  /// - Parameters:
+  ///   - machine: Creates the machine of a replica at each start; its directory is a real one.
+  ///   - servers: How many hosts form the cluster.
+  ///   - configure: Changes the options of a host at each start, except its clock, transport and disk.
+  ///   - prepare: Called before a host runs, for `prepareEachReplica` and `runOnEachReplica`.
+  ///   - work: The application's own work, which runs beside each host anew at each start.
+  ///   - body: The test; it begins when all hosts are ready.
+  /// - Throws: The body's error; ``TestClusterError`` if a replica has failed or paused, or if the
+  ///   replicas of a group differ.
+  @discardableResult
+  public static func runHosts<Machine: StateMachine, Value: Sendable>(
+    machine: @escaping @Sendable (HostedReplica) throws -> Machine, servers: Int = 3,
+    configure: (@Sendable (NodeID, inout RaftHostOptions) throws -> Void)? = nil,
+    prepare: (@Sendable (Server) -> Void)? = nil,
+    alongside work: (@Sendable (Server) async throws -> Void)? = nil,
+    body: @Sendable (Self) async throws -> Value
+  ) async throws -> Value where Server == RaftHost<Machine> {
+    try await self.run(servers, Site.program(machine, configure, prepare, work), body)
+  }
+
+  /// The replica that leads a group, as soon as the hosts that are not isolated have one.
+  public func leader<Machine>(of group: String) async throws -> RaftServer<Machine>
+  where Server == RaftHost<Machine> {
+    try await self[self.site.replica(in: group, isLeader: true).metrics.id].group(group)
+  }
+
+  /// A replica that follows the leader of a group, and is not isolated.
+  public func follower<Machine>(of group: String) async throws -> RaftServer<Machine>
+  where Server == RaftHost<Machine> {
+    try await self[self.site.replica(in: group, isLeader: false).metrics.id].group(group)
+  }
+
+  /// Stops a host if it runs, and starts it with another version of the machine from now on.
+  ///
+  /// The host's earlier options and work are replaced too.
+  ///
+  /// - Returns: The same cluster, for access to the hosts that run this machine.
+  @discardableResult
+  public func upgrade<Old, New: StateMachine>(
+    _ id: NodeID, machine: @escaping @Sendable (HostedReplica) throws -> New,
+    configure: (@Sendable (NodeID, inout RaftHostOptions) throws -> Void)? = nil,
+    prepare: (@Sendable (RaftHost<New>) -> Void)? = nil,
+    alongside work: (@Sendable (RaftHost<New>) async throws -> Void)? = nil
+  ) async throws -> TestCluster<RaftHost<New>> where Server == RaftHost<Old> {
+    try await self.upgrade(id, running: Site.program(machine, configure, prepare, work))
+  }
+}
+
+extension Site {
+  fileprivate static func program<Machine: StateMachine>(
+    _ machine: @escaping @Sendable (HostedReplica) throws -> Machine,
+    _ configure: (@Sendable (NodeID, inout RaftHostOptions) throws -> Void)?,
+    _ prepare: (@Sendable (RaftHost<Machine>) -> Void)?,
+    _ work: (@Sendable (RaftHost<Machine>) async throws -> Void)?
+  ) -> Program {
+    { start in
+      let host = try await RaftHost(
+        id: start.id, at: start.address, in: start.site.directory(of: start.id),
+        peers: start.site.peers, machine: machine
+      ) { options in
+        start.prepare(&options.server)
+        Start.prepare(&options.configuration)
+        (options.store, options.registryStore) = (Self.store, Self.store)
+        try configure?(start.id, &options)
+        start.complete(&options.server)
+        options.fileSystem = start.disk
+      }
+      prepare?(host)
+      return (host, { try await work?(host) })
+    }
+  }
+}
