@@ -16,6 +16,11 @@ package enum ServiceRoute {
     request.path.hasPrefix(Self.prefix + ServiceRequest.operatorPrefix)
   }
 
+  /// Whether the request is that of a `RaftClient`.
+  static func isForApplications(_ request: HTTPRequest) -> Bool {
+    request.path == Self.prefix + ServiceRequest.clientCall
+  }
+
   /// The handler's response; `nil` if the request is no service call.
   package static func respond(to request: HTTPRequest, by handler: ServiceRequest.Handler) async
     -> HTTPResponse?
@@ -75,6 +80,9 @@ package enum ServiceRoute {
     case .ok: return response.body
     case .notFound: throw .unsupported("the call '\(name)'; it may run an older release")
     case .contentTooLarge: throw .tooLarge("raise the limit of the peer's raft port")
+    case .forbidden where Self.isForApplications(request),
+      .upgradeRequired where Self.isForApplications(request):
+      throw .unsupported("this client: \(response.text.prefix(1024).prefix { !$0.isNewline })")
     default: throw .remote(String(decoding: response.body.prefix(1024), as: UTF8.self))
     }
   }

@@ -72,7 +72,7 @@ public struct ConnectionSecurity: Sendable {
 /// The peer of an encrypted connection, as its certificate names it.
 public struct PeerIdentity: Hashable, Sendable {
   /// The common name in its certificate, empty if it has none; `nil` without a certificate, or with
-  /// one of another cluster.
+  /// one of another cluster or of a `RaftClient`.
   ///
   /// Under ``ConnectionSecurity/Names/dns(members:)``, the first DNS name replaces a missing one.
   public let name: String?
@@ -82,6 +82,8 @@ public struct PeerIdentity: Hashable, Sendable {
   public package(set) var isMember: Bool
   /// Whether the certificate counts as one of this cluster, and not only of the same authority.
   package var isOfCluster = false
+  /// Whether the certificate is that of an application of this cluster, which may only be a `RaftClient`.
+  package var isApplication = false
   /// Why the certificate is no member's, if the name does not show that.
   package var nonMemberReason: String?
 

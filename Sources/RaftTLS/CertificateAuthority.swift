@@ -138,6 +138,30 @@ public final class CertificateAuthority {
     guard (1...Self.nameLengthMax).contains(name.unicodeScalars.count) else {
       throw TLSError("a client's name has 1 to \(Self.nameLengthMax) characters, unlike '\(name)'")
     }
+    try self.issue(name, alternatives, uses: uses, days: days, into: directory)
+  }
+
+  /// Makes the certificate of a `RaftClient`, which has no other rights, as
+  /// ``issue(for:validFor:into:)`` makes those of members and operators.
+  ///
+  /// - Throws: ``TLSError`` unless the name has 1 to 52 characters, or if a file cannot be written.
+  public func issue(
+    forApplication name: String, validFor days: Int = 365, into directory: String
+  ) throws(TLSError) {
+    // Release 0.3.0 knows operators by the common name alone if its own certificate has no URI.
+    let prefix = "application "
+    let lengthMax = Self.nameLengthMax - prefix.count
+    guard (1...lengthMax).contains(name.unicodeScalars.count) else {
+      throw TLSError("an application's name has 1 to \(lengthMax) characters, unlike '\(name)'")
+    }
+    try self.issue(
+      prefix + name, ["URI:raft://\(self.cluster)/\(CertificateNames.Raft.application)"],
+      uses: "clientAuth", days: days, into: directory)
+  }
+
+  private func issue(
+    _ name: String, _ alternatives: [String], uses: String, days: Int, into directory: String
+  ) throws(TLSError) {
     let key = try Self.makeKey()
     defer { EVP_PKEY_free(key) }
     let certificate = try Self.sign(

@@ -5,8 +5,14 @@ import COpenSSL
 struct CertificateNames {
   /// A name of the form `raft://CLUSTER/MEMBER`; without a member it is a client's.
   struct Raft: Equatable, CustomStringConvertible {
+    /// Takes the place of the member for a `RaftClient`.
+    ///
+    /// Release 0.3.0 reads it as a part of the cluster's name, and so grants no rights.
+    static let application = "application"
+
     let cluster: String
     let member: UInt64?
+    let isApplication: Bool
 
     /// Reads a URI of the scheme `raft`; a malformed one names a cluster that no server has.
     init?(_ uri: String) {
@@ -15,11 +21,13 @@ struct CertificateNames {
       let rest = uri.dropFirst(scheme.count)
       let parts = rest.split(separator: "/", omittingEmptySubsequences: false)
       self.member = parts.count == 2 && !parts[0].isEmpty ? UInt64(parts[1]) : nil
-      self.cluster = String(self.member == nil ? rest : parts[0])
+      self.isApplication = parts.count == 2 && !parts[0].isEmpty && parts[1] == Self.application
+      self.cluster = String(self.member == nil && !self.isApplication ? rest : parts[0])
     }
 
     var description: String {
-      self.member.map { "member \($0) of \(self.cluster)" } ?? "a client of \(self.cluster)"
+      let owner = self.member.map { "member \($0)" }
+      return "\(owner ?? (self.isApplication ? "an application" : "a client")) of \(self.cluster)"
     }
   }
 

@@ -34,6 +34,13 @@ struct CertificateRules {
       identity.nonMemberReason = "the certificate is for another cluster: it names \(names.owner)"
       return identity
     }
+    if let name = own ?? names.raft.first, name.isApplication {
+      // Without a name, no rule for operators or for other ports can match it.
+      var identity = PeerIdentity(name: nil, member: nil)
+      identity.isApplication = own != nil || self.hosts != nil
+      identity.nonMemberReason = "the certificate names \(name), which may only be a RaftClient"
+      return identity
+    }
     let fallback = self.hosts == nil ? nil : names.hosts.first
     var identity = PeerIdentity(
       name: names.common.isEmpty ? fallback ?? "" : names.common, member: own?.member)

@@ -23,6 +23,8 @@ package struct ServiceRequest: Sendable {
 
   /// Names with this prefix are for operators, all others for members.
   package static let operatorPrefix = "admin/"
+  /// The only name that is for a `RaftClient`.
+  package static let clientCall = "client"
 
   package let name: String
   package let body: [UInt8]

@@ -27,7 +27,7 @@ extension HTTPServer.Configuration {
     return configuration
   }
 
-  /// Rejects encrypted requests of others than members, except the operator calls of operators.
+  /// Rejects encrypted requests of others than members, except the calls of operators and applications.
   ///
   /// It uses the present `security` and `reportInsecurity`.
   package mutating func admitOnlyMembers() {
@@ -38,6 +38,12 @@ extension HTTPServer.Configuration {
       let admitted: HTTPServer.Screening =
         isForOperators ? .limit(bodyBytes: ServiceRoute.operatorBytesMax(of: request)) : .accept
       guard let identity = request.identity, !identity.isMember else { return admitted }
+      if ServiceRoute.isForApplications(request) {
+        guard !identity.isApplication else { return admitted }
+        let objection = "this request needs the certificate of an application of this cluster"
+        if let peer = request.peer { report?(peer, objection) }
+        return .reject(.text("\(objection)\n", .forbidden))
+      }
       if isForOperators, identity.isOfCluster, let name = identity.name,
         security?.isOperator(name) == true
       {

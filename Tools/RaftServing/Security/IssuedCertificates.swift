@@ -19,6 +19,11 @@ package struct IssuedCertificates: Equatable, Sendable {
   /// The directory of a client's certificate.
   package func directory(ofClient name: String) -> String { "\(self.directory)/client-\(name)" }
 
+  /// The directory of the certificate of a `RaftClient`.
+  package func directory(ofApplication name: String) -> String {
+    "\(self.directory)/application-\(name)"
+  }
+
   #if TLS
   /// Whether this program was built with TLS.
   package static let areSupported = true
@@ -36,6 +41,16 @@ package struct IssuedCertificates: Equatable, Sendable {
     let directory = self.directory(ofClient: name)
     try self.issue(.client(name), days, into: directory)
     return try .opened(directory, .require)
+  }
+
+  /// Makes the certificate of a `RaftClient`, or replaces it.
+  package func issue(application name: String, days: Int = 365) throws(Failure) {
+    do throws(TLSError) {
+      try CertificateAuthority(in: self.directory, for: self.cluster)
+        .issue(forApplication: name, validFor: days, into: self.directory(ofApplication: name))
+    } catch {
+      throw Failure(.unusable, error.description)
+    }
   }
 
   private func issue(
@@ -59,6 +74,8 @@ package struct IssuedCertificates: Equatable, Sendable {
   package func issue(client name: String, days: Int = 0) throws(Failure) -> ConnectionSecurity {
     throw .withoutTLS
   }
+
+  package func issue(application name: String, days: Int = 0) throws(Failure) { throw .withoutTLS }
   #endif
 }
 

@@ -79,7 +79,10 @@ extension Help {
     options: [
       Option("cluster", "NAME", "The cluster's name, which all certificates contain. Required."),
       Option("members", "N,N,…", "The node IDs of the servers."),
-      Option("clients", "NAME,NAME,…", "The names of clients."),
+      Option("clients", "NAME,NAME,…", "The names of operators and other clients."),
+      Option(
+        "applications", "NAME,NAME,…",
+        "The names of programs that use RaftClient, and get no other rights."),
       Option(
         "hosts", "HOST,HOST,…",
         "Names and addresses of the servers for clients such as curl, which compare them. "
@@ -88,9 +91,9 @@ extension Help {
     ],
     text: """
       DIR gets the authority, which is made once, and a directory for each certificate: member-1,
-      client-admin. Copy these to their machines, without ca.key: whoever has that key can make
-      certificates for every member. Called again, the subcommand replaces the certificates that are
-      named; running servers take new ones without a restart.
+      client-admin, application-worker. Copy these to their machines, without ca.key: whoever has
+      that key can make certificates for every member. Called again, the subcommand replaces the
+      certificates that are named; running servers take new ones without a restart.
       """,
     examples: ["raftctl certificates make tls --cluster orders --members 1,2,3 --clients admin"])
 

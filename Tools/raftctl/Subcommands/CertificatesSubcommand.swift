@@ -7,6 +7,7 @@ struct CertificatesSubcommand: Equatable, Sendable {
   private let cluster: String
   private let members: [UInt64]
   private let clients: [String]
+  private let applications: [String]
   private let hosts: [String]
   private let days: Int
 
@@ -25,14 +26,18 @@ struct CertificatesSubcommand: Equatable, Sendable {
     }
     self.members = members
     self.clients = list("clients")
-    guard !members.isEmpty || !self.clients.isEmpty else {
-      throw arguments.error("name the servers with --members, or clients with --clients")
+    self.applications = list("applications")
+    guard !members.isEmpty || !self.clients.isEmpty || !self.applications.isEmpty else {
+      throw arguments.error(
+        "name the servers with --members, or clients with --clients or --applications")
     }
-    for client in self.clients where client.contains("/") || client.hasPrefix(".") {
-      throw arguments.error("--clients: '\(client)' cannot be the name of a directory")
-    }
-    for client in self.clients where client.unicodeScalars.count > 64 {
-      throw arguments.error("--clients: '\(client)' has more than 64 characters")
+    for (option, lengthMax) in [("clients", 64), ("applications", 52)] {
+      for name in list(option) where name.contains("/") || name.hasPrefix(".") {
+        throw arguments.error("--\(option): '\(name)' cannot be the name of a directory")
+      }
+      for name in list(option) where name.unicodeScalars.count > lengthMax {
+        throw arguments.error("--\(option): '\(name)' has more than \(lengthMax) characters")
+      }
     }
     self.hosts = arguments.has("hosts") ? list("hosts") : ["localhost", "127.0.0.1", "::1"]
     self.days = try arguments.number("days", in: 1...36500) ?? 365
@@ -48,6 +53,10 @@ struct CertificatesSubcommand: Equatable, Sendable {
     for name in self.clients {
       try certificates.issue(client: name, days: self.days)
       directories.append(certificates.directory(ofClient: name))
+    }
+    for name in self.applications {
+      try certificates.issue(application: name, days: self.days)
+      directories.append(certificates.directory(ofApplication: name))
     }
     return Report(output: directories.map { "\($0)\n" }.joined())
   }
