@@ -22,6 +22,8 @@ final class Lifecycle: Sendable {
   let responder = Guarded<(any ServiceResponder)?>(nil)
   /// The host that this server belongs to, while it runs.
   let host = Guarded<(any OperatedHost)?>(nil)
+  /// How many requests of clients are being handled, by whether they wait for events.
+  let clientCalls = Guarded<[Bool: Int]>([:])
   let measures = MetricsCollector()
 
   /// Enters this phase if the server has neither run nor been closed; returns the previous phase.

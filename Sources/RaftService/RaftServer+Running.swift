@@ -205,6 +205,9 @@ extension RaftServer: ServiceResponder {
     if request.name.hasPrefix(ServiceRequest.operatorPrefix) {
       return try await self.respond(toOperator: request)
     }
+    if request.name == ServiceRequest.clientCall {
+      return await self.respond(toClient: request.body)
+    }
     if request.name == MemberBackupCall.name {
       return try await self.respond(to: request.body.decoded(as: MemberBackupCall.self))
     }

@@ -50,6 +50,15 @@ public struct ServerOptions: Sendable {
   /// Whether `raftctl` may operate the server through its raft port; under TLS it needs an operator's
   /// certificate or token.
   public var allowsOperators = false
+  /// Whether a ``RaftClient`` may write, query and subscribe through the raft port; under TLS it needs
+  /// an application's certificate.
+  public var allowsClients = false
+  /// Whether clients may send this operation, query or command, such as `{ !($0 is Expire) }`.
+  ///
+  /// By default they may send all. It is called for each request and must be quick.
+  public var clientFilter: @Sendable (any Sendable) -> Bool = { _ in true }
+  /// Further names of the machine's type under which clients are accepted, such as a former one.
+  public var clientMachineNames: Set<String> = []
   /// How long the cluster remembers the idempotency keys of this server's writes.
   public var keyLifetime: Duration = .seconds(600)
   /// How many idempotency keys a cluster, or each group of a host, keeps: 1 to 100 million.

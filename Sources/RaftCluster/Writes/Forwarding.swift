@@ -14,7 +14,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
   let keyLifetime: UInt64
-  let coder = ResponseCoder<Machine.Response>.make(for: Machine.self)
+  package let coder = ResponseCoder<Machine.Response>.make(for: Machine.self)
   let hasWarned = Atomic(false)
   private let versionMin = Atomic(1)
   /// The task that removes expired keys; there is none without keys.

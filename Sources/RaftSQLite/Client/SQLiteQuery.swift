@@ -1,0 +1,104 @@
+#if SQLite
+public import Raft
+public import RaftCluster
+public import RaftService
+
+/// A read of a SQLite database, with a name, so that a `RaftClient` can send it.
+///
+/// List it in the application's `operations`. It never enters the log.
+public protocol SQLiteQuery<State>: RaftOperation {
+  /// The application: a ``SQLiteApplication``, or a ``SQLiteCommand`` that is a `RaftApplication`.
+  associatedtype State
+  /// What the caller gets: a `Codable` type.
+  associatedtype Response
+
+  /// Reads the database, beside writes.
+  ///
+  /// - Throws: Any error. The caller gets an error of the type `Failure` as it is, and any other as a
+  ///   ``SQLiteError``.
+  func run(on database: SQLiteDatabase) throws -> Response
+}
+
+extension SQLiteQuery {
+  /// Throws only a ``SQLiteError`` or a `ClusterError`.
+  fileprivate func result<Command>(
+    at server: RaftServer<SQLiteMachine<Command>>, _ consistency: ReadConsistency, _ limit: Duration
+  ) async throws -> Result<Response, Failure> {
+    try await server.query(consistency, within: limit) { database in
+      do { return .success(try self.run(on: database)) } catch let failure as Failure {
+        return .failure(failure)
+      } catch let error as SQLiteError {
+        throw error
+      } catch let error as StorageError {
+        throw error
+      } catch {
+        throw SQLiteError(.application, "\(error)")
+      }
+    }
+  }
+
+  fileprivate func response<Command>(
+    at server: RaftServer<SQLiteMachine<Command>>, _ consistency: ReadConsistency, _ limit: Duration
+  ) async throws -> SQLiteResponse<[UInt8]> {
+    do {
+      return .success(try Self.bytes(of: await self.result(at: server, consistency, limit)))
+    } catch let error as SQLiteError {
+      // Another server, or an attempt with more time, may succeed.
+      guard error.kind == .limit, error.message.hasPrefix("timeout") else { return .failure(error) }
+      throw ClusterError(.unavailable, error.message)
+    }
+  }
+}
+
+extension RaftServer {
+  /// Runs a query on this server's database, by default with every write that any server has
+  /// acknowledged.
+  ///
+  /// - Throws: The query's own error; ``SQLiteError``; `ClusterError`.
+  public func read<Query: SQLiteQuery>(
+    _ query: Query, consistency: ReadConsistency = .linearizable,
+    within limit: Duration = .seconds(10)
+  ) async throws -> Query.Response where Machine == SQLiteMachine<AnyOperation<Query.State>> {
+    try await query.result(at: self, consistency, limit).get()
+  }
+
+  /// Runs a query of an application whose commands are no operations.
+  public func read<Query: SQLiteQuery>(
+    _ query: Query, consistency: ReadConsistency = .linearizable,
+    within limit: Duration = .seconds(10)
+  ) async throws -> Query.Response where Machine == SQLiteMachine<Query.State> {
+    try await query.result(at: self, consistency, limit).get()
+  }
+}
+
+extension SQLiteMachine: DatabaseMachine {
+  package static var queryApplication: (any RaftApplication.Type)? {
+    Command.self == SQLCommand.self
+      ? StatementQuery.self : Command.self as? any RaftApplication.Type
+  }
+
+  package static func respond(
+    to query: any RaftOperation, at server: AnyObject, _ consistency: ReadConsistency,
+    within limit: Duration
+  ) async throws(ClusterError) -> [UInt8]? {
+    guard let query = query as? any SQLiteQuery, let server = server as? RaftServer<Self> else {
+      return nil
+    }
+    do { return [UInt8](encoding: try await query.response(at: server, consistency, limit)) } catch
+    {
+      throw error as? ClusterError ?? ClusterError(.unavailable, "\(error)")
+    }
+  }
+}
+
+/// The only query of a ``SQLMachine``, whose clients can run any SQL as a command anyway.
+struct StatementQuery: SQLiteQuery, RaftApplication {
+  typealias State = Self
+
+  static let operations: Operations<Self> = ["sql": Self.self]
+
+  let sql: SQL
+
+  func run(on database: SQLiteDatabase) throws -> SQLResult { try database.execute(self.sql) }
+}
+#endif

@@ -1,0 +1,89 @@
+import Raft
+import RaftCluster
+
+/// The header of a client's call, which the bytes of its command or query follow.
+struct ClientRequest: Hashable, Codable, Sendable {
+  enum Action: Hashable, Codable, Sendable {
+    /// Asks for a ``ClientGreeting``.
+    case greet
+    /// `sentAt` is a time of the server's own clock that had passed when the request left.
+    case write(key: String?, sentAt: Int64, keyLifetime: Int64)
+    case query(name: String, isLocal: Bool)
+    case eventPosition
+    case events(after: EventPosition)
+  }
+
+  /// What the client expects; the server does not compare what is `nil`.
+  struct Target: Hashable, Codable, Sendable {
+    var machine: String?
+    var clusterName: String?
+    var cluster: String?
+    var group: String?
+  }
+
+  /// The longest time for which a server works on a request.
+  static let limitMax = Duration.seconds(240)
+
+  var target: Target
+  var action: Action
+  var nanoseconds: Int64
+
+  var limit: Duration { min(.nanoseconds(max(self.nanoseconds, 0)), Self.limitMax) }
+}
+
+/// The header of a server's response, which the bytes of the result follow.
+struct ClientReply: Hashable, Codable, Sendable {
+  var error: ClusterError?
+}
+
+/// What a client learns from a server before it sends requests there.
+struct ClientGreeting: Hashable, Codable, Sendable {
+  /// The cluster's ID without its generation.
+  var cluster: String
+  /// The addresses of the servers that have a replica.
+  var servers: [String]
+  /// The time of the server's monotonic clock, in nanoseconds.
+  var now: Int64
+  /// In nanoseconds; 0 if the replica keeps no idempotency keys.
+  var keyLifetime: Int64
+}
+
+/// The body of a client's call or of its response; FORMATS.md has the layout.
+struct ClientMessage<Header: Codable & Hashable & Sendable>: Hashable, Sendable {
+  var header: Header
+  var payload: [UInt8] = []
+
+  var bytes: [UInt8] { [UInt8](encoding: self.header) + self.payload }
+}
+
+extension ClientMessage {
+  init(_ bytes: [UInt8]) throws {
+    var reader = PayloadReader(bytes)
+    self.header = try reader.decode()
+    self.payload = reader.bytes
+  }
+}
+
+/// The events that a subscriber gets with one response.
+enum EventBatch {
+  static func bytes(of events: [EncodedEvent]) -> [UInt8] {
+    var writer = PayloadWriter()
+    for (bytes, position) in events {
+      writer.write(position.ticket.time.nanoseconds)
+      writer.write(position.ticket.number)
+      writer.write(UInt32(bytes.count))
+      writer.write(bytes)
+    }
+    return writer.bytes
+  }
+
+  static func events(in bytes: [UInt8]) throws -> [EncodedEvent] {
+    var (reader, events) = (PayloadReader(bytes), [EncodedEvent]())
+    while !reader.isAtEnd {
+      let ticket = try Ticket(time: Timestamp(nanoseconds: reader.read()), number: reader.read())
+      let count = Int(try reader.read(UInt32.self))
+      events.append((try reader.read(count: count), EventPosition(ticket)))
+    }
+    return events
+  }
+}

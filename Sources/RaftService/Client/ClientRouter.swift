@@ -1,0 +1,274 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftSockets
+
+/// Sends the requests of a client to one server after the other, until one has a result.
+///
+/// A write is sent again after an unknown outcome only inside its ``RetryWindow``, and every error after
+/// such an attempt says that it may have taken effect.
+final class ClientRouter: Sendable {
+  /// What a caller asks for.
+  enum Job: Sendable {
+    case write(key: String?)
+    case read(ClientRequest.Action)
+  }
+
+  /// Why an attempt has no result.
+  fileprivate struct Failure: Error {
+    enum Cause {
+      /// The server did not respond.
+      case silence
+      /// The server does not serve this client, or not this request.
+      case rejection
+      /// The server cannot serve at the moment.
+      case transient
+      /// The group is on other servers.
+      case redirection
+      /// Every server would give this error.
+      case final
+    }
+
+    let cause: Cause
+    let error: ClusterError
+    /// Whether the request had no effect.
+    var isHarmless = true
+  }
+
+  /// The time for a greeting and for a first attempt; it doubles whenever it was too short.
+  private static let firstLimit = Duration.seconds(2)
+  /// The same for a request that waits for events.
+  private static let firstPollLimit = Duration.seconds(4)
+
+  let clock: any NodeClock
+  private let caller: any ServiceCaller
+  private let target: ClientRequest.Target
+  private let servers: Guarded<ServerList>
+  private let closed = Promise<Void>()
+
+  init(
+    _ peers: [String], _ target: ClientRequest.Target, caller: any ServiceCaller,
+    clock: any NodeClock
+  ) {
+    (self.target, self.caller, self.clock) = (target, caller, clock)
+    self.servers = Guarded(ServerList(peers))
+  }
+
+  /// Ends all requests after their present attempt.
+  func close() { self.closed.fulfill(()) }
+
+  /// Returns the bytes of the result.
+  func perform(_ job: Job, _ payload: [UInt8] = [], within limit: Duration)
+    async throws(ClusterError) -> [UInt8]
+  {
+    var request = Request(job, payload, until: self.clock.now() + limit)
+    var pause = Duration.milliseconds(20)
+    while true {
+      var failures: [String: Failure.Cause] = [:]
+      while let address = self.nextServer(after: failures) {
+        try self.checkCanGoOn(with: request)
+        let start = self.clock.now()
+        do throws(Failure) { return try await self.attempt(&request, at: address) } catch {
+          guard error.cause != .final else { throw request.explained(error.error) }
+          failures[address] = error.cause
+          request.note(error, after: self.clock.now() - start)
+          guard !Task.isCancelled else { continue }
+          let others = error.error.servers.map(\.address)
+          self.servers.withLock { $0.note(failureOf: address, preferring: others) }
+        }
+      }
+      // During an upgrade or a change of options, the servers that would accept may just be down.
+      if let rejection = request.rejection, !failures.values.contains(.transient),
+        failures.values.count(where: { $0 == .rejection })
+          > failures.values.count(where: { $0 == .silence })
+      {
+        throw request.explained(rejection)
+      }
+      await self.clock.sleep(until: min(self.clock.now() + pause, request.deadline))
+      pause = min(pause * 2, .milliseconds(500))
+    }
+  }
+
+  private func nextServer(after failures: [String: Failure.Cause]) -> String? {
+    self.servers.withLock { $0.addresses.first { failures[$0] == nil } }
+  }
+
+  private func checkCanGoOn(with request: Request) throws(ClusterError) {
+    guard self.closed.current == nil, !Task.isCancelled else {
+      let reason = Task.isCancelled ? "the task was cancelled" : "the client is closed"
+      throw request.explained(ClusterError(.unavailable, reason))
+    }
+    guard self.clock.now() >= request.deadline else { return }
+    let last = request.lastResponse ?? request.rejection ?? request.lastSilence
+    let kind = last?.kind == .misdirected ? .unavailable : last?.kind ?? .unavailable
+    throw request.explained(ClusterError(kind, "timeout: \(last?.message ?? "no time is left")"))
+  }
+
+  // MARK: One attempt
+
+  private func attempt(_ request: inout Request, at address: String) async throws(Failure)
+    -> [UInt8]
+  {
+    let session = try await self.session(with: address, within: request.limit(at: self.clock.now()))
+    let now = self.clock.now()
+    var limit = request.limit(at: now)
+    guard limit > .zero else {
+      throw Failure(cause: .silence, error: ClusterError(.unavailable, "\(address) is too slow"))
+    }
+    switch request.job {
+    case .read(let action):
+      return try await self.send(action, request.payload, to: address, within: limit)
+    case .write(let key):
+      let lifetime = session.keyLifetime
+      guard let allowance = request.window.allowance(at: now, keyLifetime: lifetime) else {
+        let reason = request.lastDoubt?.message ?? "no response"
+        let error = ClusterError(.outcomeUnknown, "\(reason); no idempotency key protects a retry")
+        throw Failure(cause: .final, error: error)
+      }
+      // Without a key, this is the only attempt that can be in doubt.
+      limit = min(lifetime > .zero ? limit : request.deadline - now, allowance)
+      let action = ClientRequest.Action.write(
+        key: key ?? (lifetime > .zero ? request.generatedKey : nil),
+        sentAt: session.serverTime(at: now).nanoseconds, keyLifetime: lifetime.nanoseconds)
+      do { return try await self.send(action, request.payload, to: address, within: limit) } catch {
+        guard !error.isHarmless else { throw error }
+        request.window.noteDoubt(from: now, limit: limit, keyLifetime: lifetime)
+        request.lastDoubt = error.error
+        throw error
+      }
+    }
+  }
+
+  /// Greets a server unless it has responded recently; so one that hangs puts no write in doubt.
+  private func session(with address: String, within limit: Duration) async throws(Failure)
+    -> ServerList.Session
+  {
+    let now = self.clock.now()
+    if let session = self.servers.withLock({ $0.session(with: address, at: now) }) {
+      return session
+    }
+    let bytes = try await self.send(.greet, [], to: address, within: limit)
+    guard let greeting: ClientGreeting = try? bytes.decoded() else {
+      throw Failure(.malformed("it is no greeting"), at: address)
+    }
+    let session = ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
+    guard self.servers.withLock({ $0.begin(session, with: address) }) else {
+      throw Failure(.otherCluster, from: address)
+    }
+    return session
+  }
+
+  private func send(
+    _ action: ClientRequest.Action, _ payload: [UInt8], to address: String, within limit: Duration
+  ) async throws(Failure) -> [UInt8] {
+    var target = self.target
+    target.cluster = self.servers.withLock { $0.cluster }
+    // The server gives up first, and so can say that a write had no effect.
+    let own = limit - min(limit / 4, .seconds(1))
+    let request = ClientRequest(target: target, action: action, nanoseconds: own.nanoseconds)
+    let body: [UInt8]
+    do {
+      body = try await self.caller.call(
+        ServiceRequest.clientCall, ClientMessage(header: request, payload: payload).bytes,
+        at: address, member: nil, within: limit)
+    } catch {
+      throw Failure(error, at: address)
+    }
+    guard let reply = try? ClientMessage<ClientReply>(body) else {
+      throw Failure(.malformed("it is no reply to a client"), at: address)
+    }
+    if let error = reply.header.error { throw Failure(error, from: address) }
+    return reply.payload
+  }
+}
+
+extension ClientRouter {
+  /// A job, and what its attempts have shown.
+  private struct Request {
+    let job: Job
+    let payload: [UInt8]
+    let deadline: Instant
+    var window = RetryWindow()
+    var rejection: ClusterError?
+    var lastResponse: ClusterError?
+    var lastSilence: ClusterError?
+    var lastDoubt: ClusterError?
+    private var attemptLimit = ClientRouter.firstLimit
+
+    lazy var generatedKey = (0..<2).map { _ in
+      String(UInt64.random(in: .min ... .max), radix: 36)
+    }.joined(separator: "-")
+
+    init(_ job: Job, _ payload: [UInt8], until deadline: Instant) {
+      (self.job, self.payload, self.deadline) = (job, payload, deadline)
+      if case .read(.events) = job { self.attemptLimit = ClientRouter.firstPollLimit }
+    }
+
+    func limit(at now: Instant) -> Duration { min(self.attemptLimit, self.deadline - now) }
+
+    mutating func note(_ failure: Failure, after time: Duration) {
+      switch failure.cause {
+      case .silence: self.lastSilence = failure.error
+      case .rejection: self.rejection = failure.error
+      case .transient: self.lastResponse = failure.error
+      case .redirection, .final: self.lastSilence = self.lastSilence ?? failure.error
+      }
+      guard time >= self.attemptLimit / 2 else { return }
+      // A subscription can outlast a long failure, and must still notice a server that hangs.
+      let most: Duration =
+        if case .read(.events) = self.job { .seconds(16) } else { ClientRequest.limitMax }
+      self.attemptLimit = min(self.attemptLimit * 2, most)
+    }
+
+    /// The error for the caller, which accounts for the earlier attempts.
+    func explained(_ error: ClusterError) -> ClusterError {
+      guard self.window.isInDoubt, !error.mayHaveTakenEffect else { return error }
+      return ClusterError(.outcomeUnknown, error.message)
+    }
+  }
+}
+
+extension ClientRouter.Failure {
+  /// The error that a server has responded with.
+  fileprivate init(_ error: ClusterError, from address: String) {
+    let cause: Cause =
+      switch error.kind {
+      case .unsupported: .rejection
+      case .misdirected: .redirection
+      default: error.isTransient ? .transient : .final
+      }
+    let isOfServer = cause == .rejection || cause == .transient
+    self.init(
+      cause: cause,
+      error: isOfServer ? ClusterError(error.kind, "\(address): \(error.message)") : error,
+      isHarmless: !error.mayHaveTakenEffect)
+  }
+
+  fileprivate init(_ error: TransportError, at address: String) {
+    let isEncryption = "\(error)".contains(ConnectionSecurity.failurePrefix)
+    var (kind, text) = (ClusterError.Kind.unavailable, "\(address): \(error)")
+    var isHarmless = false
+    switch error {
+    case .unsupported(let what):
+      (kind, isHarmless) = (.unsupported, true)
+      text =
+        "\(address) does not accept \(what.split(separator: ";").first ?? "") (the raft port of a "
+        + "server serves clients from the release after 0.3.0 on)"
+    case .tooLarge: (kind, isHarmless) = (.tooLarge, true)
+    case .malformed: kind = .unsupported
+    case .unreachable: (kind, isHarmless) = (isEncryption ? .unsupported : .unavailable, true)
+    case .connectionLost where isEncryption: kind = .unsupported
+    default: break
+    }
+    self.init(
+      cause: kind == .unavailable ? .silence : .rejection, error: ClusterError(kind, text),
+      isHarmless: isHarmless)
+  }
+}
+
+extension ClusterError {
+  static let otherCluster = ClusterError(
+    .unsupported,
+    "the server belongs to another cluster than the first that this client reached: correct the "
+      + "peers, or create a new client after a restore")
+}

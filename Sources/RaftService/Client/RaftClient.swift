@@ -1,0 +1,246 @@
+public import Raft
+public import RaftCluster
+import RaftConcurrency
+public import RaftSockets
+import RaftTCPTransport
+
+/// Writes, queries and subscribes from a process that is no member of the cluster.
+///
+/// ```swift
+/// let client = try RaftClient<Flags>(peers, security: .tls(certificates: "tls/application-worker"))
+/// let count = try await client.write(SetFlag(name: "dark", isOn: true))
+/// ```
+///
+/// The servers need ``ServerOptions/allowsClients``. The client stays with one server, and moves to
+/// another when that fails. Create one for each cluster or group, and share it between tasks. See
+/// <doc:Clients>.
+public final class RaftClient<Machine: StateMachine>: Sendable {
+  /// Half of the connections to a server, so that the others remain for writes and queries.
+  private static var pollsMax: Int { 32 }
+
+  private let router: ClientRouter
+  /// `nil` if the transport is the caller's.
+  private let transport: TCPTransport?
+  private let pollCount = Guarded(0)
+  private let coder = Forwarding<Machine>.responseCoder
+
+  /// Creates a client, which has a thread of its own and connects with its first request.
+  ///
+  /// - Parameters:
+  ///   - peers: The `host:port` of the raft ports of some servers; the client learns the others.
+  ///   - group: The name of a group, if the servers are ``RaftHost``s.
+  ///   - clusterName: The ``ServerOptions/clusterName`` that the servers must have.
+  ///   - security: How connections are encrypted; `RaftTLS` creates it.
+  /// - Throws: `TCPTransportError` if there are no peers, an address is not valid, or the system
+  ///   provides no thread.
+  public convenience init(
+    _ peers: [String], group: String? = nil, clusterName: String? = nil,
+    security: ConnectionSecurity? = nil
+  ) throws {
+    let peers = try Self.addresses(of: peers)
+    var configuration = TCPTransport.Configuration()
+    configuration.security = security
+    let transport = try TCPTransport(for: Machine.self, configuration)
+    // In a random order, so that many clients spread over the servers.
+    self.init(
+      peers.shuffled(), .init(machine: "\(Machine.self)", clusterName: clusterName, group: group),
+      transport, SystemClock(), owning: transport)
+  }
+
+  /// Creates a client that tries its peers in their order, over a transport that you close yourself.
+  ///
+  /// - Throws: `TCPTransportError` if there are no peers, or an address is not valid.
+  public convenience init(
+    _ peers: [String], group: String? = nil, clusterName: String? = nil,
+    over caller: any ServiceCaller, clock: any NodeClock = SystemClock()
+  ) throws {
+    self.init(
+      try Self.addresses(of: peers),
+      .init(machine: "\(Machine.self)", clusterName: clusterName, group: group), caller, clock)
+  }
+
+  /// Creates a client that accepts servers whose machine has another name, as a test's upgrade has.
+  package convenience init(
+    ofAnyMachineAt peers: [String], group: String?, over caller: any ServiceCaller,
+    clock: any NodeClock
+  ) {
+    self.init(peers, .init(group: group), caller, clock)
+  }
+
+  private init(
+    _ peers: [String], _ target: ClientRequest.Target, _ caller: any ServiceCaller,
+    _ clock: any NodeClock, owning transport: TCPTransport? = nil
+  ) {
+    self.router = ClientRouter(peers, target, caller: caller, clock: clock)
+    self.transport = transport
+  }
+
+  deinit {
+    if let transport { Task { await transport.close() } }
+  }
+
+  private static func addresses(of peers: [String]) throws(TCPTransportError) -> [String] {
+    var options = ServerOptions(address: "")
+    options.peers = peers
+    guard case let addresses = try options.peerAddresses(), !addresses.isEmpty else {
+      throw TCPTransportError("no peers are given: list the address of at least one server")
+    }
+    return addresses
+  }
+
+  /// Fails all requests and subscriptions, and ends the client's connections and its thread.
+  ///
+  /// A client that is no longer referenced closes itself.
+  public func close() async {
+    self.router.close()
+    await self.transport?.close()
+  }
+
+  // MARK: Writes
+
+  /// Replicates a command, applies it exactly once, and returns its response.
+  ///
+  /// The command is retried at other servers, under an idempotency key.
+  ///
+  /// - Parameters:
+  ///   - command: The command; its response must be `Codable`, `Void`, or a `Result` of such types.
+  ///   - key: Makes your own retries safe, as in `RaftServer.write`; by default the client makes one up.
+  ///   - limit: How long to retry.
+  /// - Throws: `ClusterError`, which says whether any attempt may have taken effect.
+  @discardableResult
+  public func write(
+    _ command: Machine.Command, key: String? = nil, within limit: Duration = .seconds(10)
+  ) async throws(ClusterError) -> Machine.Response {
+    let bytes = try await self.router.perform(.write(key: key), Self.encode(command), within: limit)
+    guard let response = self.coder.value(in: bytes) else {
+      throw ClusterError(
+        .responseDiscarded,
+        "the command took effect, but its response is no \(Machine.Response.self)"
+      )
+    }
+    return response
+  }
+
+  /// Replicates an operation as a command is replicated, and returns its response.
+  ///
+  /// - Throws: The operation's own error; `ClusterError`, which says whether the operation may have
+  ///   taken effect.
+  @discardableResult
+  public func write<Operation: WriteOperation>(
+    _ operation: Operation, key: String? = nil, within limit: Duration = .seconds(10)
+  ) async throws -> Operation.Response where Machine.Command == AnyOperation<Operation.State> {
+    let response = try await self.write(AnyOperation(operation), key: key, within: limit)
+    return try OperationResult.get(Operation.self, from: response)
+  }
+
+  private static func encode(_ command: Machine.Command) throws(ClusterError) -> [UInt8] {
+    do {
+      try Machine.validate(command)
+      var writer = PayloadWriter()
+      // It omits what describes the writer, such as its version of SQLite.
+      writer.isCanonical = true
+      Machine.encode(command, into: &writer)
+      return try writer.checked()
+    } catch {
+      throw ClusterError(invalid: error)
+    }
+  }
+
+  // MARK: Queries
+
+  /// Runs a query at a server, which shows every write that any server has acknowledged.
+  ///
+  /// With the consistency `.local`, the state may be old, and older than at an earlier read.
+  ///
+  /// - Throws: The query's own error; `ClusterError`.
+  public func read<Query: ReplicatedQuery<Machine>>(
+    _ query: Query, consistency: ReadConsistency = .linearizable,
+    within limit: Duration = .seconds(10)
+  ) async throws -> Query.Response {
+    try Query.response(in: await self.send(query, consistency, within: limit))
+  }
+
+  /// Returns the bytes of a query's result.
+  package func send<Query: RaftOperation>(
+    _ query: Query, _ consistency: ReadConsistency, within limit: Duration
+  ) async throws(ClusterError) -> [UInt8] {
+    guard let name = Query.State.operations.byType[ObjectIdentifier(Query.self)]?.name else {
+      throw ClusterError(.invalid, "\(Query.self) is not listed in \(Query.State.self).operations")
+    }
+    var writer = PayloadWriter()
+    writer.encode(query)
+    if let reason = writer.rejection { throw ClusterError(.invalid, reason) }
+    return try await self.router.perform(
+      .read(.query(name: name, isLocal: consistency == .local)), writer.bytes, within: limit)
+  }
+
+  // MARK: Events
+
+  /// Waits for the events after a position, and returns at least one; none only if it is cancelled.
+  fileprivate func poll(after position: EventPosition, within limit: Duration)
+    async throws(ClusterError) -> [EncodedEvent]
+  {
+    let count = self.pollCount.withLock { count in
+      count += 1
+      return count
+    }
+    defer { self.pollCount.withLock { $0 -= 1 } }
+    guard count <= Self.pollsMax else {
+      throw ClusterError(.overloaded, "\(Self.pollsMax) subscriptions of this client are waiting")
+    }
+    while !Task.isCancelled {
+      do throws(ClusterError) {
+        let bytes = try await self.router.perform(.read(.events(after: position)), within: limit)
+        guard !bytes.isEmpty else { continue }
+        guard let events = try? EventBatch.events(in: bytes) else { throw .undecodable }
+        return events
+      } catch {
+        if !Task.isCancelled { throw error }
+      }
+    }
+    return []
+  }
+}
+
+extension RaftClient where Machine: RaftApplication {
+  /// The events after a position, with no gap and no duplicate.
+  ///
+  /// The sequence continues at another server if its own stops, hangs or loses the majority. Up to 32
+  /// subscriptions of one client can wait for events at a time.
+  ///
+  /// - Parameters:
+  ///   - position: The position of the last event that you have handled.
+  ///   - limit: After how long without a working server the sequence throws; by default it never does.
+  public func events(after position: EventPosition, within limit: Duration? = nil)
+    -> EventSequence<Machine.Event>
+  {
+    EventSequence(after: position) { position throws(ClusterError) in
+      try await self.poll(after: position, within: limit ?? .nanoseconds(Int64.max))
+    }
+  }
+
+  /// The events that are published from now on.
+  public func events(within limit: Duration = .seconds(10)) async throws(ClusterError)
+    -> EventSequence<Machine.Event>
+  {
+    self.events(after: try await self.eventPosition(within: limit))
+  }
+
+  /// The position of the last event of all writes that any server has acknowledged.
+  public func eventPosition(within limit: Duration = .seconds(10)) async throws(ClusterError)
+    -> EventPosition
+  {
+    let bytes = try await self.router.perform(.read(.eventPosition), within: limit)
+    guard let position: EventPosition = try? bytes.decoded() else { throw .undecodable }
+    return position
+  }
+}
+
+extension ClusterError {
+  package static let undecodable = ClusterError(
+    .unsupported, "the server's response cannot be decoded: its types differ from this client's")
+
+  init(invalid error: any Error) {
+    self.init(.invalid, (error as? ClusterError)?.message ?? "\("\(error)".prefix(1000))")
+  }
+}

@@ -1,0 +1,262 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftTCPTransport
+
+/// A server or a host, which finds the replica for a client's request.
+private protocol ClientService: Sendable {
+  var machineName: String { get }
+
+  func serve(_ call: ClientMessage<ClientRequest>, of cluster: String) async throws(ClusterError)
+    -> [UInt8]
+}
+
+extension RaftServer {
+  /// Handles the call of a ``RaftClient``; the port has checked its credentials.
+  func respond(toClient body: [UInt8]) async -> [UInt8] {
+    // Long commands are not decoded on the thread that sends heartbeats.
+    await withTaskExecutorPreference(body.count > 1 << 16 ? globalConcurrentExecutor : nil) {
+      do throws(ClusterError) {
+        return ClientMessage(header: ClientReply(), payload: try await self.admit(body)).bytes
+      } catch {
+        return ClientMessage(header: ClientReply(error: error)).bytes
+      }
+    }
+  }
+
+  private func admit(_ body: [UInt8]) async throws(ClusterError) -> [UInt8] {
+    guard self.options.allowsClients else {
+      throw ClusterError(
+        .unsupported, "the server does not allow clients: set ServerOptions.allowsClients")
+    }
+    guard let call = try? ClientMessage<ClientRequest>(body) else {
+      throw ClusterError(.unsupported, "the server cannot decode the request: upgrade it")
+    }
+    guard self.replica.stopping.current == nil, case .standalone(let lifecycle) = self.role,
+      let service = self.isRegistry ? self.host as? any ClientService : self
+    else { throw .stopping }
+    let cluster = try self.check(call.header.target, against: service.machineName)
+    // Each waiting request holds a connection, and the members need some of the port's, too.
+    let isPoll = if case .events = call.header.action { true } else { false }
+    let countMax = max(self.options.transport.connectionsMax / (isPoll ? 2 : 4), 1)
+    let count = lifecycle.clientCalls.withLock { counts in
+      counts[isPoll, default: 0] += 1
+      return counts[isPoll, default: 0]
+    }
+    defer { lifecycle.clientCalls.withLock { $0[isPoll, default: 0] -= 1 } }
+    guard count <= countMax || self.options.makeTransport != nil else {
+      throw ClusterError(
+        .overloaded,
+        "\(countMax) \(isPoll ? "subscriptions" : "requests") of clients are waiting: raise "
+          + "ServerOptions.transport.connectionsMax")
+    }
+    return try await service.serve(call, of: cluster)
+  }
+
+  /// Returns the ID of the cluster, unless the client is meant for other servers.
+  private func check(_ target: ClientRequest.Target, against machine: String) throws(ClusterError)
+    -> String
+  {
+    if let name = target.clusterName, name != self.options.clusterName {
+      let own = self.options.clusterName.map { "is named '\($0)'" } ?? "has no name"
+      throw ClusterError(.unsupported, "the server's cluster \(own), not '\(name.prefix(128))'")
+    }
+    if let name = target.machine, name != machine, !self.options.clientMachineNames.contains(name) {
+      throw ClusterError(
+        .unsupported,
+        "the server runs \(machine), not \(name.prefix(200)): correct the peers, or list a former "
+          + "name in ServerOptions.clientMachineNames")
+    }
+    guard (target.group != nil) == self.isRegistry else {
+      throw ClusterError(
+        .unsupported,
+        self.isRegistry ? "the server is a host: name a group" : "the server has no groups")
+    }
+    guard let id = self.node.metrics.cluster else {
+      throw ClusterError(.unavailable, "the server has not joined a cluster yet")
+    }
+    // An unsafe recovery continues the cluster.
+    let cluster = "\(ClusterID(high: id.high, low: id.low))"
+    guard target.cluster ?? cluster == cluster else { throw .otherCluster }
+    return cluster
+  }
+}
+
+extension RaftHost: ClientService {
+  fileprivate var machineName: String { "\(Machine.self)" }
+
+  fileprivate func serve(_ call: ClientMessage<ClientRequest>, of cluster: String)
+    async throws(ClusterError) -> [UInt8]
+  {
+    var call = call
+    let deadline = self.clock.now() + call.header.limit
+    let replica = try await self.group(call.header.target.group ?? "", within: call.header.limit)
+    switch call.header.action {
+    // Its limit counts from when it was sent.
+    case .write: break
+    default: call.header.nanoseconds = (deadline - self.clock.now()).nanoseconds
+    }
+    return try await replica.serve(call, of: cluster)
+  }
+}
+
+extension RaftServer: ClientService {
+  fileprivate var machineName: String { "\(Machine.self)" }
+
+  fileprivate func serve(_ call: ClientMessage<ClientRequest>, of cluster: String)
+    async throws(ClusterError) -> [UInt8]
+  {
+    let limit = call.header.limit
+    switch call.header.action {
+    case .greet:
+      return [UInt8](encoding: try await self.greeting(of: cluster))
+    case .write(let key, let sentAt, let keyLifetime):
+      let command = try self.decode(call.payload, by: Machine.decode)
+      try self.checkFilter((command as? any OperationCommand)?.value ?? command)
+      // A request that was held up, say in a frozen process, must not outlive the key of its retry.
+      let age = self.node.clock.now() - Instant(nanoseconds: sentAt)
+      guard max(age, .zero - age) < limit, keyLifetime == self.keyLifetimeForClients else {
+        throw ClusterError(.unavailable, "the request came too late, or the server has restarted")
+      }
+      return try await self.write(command, encodingResponseWith: key, limit - max(age, .zero))
+    case .query(let name, let isLocal):
+      return try await self.run(name, call.payload, isLocal ? .local : .linearizable, limit)
+    case .eventPosition:
+      return [UInt8](encoding: try await self.forwarding.eventPosition(within: limit))
+    case .events(let position):
+      return EventBatch.bytes(of: try await self.poll(after: position, within: limit))
+    }
+  }
+
+  private var keyLifetimeForClients: Int64 {
+    self.forwarding.takesKeys ? self.options.keyLifetime.nanoseconds : 0
+  }
+
+  private func greeting(of cluster: String) async throws(ClusterError) -> ClientGreeting {
+    guard self.node.configuration.role == .replica else {
+      throw ClusterError(.unsupported, "a witness serves no clients")
+    }
+    // Only a node that has started knows whether its machine can have keys.
+    do { _ = try await self.node.isInitialized } catch {
+      throw ClusterError(.unavailable, "\(error)")
+    }
+    let members = self.node.metrics.effectiveMembership.membership?.members ?? []
+    return ClientGreeting(
+      cluster: cluster, servers: members.filter { $0.role == .replica }.map(\.address),
+      now: self.node.clock.now().nanoseconds, keyLifetime: self.keyLifetimeForClients)
+  }
+
+  /// Decodes a command or query, which must have no field that this build would ignore.
+  private func decode<Value>(_ payload: [UInt8], by read: (PayloadReader) throws -> Value)
+    throws(ClusterError) -> Value
+  {
+    do { return try read(PayloadReader(payload).rejectingUnknownFields(of: Machine.self)) } catch {
+      throw ClusterError(
+        .unsupported, "the server cannot decode the request: \("\(error)".prefix(1000))")
+    }
+  }
+
+  private func checkFilter(_ value: any Sendable) throws(ClusterError) {
+    guard !self.options.clientFilter(value) else { return }
+    throw ClusterError(
+      .invalid, "ServerOptions.clientFilter does not let clients send this \(type(of: value))")
+  }
+
+  private func write(
+    _ command: Machine.Command, encodingResponseWith key: String?, _ limit: Duration
+  ) async throws(ClusterError) -> [UInt8] {
+    let coder = self.forwarding.coder
+    if let type = coder.uncodableSuccess {
+      throw ClusterError(.invalid, "a client cannot get the response: \(type) is not Codable")
+    }
+    guard let bytes = coder.bytes(of: try await self.write(command, key: key, within: limit)) else {
+      throw ClusterError(
+        .responseDiscarded, "the command took effect, but its response cannot be encoded")
+    }
+    return bytes
+  }
+
+  private func run(
+    _ name: String, _ payload: [UInt8], _ consistency: ReadConsistency, _ limit: Duration
+  ) async throws(ClusterError) -> [UInt8] {
+    let database = Machine.self as? any DatabaseMachine.Type
+    let application =
+      (Machine.Command.self as? any OperationCommand.Type)?.application
+      ?? database?.queryApplication ?? Machine.self as? any RaftApplication.Type
+    let unknown = ClusterError(.unsupported, "\(Machine.self) has no query '\(name.prefix(100))'")
+    guard let type = application?.operationType(named: name) else { throw unknown }
+    let query: any RaftOperation = try self.decode(payload, by: type.decoded)
+    try self.checkFilter(query)
+    let result =
+      if let query = query as? any ReplicatedQuery {
+        try await query.respond(at: self, consistency, within: limit)
+      } else {
+        try await database?.respond(to: query, at: self, consistency, within: limit)
+      }
+    guard let result else { throw unknown }
+    return result
+  }
+
+  /// Waits for events; none after the limit, if this replica would have had any.
+  ///
+  /// It sends no message, so an idle group stays quiescent.
+  private func poll(after position: EventPosition, within limit: Duration)
+    async throws(ClusterError) -> [EncodedEvent]
+  {
+    let result = await withTaskGroup(of: Result<[EncodedEvent], ClusterError>?.self) { group in
+      group.addTask {
+        do throws(ClusterError) {
+          return .success(try await self.forwarding.events(after: position))
+        } catch {
+          return .failure(error)
+        }
+      }
+      group.addTask {
+        await self.replica.stopping.value(within: limit, on: self.node.clock).map {
+          .failure(.stopping)
+        }
+      }
+      defer { group.cancelAll() }
+      return await group.next() ?? nil
+    }
+    if let result { return try result.get() }
+    // A replica that has been quiescent since its start cannot show that it is current.
+    if let reason = await self.replica.notReadyReason(), await !self.isQuiescentInContact {
+      throw ClusterError(.unavailable, reason)
+    }
+    return []
+  }
+
+  private var isQuiescentInContact: Bool {
+    get async { self.node.hosting?.isQuiescent == true ? await self.node.hasLeaderContact : false }
+  }
+}
+
+/// The command of a machine with operations.
+private protocol OperationCommand {
+  static var application: any RaftApplication.Type { get }
+  var value: any Sendable { get }
+}
+
+extension AnyOperation: OperationCommand {
+  fileprivate static var application: any RaftApplication.Type { Application.self }
+  fileprivate var value: any Sendable { self.operation }
+}
+
+extension RaftApplication {
+  fileprivate static func operationType(named name: String) -> (any RaftOperation.Type)? {
+    self.operations.byName[name]?.type
+  }
+}
+
+extension RaftOperation {
+  fileprivate static func decoded(from reader: PayloadReader) throws -> any RaftOperation {
+    var reader = reader
+    return try reader.decode(Self.self)
+  }
+}
+
+extension ClusterError {
+  fileprivate static let stopping = ClusterError(
+    .unavailable, "the server is starting or shutting down")
+}

@@ -1,0 +1,53 @@
+import Raft
+import RaftCluster
+
+/// The servers that a client knows, in the order in which it tries them.
+struct ServerList {
+  /// A server's greeting, and when it arrived.
+  struct Session {
+    let greeting: ClientGreeting
+    let receivedAt: Instant
+
+    var keyLifetime: Duration { .nanoseconds(max(self.greeting.keyLifetime, 0)) }
+
+    /// A time that the server's clock has certainly reached.
+    func serverTime(at now: Instant) -> Instant {
+      Instant(nanoseconds: self.greeting.now) + (now - self.receivedAt)
+    }
+  }
+
+  /// After this time a server is greeted again, since clocks drift and members change.
+  private static let sessionLifetime = Duration.seconds(30)
+
+  /// The given servers, which are never forgotten.
+  private let peers: [String]
+  private(set) var addresses: [String]
+  private var sessions: [String: Session] = [:]
+  /// The cluster of the first server that has accepted the client.
+  private(set) var cluster: String?
+
+  init(_ peers: [String]) { (self.peers, self.addresses) = (peers, peers) }
+
+  func session(with address: String, at now: Instant) -> Session? {
+    self.sessions[address].flatMap { now < $0.receivedAt + Self.sessionLifetime ? $0 : nil }
+  }
+
+  /// Takes over the servers of a greeting; `false` if it is from another cluster.
+  mutating func begin(_ session: Session, with address: String) -> Bool {
+    let greeting = session.greeting
+    guard self.cluster ?? greeting.cluster == greeting.cluster else { return false }
+    self.cluster = greeting.cluster
+    self.addresses.removeAll { !self.peers.contains($0) && !greeting.servers.contains($0) }
+    self.addresses += greeting.servers.filter { !self.addresses.contains($0) }
+    self.sessions = self.sessions.filter { self.addresses.contains($0.key) }
+    self.sessions[address] = session
+    return true
+  }
+
+  /// Moves a server that has failed to the end, and those that it has named to the front.
+  mutating func note(failureOf address: String, preferring others: [String]) {
+    self.sessions[address] = nil
+    let own = self.addresses.filter { $0 == address && !others.contains($0) }
+    self.addresses = others + self.addresses.filter { $0 != address && !others.contains($0) } + own
+  }
+}
