@@ -252,8 +252,8 @@ extension ClientRouter.Failure {
     case .unsupported(let what):
       (kind, isHarmless) = (.unsupported, true)
       text =
-        "\(address) does not accept \(what.split(separator: ";").first ?? "") (the raft port of a "
-        + "server serves clients from the release after 0.3.0 on)"
+        "\(address) does not accept \(what.prefix { $0 != ";" }) (an older release accepts no "
+        + "clients, and takes their certificates for those of another cluster)"
     case .tooLarge: (kind, isHarmless) = (.tooLarge, true)
     case .malformed: kind = .unsupported
     case .unreachable: (kind, isHarmless) = (isEncryption ? .unsupported : .unavailable, true)

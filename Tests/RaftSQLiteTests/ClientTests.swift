@@ -1,0 +1,92 @@
+#if SQLite
+import RaftSQLite
+import RaftService
+import TestPace
+import TestServers
+import Testing
+
+private enum Pantry: SQLiteApplication {
+  typealias Event = String
+
+  enum Problem: Error, Codable, Equatable { case empty }
+
+  struct Store: SQLiteOperation {
+    typealias Failure = Problem
+
+    var name: String
+
+    func apply(to database: SQLiteDatabase, in step: Step<Pantry>) throws -> Int64 {
+      guard !self.name.isEmpty else { throw Problem.empty }
+      try database.execute("CREATE TABLE IF NOT EXISTS jars (name TEXT UNIQUE)")
+      step.publish(self.name)
+      return try database.execute("INSERT INTO jars VALUES (\(self.name))").lastInsertedRowID
+    }
+  }
+
+  struct Jars: SQLiteQuery {
+    typealias State = Pantry
+    typealias Failure = Problem
+
+    var after = ""
+
+    func run(on database: SQLiteDatabase) throws -> [String] {
+      let names: [String] = try database.query("SELECT name FROM jars WHERE name > \(self.after)")
+      guard !names.isEmpty else { throw Problem.empty }
+      return names
+    }
+  }
+
+  static let operations: Operations<Self> = ["store": Store.self, "jars": Jars.self]
+}
+
+@Suite("Clients of SQLite", .realTime, .timeLimit(.minutes(5)))
+struct ClientTests {
+  private static let limit = BackupSite.limit
+
+  @Test("Operations and queries keep their own errors, and those of SQLite")
+  func operations() async throws {
+    try await BackupSite.with { site in
+      let machine = Pantry.Machine(in: site.directory("pantry"))
+      let server = try await site.cluster(machine, in: "pantry", of: 1) { $0.allowsClients = true }[
+        0]
+      let client = try RaftClient<Pantry.Machine>([server.member.address])
+      let missing = await #expect(throws: SQLiteError.self) {
+        try await client.read(Pantry.Jars(), within: Self.limit)
+      }
+      #expect(missing?.message.contains("jars") == true)
+      #expect(try await client.write(Pantry.Store(name: "fig"), within: Self.limit) == 1)
+      await #expect(throws: Pantry.Problem.empty) {
+        try await client.write(Pantry.Store(name: ""), within: Self.limit)
+      }
+      let repeated = await #expect(throws: SQLiteError.self) {
+        try await client.write(Pantry.Store(name: "fig"), within: Self.limit)
+      }
+      #expect(repeated?.constraint == .unique)
+      #expect(try await client.read(Pantry.Jars(), within: Self.limit) == ["fig"])
+      #expect(try await server.read(Pantry.Jars(), within: Self.limit) == ["fig"])
+      await #expect(throws: Pantry.Problem.empty) {
+        try await client.read(Pantry.Jars(after: "z"), within: Self.limit)
+      }
+      var events = client.events(after: .start, within: Self.limit).makeAsyncIterator()
+      #expect(try await events.next()?.event == "fig")
+    }
+  }
+
+  @Test("SQL is executed once for a key, and a query cannot write")
+  func statements() async throws {
+    try await BackupSite.with { site in
+      let machine = SQLMachine(in: site.directory("sql"))
+      let server = try await site.cluster(machine, in: "sql", of: 1) { $0.allowsClients = true }[0]
+      let client = try RaftClient<SQLMachine>([server.member.address])
+      try await client.execute("CREATE TABLE t (n INTEGER)", within: Self.limit)
+      let insert: SQL = "INSERT INTO t VALUES (\(7))"
+      #expect(try await client.execute(insert, key: "k", within: Self.limit).changes == 1)
+      #expect(try await server.execute(insert, key: "k", within: Self.limit).changes == 1)
+      await #expect(throws: SQLiteError.self) {
+        try await client.query("DELETE FROM t RETURNING n", as: Int.self, within: Self.limit)
+      }
+      #expect(try await client.query("SELECT n FROM t", as: Int.self, within: Self.limit) == [7])
+    }
+  }
+}
+#endif

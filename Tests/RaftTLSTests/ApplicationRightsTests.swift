@@ -1,0 +1,74 @@
+#if TLS
+import RaftCommandLine
+import RaftHTTP
+@testable import RaftHTTPTransport
+import RaftService
+import RaftServing
+import RaftTCPTransport
+import RaftTLS
+import TestPace
+import Testing
+
+@Suite("The certificates of applications", .realTime, .timeLimit(.minutes(5)))
+struct ApplicationRightsTests {
+  private static let limit = Duration.seconds(30).scaled
+
+  private static func application(of cluster: String, in path: String) throws -> ConnectionSecurity
+  {
+    let directory = "\(path)/application-\(cluster)"
+    try CertificateAuthority(in: path, for: cluster).issue(forApplication: "admin", into: directory)
+    return try .tls(certificates: directory)
+  }
+
+  @Test("They admit a client and nothing else, and no other certificate of a client does")
+  func rights() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-tls-")
+    defer { directory.remove() }
+    let certificates = try Certificates(in: directory)
+    let peers = ["\(try ServerLocation(data: "").raft)"]
+    let server = try await RaftServer(Sum(), at: peers[0], in: "\(directory.path)/1", peers: peers)
+    {
+      $0.transport.security = try certificates.member(1)
+      $0.transport.security?.isOperator = { _ in true }
+      ($0.allowsClients, $0.allowsOperators, $0.logger) = (true, true, NodeLogger { _ in })
+    }
+    let own = try Self.application(of: "orders", in: certificates.path)
+    let others: [(ConnectionSecurity?, String)] = try [
+      (certificates.client("admin"), "needs the certificate of an application"),
+      (Self.application(of: "billing", in: certificates.path), "not a member of billing"),
+      (nil, "does not accept this client"),
+    ]
+    try await server.run {
+      try await server.waitUntilReady(within: Self.limit)
+      #expect(try await RaftClient<Sum>(peers, security: own).write(2, within: Self.limit) == 2)
+      for (security, reason) in others {
+        let error = await #expect(throws: ClusterError.self) {
+          try await RaftClient<Sum>(peers, security: security).write(1, within: Self.limit)
+        }
+        #expect(
+          error?.kind == .unsupported && error?.message.contains(reason) == true, "\(error as Any)")
+      }
+      try await EventLoop.with { loop in
+        let (http, address) = (HTTPClient(on: loop, own), try SocketAddress(parsing: peers[0]))
+        let calls = [
+          "write", "join", "hello", "manage", "admin/status", "admin/backup", "client/x",
+        ]
+        for path in calls.map({ "/service/\($0)" }) + RaftRoute.allCases.map(\.rawValue) {
+          let response = try await http.send(
+            HTTPRequest(.post, path), to: address, within: Self.limit)
+          #expect(response.status == .forbidden, "\(path)")
+        }
+      }
+      #expect(try await server.read(within: Self.limit) { $0.value } == 2)
+    }
+  }
+
+  @Test("They have no name at other ports")
+  func otherPorts() async throws {
+    try await withServer { _, certificates, loop, address in
+      let security = try Self.application(of: "orders", in: certificates.path)
+      #expect(try await HTTPClient(on: loop, security).get(address) == "encrypted - -")
+    }
+  }
+}
+#endif
