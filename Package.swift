@@ -337,7 +337,7 @@ let package = Package(
       of: "RaftSQLite",
       with: [
         "Raft", "RaftService", "RaftSessions", "RaftFiles", "RaftStoreTesting", "RaftCommandLine",
-        "RaftConcurrency", "RaftCluster", "RaftServing", "TestServers",
+        "RaftConcurrency", "RaftCluster", "RaftServing", "TestServers", "RaftTesting",
       ],
       besides: ["Fixtures"]),
     tests(
@@ -355,7 +355,7 @@ let package = Package(
     tests(
       of: "RaftService",
       with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore", "RaftServing", "TestServers"]
-        + ["TestNetwork"] + ecosystem + [
+        + ["TestNetwork", "RaftTesting"] + ecosystem + [
           .product("UnixSignals", of: "swift-service-lifecycle", with: "ServiceLifecycle"),
           .product("InMemoryLogging", of: "swift-log", with: "SwiftLog"),
           .product("MetricsTestKit", of: "swift-metrics", with: "SwiftMetrics"),
