@@ -13,8 +13,7 @@ extension RaftServer {
   /// - Parameters:
   ///   - limit: How long the first value waits for a leader.
   ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile.
-  // Disfavored, so that the body of an observed query needs no type annotation.
-  @_disfavoredOverload
+  @_disfavoredOverload  // So that the body of an observed query needs no type annotation.
   public func observe<Value: Equatable & Sendable>(
     within limit: Duration = .seconds(10), _ body: @escaping @Sendable (Machine) throws -> Value
   ) -> ObservedValues<Value> {

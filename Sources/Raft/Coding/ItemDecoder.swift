@@ -63,6 +63,23 @@ struct ItemDecoder: Decoder {
   }
 }
 
+extension Decoder {
+  /// The key and the value of a map with one element, which cost less this way than through a
+  /// container; `nil` for other values, and for decoders that are not the library's.
+  package var onlyElement: (key: String, value: any SingleValueDecodingContainer)? {
+    guard Self.self == ItemDecoder.self else { return nil }
+    let map = unsafeBitCast(self, to: ItemDecoder.self)
+    let (items, first) = (map.items, map.position + 1)
+    guard items.first(at: map.position) == ItemLayout.map, let name = items.textRange(at: first),
+      items.first(at: items.end(ofItemAt: name.upperBound)) == ItemLayout.end,
+      let key = items.text(in: name)
+    else { return nil }
+    items.enter(keyAt: first, ofMapAt: map.depth)
+    items.noteRead(at: name.upperBound)
+    return (key, ItemDecoder(items: items, position: name.upperBound, depth: map.depth + 1))
+  }
+}
+
 extension ItemDecoder: SingleValueDecodingContainer {
   func decodeNil() -> Bool { self.isNull }
 

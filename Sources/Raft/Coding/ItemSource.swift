@@ -62,7 +62,12 @@ final class ItemSource {
           position += 1
           depth -= 1
           guard depth > 0 else { break }
-          if position - containers[depth] > 256 { ends[containers[depth]] = position }
+          // The last container of a short item, such as an operation, is not worth a dictionary.
+          if position - containers[depth] > 256,
+            depth > 1 || !ends.isEmpty || position + 1 != limit || range.count > 4096
+          {
+            ends[containers[depth]] = position
+          }
           isInMap = bytes[containers[depth - 1]] == ItemLayout.map
           continue
         }

@@ -1,4 +1,5 @@
 import RaftConcurrency
+import Synchronization
 
 /// A change of the timers, events or side effects that are replicated beside the machine.
 package enum Action: Hashable, Sendable {
@@ -24,6 +25,8 @@ package final class ActionBuffer: Sendable {
   /// Encodes the command of a timer as the node's machine does.
   package let encodeCommand: @Sendable (any Sendable, inout PayloadWriter) -> Void
   private let content = Guarded(Content())
+  /// Whether there is content, so that a command without any takes no lock.
+  private let isUsed = Atomic(false)
 
   package init<Machine: StateMachine>(for _: Machine.Type) {
     self.encodeCommand = { command, writer in
@@ -34,17 +37,26 @@ package final class ActionBuffer: Sendable {
     }
   }
 
-  package var fault: String? { self.content.withLock { $0.fault } }
+  package var fault: String? { self.isEmpty ? nil : self.content.withLock { $0.fault } }
 
-  package func add(_ action: Action) { self.content.withLock { $0.actions.append(action) } }
+  private var isEmpty: Bool { !self.isUsed.load(ordering: .relaxed) }
 
-  package func note(fault: String) { self.content.withLock { $0.fault = $0.fault ?? fault } }
+  package func add(_ action: Action) { self.change { $0.actions.append(action) } }
+
+  package func note(fault: String) { self.change { $0.fault = $0.fault ?? fault } }
 
   /// Drops the actions of a command that has failed.
-  package func discard(because error: any Error) {
-    self.content.withLock { $0 = Content(failure: error) }
+  package func discard(because error: any Error) { self.change { $0 = Content(failure: error) } }
+
+  private func change(_ body: (inout Content) -> Void) {
+    self.content.withLock(body)
+    self.isUsed.store(true, ordering: .relaxed)
   }
 
   /// Ends the command.
-  package func take() -> Content { self.content.withLock { exchange(&$0, with: Content()) } }
+  package func take() -> Content {
+    guard !self.isEmpty else { return Content() }
+    self.isUsed.store(false, ordering: .relaxed)
+    return self.content.withLock { exchange(&$0, with: Content()) }
+  }
 }

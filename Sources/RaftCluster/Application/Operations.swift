@@ -13,9 +13,13 @@ public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryL
     let applier: OperationApplier<Application>?
     /// The part of the response's type that is not `Codable`.
     package let uncodable: Any.Type?
+    package let encodeResult: OperationResult.Encode
+    /// `nil` for a query. A cast to this protocol for each command would be slow.
+    let writeType: (any WriteOperation.Type)?
 
     init(_ name: String, _ type: any RaftOperation.Type) {
       (self.name, self.type, self.uncodable) = (name, type, type.uncodableResponse)
+      (self.encodeResult, self.writeType) = (type.encodeResult, type as? any WriteOperation.Type)
       self.applier = (type as? any ReplicatedOperation.Type)?.applier as? OperationApplier
     }
   }
@@ -61,18 +65,28 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
 
   /// Decodes an operation of the type that is listed under its name.
   public init(from decoder: any Decoder) throws {
-    let container = try decoder.container(keyedBy: Name.self)
-    let names = container.allKeys
-    guard names.count == 1, let entry = Application.operations.byName[names[0].stringValue],
-      let operation = try entry.type.decode(from: container, forKey: names[0])
-    else {
-      let text = names.prefix(2).map { $0.stringValue.prefix(100) }.joined(separator: ", ")
-      throw DecodingError.dataCorrupted(
-        .init(
-          codingPath: decoder.codingPath,
-          debugDescription: "\(Application.self) has no operation '\(text)'"))
+    let (name, value) = try decoder.onlyElement ?? Self.element(of: decoder)
+    guard let entry = Application.operations.byName[name], let type = entry.writeType else {
+      throw Self.unknown(name, in: decoder)
     }
-    (self.operation, self.entry) = (operation, entry)
+    (self.operation, self.entry) = (try type.decode(from: value), entry)
+  }
+
+  private static func element(of decoder: any Decoder) throws
+    -> (key: String, value: any SingleValueDecodingContainer)
+  {
+    let container = try decoder.container(keyedBy: Name.self)
+    guard case let names = container.allKeys, names.count == 1 else {
+      let names = container.allKeys.prefix(2).map(\.stringValue)
+      throw Self.unknown(names.joined(separator: ", "), in: decoder)
+    }
+    let value = try container.superDecoder(forKey: names[0])
+    return (names[0].stringValue, try value.singleValueContainer())
+  }
+
+  private static func unknown(_ name: String, in decoder: any Decoder) -> DecodingError {
+    let text = "\(Application.self) has no operation '\(name.prefix(100))'"
+    return .dataCorrupted(.init(codingPath: decoder.codingPath, debugDescription: text))
   }
 
   /// Encodes the operation under its name.
@@ -100,8 +114,11 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
 
 /// The response or the error of an operation: the response of its state machine.
 public struct OperationResult: Codable, Sendable {
+  /// Writes the `Result` of one type of operation.
+  package typealias Encode = @Sendable (any Sendable, inout PayloadWriter) -> Void
+
   private enum Content {
-    case value(any Sendable, any ResultEncoder)
+    case value(any Sendable, Encode)
     case encoded([UInt8])
     /// The operation took effect, but not completely.
     case fault(String)
@@ -112,10 +129,8 @@ public struct OperationResult: Codable, Sendable {
 
   private let content: Content
 
-  package init<Success: Sendable, Failure>(
-    _ result: Result<Success, Failure>, _ coder: ResponseCoder<Result<Success, Failure>>
-  ) {
-    self.content = .value(result, coder)
+  package init(_ result: Result<some Sendable, some Error>, _ encode: @escaping Encode) {
+    self.content = .value(result, encode)
   }
 
   package init(encoded bytes: [UInt8]) { self.content = .encoded(bytes) }
@@ -137,7 +152,7 @@ public struct OperationResult: Codable, Sendable {
     var writer = PayloadWriter()
     switch self.content {
     case .encoded(let bytes): return bytes
-    case .value(let value, let coder): coder.write(value, to: &writer)
+    case .value(let value, let encode): encode(value, &writer)
     case .fault(let text): writer.write([Self.faultTag] + text.utf8)
     }
     return try writer.checked()
@@ -180,26 +195,25 @@ extension OperationResult: OperationResponse {
   }
 }
 
-private protocol ResultEncoder: Sendable {
-  func write(_ value: any Sendable, to writer: inout PayloadWriter)
-}
-
-extension ResponseCoder: ResultEncoder {
-  fileprivate func write(_ value: any Sendable, to writer: inout PayloadWriter) {
-    guard (value as? Value).map({ self.encode($0, &writer) }) != true else { return }
-    writer.rejection = writer.rejection ?? "\(Value.self) cannot be encoded"
-  }
-}
-
 extension RaftOperation {
   package static var resultCoder: ResponseCoder<Result<Response, Failure>> { .make() }
 
   fileprivate static var uncodableResponse: Any.Type? { self.resultCoder.uncodable }
 
-  /// Decodes an operation of this type; `nil` unless that is a ``WriteOperation``.
-  fileprivate static func decode<Key>(from container: KeyedDecodingContainer<Key>, forKey key: Key)
-    throws -> (any WriteOperation)?
+  static var encodeResult: OperationResult.Encode {
+    let coder = self.resultCoder
+    return { result, writer in
+      guard (result as? Result<Response, Failure>).map({ coder.encode($0, &writer) }) != true
+      else { return }
+      writer.rejection = writer.rejection ?? "the response of \(Self.self) cannot be encoded"
+    }
+  }
+}
+
+extension WriteOperation {
+  fileprivate static func decode(from container: any SingleValueDecodingContainer) throws
+    -> any WriteOperation
   {
-    try container.decode(Self.self, forKey: key) as? any WriteOperation
+    try container.decode(Self.self)
   }
 }

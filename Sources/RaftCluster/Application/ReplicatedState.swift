@@ -89,15 +89,15 @@ struct OperationApplier<State: RaftApplication>: Sendable {
 
 extension ReplicatedOperation {
   static var applier: any Sendable {
-    let coder = Self.resultCoder
+    let encode = Self.encodeResult
     return OperationApplier<State> { operation, state, step in
       guard let operation = operation as? Self else { preconditionFailure("another type") }
-      do throws(Failure) {
-        return OperationResult(.success(try operation.apply(to: &state, in: step)), coder)
-      } catch {
+      let result: Result<Response, Failure>
+      do throws(Failure) { result = .success(try operation.apply(to: &state, in: step)) } catch {
         step.context.actions?.discard(because: error)
-        return OperationResult(.failure(error), coder)
+        result = .failure(error)
       }
+      return OperationResult(result, encode)
     }
   }
 }

@@ -50,15 +50,17 @@ extension SQLiteOperation {
   /// A hundred million.
   public var workLimit: Int { 100_000_000 }
 
-  fileprivate func result(in database: SQLiteDatabase, _ context: ApplyContext) throws
-    -> OperationResult
-  {
+  fileprivate func result(
+    in database: SQLiteDatabase, _ context: ApplyContext,
+    encodedBy encode: @escaping OperationResult.Encode
+  ) throws -> OperationResult {
+    typealias Outcome = Result<Response, Failure>
     do {
       return OperationResult(
-        .success(try self.apply(to: database, in: Step(context))), Self.resultCoder)
+        Outcome.success(try self.apply(to: database, in: Step(context))), encode)
     } catch let failure as Failure {
       var error = SQLiteError(.application, "\(failure)")
-      error.result = try OperationResult(.failure(failure), Self.resultCoder).bytes()
+      error.result = try OperationResult(Outcome.failure(failure), encode).bytes()
       throw error
     }
   }
@@ -82,10 +84,10 @@ extension AnyOperation: SQLiteCommand where Application: SQLiteApplication {
   /// Applies the operation.
   public func apply(to database: SQLiteDatabase, in context: ApplyContext) throws -> OperationResult
   {
-    guard let operation = self.operation as? any SQLiteOperation else {
-      throw SQLiteError(.rejected, "\(type(of: self.operation)) is no SQLiteOperation")
+    guard let operation = self.operation as? any SQLiteOperation, let entry else {
+      throw SQLiteError(.rejected, "\(type(of: self.operation)) is no listed SQLiteOperation")
     }
-    return try operation.result(in: database, context)
+    return try operation.result(in: database, context, encodedBy: entry.encodeResult)
   }
 }
 

@@ -59,9 +59,8 @@ struct StateJSONTests {
   @Test("Other formats give no output, even if they begin like a value")
   func otherFormats() throws {
     let value = try CodingFixture.bytes([1, 2])
-    for bytes in [[], [2, 0], value.dropLast(), value + [0], value + value] {
-      #expect(self.json(Array(bytes)) == nil)
-    }
+    let others: [[UInt8]] = [[], [2, 0], Array(value.dropLast()), value + [0], value + value]
+    for bytes in others { #expect(self.json(bytes) == nil) }
     #expect(try self.json(value + CodingFixture.bytes(["machineVersion": 2])) != nil)
   }
 }
