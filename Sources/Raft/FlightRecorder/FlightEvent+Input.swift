@@ -35,7 +35,7 @@ extension FlightEvent {
       self.words[0] = timestamp.nanoseconds
     case .electionRequested: self.init(.electionRequested)
     case .campaignRequested: self.init(.campaignRequested)
-    case .heartbeatRequested: self.init(.heartbeatRequested)
+    case .heartbeatRequested, .timeSkipped: self.init(.heartbeatRequested)
     case .purgeRequested(let index):
       self.init(.purgeRequested)
       self.words[0] = index.rawValue

@@ -30,6 +30,9 @@ public struct Triggers: Sendable {
     self.core.post(.input(.heartbeatRequested))
   }
 
+  /// Tells a leader that a test's clock has skipped its heartbeats; see `Input.timeSkipped`.
+  package func timeSkipped() { self.core.post(.input(.timeSkipped)) }
+
   /// Builds a snapshot of the applied state, if it is newer than the last one.
   public func buildSnapshot() {
     self.core.post(.input(.snapshotRequested))

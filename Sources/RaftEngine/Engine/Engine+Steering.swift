@@ -14,6 +14,16 @@ extension Engine {
     if self.isLeader { self.isHeartbeatWanted = true }
   }
 
+  /// Sends heartbeats, and keeps the quorum contact for this instant, in which they get responses.
+  ///
+  /// A quiescent leader needs neither, and a heartbeat would wake its group.
+  mutating func timeSkipped() {
+    guard self.isLeader, !self.isQuiescent else { return }
+    self.isHeartbeatWanted = true
+    self.quiescence.trustedUntil = max(
+      self.quiescence.trustedUntil, self.now.advanced(byNanoseconds: 1))
+  }
+
   /// Purges what a snapshot contains through this index, also if peers still need it.
   mutating func purgeRequested(through index: LogIndex) {
     guard let snapshot = self.snapshot else { return }

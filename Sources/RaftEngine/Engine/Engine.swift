@@ -198,6 +198,8 @@ package struct Engine: Hashable, Sendable {
       self.campaignRequested()
     case .heartbeatRequested:
       self.heartbeatRequested()
+    case .timeSkipped:
+      self.timeSkipped()
     case .snapshotRequested:
       self.snapshotRequested()
     case .purgeRequested(let index):

@@ -88,6 +88,8 @@ package enum Input: Hashable, Sendable {
   case campaignRequested
   /// The application wants this leader to send heartbeats now.
   case heartbeatRequested
+  /// A test's clock has skipped a time in which a quorum would have responded to this leader.
+  case timeSkipped
   /// The application wants a snapshot now.
   case snapshotRequested
   /// The application wants the log to be purged through this index, as far as a snapshot contains

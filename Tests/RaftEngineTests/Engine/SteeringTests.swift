@@ -112,6 +112,8 @@ struct SteeringTests {
     #expect(leader.step(.heartbeatRequested).heartbeats == [2, 3])
     var follower = Fixture.follower()
     #expect(follower.step(.heartbeatRequested) == [])
+    #expect(leader.step(.timeSkipped).heartbeats == [2, 3])
+    #expect(follower.step(.timeSkipped) == [])
   }
 
   @Test("With heartbeats switched off a leader sends them only on request, and sets no timer")

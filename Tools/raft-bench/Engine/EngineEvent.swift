@@ -11,7 +11,7 @@ enum EngineEvent {
     case .transferWanted: "wish to hand over"
     case .barrierProposed: "barrier"
     case .electionRequested, .campaignRequested: "request to stand"
-    case .heartbeatRequested: "request for a heartbeat"
+    case .heartbeatRequested, .timeSkipped: "request for a heartbeat"
     case .snapshotRequested: "request for a snapshot"
     case .purgeRequested: "request to purge"
     case .switched: "switches"

@@ -10,7 +10,7 @@ extension Input {
       .snapshotRequested, .purgeRequested, .switched, .reversionAllowed, .peerFailed,
       .connectionEnded, .snapshotBuildFailed, .snapshotReceptionFailed, .snapshotInstalled,
       .shortageChanged, .versionWanted, .envelopesWanted, .applyingPaused, .presenceChanged, .woken,
-      .commitAwaited, .elapsed:
+      .commitAwaited, .timeSkipped, .elapsed:
       true
     case .appendReceived, .voteRequested, .preVoteRequested, .transferRequested, .snapshotOffered,
       .appendResponded, .voteResponded, .preVoteResponded, .snapshotResponded, .appendSent,
