@@ -45,7 +45,7 @@ where Former.Command: SQLiteCommand, Former.Response == Former.Command.Output {
   ///     on, and the leader tries again at a write after a minute or more.
   public init(
     _ former: Former, in directory: String, functions: [SQLFunction] = [],
-    collations: [SQLCollation] = [], logger: NodeLogger = .standardError(),
+    collations: [SQLCollation] = [], logger: NodeLogger = .forMachines,
     convert: @escaping @Sendable (Former, SQLiteDatabase) throws -> Void
   ) {
     self.sqlite = SQLiteMachine(

@@ -3,6 +3,7 @@ import CSQLite
 public import Raft
 import RaftCluster
 import RaftConcurrency
+public import RaftService
 
 /// A command of a ``SQLiteMachine``: one transaction.
 public protocol SQLiteCommand: Codable, Sendable {
@@ -101,7 +102,7 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   /// - Parameters:
   ///   - directory: The server's directory, so that the database moves with its log.
   ///   - logger: Receives warnings, such as those about the version of SQLite.
-  public init(in directory: String, logger: NodeLogger = .standardError()) {
+  public init(in directory: String, logger: NodeLogger = .forMachines) {
     self.init(in: directory, functions: [], collations: [], logger: logger)
   }
 
@@ -110,7 +111,7 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   /// Commands can use them only where they run once, under a `RaftServer`.
   public init(
     in directory: String, functions: [SQLFunction] = [], collations: [SQLCollation] = [],
-    logger: NodeLogger = .standardError()
+    logger: NodeLogger = .forMachines
   ) {
     let extensions = SQLExtensions(functions: functions, collations: collations)
     self.store = SQLiteStore(in: directory, extensions, logger: logger)

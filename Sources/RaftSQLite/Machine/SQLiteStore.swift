@@ -4,6 +4,7 @@ public import Raft
 import RaftCluster
 import RaftConcurrency
 import RaftFiles
+import RaftService
 
 /// The database of a ``SQLiteMachine``: the file `state.sqlite` in the server's directory.
 ///
@@ -35,7 +36,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   var account: DatabaseAccount?
 
   package convenience init(in directory: String) {
-    self.init(in: directory, SQLExtensions(), logger: .standardError())
+    self.init(in: directory, SQLExtensions(), logger: .forMachines)
   }
 
   init(in directory: String, _ extensions: SQLExtensions, logger: NodeLogger) {
