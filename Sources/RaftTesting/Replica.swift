@@ -7,7 +7,9 @@ protocol Replica: Sendable {
   var metrics: Metrics { get }
   var application: ApplicationService? { get }
   var readiness: ProbeResult { get async }
-  func heartbeat()
+  /// The newest version of the machine that it supports, if it is the replica of a host's group.
+  var hostedVersion: Int? { get }
+  var triggers: Triggers { get }
   func halt(_ error: StorageError)
   func state() async throws -> ReplicaState
 }
@@ -15,7 +17,8 @@ protocol Replica: Sendable {
 extension RaftServer: Replica {
   var metrics: Metrics { self.node.metrics }
   var application: ApplicationService? { self.forwarding.application }
-  func heartbeat() { self.node.triggers.heartbeat() }
+  var hostedVersion: Int? { self.node.hosting?.machineVersion }
+  var triggers: Triggers { self.node.triggers }
   func halt(_ error: StorageError) { self.node.halt(error) }
 
   func state() async throws -> ReplicaState {
@@ -100,6 +103,14 @@ struct ReplicaGroup {
       $0.metrics.pause == nil
         && ($0.metrics.applied != leader.lastLogID || $0.metrics.vote != leader.vote)
     }
-    return late.map { "\(self.prefix)server \($0.metrics.id) has not applied the leader's log" }
+    if let late {
+      return "\(self.prefix)server \(late.metrics.id) has not applied the leader's log"
+    }
+    // A replica that restarts in a quiescent group says nothing until its host has asked the leader.
+    let unknown = self.members.first { replica, metrics in
+      guard let version = replica.hostedVersion else { return false }
+      return leader.replication.contains { $0.id == metrics.id && $0.machineVersion != version }
+    }
+    return unknown.map { "\(self.prefix)the leader lacks the version of server \($0.metrics.id)" }
   }
 }

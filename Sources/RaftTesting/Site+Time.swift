@@ -52,7 +52,8 @@ extension Site {
       let (main, leader) = (running.process.main, self.groups[0].leader?.metrics)
       guard case let metrics = main.metrics, metrics.failure == nil, metrics.pause == nil,
         // A server that was removed stays so, unless it is empty.
-        metrics.lastLogID == nil || leader?.effectiveMembership.membership?.isMember(id) == true,
+        metrics.lastLogID == nil
+          || leader?.effectiveMembership.membership?.isMember(metrics.id) == true,
         case let readiness = await main.readiness, !readiness.passes
       else { continue }
       return "server \(id) is not ready: \(readiness)"
@@ -106,7 +107,7 @@ extension Site {
       let due = groups.compactMap { $0.leader?.replica.application?.nextDue }.filter { $0 > time }
       var limit = min(end, now + max(now - start, .seconds(1)))
       if let due = due.min() { limit = min(limit, now + (due - time)) }
-      guard await self.jump(toward: limit, groups.flatMap(\.replicas)) else {
+      guard await self.jump(toward: limit, groups.compactMap(\.leader?.replica)) else {
         try await self.pass(until: min(limit, now + Self.step))
         continue
       }
@@ -114,12 +115,10 @@ extension Site {
   }
 
   /// Runs on the clock's thread, so that no sleep ends between the jump and the heartbeats.
-  private func jump(toward limit: Instant, _ replicas: [(replica: any Replica, metrics: Metrics)])
-    async -> Bool
-  {
+  private func jump(toward limit: Instant, _ leaders: [any Replica]) async -> Bool {
     await self.clock.onThread {
       guard self.clock.jump(toward: limit) else { return false }
-      for (replica, metrics) in replicas where metrics.state == .leader { replica.heartbeat() }
+      for leader in leaders { leader.triggers.timeSkipped() }
       return true
     }
   }

@@ -15,6 +15,14 @@ final class Site: Sendable {
     let id: NodeID
     let disk: SimulatedFileSystem
     let transport: InProcessTransport
+    let variation: Variation?
+  }
+
+  /// How a start differs from the cluster's usual ones.
+  struct Variation: Sendable {
+    /// `nil` for the ID that a real server would take, by its disk, its peers or its address.
+    let node: NodeID?
+    let configure: @Sendable (inout ServerOptions) -> Void
   }
 
   /// Opens a server, and returns it with the application's work.
@@ -31,6 +39,7 @@ final class Site: Sendable {
   struct Server: Sendable {
     var program: Program
     var disk = SimulatedFileSystem(journal: .nothing)
+    var variation: Variation?
     var running: Running?
     var isIsolated = false
   }
@@ -59,6 +68,15 @@ final class Site: Sendable {
 
   static func address(of id: NodeID) -> String { "server\(id):1" }
 
+  /// Adds to the records, with the virtual time.
+  var logger: NodeLogger {
+    NodeLogger { [records, clock] record in
+      var record = record
+      record.time = clock.timestamp()
+      records.withLock { $0.append(record) }
+    }
+  }
+
   var ids: [NodeID] { self.servers.withLock { $0.keys.sorted() } }
 
   /// The servers that were started and have been neither crashed nor stopped, in order.
@@ -83,8 +101,17 @@ final class Site: Sendable {
     return running
   }
 
+  func client<Machine>(group: String?) -> RaftClient<Machine> {
+    RaftClient(
+      ofAnyMachineAt: self.ids.map(Self.address), group: group,
+      over: self.network.makeTransport(on: self.clock), clock: self.clock)
+  }
+
   /// The real directory of a server; it may not exist yet.
-  func directory(of id: NodeID) throws -> String {
+  func directory(of id: NodeID) throws -> String { FilePath.joining(try self.directory(), "\(id)") }
+
+  /// The real directory that contains those of the servers.
+  func directory() throws -> String {
     try self.root.withLock { root in
       let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
       var name = Array(FilePath.joining(parent, "raft-test-XXXXXX").utf8CString)
@@ -97,7 +124,7 @@ final class Site: Sendable {
         throw TestClusterError("cannot create a directory in \(parent) (errno \(errno))")
       }
       root = path
-      return FilePath.joining(path, "\(id)")
+      return path
     }
   }
 
@@ -113,10 +140,15 @@ final class Site: Sendable {
       throw TestClusterError("server \(id) is running: crash or stop it first")
     }
     let start = Start(
-      site: self, id: id, disk: server.disk, transport: self.network.makeTransport(on: self.clock))
+      site: self, id: id, disk: server.disk, transport: self.network.makeTransport(on: self.clock),
+      variation: server.variation)
     // The server's tasks keep the test's task-local values, but are not the test's.
     try await Task(executorPreference: self.clock) {
-      try await VirtualClock.owner.withValue(nil) { try await self.launch(server.program, start) }
+      try await VirtualClock.owner.withValue(nil) {
+        try await NodeLogger.ofTest.withValue(self.logger) {
+          try await self.launch(server.program, start)
+        }
+      }
     }.value
     await self.clock.settle()
   }
@@ -158,12 +190,17 @@ final class Site: Sendable {
   }
 
   func stop(_ id: NodeID) async throws {
+    if let error = try await self.shutDown(id) {
+      throw TestClusterError("server \(id) has failed: \(error)")
+    }
+  }
+
+  /// Stops a server in order, and returns its error if it has failed.
+  func shutDown(_ id: NodeID) async throws -> (any Error)? {
     let running = try self.running(id)
     self.servers.withLock { $0[id]?.running = nil }
     Task(executorPreference: self.clock) { await running.process.shutdown() }
-    if let error = try await self.end(of: running, id) {
-      throw TestClusterError("server \(id) has failed: \(error)")
-    }
+    return try await self.end(of: running, id)
   }
 
   /// Lets time pass until the server's tasks have ended, also if the test is cancelled.
@@ -211,14 +248,11 @@ extension Site.Start {
 
   /// Sets the defaults of a test, before its own changes.
   func prepare(_ options: inout ServerOptions) {
-    let (records, clock) = (self.site.records, self.site.clock)
     options.peers = self.site.peers
     options.raisesDescriptorLimit = false
-    options.logger = NodeLogger { record in
-      var record = record
-      record.time = clock.timestamp()
-      records.withLock { $0.append(record) }
-    }
+    options.allowsClients = true
+    options.logger = self.site.logger
+    options.makeTransport = { [transport] in transport }
     Self.prepare(&options.configuration)
   }
 
@@ -228,9 +262,12 @@ extension Site.Start {
     configuration.heartbeatInterval = .milliseconds(250)
   }
 
-  /// Sets what a test cannot change.
+  /// `nil` if the server chooses its node ID itself.
+  var node: NodeID? { self.variation.map(\.node) ?? self.id }
+
+  /// Applies the variation, and sets what a test cannot change.
   func complete(_ options: inout ServerOptions) {
+    self.variation?.configure(&options)
     options.clock = self.site.clock
-    options.makeTransport = { [transport] in transport }
   }
 }

@@ -7,7 +7,8 @@ extension TestCluster {
   /// - Parameters:
   ///   - machine: Creates the machine of a replica at each start; its directory is a real one.
   ///   - servers: How many hosts form the cluster.
-  ///   - configure: Changes the options of a host at each start, except its clock, transport and disk.
+  ///   - configure: Changes the options of a host at each start, except its clock and disk. It may
+  ///     wrap the transport that `makeTransport` returns, but not replace it.
   ///   - prepare: Called before a host runs, for `prepareEachReplica` and `runOnEachReplica`.
   ///   - work: The application's own work, which runs beside each host anew at each start.
   ///   - body: The test; it begins when all hosts are ready.
@@ -36,6 +37,14 @@ extension TestCluster {
     try await self[self.site.replica(in: group, isLeader: false).metrics.id].group(group)
   }
 
+  /// Creates a client of a group, on the cluster's network and clock.
+  ///
+  /// It begins with host 1, reaches no isolated host, and outlasts upgrades of the machine.
+  public func client<Machine>(group: String) -> RaftClient<Machine>
+  where Server == RaftHost<Machine> {
+    self.site.client(group: group)
+  }
+
   /// Stops a host if it runs, and starts it with another version of the machine from now on.
   ///
   /// The host's earlier options and work are replaced too.
@@ -53,7 +62,7 @@ extension TestCluster {
 }
 
 extension Site {
-  fileprivate static func program<Machine: StateMachine>(
+  static func program<Machine: StateMachine>(
     _ machine: @escaping @Sendable (HostedReplica) throws -> Machine,
     _ configure: (@Sendable (NodeID, inout RaftHostOptions) throws -> Void)?,
     _ prepare: (@Sendable (RaftHost<Machine>) -> Void)?,
@@ -61,7 +70,7 @@ extension Site {
   ) -> Program {
     { start in
       let host = try await RaftHost(
-        id: start.id, at: start.address, in: start.site.directory(of: start.id),
+        id: start.node, at: start.address, in: start.site.directory(of: start.id),
         peers: start.site.peers, machine: machine
       ) { options in
         start.prepare(&options.server)

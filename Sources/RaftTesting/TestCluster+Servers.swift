@@ -9,7 +9,8 @@ extension TestCluster {
   /// - Parameters:
   ///   - machine: The state machine in its initial state: a value, of which each start gets a copy.
   ///   - servers: How many servers form the cluster.
-  ///   - configure: Changes the options of a server at each start, except its clock and transport.
+  ///   - configure: Changes the options of a server at each start, except its clock. It may wrap
+  ///     the transport that `makeTransport` returns, but not replace it.
   ///   - work: The application's own work, which runs beside each server anew at each start.
   ///   - body: The test; it begins when all servers are ready.
   /// - Throws: The body's error; ``TestClusterError`` if a server has failed or paused, or if the
@@ -38,6 +39,13 @@ extension TestCluster {
     try await self.run(servers, Site.program(Site.inDirectory(machine), configure, work), body)
   }
 
+  /// Creates a client of the servers, on the cluster's network and clock.
+  ///
+  /// It begins with server 1, reaches no isolated server, and outlasts upgrades of the machine.
+  public func client<Machine>() -> RaftClient<Machine> where Server == RaftServer<Machine> {
+    self.site.client(group: nil)
+  }
+
   /// Stops a server if it runs, and starts it with another version of the machine from now on.
   ///
   /// The server's earlier options and work are replaced too.
@@ -64,9 +72,9 @@ extension TestCluster {
 }
 
 extension Site {
-  fileprivate typealias Factory<Machine> = @Sendable (Start) throws -> Machine
+  typealias Factory<Machine> = @Sendable (Start) throws -> Machine
 
-  fileprivate static func copies<Machine: StateMachine>(of machine: Machine) throws -> Factory<
+  static func copies<Machine: StateMachine>(of machine: Machine) throws -> Factory<
     Machine
   > {
     guard !(Machine.self is AnyObject.Type),
@@ -89,7 +97,7 @@ extension Site {
     }
   }
 
-  fileprivate static func program<Machine: StateMachine>(
+  static func program<Machine: StateMachine>(
     _ makeMachine: @escaping Factory<Machine>,
     _ configure: (@Sendable (NodeID, inout ServerOptions) throws -> Void)?,
     _ work: (@Sendable (RaftServer<Machine>) async throws -> Void)?
@@ -100,10 +108,11 @@ extension Site {
       try configure?(start.id, &options)
       start.complete(&options)
       let machine = try makeMachine(start)
+      let id = try start.node ?? FileStore.node(in: "/data", of: start.disk) ?? options.nodeID()
       let store = try await FileStore.open(
-        directory: "/data", node: start.id, fileSystem: start.disk, configuration: Self.store)
+        directory: "/data", node: id, fileSystem: start.disk, configuration: Self.store)
       let server = try await RaftServer(
-        id: start.id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
+        id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
         options: options)
       return (server, { try await work?(server) })
     }

@@ -32,6 +32,16 @@ public struct TestCluster<Server: Sendable>: Sendable {
     _ count: Int, _ program: @escaping Site.Program,
     _ body: @Sendable (Self) async throws -> Value
   ) async throws -> Value {
+    try await self.runUnstarted(count, program) { cluster in
+      try await cluster.form()
+      return try await body(cluster)
+    }
+  }
+
+  static func runUnstarted<Value: Sendable>(
+    _ count: Int, _ program: @escaping Site.Program,
+    _ body: @Sendable (Self) async throws -> Value
+  ) async throws -> Value {
     let site = try Site(serverCount: count)
     let result: Result<Value, any Error> = await site.clock.run {
       let result = await Self(site: site, program: program).result(of: body)
@@ -46,7 +56,6 @@ public struct TestCluster<Server: Sendable>: Sendable {
     -> Result<Value, any Error>
   {
     do {
-      try await self.form()
       let value = try await body(self)
       if self.isCheckedAtEnd { try await self.site.check() }
       return .success(value)
@@ -146,6 +155,31 @@ public struct TestCluster<Server: Sendable>: Sendable {
       try await self.site.wait(within: limit, while: { try await condition() ? nil : text }) != nil
     else { return }
     throw TestClusterError(text + (self.site.failure.map { "; \($0)" } ?? ""))
+  }
+
+  /// Starts a task on the cluster's thread, so that no time passes while it can run.
+  ///
+  /// Child tasks of the test run there by themselves, but one from `Task.init` does not.
+  public func task<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value)
+    -> Task<Value, any Error>
+  {
+    Task(executorPreference: self.site.clock) { try await body() }
+  }
+
+  /// Lets time pass, with all heartbeats, until the task has ended, and returns its result.
+  ///
+  /// - Throws: The task's error; ``TestClusterError`` if it does not end within the limit.
+  @discardableResult
+  public func wait<Value>(
+    for task: Task<Value, any Error>, within limit: Duration = .seconds(60),
+    file: String = #fileID, line: Int = #line
+  ) async throws -> Value {
+    let result = Promise<Result<Value, any Error>>()
+    Task(executorPreference: self.site.clock) { result.fulfill(await task.result) }
+    let text = "the task at \(file):\(line) does not end within \(limit)"
+    _ = try await self.site.wait(within: limit) { result.current == nil ? text : nil }
+    guard let result = result.current else { throw TestClusterError(text) }
+    return try result.get()
   }
 
   // MARK: Faults

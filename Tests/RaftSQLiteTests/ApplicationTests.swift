@@ -57,40 +57,44 @@ struct ApplicationTests {
     let work: @Sendable (RaftServer<Orders.Machine>) async throws -> Void = { server in
       try await server.performEffects { effect, _ in performed.withLock { $0.append(effect) } }
     }
-    try await TestCluster.run(machine: { Orders.Machine(in: $0) }, alongside: work) { cluster in
-      for (count, item) in zip(1..., ["tea", "milk", "rice"]) {
-        #expect(try await cluster.follower.write(Place(item: item)) == count)
-      }
-      try await cluster.leader.write(Pay(item: "milk"))
-      for id in cluster.ids {
-        await #expect(throws: Place.Failure.soldOut) {
-          try await cluster[id].write(Place(item: "gold"), key: "k")
+    try await TestCluster.run(
+      machine: { Orders.Machine(in: $0) }, alongside: work,
+      body: { cluster in
+        for (count, item) in zip(1..., ["tea", "milk", "rice"]) {
+          #expect(try await cluster.follower.write(Place(item: item)) == count)
         }
-      }
-      await #expect(throws: SQLiteError.self) { try await cluster[1].write(Place(item: "milk")) }
-      for id in cluster.ids { try await cluster.crash(id) }
-      for id in cluster.ids { try await cluster.restart(id) }
-      try await cluster.empty(try await cluster.follower.node.id)
-      try await cluster.advance(by: .seconds(3600))
+        try await cluster.leader.write(Pay(item: "milk"))
+        for id in cluster.ids {
+          await #expect(throws: Place.Failure.soldOut) {
+            try await cluster[id].write(Place(item: "gold"), key: "k")
+          }
+        }
+        await #expect(throws: SQLiteError.self) { try await cluster[1].write(Place(item: "milk")) }
+        for id in cluster.ids { try await cluster.crash(id) }
+        for id in cluster.ids { try await cluster.restart(id) }
+        try await cluster.empty(try await cluster.follower.node.id)
+        try await cluster.advance(by: .seconds(3600))
 
-      #expect(performed.withLock { $0.sorted() } == ["rice", "tea"])
-      for id in cluster.ids {
-        let states = try await cluster[id].query(
-          "SELECT state FROM orders ORDER BY item", as: String.self)
-        #expect(states == ["open paid", "open expired", "open expired"])
-        var events: [String] = []
-        for try await (event, _) in try cluster[id].events(after: .start).prefix(5) {
-          events.append(event)
+        #expect(performed.withLock { $0.sorted() } == ["rice", "tea"])
+        for id in cluster.ids {
+          let states = try await cluster[id].query(
+            "SELECT state FROM orders ORDER BY item", as: String.self)
+          #expect(states == ["open paid", "open expired", "open expired"])
+          var events: [String] = []
+          for try await (event, _) in try cluster[id].events(after: .start).prefix(5) {
+            events.append(event)
+          }
+          #expect(
+            events == ["placed tea", "placed milk", "placed rice", "expired tea", "expired rice"])
         }
-        #expect(
-          events == ["placed tea", "placed milk", "placed rice", "expired tea", "expired rice"])
-      }
-    }
+      })
   }
 
   @Test("A timer does not fire behind a cancellation that is still in flight")
   func cancellationInFlight() async throws {
-    try await TestCluster.run(machine: { Orders.Machine(in: $0) }) { cluster in
+    try await TestCluster.run {
+      Orders.Machine(in: $0)
+    } body: { cluster in
       let leader = try await cluster.leader
       for item in ["first", "second"] { try await leader.write(Place(item: item)) }
       try await leader.write(Place(item: "tea", milliseconds: 50))

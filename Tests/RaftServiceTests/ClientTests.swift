@@ -151,7 +151,9 @@ struct ClientTests {
 
   @Test("A write whose responses are lost is applied once")
   func lostResponses() async throws {
-    try await PeerGroup.with({ $0.allowsClients = true }) { group in
+    try await PeerGroup.with {
+      $0.allowsClients = true
+    } body: { group in
       let (transport, count) = (try TCPTransport(for: Entries.self), Guarded(0))
       let lossy = Interceptor(transport: transport) { action, send in
         do throws(TransportError) {
@@ -175,7 +177,9 @@ struct ClientTests {
 
   @Test("A server rejects clients unless it allows them")
   func notAllowed() async throws {
-    try await Self.withServers(1, { $0.allowsClients = false }) { _, _, peers in
+    try await Self.withServers(1) {
+      $0.allowsClients = false
+    } body: { _, _, peers in
       await self.expect(.unsupported, "set ServerOptions.allowsClients") {
         try await RaftClient<Noticeboard>(peers).write(Pin(name: "a"), within: Self.limit)
       }
@@ -252,7 +256,9 @@ struct ClientTests {
 
   @Test("Waiting subscribers are limited, and hold up neither writes nor a shutdown")
   func subscribers() async throws {
-    try await Self.withServers(1, { $0.transport.connectionsMax = 64 }) { site, servers, peers in
+    try await Self.withServers(1) {
+      $0.transport.connectionsMax = 64
+    } body: { site, servers, peers in
       guard case .standalone(let lifecycle) = servers[0].role else { throw CancellationError() }
       let client = try RaftClient<Noticeboard>(peers)
       @Sendable func next(after position: EventPosition) async throws -> String? {

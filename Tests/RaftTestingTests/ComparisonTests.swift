@@ -24,7 +24,9 @@ import Testing
   }
 
   private static func run(_ command: String) async throws {
-    try await TestCluster.run(machine: { Careless(isOdd: $0.hasSuffix("/1")) }) { cluster in
+    try await TestCluster.run {
+      Careless(isOdd: $0.hasSuffix("/1"))
+    } body: { cluster in
       // The check itself must bring the server back.
       try await cluster.crash(1)
       try await cluster.isolate(1)
@@ -83,7 +85,9 @@ import Testing
       func apply(_ command: Int, in context: ApplyContext) {}
     }
     func run() async throws {
-      try await TestCluster.run(machine: { Opaque(digest: $0.hasSuffix("/3") ? 0xB : 0xA) }) {
+      try await TestCluster.run {
+        Opaque(digest: $0.hasSuffix("/3") ? 0xB : 0xA)
+      } body: {
         $0.isCheckedAtEnd = isChecked
       }
     }

@@ -55,8 +55,9 @@ import Testing
   }
 
   @Test func refillsAnEmptiedServerAndAFurtherOne() async throws {
-    try await TestCluster.run(Counter(), configure: { $1.configuration.entriesKept = 0 }) {
-      cluster in
+    try await TestCluster.run(Counter()) {
+      $1.configuration.entriesKept = 0
+    } body: { cluster in
       let leader = try await cluster.leader
       try await leader.write(5)
       for id in cluster.ids { try cluster[id].node.triggers.buildSnapshot() }
@@ -112,12 +113,12 @@ import Testing
         counts.withLock { $0.started += 1 }
         _ = await Promise<Void>().value()
         counts.withLock { $0.ended += 1 }
-      }
-    ) { cluster in
-      try await cluster.follower.write(1, key: "k")
-      try await cluster.restart(cluster.crash(.leader))
-      #expect(counts.withLock { $0 } == (4, 1))
-    }
+      },
+      body: { cluster in
+        try await cluster.follower.write(1, key: "k")
+        try await cluster.restart(cluster.crash(.leader))
+        #expect(counts.withLock { $0 } == (4, 1))
+      })
     #expect(counts.withLock { $0 } == (4, 4))
     #expect(servers.withLock { $0.allSatisfy { $0.server == nil } })
   }

@@ -3,7 +3,9 @@ import Testing
 
 @Suite struct HostTests {
   @Test func firesTheTimersOfGroupsAfterACrash() async throws {
-    try await TestCluster.runHosts(machine: { _ in Alarms() }) { cluster in
+    try await TestCluster.runHosts { _ in
+      Alarms()
+    } body: { cluster in
       let due = cluster.now + .seconds(3600)
       for name in ["a", "b"] {
         try await cluster[1].createGroup(name)
@@ -19,7 +21,9 @@ import Testing
   }
 
   @Test func emptiesAndUpgradesHosts() async throws {
-    try await TestCluster.runHosts(machine: { _ in Counter() }) { cluster in
+    try await TestCluster.runHosts { _ in
+      Counter()
+    } body: { cluster in
       try await cluster.leader.createGroup("a")
       try await cluster.leader(of: "a").write(3)
       try await cluster.empty(2)

@@ -62,7 +62,7 @@ import Testing
       let events = try await follower.events()
       async let first = events.first { _ in true }
       try await follower.write(Alarms.Set(name: "a", time: start + .milliseconds(1)))
-      try await Task.sleep(for: .milliseconds(20))
+      _ = await Promise<Void>().value(within: .milliseconds(20), isForThread: true)
       await MainActor.run {}
       #expect(cluster.now == start)
       try await cluster.advance(by: .seconds(1))
@@ -72,8 +72,8 @@ import Testing
 
   @Test func standsStillWhileAMachineWaitsForAnotherThread() async throws {
     struct Slow: StateMachine, Codable {
-      func apply(_ command: Int, in context: ApplyContext) async throws {
-        try await Task.sleep(for: .milliseconds(10))
+      func apply(_ command: Int, in context: ApplyContext) async {
+        _ = await Promise<Void>().value(within: .milliseconds(10), isForThread: true)
       }
     }
     try await TestCluster.run(Slow()) { cluster in
@@ -105,6 +105,20 @@ import Testing
     }
   }
 
+  @Test func movesUntilATaskHasEnded() async throws {
+    try await TestCluster.run(Alarms()) { cluster in
+      let (follower, due) = try await (cluster.follower, cluster.now + .seconds(2))
+      let events = try await follower.events()
+      let first = cluster.task { try await events.first { _ in true }?.event }
+      try await follower.write(Alarms.Set(name: "a", time: due))
+      let text = await failure {
+        try await cluster.wait(for: first, within: .seconds(1), file: "Here", line: 7)
+      }
+      #expect(text == "the task at Here:7 does not end within 1.0 seconds")
+      #expect(try await cluster.wait(for: first) == "a")
+    }
+  }
+
   @Test func expiresKeys() async throws {
     try await TestCluster.run(Counter()) { cluster in
       let server = try await cluster.follower
@@ -125,17 +139,17 @@ import Testing
           holders.withLock { $0.append(server.member.id) }
           _ = await Promise<Void>().value()
         }
-      }
-    ) { cluster in
-      try await cluster.advance(by: .seconds(40))
-      let first = holders.withLock { $0 }
-      try #require(first.count == 1)
-      try await cluster.crash(first[0])
-      try await cluster.advance(by: .seconds(5))
-      #expect(holders.withLock { $0 } == first)
-      try await cluster.advance(by: .seconds(20))
-      #expect(holders.withLock { $0.count } == 2)
-    }
+      },
+      body: { cluster in
+        try await cluster.advance(by: .seconds(40))
+        let first = holders.withLock { $0 }
+        try #require(first.count == 1)
+        try await cluster.crash(first[0])
+        try await cluster.advance(by: .seconds(5))
+        #expect(holders.withLock { $0 } == first)
+        try await cluster.advance(by: .seconds(20))
+        #expect(holders.withLock { $0.count } == 2)
+      })
   }
 
   @Test func retriesEffectsAtTheNextLeader() async throws {
@@ -151,16 +165,16 @@ import Testing
             $0.done.append(name)
           }
         }
-      }
-    ) { cluster in
-      try await cluster.leader.write(Alarms.Fire(name: "a", period: nil))
-      try await cluster.advance(by: .seconds(10))
-      #expect(state.withLock { $0.attempts } > 2)
-      try await cluster.crash(.leader)
-      state.withLock { $0.works = true }
-      try await cluster.advance(by: .seconds(3600))
-      #expect(state.withLock { $0.done } == ["a"])
-    }
+      },
+      body: { cluster in
+        try await cluster.leader.write(Alarms.Fire(name: "a", period: nil))
+        try await cluster.advance(by: .seconds(10))
+        #expect(state.withLock { $0.attempts } > 2)
+        try await cluster.crash(.leader)
+        state.withLock { $0.works = true }
+        try await cluster.advance(by: .seconds(3600))
+        #expect(state.withLock { $0.done } == ["a"])
+      })
   }
 
   @Test func saysWhichConditionDoesNotHold() async throws {

@@ -6,8 +6,9 @@ import Testing
 struct EventTests {
   @Test("A subscriber resumes at another server, also at one that is behind (etcd-io/etcd#9775)")
   func resuming() async throws {
-    try await TestCluster.run(Alarms(), configure: { $1.configuration.entriesKept = 0 }) {
-      cluster in
+    try await TestCluster.run(Alarms()) {
+      $1.configuration.entriesKept = 0
+    } body: { cluster in
       let leader = try await cluster.leader
       try await leader.write(Alarms.Ring("before"))
       var events = try await leader.events().makeAsyncIterator()
@@ -31,8 +32,9 @@ struct EventTests {
 
   @Test("A slow subscriber gets an error instead of a gap (etcd-io/etcd#10280)")
   func slowSubscriber() async throws {
-    try await TestCluster.run(Alarms(), servers: 1, configure: { $1.eventBytesMax = 500 }) {
-      cluster in
+    try await TestCluster.run(Alarms(), servers: 1) {
+      $1.eventBytesMax = 500
+    } body: { cluster in
       let server = try await cluster.leader
       var (slow, fast) = try await (
         server.events().makeAsyncIterator(), server.events().makeAsyncIterator()

@@ -27,8 +27,8 @@ struct SideEffectTests {
       }
     }
     try await TestCluster.run(
-      Alarms(), configure: { $1.effectCountMax = effectCountMax }, alongside: work
-    ) { try await body($0, attempts) }
+      Alarms(), configure: { $1.effectCountMax = effectCountMax }, alongside: work,
+      body: { try await body($0, attempts) })
   }
 
   @Test("Restarts and new servers do not repeat effects (rabbitmq/ra#387, redpanda#13614)")

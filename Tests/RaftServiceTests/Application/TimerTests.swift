@@ -46,8 +46,9 @@ struct TimerTests {
 
   @Test("Timers outlast snapshots, restarts and lost disks", arguments: [false, true])
   func snapshots(usesNode: Bool) async throws {
-    try await TestCluster.run(Alarms(), configure: { $1.configuration.entriesKept = 0 }) {
-      cluster in
+    try await TestCluster.run(Alarms()) {
+      $1.configuration.entriesKept = 0
+    } body: { cluster in
       for (name, seconds) in [("a", 600), ("b", 1200)] {
         let (leader, alarm) = (try await cluster.leader, Alarms.Arm(name: name, seconds: seconds))
         // The node's own writes have no envelope.
@@ -71,7 +72,9 @@ struct TimerTests {
 
   @Test("A group stays silent until its timer is due, also after all hosts have restarted")
   func idleGroup() async throws {
-    try await TestCluster.runHosts(machine: { _ in Alarms() }) { cluster in
+    try await TestCluster.runHosts { _ in
+      Alarms()
+    } body: { cluster in
       try await cluster[1].createGroup("acme")
       try await cluster.follower(of: "acme").write(Alarms.Arm(name: "a", seconds: 3600))
       for id in cluster.ids { try await cluster.crash(id) }

@@ -1,0 +1,75 @@
+package import Raft
+import RaftConcurrency
+package import RaftService
+package import RaftStoreTesting
+
+// For the library's own tests, whose subjects are formation, identity and damaged disks. They start
+// each server themselves, and know it by the number in its address, which need not be its node ID.
+extension TestCluster {
+  /// Runs a test with so many peers, of which none is started.
+  package static func stage<Machine: StateMachine>(
+    _ machine: Machine, peers: Int = 3,
+    alongside work: (@Sendable (Server) async throws -> Void)? = nil,
+    body: @Sendable (Self) async throws -> Void
+  ) async throws where Server == RaftServer<Machine> {
+    try await self.runUnstarted(peers, Site.program(Site.copies(of: machine), nil, work), body)
+  }
+
+  /// Runs a test with so many hosts as peers, of which none is started.
+  package static func stageHosts<Machine: StateMachine>(
+    peers: Int, machine: @escaping @Sendable (HostedReplica) throws -> Machine,
+    configure: (@Sendable (NodeID, inout RaftHostOptions) throws -> Void)? = nil,
+    prepare: (@Sendable (Server) -> Void)? = nil, body: @Sendable (Self) async throws -> Void
+  ) async throws where Server == RaftHost<Machine> {
+    try await self.runUnstarted(peers, Site.program(machine, configure, prepare, nil), body)
+  }
+
+  /// Starts a server with further options, and waits for nothing.
+  ///
+  /// Without a node ID it takes one as a real server does.
+  @discardableResult
+  package func start(
+    _ number: Int, as node: NodeID? = nil,
+    _ configure: @escaping @Sendable (inout ServerOptions) -> Void = { _ in }
+  ) async throws -> Server {
+    self.change(number) { $0.variation = Site.Variation(node: node, configure: configure) }
+    try await self.site.start(NodeID(UInt64(number)))
+    return try self[number]
+  }
+
+  /// Shuts a server down in order, and throws its own error if it has failed.
+  package func stop(_ number: Int, losingDisk: Bool = false) async throws {
+    if let error = try await self.site.shutDown(NodeID(UInt64(number))) { throw error }
+    if losingDisk { try self.erase(number) }
+  }
+
+  /// Empties the disk and the directory of a server that is not running.
+  package func erase(_ number: Int) throws { try self.site.erase(NodeID(UInt64(number))) }
+
+  package subscript(number: Int) -> Server {
+    get throws { try self[NodeID(UInt64(number))] }
+  }
+
+  package func address(_ number: Int) -> String { Site.address(of: NodeID(UInt64(number))) }
+
+  /// The disk of a server, which has its data in `/data`, or that of a host, in ``directory``.
+  package func disk(_ number: Int) throws -> SimulatedFileSystem {
+    try self.site.server(NodeID(UInt64(number))).disk
+  }
+
+  /// Gives a copy of this disk to a server that is not running.
+  package func install(_ disk: SimulatedFileSystem, at number: Int) {
+    self.change(number) { $0.disk = disk.copy() }
+  }
+
+  /// The real directory for the test's files, with that of each machine or host under its number.
+  package var directory: String {
+    get throws { try self.site.directory() }
+  }
+
+  private func change(_ number: Int, _ body: (inout Site.Server) -> Void) {
+    self.site.servers.withLock {
+      body(&$0[NodeID(UInt64(number)), default: Site.Server(program: self.program)])
+    }
+  }
+}
