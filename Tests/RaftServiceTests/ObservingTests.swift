@@ -156,7 +156,7 @@ struct ObservingTests {
       await #expect(throws: Odd.self) { try await server.read(.local) { try $0.evenSum() } }
       await #expect(throws: Odd.self) { try await server.node.read { try $0.evenSum() } }
       await #expect(throws: Odd.self) { try await server.node.read(.local) { try $0.evenSum() } }
-      let leadership = try #require(server.node.leadership)
+      let leadership = try server.node.asLeader()
       await #expect(throws: Odd.self) { try await leadership.read { try $0.evenSum() } }
       #expect(try await typed(server) + typed(server.node) == [1, 1, 1, 1])
       await server.shutdown()
