@@ -292,7 +292,7 @@ let package = Package(
       "TestServers",
       on: [
         "RaftCommandLine", "RaftConcurrency", "RaftFileStore", "RaftFiles", "RaftService",
-        "RaftServing", "TestPace",
+        "RaftServing", "RaftStoreTesting", "RaftTesting", "TestPace",
       ],
       in: "Tests"),
     .target(name: "CTestLimits", dependencies: ["CRaftPlatform"], path: "Tests/CTestLimits"),
@@ -355,7 +355,7 @@ let package = Package(
     tests(
       of: "RaftService",
       with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore", "RaftServing", "TestServers"]
-        + ["TestNetwork", "RaftTesting"] + ecosystem + [
+        + ["TestNetwork", "RaftTesting", "RaftStoreTesting"] + ecosystem + [
           .product("UnixSignals", of: "swift-service-lifecycle", with: "ServiceLifecycle"),
           .product("InMemoryLogging", of: "swift-log", with: "SwiftLog"),
           .product("MetricsTestKit", of: "swift-metrics", with: "SwiftMetrics"),

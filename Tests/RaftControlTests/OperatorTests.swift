@@ -19,7 +19,7 @@ struct OperatorTests {
     servers count: Int, allowsOperators: Bool = true,
     _ body: ([RaftServer<Sum>], _ addresses: [String], _ directory: String) async throws -> Void
   ) async throws {
-    try await ServerCluster<RaftServer<Sum>>.run(addresses: count) { cluster in
+    try await LoopbackCluster<RaftServer<Sum>>.run(addresses: count) { cluster in
       let servers = try await cluster.startAll {
         try await RaftServer(Sum(), at: $0, in: $1, peers: cluster.addresses) {
           ($0.allowsOperators, $0.logger) = (allowsOperators, cluster.logger)
@@ -145,7 +145,7 @@ struct OperatorTests {
 
   @Test("A rebalancing goes on beyond the timeout, and counts its moves")
   func rebalancing() async throws {
-    try await ServerCluster<RaftHost<Sum>>.run(addresses: 2) { cluster in
+    try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 2) { cluster in
       let hosts = try await cluster.startAll {
         try await RaftHost(at: $0, in: $1, peers: cluster.addresses) { _ in
           Sum()

@@ -10,7 +10,7 @@ import Testing
 
 @Suite("raftctl state", .realTime, .timeLimit(.minutes(5)))
 struct StateTests {
-  private typealias Servers = ServerCluster<RaftServer<Sum>>
+  private typealias Servers = LoopbackCluster<RaftServer<Sum>>
 
   private static func run(_ words: String...) async throws -> Report {
     guard case .state(let subcommand) = try Invocation(["state"] + words) else {
@@ -98,7 +98,7 @@ struct StateTests {
       func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) {}
       func write(to sink: SnapshotSink) async throws { try await sink.write(Array(self.text.utf8)) }
     }
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       _ = try await site.cluster(Text(text: content), in: "a", of: 1) { $0.allowsOperators = true }
       Self.expect(try await Self.run(site.addresses[0]), .unusable, note)
     }

@@ -12,13 +12,11 @@ func withHosts(
   _ count: Int,
   _ body: ([RaftHost<Sum>], _ addresses: [String], _ directory: String) async throws -> Void
 ) async throws {
-  try await ServerCluster<RaftHost<Sum>>.run(addresses: count) { cluster in
-    let hosts = try await cluster.startAll {
-      try await RaftHost(at: $0, in: $1, peers: cluster.addresses) { _ in
-        Sum()
-      } configure: {
-        ($0.server.allowsOperators, $0.server.logger) = (true, cluster.logger)
-      }
+  try await LoopbackCluster<RaftHost<Sum>>.run(addresses: count) { cluster in
+    let hosts = try await cluster.startHosts { _ in
+      Sum()
+    } configure: {
+      $0.server.allowsOperators = true
     }
     try await body(hosts, cluster.addresses, cluster.directory)
   }

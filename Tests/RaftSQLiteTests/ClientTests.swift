@@ -1,4 +1,5 @@
 #if SQLite
+import RaftTesting
 import RaftSQLite
 import RaftService
 import TestPace
@@ -41,40 +42,39 @@ private enum Pantry: SQLiteApplication {
 
 @Suite("Clients of SQLite", .realTime, .timeLimit(.minutes(5)))
 struct ClientTests {
-  private static let limit = BackupSite.limit
+  private static let limit = LoopbackSite.limit
 
   @Test("Operations and queries keep their own errors, and those of SQLite")
   func operations() async throws {
-    try await BackupSite.with { site in
-      let machine = Pantry.Machine(in: site.directory("pantry"))
-      let server = try await site.cluster(machine, in: "pantry", of: 1) { $0.allowsClients = true }[
-        0]
-      let client = try RaftClient<Pantry.Machine>([server.member.address])
-      let missing = await #expect(throws: SQLiteError.self) {
-        try await client.read(Pantry.Jars(), within: Self.limit)
-      }
-      #expect(missing?.message.contains("jars") == true)
-      #expect(try await client.write(Pantry.Store(name: "fig"), within: Self.limit) == 1)
-      await #expect(throws: Pantry.Problem.empty) {
-        try await client.write(Pantry.Store(name: ""), within: Self.limit)
-      }
-      let repeated = await #expect(throws: SQLiteError.self) {
-        try await client.write(Pantry.Store(name: "fig"), within: Self.limit)
-      }
-      #expect(repeated?.constraint == .unique)
-      #expect(try await client.read(Pantry.Jars(), within: Self.limit) == ["fig"])
-      #expect(try await server.read(Pantry.Jars(), within: Self.limit) == ["fig"])
-      await #expect(throws: Pantry.Problem.empty) {
-        try await client.read(Pantry.Jars(after: "z"), within: Self.limit)
-      }
-      var events = client.events(after: .start, within: Self.limit).makeAsyncIterator()
-      #expect(try await events.next()?.event == "fig")
-    }
+    try await TestCluster.run(
+      machine: { Pantry.Machine(in: $0) }, servers: 1,
+      body: { cluster in
+        let (server, client) = (try cluster[1], cluster.client())
+        let missing = await #expect(throws: SQLiteError.self) {
+          try await client.read(Pantry.Jars())
+        }
+        #expect(missing?.message.contains("jars") == true)
+        #expect(try await client.write(Pantry.Store(name: "fig")) == 1)
+        await #expect(throws: Pantry.Problem.empty) {
+          try await client.write(Pantry.Store(name: ""))
+        }
+        let repeated = await #expect(throws: SQLiteError.self) {
+          try await client.write(Pantry.Store(name: "fig"))
+        }
+        #expect(repeated?.constraint == .unique)
+        #expect(try await client.read(Pantry.Jars()) == ["fig"])
+        #expect(try await server.read(Pantry.Jars()) == ["fig"])
+        await #expect(throws: Pantry.Problem.empty) {
+          try await client.read(Pantry.Jars(after: "z"))
+        }
+        var events = client.events(after: .start).makeAsyncIterator()
+        #expect(try await events.next()?.event == "fig")
+      })
   }
 
   @Test("SQL is executed once for a key, and a query cannot write")
   func statements() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let machine = SQLMachine(in: site.directory("sql"))
       let server = try await site.cluster(machine, in: "sql", of: 1) { $0.allowsClients = true }[0]
       let client = try RaftClient<SQLMachine>([server.member.address])

@@ -8,13 +8,13 @@ import Testing
 
 @Suite("A cluster on SQLite", .realTime, .timeLimit(.minutes(5)))
 struct ClusterTests {
-  private static let limit = BackupSite.limit
+  private static let limit = LoopbackSite.limit
   private static let migrations = [
     "CREATE TABLE t (id INTEGER PRIMARY KEY, salt DEFAULT (random()))"
   ]
   private static let insert: SQL = "INSERT INTO t DEFAULT VALUES"
 
-  private static func cluster(_ name: String, _ site: BackupSite, restoring backup: String? = nil)
+  private static func cluster(_ name: String, _ site: LoopbackSite, restoring backup: String? = nil)
     async throws -> [RaftServer<SQLMachine>]
   {
     var servers: [RaftServer<SQLMachine>] = []
@@ -34,7 +34,7 @@ struct ClusterTests {
 
   @Test("Writes anywhere, keys, locks, transfers, restarts and backups work together")
   func service() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       var servers = try await Self.cluster("old", site)
       for server in servers { try await server.migrate(Self.migrations, within: Self.limit) }
       await servers[2].shutdown()

@@ -65,9 +65,9 @@ private struct Deployment {
   typealias Converting = RaftServer<ConvertingMachine<Counters>>
   typealias Plain = RaftServer<SQLiteMachine<Count>>
 
-  static let limit = BackupSite.limit
+  static let limit = LoopbackSite.limit
 
-  let site: BackupSite
+  let site: LoopbackSite
   var name = "data"
   /// Whether snapshots are frequent, and the log is purged.
   var purges = true
@@ -167,11 +167,11 @@ private struct Deployment {
 
 @Suite("The conversion of a Codable machine to SQLite", .realTime, .timeLimit(.minutes(5)))
 struct ConversionTests {
-  private static let limit = BackupSite.limit
+  private static let limit = LoopbackSite.limit
 
   @Test("Former and converting builds form one cluster, refill each other, and can roll back")
   func mixed() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       var (cluster, count) = (Deployment(site: site), 0)
       try await cluster.start(.former)
       try await cluster.advance(&count)
@@ -200,7 +200,7 @@ struct ConversionTests {
     "Writes, keys and locks outlast the conversion, restarts, refills and the upgrade to a plain machine",
     arguments: [false, true])
   func conversion(purges: Bool) async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let cluster = Deployment(site: site, purges: purges)
       var count = 0
       try await cluster.start(.former)
@@ -230,7 +230,7 @@ struct ConversionTests {
 
   @Test("A backup from before the conversion is restored by either build, and converted")
   func backup() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let cluster = Deployment(site: site, purges: false)
       var count = 0
       try await cluster.start(.converting)
@@ -249,7 +249,7 @@ struct ConversionTests {
 
   @Test("After a failed conversion the former machine goes on, and a plain machine serves nothing")
   func failure() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let cluster = Deployment(site: site)
       var count = 0
       try await cluster.start(.converting)
@@ -275,7 +275,7 @@ struct ConversionTests {
 
   @Test("Hosts convert each group by itself, and a plain machine starts a new group")
   func hosts() async throws {
-    try await ServerCluster<Any>.run(addresses: 1) { site in
+    try await LoopbackCluster<Any>.run(addresses: 1) { site in
       func start<Machine>(_ machine: @escaping @Sendable (String) -> Machine) async throws
         -> RaftHost<Machine>
       {

@@ -1,4 +1,5 @@
 #if SQLite
+import RaftTesting
 import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
@@ -24,45 +25,24 @@ private struct Order: SQLiteCommand {
 
 @Suite("A cluster whose leader runs the SQL", .realTime, .timeLimit(.minutes(5)))
 struct EffectClusterTests {
-  private typealias Cluster = ServerCluster<RaftServer<SQLMachine>>
+  private static let limit = LoopbackSite.limit
 
-  private static let limit = Cluster.limit
-
-  private static func start(
-    _ site: Cluster, configure: @escaping (inout ServerOptions) -> Void = { _ in }
-  )
-    async throws -> [RaftServer<SQLMachine>]
-  {
+  private static func machine(in directory: String) -> SQLMachine {
     let double = SQLFunction("double", argumentCount: 1, isDeterministic: true) {
       guard case .integer(let number) = $0[0] else { throw SQLiteError(.invalid, "no number") }
       return .integer(2 * number)
     }
     let byLength = SQLCollation("by_length") { $0.count < $1.count }
-    return try await site.startAll {
-      let machine = SQLMachine(
-        in: $1, functions: [double], collations: [byLength], logger: site.logger)
-      return try await RaftServer(machine, at: $0, in: $1, peers: site.addresses) {
-        $0.logger = site.logger
-        configure(&$0)
-      }
-    }
+    return SQLMachine(in: directory, functions: [double], collations: [byLength])
   }
 
   @Test(
     "A command runs once, with an index of its own, also if its key is in flight at other servers")
   func once() async throws {
-    try await ServerCluster<RaftServer<SQLiteMachine<Order>>>.run(addresses: 3) { site in
-      let servers = try await site.startAll {
-        try await RaftServer(
-          SQLiteMachine(in: $1, logger: site.logger), at: $0, in: $1, peers: site.addresses
-        ) {
-          $0.logger = site.logger
-          // An election would let a command run again.
-          ($0.configuration.electionTimeoutMin, $0.configuration.electionTimeoutMax) = (
-            .seconds(4), .seconds(5)
-          )
-        }
-      }
+    try await TestCluster.run {
+      SQLiteMachine<Order>(in: $0)
+    } body: { cluster in
+      let servers = try cluster.ids.map { try cluster[$0] }
       let responses = try await withThrowingTaskGroup(of: (Int, UInt64).self) { group in
         for number in 0..<150 {
           group.addTask {
@@ -70,7 +50,7 @@ struct EffectClusterTests {
             return (
               number / 3,
               try await servers[number % 3].execute(
-                Order(name: name), key: name, within: Self.limit)
+                Order(name: name), key: name)
             )
           }
         }
@@ -82,11 +62,11 @@ struct EffectClusterTests {
       #expect(Order.runs.withLock { $0.count == 50 && $0.values.allSatisfy { $0 == 1 } })
       for server in servers {
         let numbers: [UInt64] = try await server.query(
-          "SELECT number FROM orders", within: Self.limit)
+          "SELECT number FROM orders")
         #expect(numbers == responses.values.joined().sorted())
       }
       let error = await #expect(throws: ClusterError.self) {
-        try await servers[0].execute(Order(name: "other"), key: "1", within: Self.limit)
+        try await servers[0].execute(Order(name: "other"), key: "1")
       }
       #expect(error?.kind == .keyReused)
     }
@@ -94,19 +74,18 @@ struct EffectClusterTests {
 
   @Test("Functions and collations of the application work in commands, indexes and queries")
   func extensions() async throws {
-    try await Cluster.run(addresses: 3) { site in
-      let servers = try await Self.start(site)
+    try await TestCluster.run(machine: Self.machine) { cluster in
+      let servers = try cluster.ids.map { try cluster[$0] }
       try await servers[1].migrate(
-        ["CREATE TABLE t (x, name COLLATE by_length); CREATE INDEX i ON t (double(x), name)"],
-        within: Self.limit)
+        ["CREATE TABLE t (x, name COLLATE by_length); CREATE INDEX i ON t (double(x), name)"])
       try await servers[2].execute(
-        "INSERT INTO t VALUES (double(2), 'aaa'), (1, 'z')", within: Self.limit)
+        "INSERT INTO t VALUES (double(2), 'aaa'), (1, 'z')")
       await #expect(throws: SQLiteError.self) {
-        try await servers[0].execute("INSERT INTO t VALUES ('text', '')", within: Self.limit)
+        try await servers[0].execute("INSERT INTO t VALUES ('text', '')")
       }
       for server in servers {
         let rows: [Int] = try await server.query(
-          "SELECT double(x) FROM t ORDER BY name", within: Self.limit)
+          "SELECT double(x) FROM t ORDER BY name")
         #expect(rows == [2, 8])
       }
     }
@@ -115,21 +94,19 @@ struct EffectClusterTests {
   @Test(
     "An effect and a response that exceed an entry arrive whole, and the key survives a restart")
   func large() async throws {
-    try await Cluster.run(addresses: 3) { site in
-      let configure = { (options: inout ServerOptions) in
-        options.configuration.writeBytesMax = 64 << 10
-      }
-      var servers = try await Self.start(site, configure: configure)
+    try await TestCluster.run(machine: Self.machine) {
+      $1.configuration.writeBytesMax = 64 << 10
+    } body: { cluster in
       let insert: SQL =
         "\(numbers(400)) INSERT INTO t SELECT randomblob(1000) FROM n RETURNING body"
-      try await servers[0].migrate(["CREATE TABLE t (body)"], within: Self.limit)
-      let first = try await servers[1].execute(insert, key: "large", within: Self.limit)
+      try await cluster[1].migrate(["CREATE TABLE t (body)"])
+      let first = try await cluster[2].execute(insert, key: "large")
       #expect(first.rows.count == 400)
-      await site.stopAll()
-      servers = try await Self.start(site, configure: configure)
-      for server in servers {
-        let retry = try await server.execute(insert, key: "large", within: Self.limit)
-        let stored = try await server.query(within: Self.limit) {
+      try await cluster.stopAll()
+      for id in cluster.ids { try await cluster.restart(id) }
+      for server in try cluster.ids.map({ try cluster[$0] }) {
+        let retry = try await server.execute(insert, key: "large")
+        let stored = try await server.query {
           try $0.execute("SELECT body FROM t")
         }
         let areEqual = retry == first && stored.rows == first.rows
@@ -140,9 +117,9 @@ struct EffectClusterTests {
 
   @Test("The node's own writes keep working, in their order")
   func nodeWrites() async throws {
-    try await Cluster.run(addresses: 3) { site in
-      let servers = try await Self.start(site)
-      try await servers[0].migrate(["CREATE TABLE t (x)"], within: Self.limit)
+    try await TestCluster.run(machine: Self.machine) { cluster in
+      let servers = try cluster.ids.map { try cluster[$0] }
+      try await servers[0].migrate(["CREATE TABLE t (x)"])
       func insert(_ number: Int) -> SQLCommand { SQLCommand(["INSERT INTO t VALUES (\(number))"]) }
       let leader = try #require(servers.first { $0.node.isLeader }).node
       let reports = Guarded(0)
@@ -151,9 +128,9 @@ struct EffectClusterTests {
       let responses = try await leader.write(contentsOf: [insert(3), insert(4)])
       #expect(try responses.map { try $0.get()[0].lastInsertedRowID } == [3, 4])
       #expect(try await leader.write(insert(5)).get()[0].lastInsertedRowID == 5)
-      try await Cluster.until { reports.withLock { $0 } == 2 }
+      try await cluster.wait { reports.withLock { $0 } == 2 }
       for server in servers where server.node.id != leader.id {
-        #expect(try await server.query("SELECT x FROM t", within: Self.limit) == [1, 2, 3, 4, 5])
+        #expect(try await server.query("SELECT x FROM t") == [1, 2, 3, 4, 5])
         let error = await #expect(throws: WriteError.self) {
           try await server.node.write(insert(6))
         }
@@ -178,7 +155,7 @@ struct EffectClusterTests {
     "A database file or its dump becomes the state, whatever its pages, encoding of lines and tables"
   )
   func importing() async throws {
-    try await Cluster.run(addresses: 3) { site in
+    try await LoopbackCluster<RaftServer<SQLMachine>>.run(addresses: 3) { site in
       let (file, dump, files) = (
         site.directory + "/old's.db", site.directory + "/old.sql", SystemFileSystem()
       )
@@ -197,7 +174,11 @@ struct EffectClusterTests {
       var windows: [UInt8] = [0xEF, 0xBB, 0xBF]
       for byte in try files.readFile(at: dump) { windows += byte == 10 ? [13, 10] : [byte] }
       try files.replaceFile(at: dump + ".crlf", with: windows)
-      let servers = try await Self.start(site)
+      let servers = try await site.startAll {
+        try await RaftServer(Self.machine(in: $1), at: $0, in: $1, peers: site.addresses) {
+          $0.logger = site.logger
+        }
+      }
       for (index, path) in [file, dump, dump + ".crlf"].enumerated() {
         #expect(index == 0 ? true : try await !servers[index].importDatabase(from: path))
         let shares = Guarded<[Double]>([])
@@ -226,10 +207,8 @@ struct EffectClusterTests {
 
   @Test("A file that cannot be imported is rejected with the cause, and leaves nothing behind")
   func importErrors() async throws {
-    try await Cluster.run(addresses: 1) { site in
-      let (server, path, files) = (
-        try await Self.start(site)[0], site.directory + "/input", SystemFileSystem()
-      )
+    try await TestCluster.run(machine: Self.machine, servers: 1) { cluster in
+      let (server, path, files) = try (cluster[1], cluster.directory + "/input", SystemFileSystem())
       let cases: [(content: [UInt8], cause: String)] = [
         ([], "empty"), ([0xFF, 0xFE, 0x50, 0], "UTF-16"),
         (
@@ -250,7 +229,7 @@ struct EffectClusterTests {
         }
         #expect(error?.message.contains(cause) == true, "\(error?.message ?? "")")
       }
-      #expect(try !files.names(in: site.directory + "/0").contains { $0.contains("import") })
+      #expect(try !files.names(in: cluster.directory(1)).contains { $0.contains("import") })
     }
   }
 }

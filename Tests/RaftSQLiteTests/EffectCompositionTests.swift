@@ -1,4 +1,5 @@
 #if SQLite
+import RaftTesting
 import RaftFiles
 import RaftSQLite
 import RaftServing
@@ -10,7 +11,7 @@ import Testing
 
 @Suite("SQL that runs once, beside other features", .realTime, .timeLimit(.minutes(5)))
 struct EffectCompositionTests {
-  private static let limit = BackupSite.limit
+  private static let limit = LoopbackSite.limit
   private static let search: SQL = "SELECT body FROM notes WHERE notes MATCH 'raft' ORDER BY body"
 
   /// Imports a dump, and changes it with a key; then each replica must have the result.
@@ -33,28 +34,23 @@ struct EffectCompositionTests {
 
   @Test("A group of a host imports a database, and its neighbor keeps its own")
   func group() async throws {
-    try await ServerCluster<RaftHost<SQLMachine>>.run(addresses: 3) { site in
-      let hosts = try await site.startAll {
-        try await RaftHost(at: $0, in: $1, peers: site.addresses) {
-          SQLMachine(in: $0.directory, logger: site.logger)
-        } configure: {
-          $0.server.logger = site.logger
-        }
-      }
-      for name in ["a", "b"] { try await hosts[0].createGroup(name, within: Self.limit) }
-      let neighbor = try await hosts[0].group("b", within: Self.limit)
-      try await neighbor.migrate(["CREATE TABLE t AS SELECT 7 AS x"], within: Self.limit)
+    try await TestCluster.runHosts {
+      SQLMachine(in: $0.directory)
+    } body: { hosts in
+      for name in ["a", "b"] { try await hosts[1].createGroup(name) }
+      let neighbor = try await hosts[1].group("b")
+      try await neighbor.migrate(["CREATE TABLE t AS SELECT 7 AS x"])
       var replicas: [RaftServer<SQLMachine>] = []
-      for host in hosts { replicas.append(try await host.group("a", within: Self.limit)) }
-      try await Self.importAndWrite(at: replicas, in: site.directory)
-      #expect(try await neighbor.query("SELECT x FROM t", as: Int.self, within: Self.limit) == [7])
+      for id in hosts.ids { replicas.append(try await hosts[id].group("a")) }
+      try await Self.importAndWrite(at: replicas, in: hosts.directory)
+      #expect(try await neighbor.query("SELECT x FROM t", as: Int.self) == [7])
     }
   }
 
   @Test(
     "Effects and a refill travel under TLS", .enabled(if: IssuedCertificates.areSupported))
   func encrypted() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let certificates = IssuedCertificates(in: site.directory + "/tls", cluster: "test")
       func start(_ index: Int) async throws -> RaftServer<SQLMachine> {
         let id = UInt64(index + 1)

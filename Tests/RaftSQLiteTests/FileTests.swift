@@ -125,7 +125,7 @@ struct FileTests {
         try $0.execute(Self.endless)
       }
     }
-    try await BackupSite.until { starts.withLock { $0 } == 1 }
+    try await LoopbackSite.until { starts.withLock { $0 } == 1 }
     for number in 0..<40 {
       try replica.run(
         "REPLACE INTO t (rowid, x) VALUES (1, printf('%.10000000c', char(\(48 + number))))")
@@ -133,7 +133,7 @@ struct FileTests {
       #expect(try self.files.status(of: store.path + "-wal")?.size ?? .max < 320 << 20)
     }
     #expect(try await replica.query("SELECT count(*) FROM t", as: Int.self) == [50])
-    try await BackupSite.until { starts.withLock { $0 } > 1 }
+    try await LoopbackSite.until { starts.withLock { $0 } > 1 }
     try replica.run("DELETE FROM t WHERE rowid < 11")
     let copy = try Replica()
     try await copy.restore(Replica.content(of: replica.machine.freeze()), at: replica.position)
@@ -152,7 +152,7 @@ struct FileTests {
     ]
     for (sql, kind) in cases {
       let error = await #expect(throws: SQLiteError.self, "\(sql.text)") {
-        let limit = sql == Self.endless ? Duration.milliseconds(50) : BackupSite.limit
+        let limit = sql == Self.endless ? Duration.milliseconds(50) : LoopbackSite.limit
         return try await store.machine.store.query(within: limit) { try $0.execute(sql) }
       }
       #expect(error?.kind == kind, "\(sql.text)")

@@ -1,49 +1,41 @@
 #if SQLite
+import RaftTesting
 import RaftSQLite
 import TestPace
-import TestServers
 import Testing
 
 @Suite("Backups of hosts on SQLite", .realTime, .timeLimit(.minutes(5)))
 struct HostBackupTests {
-  private typealias Hosts = ServerCluster<RaftHost<SQLMachine>>
-
-  private static let limit = Hosts.limit
   private static let insert: SQL = "INSERT INTO t (x) VALUES (randomblob(300000))"
 
-  private static func start(_ site: Hosts, restoring path: String? = nil) async throws
-    -> [RaftHost<SQLMachine>]
-  {
-    try await site.startAll {
-      try await RaftHost(at: $0, in: $1, peers: site.addresses) {
-        SQLMachine(in: $0.directory)
-      } configure: {
-        ($0.server.restore, $0.server.logger) = (path, site.logger)
-      }
-    }
+  private static func run(
+    servers: Int, restoring path: String? = nil,
+    body: @Sendable (TestCluster<RaftHost<SQLMachine>>) async throws -> Void
+  ) async throws {
+    try await TestCluster.runHosts(
+      machine: { SQLMachine(in: $0.directory) }, servers: servers,
+      configure: { $1.server.restore = path }, body: body)
   }
 
   @Test("Databases of several pieces come back with their keys", arguments: [false, true])
   func roundTrip(isAtStart: Bool) async throws {
-    try await Hosts.run(addresses: 2) { old in
-      let (hosts, path) = (try await Self.start(old), "\(old.directory)/backup")
-      for (host, name) in zip(hosts, ["a/b", ".."]) {
-        try await host.createGroup(name, on: [host.member.id], within: Self.limit)
-        let server = try await host.group(name, within: Self.limit)
-        try await server.migrate(["CREATE TABLE t (id INTEGER PRIMARY KEY, x)"], within: Self.limit)
+    try await Self.run(servers: 2) { old in
+      let path = try "\(old.directory)/backup"
+      for (host, name) in try zip([old[1], old[2]], ["a/b", ".."]) {
+        try await host.createGroup(name, on: [host.member.id])
+        let server = try await host.group(name)
+        try await server.migrate(["CREATE TABLE t (id INTEGER PRIMARY KEY, x)"])
         for key in 1...2 {
-          try await server.execute(Self.insert, key: "\(key)", within: Self.limit)
+          try await server.execute(Self.insert, key: "\(key)")
         }
       }
-      #expect(try await hosts[0].backUp(to: path, retryingFor: Self.limit).byteCount > 1_200_000)
-      await old.stopAll()
-      try await Hosts.run(addresses: 3) { new in
-        let hosts = try await Self.start(new, restoring: isAtStart ? path : nil)
-        if !isAtStart { try await hosts[1].restore(from: path, retryingFor: Self.limit) }
+      #expect(try await old[1].backUp(to: path, retryingFor: .seconds(30)).byteCount > 1_200_000)
+      try await Self.run(servers: 3, restoring: isAtStart ? path : nil) { new in
+        if !isAtStart { try await new[2].restore(from: path, retryingFor: .seconds(30)) }
         for name in ["a/b", ".."] {
-          for (host, key) in zip(hosts, [3, 1, 4]) {
-            let result = try await host.group(name, within: Self.limit)
-              .execute(Self.insert, key: "\(key)", within: Self.limit)
+          for (id, key) in zip(new.ids, [3, 1, 4]) {
+            let result = try await new[id].group(name)
+              .execute(Self.insert, key: "\(key)")
             #expect(result.lastInsertedRowID == key)
           }
         }

@@ -21,7 +21,7 @@ struct PageBufferTests {
   /// Inserts rows until a copy of the follower's files lacks the last; returns that copy and the count.
   private static func insertUntilBuffered(_ log: EffectLog) async throws -> (Replica, rows: Int) {
     var (copy, rows) = (log.follower, 0)
-    try await BackupSite.until {
+    try await LoopbackSite.until {
       for _ in 0..<20 { try log.execute(Self.insert) }
       (copy, rows) = (try log.follower.crashed(), rows + 20)
       return copy.index < log.follower.index
@@ -62,7 +62,7 @@ struct PageBufferTests {
   func flushedAfterPause() async throws {
     let log = try Self.log()
     _ = try await Self.insertUntilBuffered(log)
-    try await BackupSite.until { try log.follower.crashed().position == log.leader.position }
+    try await LoopbackSite.until { try log.follower.crashed().position == log.leader.position }
   }
 
   @Test("The files get the last effect although all threads for queries are busy")
@@ -82,9 +82,9 @@ struct PageBufferTests {
           }
         }
       }
-      try await BackupSite.until { running.withLock { $0 } == 8 }
+      try await LoopbackSite.until { running.withLock { $0 } == 8 }
       _ = try await Self.insertUntilBuffered(log)
-      try await BackupSite.until { try log.follower.crashed().position == log.leader.position }
+      try await LoopbackSite.until { try log.follower.crashed().position == log.leader.position }
     }
   }
 
@@ -94,7 +94,7 @@ struct PageBufferTests {
     let (store, failure) = (log.follower.machine.store, Guarded<StorageError?>(nil))
     store.observeFailures { error in failure.withLock { $0 = error } }
     let buffer = try #require(store.writer?.pages?.buffer)
-    try await BackupSite.until {
+    try await LoopbackSite.until {
       try log.execute(Self.insert)
       // An error in the middle of an effect leaves pages that must never be written.
       return (try? buffer.change { _ in throw StorageError(.io, "injected") }) == nil

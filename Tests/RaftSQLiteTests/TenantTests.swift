@@ -1,4 +1,5 @@
 #if SQLite
+import RaftTesting
 import RaftConcurrency
 import RaftFiles
 import TestPace
@@ -10,23 +11,18 @@ import Testing
 
 @Suite("The databases of a host", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct TenantTests {
-  private typealias Hosts = ServerCluster<RaftHost<SQLMachine>>
+  private typealias Hosts = LoopbackCluster<RaftHost<SQLMachine>>
 
   private static let limit = Hosts.limit
+
   /// More than may be open.
   private static let names = (0..<DatabaseBudget.defaultSlotCount + 8).map { "t\($0)" }
   private static let twice = SQLFunction("twice") {
     .text(String(repeating: $0[0].text ?? "", count: 2))
   }
 
-  private static func start(_ site: Hosts) async throws -> [RaftHost<SQLMachine>] {
-    try await site.startAll {
-      try await RaftHost(at: $0, in: $1, peers: site.addresses) {
-        SQLMachine(in: $0.directory, functions: [Self.twice], logger: site.logger)
-      } configure: {
-        $0.server.logger = site.logger
-      }
-    }
+  private static func machine(for replica: HostedReplica) -> SQLMachine {
+    SQLMachine(in: replica.directory, functions: [Self.twice])
   }
 
   /// Creates a group whose table has one row.
@@ -63,40 +59,41 @@ struct TenantTests {
   @Test(
     "A migration that a tenant has already writes nothing; a changed or a new one is still seen")
   func repeatedMigration() async throws {
-    try await Hosts.run(addresses: 1) { site in
-      let host = try await Self.start(site)[0]
+    try await TestCluster.runHosts(machine: Self.machine, servers: 1) { cluster in
+      let host = try cluster[1]
       try await Self.create("acme", on: host)
       let server = try await host.group("acme")
       let end = server.node.metrics.lastLogID
-      try await server.migrate(["CREATE  TABLE t (body)"], within: Self.limit)
+      try await server.migrate(["CREATE  TABLE t (body)"])
       #expect(try await server.node.withState(\.lastLogID) == end)
       await #expect(throws: SQLiteError.self) {
         try await server.migrate(["CREATE TABLE u (body)"])
       }
       try await server.migrate(
-        ["CREATE TABLE t (body)", "CREATE TABLE u (body)"], within: Self.limit)
+        ["CREATE TABLE t (body)", "CREATE TABLE u (body)"])
       #expect(try await server.query("SELECT count(*) FROM u", as: Int.self) == [0])
     }
   }
 
   @Test("More tenants than slots are written, queried and restarted together")
   func manyTenants() async throws {
-    try await Hosts.run(addresses: 1) { site in
+    try await TestCluster.runHosts(machine: Self.machine, servers: 1) { cluster in
       let stores = Guarded<[SQLiteStore]>([])
-      let first = try await Self.start(site)[0]
+      let first = try cluster[1]
       try await Self.forEachName { name in
         let store = try await Self.create(name, on: first)
         stores.withLock { $0.append(store) }
       }
       let logCount = try stores.withLock { $0 }.count(where: Self.hasLog)
       #expect(logCount <= DatabaseBudget.defaultSlotCount)
-      await site.stopAll()
+      try await cluster.stop(1)
       #expect(first.nodes.databases.openCount == 0)
 
-      let host = try await Self.start(site)[0]
+      let host = try await cluster.start(1)
+      try await host.waitUntilReady()
       try await Self.forEachName { name in
-        try await host.group(name, within: Self.limit)
-          .execute("INSERT INTO t VALUES (twice('x'))", within: Self.limit)
+        try await host.group(name)
+          .execute("INSERT INTO t VALUES (twice('x'))")
         for _ in 0..<3 {
           #expect(try await Self.rows(of: name, on: host) == [name + name, "xxxx"])
           #expect(host.nodes.databases.openCount <= DatabaseBudget.defaultSlotCount)
@@ -107,18 +104,18 @@ struct TenantTests {
 
   @Test("Idle replicas sleep, and wake for a backup, a write at a follower, and a query")
   func idle() async throws {
-    try await Hosts.run(addresses: 3) { site in
-      let hosts = try await Self.start(site)
+    try await TestCluster.runHosts(machine: Self.machine) { cluster in
+      let hosts = try cluster.ids.map { try cluster[$0] }
       let store = try await Self.create("a", on: hosts[0])
-      try await Hosts.until { hosts.allSatisfy { $0.nodes.databases.openCount == 0 } }
+      try await cluster.wait { hosts.allSatisfy { $0.nodes.databases.openCount == 0 } }
       #expect(try !Self.hasLog(store))
       #expect(
         try await store.query { try $0.query("SELECT body FROM t", as: String.self) } == ["a"])
-      let backup = site.directory + "/backup"
+      let backup = try cluster.directory + "/backup"
       _ = try await hosts[1].group("a").backUp(to: backup)
-      try await hosts[2].group("a").execute("INSERT INTO t VALUES ('b')", within: Self.limit)
+      try await hosts[2].group("a").execute("INSERT INTO t VALUES ('b')")
       for host in hosts { #expect(try await Self.rows(of: "a", on: host) == ["aa", "bb"]) }
-      try await hosts[0].createGroup("copy", restoring: backup, within: Self.limit)
+      try await hosts[0].createGroup("copy", restoring: backup)
       #expect(try await Self.rows(of: "copy", on: hosts[0]) == ["aa"])
     }
   }
@@ -126,7 +123,7 @@ struct TenantTests {
   @Test("Slow queries of one tenant take three threads, keep their state, and delay no other")
   func slowQueries() async throws {
     try await Hosts.run(addresses: 1) { site in
-      let host = try await Self.start(site)[0]
+      let host = try await site.startHosts(Self.machine)[0]
       let store = try await Self.create("slow", on: host)
       let gate = Monitor((running: 0, isOpen: false))
       let queries = (0..<2 * DatabaseBudget.queriesMax.host).map { _ in
@@ -156,34 +153,28 @@ struct TenantTests {
 
   @Test("Replicas that pause applying give their slots back")
   func pausedReplicas() async throws {
-    try await Hosts.run(addresses: 1) { site in
-      let newer = try await Self.start(site)[0]
+    try await TestCluster.runHosts(machine: Self.machine, servers: 1) { cluster in
+      let newer = try cluster[1]
       try await Self.forEachName { name in
         try await Self.create(name, on: newer)
         try await newer.group(name).node.raiseMachineVersion(to: 2)
       }
-      await site.stopAll()
-      let older = try await RaftHost(
-        at: site.addresses[0], in: site.directory + "/0", peers: site.addresses
-      ) {
-        SQLMachine(in: $0.directory, functions: [Self.twice], logger: site.logger)
-      } configure: {
-        ($0.server.logger, $0.configuration.machineVersionMax) = (site.logger, 1)
-      }
-      site.launch(older, as: 0)
-      try await Hosts.until {
+      try await cluster.upgrade(1, machine: Self.machine) { $1.configuration.machineVersionMax = 1 }
+      let older = try cluster[1]
+      try await cluster.wait {
         older.nodes.nodes.count { $0.metrics?.pause != nil } == Self.names.count
           && older.nodes.databases.openCount == 0
       }
       try await Self.create("new", on: older)
       #expect(try await Self.rows(of: "new", on: older) == ["newnew"])
+      try await cluster.abandon()
     }
   }
 
   @Test("Nothing remains of a removed group")
   func removed() async throws {
     try await Hosts.run(addresses: 1) { site in
-      let host = try await Self.start(site)[0]
+      let host = try await site.startHosts(Self.machine)[0]
       weak var store: SQLiteStore?
       store = try await Self.create("a", on: host)
       let path = try #require(store?.path)

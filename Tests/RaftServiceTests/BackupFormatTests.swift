@@ -165,7 +165,7 @@ struct BackupFormatTests {
     let source = try await Self.source([1, 2, 3])
     let transfers = BackupTransfers()
     let id = try transfers.begin(until: .init()) { source }
-    try await BackupSite.until { try await transfers.read(id, at: 0) != .pending }
+    try await LoopbackSite.until { try await transfers.read(id, at: 0) != .pending }
     guard case .piece(let head, _) = try await transfers.read(id, at: 0) else {
       throw CancellationError()
     }
@@ -177,6 +177,6 @@ struct BackupFormatTests {
 
     let brief = BackupTransfers(idleTimeout: .milliseconds(20))
     _ = try brief.begin(until: .init()) { source }
-    try await BackupSite.until { brief.count == 0 }
+    try await LoopbackSite.until { brief.count == 0 }
   }
 }

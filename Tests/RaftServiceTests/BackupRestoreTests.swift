@@ -8,10 +8,10 @@ import Testing
 
 @Suite("Restoring backups", .realTime, .timeLimit(.minutes(5)))
 struct BackupRestoreTests {
-  private static let limit = BackupSite.limit
+  private static let limit = LoopbackSite.limit
 
   /// Makes the backup of a journal with the numbers 1 and 2.
-  private static func backUp(at site: BackupSite) async throws -> BackupInfo {
+  private static func backUp(at site: LoopbackSite) async throws -> BackupInfo {
     let server = try await site.cluster(Journal(), in: "old", of: 1)[0]
     for number in 1...2 { try await server.write(number, within: Self.limit) }
     let info = try await server.backUp(to: site.file)
@@ -21,7 +21,7 @@ struct BackupRestoreTests {
 
   @Test("A backup under load at a follower has all acknowledged writes, and starts a new cluster")
   func underLoad() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let old = try await site.cluster(Journal(), in: "old")
       let follower = try #require(old.first { !$0.node.isLeader })
       let (acknowledged, isDone) = (Guarded<[Int]>([]), Guarded(false))
@@ -36,7 +36,7 @@ struct BackupRestoreTests {
           }
         }
         defer { isDone.withLock { $0 = true } }
-        try await BackupSite.until { acknowledged.withLock { $0.count } > 100 }
+        try await LoopbackSite.until { acknowledged.withLock { $0.count } > 100 }
         let before = acknowledged.withLock { $0 }
         let info = try await follower.backUp(to: site.file)
         isDone.withLock { $0 = true }
@@ -67,7 +67,7 @@ struct BackupRestoreTests {
         _ = try await site.start(Journal(), in: "new", at: index, of: 3) { $0.restore = "missing" }
       }
       let stranger = try await site.start(Journal(), in: "old", at: 2, of: 3).server
-      try await BackupSite.until { site.count(ofMessage: "backup is ignored") == 2 }
+      try await LoopbackSite.until { site.count(ofMessage: "backup is ignored") == 2 }
       await #expect(throws: ClusterError.self) {
         try await stranger.write(-3, within: .seconds(2))
       }
@@ -81,7 +81,7 @@ struct BackupRestoreTests {
 
   @Test("Keys and sessions still deduplicate, and tokens exceed those that the backup lacks")
   func deduplication() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let old = try await site.cluster(SessionMachine(Journal()), in: "old")
       func open(at server: RaftServer<SessionMachine<Journal>>) async throws -> SessionID {
         let response = try await server.write(.open(lifetime: .seconds(900)), within: Self.limit)
@@ -131,7 +131,7 @@ struct BackupRestoreTests {
 
   @Test("An unusable file ends the server with the cause, and leaves its directory empty")
   func unusable() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       _ = try await Self.backUp(at: site)
       let (files, bad) = (SystemFileSystem(), "\(site.directory)/bad")
       func expectFailure(_ machine: some StateMachine, _ cause: String) async throws {
@@ -207,7 +207,7 @@ struct BackupRestoreTests {
 
   @Test("An interrupted restore is completed by the next start", arguments: Step.allCases)
   func interrupted(after step: Step) async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let info = try await Self.backUp(at: site)
       var others: [RaftServer<Journal>] = []
       for index in 1...2 {

@@ -59,7 +59,7 @@ struct BackupScheduleTests {
   private static func withSite(in root: String? = nil, _ body: (Site) async throws -> Void)
     async throws
   {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let server = try await site.cluster(Entries(), in: "data", of: 1)[0]
       let root = root ?? "\(site.directory)/backups"
       try Self.files.createDirectoryDurably(root)
@@ -131,20 +131,21 @@ struct BackupScheduleTests {
 
   @Test("A failed backup deletes no older one, and does not count")
   func failure() async throws {
-    try await HostGroup.with(1) { hosts in
+    try await Hosts.with(1) { hosts in
       let (clock, registry) = (Calendar(), try hosts[1].registry)
       let scheduler = try BackupScheduler(
         BackupSchedule(in: hosts.directory, every: .seconds(2), keeping: 1))
       await scheduler.step(on: registry, by: clock)
-      let directory = "\(hosts.directory)/\(try #require(registry.node.metrics.cluster))"
+      let directory = try "\(hosts.directory)/\(#require(registry.node.metrics.cluster))"
       let (good, time) = (try Self.files.names(in: directory), clock.time)
-      try await hosts[1].createGroup("broken at 1", within: HostGroup.limit)
+      try await hosts[1].createGroup("broken at 1")
       clock.advance(Self.hour)
       await scheduler.step(on: registry, by: clock)
       #expect(try good.count == 1 && Self.files.names(in: directory) == good)
       let text = scheduler.prometheusText(at: clock.timestamp())
       #expect(Self.metric(Self.gauge, in: text) == time)
       #expect(Self.metric("raft_backup_failures_total", in: text) == 1)
+      try await hosts.abandon()
     }
   }
 
@@ -153,9 +154,9 @@ struct BackupScheduleTests {
     let schedules = [
       BackupSchedule(in: ""), .init(in: "a", every: .milliseconds(999)), .init(in: "a", keeping: 0),
     ]
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       for schedule in schedules {
-        await site.expect(.invalid) {
+        await expectError(.invalid) {
           _ = try await site.start(Entries(), in: "data") { $0.backups = schedule }
         }
       }
@@ -166,45 +167,45 @@ struct BackupScheduleTests {
     "New leaders and restarts take no further backup, and all servers know the last one",
     arguments: [false, true])
   func leaders(isShared: Bool) async throws {
-    try await PeerGroup.with(starting: 0) { group in
-      func start(from first: Int = 0) async throws {
-        for index in (first..<first + 3).map({ $0 % 3 }) {
-          let root = "\(group.directory)/backups-\(isShared ? 0 : index)"
+    try await TestCluster.stage(Entries()) { cluster in
+      func start(from first: Int = 1) async throws {
+        for id in (0..<3).map({ (first - 1 + $0) % 3 + 1 }) {
+          let root = try "\(cluster.directory)/backups-\(isShared ? 1 : id)"
           try Self.files.createDirectoryDurably(root)
-          try await group.start(index) { $0.backups = BackupSchedule(in: root) }
+          try await cluster.start(id) { $0.backups = BackupSchedule(in: root) }
         }
-        try await group.waitUntilReady()
+        try await cluster.waitUntilReady()
       }
       /// Steps beside the servers' own schedulers, which pause for seconds.
       func gauges() async throws -> Set<Int?> {
         var values: Set<Int?> = []
-        for index in 0..<3 {
-          try await group[index].backups?.step(on: group[index], by: SystemClock())
-          values.insert(try await Self.metric(Self.gauge, in: group[index].prometheusText))
+        for id in 1...3 {
+          try await cluster[id].backups?.step(on: cluster[id], by: cluster.clock)
+          values.insert(try await Self.metric(Self.gauge, in: cluster[id].prometheusText))
         }
         return values
       }
       try await start()
-      try await PeerGroup.until { group.count(ofMessage: "backup taken") == 1 }
-      try await PeerGroup.until { try await gauges().count == 1 }
+      try await cluster.wait { cluster.count(ofMessage: "backup taken") == 1 }
+      try await cluster.wait { try await gauges().count == 1 }
       let last = try await gauges()
       #expect(last != [0] && last != [nil])
       for round in 0..<2 {
-        for index in 0..<3 {
-          try await group[0].transferLeadership(to: group[index].member.id, within: PeerGroup.limit)
-          try await PeerGroup.until { try group[index].node.isLeader }
+        for id in 1...3 {
+          try await cluster[1].transferLeadership(to: cluster[id].member.id)
+          try await cluster.wait { try cluster[id].node.isLeader }
           #expect(try await gauges() == last)
         }
         guard round == 0 else { break }
-        await group.stopAll()
+        try await cluster.stopAll()
         // A majority without the only server that has the backup would take another.
-        let holder = try (0..<3).first {
-          try !Self.files.names(in: "\(group.directory)/backups-\($0)").isEmpty
+        let holder = try (1...3).first {
+          try !Self.files.names(in: "\(cluster.directory)/backups-\($0)").isEmpty
         }
         try await start(from: #require(holder))
-        try await PeerGroup.until { try await gauges() == last }
+        try await cluster.wait { try await gauges() == last }
       }
-      #expect(group.count(ofMessage: "backup taken") == 1)
+      #expect(cluster.count(ofMessage: "backup taken") == 1)
     }
   }
 
@@ -213,23 +214,24 @@ struct BackupScheduleTests {
     let root = try TemporaryDirectory(prefix: "raft-backups-")
     defer { root.remove() }
     let schedule = Guarded<BackupSchedule?>(nil)
-    try await HostGroup.with(3) {
+    try await Hosts.with(3) {
       $0.server.backups = schedule.withLock { $0 }
     } body: { hosts in
-      try await hosts[1].createGroup("broken at 123", within: HostGroup.limit)
+      try await hosts[1].createGroup("broken at 123")
       let directory = "\(root.path)/\(try #require(hosts[1].registry.node.metrics.cluster))"
-      await hosts.stopAll()
+      try await hosts.stopAll()
       schedule.withLock { $0 = BackupSchedule(in: root.path) }
       for id in 1...3 { try await hosts.start(id) }
-      try await PeerGroup.until { (try? Self.files.names(in: directory))?.isEmpty == false }
+      try await hosts.wait { (try? Self.files.names(in: directory))?.isEmpty == false }
       let draft = try Self.files.names(in: directory)
       let next = try hosts[draft[0].contains("node1") ? 2 : 1].registry
-      try await next.transferLeadership(to: next.member.id, within: HostGroup.limit)
-      try await PeerGroup.until { next.node.isLeader }
-      await next.backups?.step(on: next, by: SystemClock())
+      try await next.transferLeadership(to: next.member.id)
+      try await hosts.wait { next.node.isLeader }
+      await next.backups?.step(on: next, by: hosts.clock)
       #expect(try Self.files.names(in: directory) == draft)
-      await hosts.stopAll()
+      try await hosts.stopAll()
       #expect(try Self.files.names(in: directory) == [])
+      try await hosts.abandon()
     }
   }
 
@@ -238,22 +240,22 @@ struct BackupScheduleTests {
     let root = try TemporaryDirectory(prefix: "raft-backups-")
     defer { root.remove() }
     let schedule = BackupSchedule(in: root.path, every: .seconds(1), keeping: 1)
-    try await HostGroup.with(3) {
+    try await Hosts.with(3) {
       $0.server.backups = schedule
     } body: { hosts in
-      try await hosts[1].createGroup("a", within: HostGroup.limit)
+      try await hosts[1].createGroup("a")
       let leader = try #require(hosts[1].registry.node.metrics.leader)
       try await hosts.stop(Int(leader.rawValue))
       let id = hosts.numbers[0]
       try await hosts.write(7, to: "a", at: id)
       let count = hosts.count(ofMessage: "backup taken")
-      try await PeerGroup.until { hosts.count(ofMessage: "backup taken") >= count + 2 }
+      try await hosts.wait { hosts.count(ofMessage: "backup taken") >= count + 2 }
       #expect(try await Self.metric(Self.gauge, in: hosts[id].prometheusText) ?? 0 > 0)
-      await hosts.stopAll()
+      try await hosts.stopAll()
       let directory = try "\(root.path)/\(Self.files.names(in: root.path)[0])"
       let names = try Self.files.names(in: directory)
       try #require(names.count == 1)
-      try await HostGroup.with(1) {
+      try await Hosts.with(1) {
         $0.server.restore = "\(directory)/\(names[0])"
       } body: { new in
         let numbers = try await new.read("a", at: 1)

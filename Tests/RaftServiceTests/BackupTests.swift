@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Taking backups", .realTime, .timeLimit(.minutes(5)))
 struct BackupTests {
-  private static let limit = BackupSite.limit
+  private static let limit = LoopbackSite.limit
 
   private struct Declining: SynchronousStateMachine {
     struct NotNow: Error {}
@@ -19,7 +19,7 @@ struct BackupTests {
 
   @Test("A download has the state, reports progress, and replaces a file only when it is intact")
   func download() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let server = try await site.cluster(RecordingMachine(), in: "old", of: 1)[0]
       try await server.write([UInt8](repeating: 7, count: 700_000), within: Self.limit)
       let steps = Guarded<[BackupProgress]>([])
@@ -59,13 +59,13 @@ struct BackupTests {
 
   @Test("Only four transfers are open at once, and finished ones do not count")
   func bounded() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let server = try await site.cluster(RecordingMachine(), in: "old", of: 1)[0]
       for _ in 0..<5 { try await Backup.download(to: site.file, call: server.respondToBackup) }
       for _ in 0..<4 {
         _ = try await server.respondToBackup([UInt8](encoding: Backup.Request.begin(isLocal: true)))
       }
-      await site.expect(.overloaded) {
+      await expectError(.overloaded) {
         try await Backup.download(to: site.file, call: server.respondToBackup)
       }
       await #expect(throws: (any Error).self) { try await server.respondToBackup([0xFF, 1]) }
@@ -74,7 +74,7 @@ struct BackupTests {
 
   @Test("Without a quorum only a local backup succeeds")
   func local() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let servers = try await site.cluster(Journal(), in: "old")
       try await servers[2].write(5, within: Self.limit)
       for server in servers.prefix(2) { await server.shutdown() }
@@ -91,7 +91,7 @@ struct BackupTests {
 
   @Test("A declined snapshot, a witness and an unusable path are named")
   func errors() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let server = try await site.cluster(Declining(), in: "old", of: 1)[0]
       let declined = await #expect(throws: ClusterError.self) {
         try await server.backUp(to: site.file)

@@ -90,13 +90,13 @@ private struct Interceptor: ServiceCaller {
 @Suite("Clients that are no members", .realTime, .timeLimit(.minutes(5)))
 struct ClientTests {
   private typealias Pin = Noticeboard.Pin
-  private static let limit = BackupSite.limit
+  private static let limit = LoopbackSite.limit
 
   private static func withServers(
     _ count: Int = 1, _ configure: (inout ServerOptions) -> Void = { _ in },
-    body: (BackupSite, [RaftServer<Noticeboard>], [String]) async throws -> Void
+    body: (LoopbackSite, [RaftServer<Noticeboard>], [String]) async throws -> Void
   ) async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let servers = try await site.cluster(Noticeboard(), in: "board", of: count) {
         $0.allowsClients = true
         configure(&$0)
@@ -151,9 +151,8 @@ struct ClientTests {
 
   @Test("A write whose responses are lost is applied once")
   func lostResponses() async throws {
-    try await PeerGroup.with {
-      $0.allowsClients = true
-    } body: { group in
+    try await LoopbackSite.with { site in
+      let servers = try await site.cluster(Entries(), in: "data") { $0.allowsClients = true }
       let (transport, count) = (try TCPTransport(for: Entries.self), Guarded(0))
       let lossy = Interceptor(transport: transport) { action, send in
         do throws(TransportError) {
@@ -168,9 +167,9 @@ struct ClientTests {
           return .failure(error)
         }
       }
-      let client = try RaftClient<Entries>(Array(group.addresses.prefix(3)), over: lossy)
+      let client = try RaftClient<Entries>(site.addresses, over: lossy)
       for number in 1...5 { #expect(try await client.write(number, within: Self.limit) == number) }
-      #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [1, 2, 3, 4, 5])
+      #expect(try await servers[0].read(within: Self.limit) { $0.numbers } == [1, 2, 3, 4, 5])
       await transport.close()
     }
   }
@@ -244,7 +243,7 @@ struct ClientTests {
     struct Lenient: SynchronousStateMachine, Codable {
       func apply(_ number: Int, in context: ApplyContext) -> Int { 0 }
     }
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let servers = try await site.cluster(Entries(), in: "entries", of: 1) {
         ($0.allowsClients, $0.clientMachineNames, $0.keyLifetime) = (true, ["Lenient"], .zero)
       }
@@ -267,7 +266,7 @@ struct ClientTests {
       }
       try await withThrowingTaskGroup(of: String?.self) { group in
         for _ in 0..<32 { group.addTask { try await next(after: .start) } }
-        try await BackupSite.until { lifecycle.clientCalls.withLock { $0[true] } == 32 }
+        try await LoopbackSite.until { lifecycle.clientCalls.withLock { $0[true] } == 32 }
         await self.expect(.overloaded, "32 subscriptions") { _ = try await next(after: .start) }
         #expect(try await client.write(Pin(name: "a"), within: Self.limit) == 1)
         for try await event in group { #expect(event == "a") }

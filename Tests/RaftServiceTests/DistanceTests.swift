@@ -13,19 +13,20 @@ struct DistanceTests {
   func defaults() async throws {
     let relay = try Relay(delay: LinkDelay(roundTrip: 150, jitter: 50))
     defer { relay.stop() }
-    try await PeerGroup.with(starting: 0) { group in
+    try await LoopbackSite.with { site in
       let far = try (0..<3).map { index in
-        let port = try SocketAddress(parsing: group.addresses[index]).port
+        let port = try SocketAddress(parsing: site.addresses[index]).port
         return "127.0.0.1:\(try relay.listen(for: DirectedLink(from: 9, to: index), to: port))"
       }
-      for index in 0..<3 {
-        try await group.start(index) { ($0.peers, $0.advertisedAddress) = (far, far[index]) }
+      let servers = try await site.cluster(Entries(), in: "data") {
+        ($0.peers, $0.advertisedAddress) = (
+          far, site.addresses.firstIndex(of: $0.address).map { far[$0] }
+        )
       }
       for index in 0..<3 {
-        try await group[index].waitUntilReady(within: PeerGroup.limit)
-        #expect(try await group[index].write(index, within: PeerGroup.limit) == index + 1)
+        #expect(try await servers[index].write(index, within: LoopbackSite.limit) == index + 1)
       }
-      #expect(try await group[1].read(within: PeerGroup.limit) { $0.numbers } == [0, 1, 2])
+      #expect(try await servers[1].read(within: LoopbackSite.limit) { $0.numbers } == [0, 1, 2])
     }
   }
 

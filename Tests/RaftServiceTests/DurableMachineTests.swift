@@ -81,10 +81,10 @@ private struct Numbers: DurableStateMachine {
 struct DurableMachineTests {
   private typealias Server = RaftServer<SessionMachine<Numbers>>
 
-  private static let limit = BackupSite.limit
+  private static let limit = LoopbackSite.limit
 
   private static func start(
-    _ disk: Disk, at site: BackupSite, index: Int = 0,
+    _ disk: Disk, at site: LoopbackSite, index: Int = 0,
     _ configure: (inout ServerOptions) -> Void = { _ in }
   ) async throws -> (server: Server, end: Task<Void, any Error>, store: any SnapshotStore) {
     var store: (any SnapshotStore)?
@@ -127,7 +127,7 @@ struct DurableMachineTests {
     "After a restart, nothing is restored, and sessions and locks are as before",
     arguments: [true, false])
   func restart(isPowerCut: Bool) async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let disk = Disk()
       var (server, _, store) = try await Self.start(disk, at: site)
       let id = try #require(try await Self.write(.open(lifetime: .seconds(600)), to: server))
@@ -156,7 +156,7 @@ struct DurableMachineTests {
 
   @Test("The response of a key survives a restart, before and after a mark")
   func keys() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let disk = Disk()
       for run in 0..<4 {
         let server = try await site.cluster(Numbers(disk: disk), in: "data", of: 1)[0]
@@ -175,7 +175,7 @@ struct DurableMachineTests {
 
   @Test("A database behind its mark does not serve")
   func behind() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let server = try await Self.start(Disk(), at: site).server
       _ = try await Self.write(.plain(1), to: server)
       try await Self.mark(server)
@@ -188,7 +188,7 @@ struct DurableMachineTests {
 
   @Test("The database of another cluster does not serve")
   func foreign() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let disks = [Disk(), Disk()]
       for (disk, name) in zip(disks, ["one", "other"]) {
         try await site.cluster(Numbers(disk: disk), in: name, of: 1)[0].write(1, within: Self.limit)
@@ -202,7 +202,7 @@ struct DurableMachineTests {
 
   @Test("A new member gets the state by one transfer of any duration, and keeps only a mark")
   func transfer() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let (first, second) = (Disk(), Disk())
       let hurried: (inout ServerOptions) -> Void = {
         $0.configuration.snapshotTimeout = .seconds(1).scaled
@@ -219,7 +219,7 @@ struct DurableMachineTests {
       }
       try await Self.mark(leader)
       let (member, _, store) = try await Self.start(second, at: site, index: 1, hurried)
-      try await BackupSite.until {
+      try await LoopbackSite.until {
         _ = try await Self.write(.plain(-1), to: leader)
         try await Self.mark(leader)
         return second.calls.withLock { $0.restored } > 0
@@ -237,7 +237,7 @@ struct DurableMachineTests {
 
   @Test("A backup has the database, from which a new cluster starts")
   func backup() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let old = try await site.cluster(Numbers(disk: Disk()), in: "old", of: 1)[0]
       try await old.write(7, key: "key", within: Self.limit)
       try await old.backUp(to: site.file)

@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Backups of whole hosts", .serialized, .realTime, .timeLimit(.minutes(5)))
 struct HostBackupTests {
-  private static let limit = HostGroup.limit
+  private static let limit = LoopbackSite.limit
   private static let files = SystemFileSystem()
   private static let names = [
     "a", "A", ".", "..", "../up", "/root", "manifest", "1.backup", "Ä 🙂",
@@ -21,31 +21,33 @@ struct HostBackupTests {
   private static func withBackup(
     of names: [String], _ body: (_ path: String) async throws -> Void
   ) async throws {
-    try await HostGroup.with(1) { hosts in
+    let directory = try TemporaryDirectory(prefix: "raft-backups-")
+    defer { directory.remove() }
+    let path = "\(directory.path)/backup"
+    try await Hosts.with(1) { hosts in
       for (index, name) in names.enumerated() {
-        try await hosts[1].createGroup(name, within: Self.limit)
+        try await hosts[1].createGroup(name)
         try await hosts.write(index, to: name, at: 1, key: "k")
       }
-      try await hosts[1].backUp(to: "\(hosts.directory)/backup")
-      try await hosts.stop(1)
-      try await body("\(hosts.directory)/backup")
+      try await hosts[1].backUp(to: path)
     }
+    try await body(path)
   }
 
-  private static func server(of name: String, in hosts: HostGroup) async throws -> Int {
-    let servers = try await hosts[hosts.numbers[0]].servers(of: name, within: Self.limit)
+  private static func server(of name: String, in hosts: Hosts) async throws -> Int {
+    let servers = try await hosts[hosts.numbers[0]].servers(of: name)
     return try #require(servers.map { Int($0.id.rawValue) }.first(where: hosts.numbers.contains))
   }
 
-  private static func read(_ name: String, in hosts: HostGroup) async throws -> [Int] {
+  private static func read(_ name: String, in hosts: Hosts) async throws -> [Int] {
     try await hosts.read(name, at: self.server(of: name, in: hosts))
   }
 
   /// Loses each call for which the condition holds, after it has had its effect.
   private static func client(
-    of host: HostGroup.Host, _ isLost: @escaping @Sendable (HostBackupCall) async throws -> Bool
+    of host: RaftHost<Entries>, _ isLost: @escaping @Sendable (HostBackupCall) async throws -> Bool
   ) -> HostBackupClient {
-    HostBackupClient(limit: Self.limit) { call in
+    HostBackupClient(limit: Self.limit, clock: host.clock) { call in
       let response = await host.respond(to: call)
       if try await isLost(call) { throw ClusterError(.invalid, "the client has crashed") }
       return response
@@ -54,23 +56,23 @@ struct HostBackupTests {
 
   @Test("Groups of any name and on any servers are backed up, and spread over another cluster")
   func roundTrip() async throws {
-    try await HostGroup.with(5) { old in
+    try await Hosts.with(5) { old in
       for (index, name) in Self.names.enumerated() {
-        try await old[1].createGroup(name, within: Self.limit)
+        try await old[1].createGroup(name)
         try await old.write(index, to: name, at: Self.server(of: name, in: old), key: "k")
       }
       try await old.stop(5)
-      let path = "\(old.directory)/backup"
+      let path = try "\(old.directory)/backup"
       let info = try await old[1].backUp(to: path + "/", retryingFor: Self.limit)
       #expect(info.groups.map(\.name) == Self.names.sorted())
       #expect(info.groups.contains { $0.backup.node != 1 })
       #expect(try await HostBackupInfo.verify(path) == info)
       #expect(try Self.files.names(in: path).count == Self.names.count + 1)
-      for path in [path, "", "\(old.directory)/none/backup"] {
+      for path in try [path, "", "\(old.directory)/none/backup"] {
         await #expect(throws: StorageError.self) { try await old[1].backUp(to: path) }
       }
-      await old.stopAll()
-      try await HostGroup.with(4) { new in
+      try await old.abandon()
+      try await Hosts.with(4) { new in
         #expect(try await new[2].restore(from: path, retryingFor: Self.limit) == [])
         for (index, name) in Self.names.enumerated() {
           let id = try await Self.server(of: name, in: new)
@@ -89,10 +91,10 @@ struct HostBackupTests {
 
   @Test("Groups may be removed, replaced, moved and created during a backup")
   func changes() async throws {
-    try await HostGroup.with { hosts in
+    try await Hosts.with { hosts in
       let host = try hosts[1]
       for name in ["gone", "moved", "replaced"] {
-        try await host.createGroup(name, on: [2], within: Self.limit)
+        try await host.createGroup(name, on: [2])
         try await hosts.write(1, to: name, at: 2)
       }
       let seen = Guarded<Set<String>>([])
@@ -101,20 +103,21 @@ struct HostBackupTests {
           return false
         }
         if name == "moved" {
-          try await host.moveGroup(name, to: [3], within: Self.limit)
-          try await host.createGroup("new", within: Self.limit)
+          try await host.moveGroup(name, to: [3])
+          try await host.createGroup("new")
         } else {
-          try await host.removeGroup(name, within: Self.limit)
+          try await host.removeGroup(name)
         }
         if name == "replaced" {
-          try await host.createGroup(name, on: [1], within: Self.limit)
+          try await host.createGroup(name, on: [1])
           try await hosts.write(2, to: name, at: 1)
         }
         return false
       }
-      let path = "\(hosts.directory)/backup"
-      #expect(try await client.backUp(to: path).groups.map(\.name) == ["moved", "replaced"])
-      try await host.removeGroup("moved", within: Self.limit)
+      let path = try "\(hosts.directory)/backup"
+      let info = try await hosts.wait(for: hosts.task { try await client.backUp(to: path) })
+      #expect(info.groups.map(\.name) == ["moved", "replaced"])
+      try await host.removeGroup("moved")
       try await host.createGroup("moved", restoring: path)
       try await host.createGroup("copy", restoring: HostBackupInfo.file(of: "replaced", in: path))
       #expect(try await [hosts.read("moved", at: 1), hosts.read("copy", at: 1)] == [[1], [2]])
@@ -126,10 +129,10 @@ struct HostBackupTests {
 
   @Test("A backup that lacks groups names them, and leaves nothing")
   func incomplete() async throws {
-    try await HostGroup.with { hosts in
-      try await hosts[1].createGroup("well", on: [1], within: Self.limit)
+    try await Hosts.with { hosts in
+      try await hosts[1].createGroup("well", on: [1])
       let lost = (10..<30).map { "z\($0)" }
-      for name in lost { try await hosts[1].createGroup(name, on: [3], within: Self.limit) }
+      for name in lost { try await hosts[1].createGroup(name, on: [3]) }
       try await hosts.stop(3)
       let error = await #expect(throws: HostBackupError.self) {
         try await hosts[1].backUp(to: "\(hosts.directory)/backup", retryingFor: .zero)
@@ -137,14 +140,14 @@ struct HostBackupTests {
       let failure = try #require(error)
       #expect((failure.groups.keys + failure.untried).sorted() == lost && !failure.untried.isEmpty)
       #expect("\(failure)".contains("'z10' (server 3"))
-      #expect(try Self.files.names(in: hosts.directory).sorted() == ["1", "2", "3"])
+      #expect(try Self.files.names(in: hosts.directory).isEmpty)
     }
   }
 
   @Test("A restore that crashes hides no group, and is continued after a restart", arguments: 0..<3)
   func interrupted(step: Int) async throws {
     try await Self.withBackup(of: ["a", "b"]) { path in
-      try await HostGroup.with { hosts in
+      try await Hosts.with { hosts in
         let client = Self.client(of: try hosts[1]) { call in
           switch call {
           case .locate: step == 0
@@ -153,13 +156,15 @@ struct HostBackupTests {
           default: false
           }
         }
-        await #expect(throws: HostBackupError.self) { try await client.restore(from: path) }
-        #expect(try await !hosts[2].createGroup("b", within: Self.limit))
-        await hosts.stopAll()
+        await #expect(throws: HostBackupError.self) {
+          try await hosts.wait(for: hosts.task { try await client.restore(from: path) })
+        }
+        #expect(try await !hosts[2].createGroup("b"))
+        try await hosts.stopAll()
         for id in 1...3 { try await hosts.start(id) }
-        let write = Task { try await hosts.write(7, to: "b", at: 2) }
+        let write = hosts.task { try await hosts.write(7, to: "b", at: 2) }
         try await hosts[3].restore(from: path, retryingFor: Self.limit)
-        #expect(try await write.value == 2)
+        #expect(try await hosts.wait(for: write) == 2)
         #expect(try await [hosts.read("a", at: 1), hosts.read("b", at: 1)] == [[0], [1, 7]])
         for id in 1...3 {
           for log in try hosts[id].store.groups {
@@ -178,15 +183,16 @@ struct HostBackupTests {
         try await HostBackupInfo.verify(path)
       }
       #expect(fault?.kind == .corrupted && fault?.message.contains("'missing'") == true)
-      try await HostGroup.with(1) { hosts in
-        try await hosts[1].createGroup("made", within: Self.limit)
+      try await Hosts.with(1) { hosts in
+        try await hosts[1].createGroup("made")
         try await hosts.write(9, to: "made", at: 1)
         let error = await #expect(throws: HostBackupError.self) {
           try await hosts[1].restore(from: path, retryingFor: Self.limit)
         }
         #expect(error?.groups.keys.sorted() == ["made", "missing", "swapped"])
         #expect(try await [hosts.read("made", at: 1), hosts.read("well", at: 1)] == [[9], [3]])
-        #expect(try await !hosts[1].createGroup("swapped", within: Self.limit))
+        #expect(try await !hosts[1].createGroup("swapped"))
+        try await hosts.abandon()
       }
     }
   }
@@ -211,15 +217,15 @@ struct HostBackupTests {
   @Test("A first replica that has lost its disk is filled by its group, not from the backup")
   func lostRestorer() async throws {
     try await Self.withBackup(of: ["a"]) { path in
-      try await HostGroup.with(3) {
+      try await Hosts.with(3) {
         $0.server.restore = path
       } body: { hosts in
         for id in 1...3 { try await hosts.write(id, to: "a", at: id) }
-        let first = try await hosts[1].lookUp("a", within: Self.limit).assignments[0].server
+        let first = try await hosts[1].lookUp("a", within: .seconds(30)).assignments[0].server
         try await hosts.stop(Int(first.rawValue), losingDisk: true)
         try await hosts.start(Int(first.rawValue))
         #expect(try await hosts[1].restore(from: path, retryingFor: Self.limit) == ["a"])
-        try await PeerGroup.until {
+        try await hosts.wait {
           (try? await hosts.read("a", at: Int(first.rawValue))) == [0, 1, 2, 3]
         }
         #expect(hosts.count(ofMessage: "backup restored") == 1)
@@ -233,32 +239,33 @@ struct HostBackupTests {
   func atStart(isEverywhere: Bool) async throws {
     try await Self.withBackup(of: Self.names) { path in
       let starts = Guarded(0)
-      try await HostGroup.run(addresses: 4) { options in
+      try await Hosts.with(4, areStarted: false) { options in
         let isLast = starts.withLock { exchange(&$0, with: $0 + 1) } % 4 == 3
         options.server.restore = isEverywhere || isLast ? path : nil
       } body: { hosts in
         for id in 1...4 { try await hosts.start(id) }
         for (index, name) in Self.names.enumerated().reversed() {
-          #expect(try await !hosts[1].createGroup(name, within: Self.limit))
+          #expect(try await !hosts[1].createGroup(name))
           // The first write waits for all groups that are restored before its own.
           let replica = try await hosts[Self.server(of: name, in: hosts)].group(
-            name, within: Self.limit)
+            name)
           #expect(try await replica.write(99, within: Self.limit * Self.names.count) == 2)
           #expect(try await Self.read(name, in: hosts) == [index, 99])
         }
         let count = isEverywhere ? 4 : 1
-        try await PeerGroup.until { hosts.count(ofMessage: "no group is left to restore") == count }
+        try await hosts.wait { hosts.count(ofMessage: "no group is left to restore") == count }
         try await hosts.until { $0.allSatisfy { $0.replicaCount < Self.names.count } }
-        for name in ["a", "A"] { try await hosts[1].removeGroup(name, within: Self.limit) }
+        for name in ["a", "A"] { try await hosts[1].removeGroup(name) }
         _ = try await hosts[1].respond(to: .locate("A", isReserving: true))
-        await hosts.stopAll()
+        try await hosts.stopAll()
         for id in 1...4 { try await hosts.start(id) }
-        try await PeerGroup.until {
+        try await hosts.wait {
           hosts.count(ofMessage: "no group is left to restore") == 2 * count
         }
-        await hosts.expect(.notFound) { _ = try await hosts[1].group("a") }
+        await expectError(.notFound) { _ = try await hosts[1].group("a") }
         #expect(try await Self.read(".", in: hosts) == [2, 99])
         #expect(hosts.count(ofMessage: "backup restored") == Self.names.count)
+        try await hosts.abandon()
       }
     }
   }
@@ -266,7 +273,7 @@ struct HostBackupTests {
   @Test("Restored groups have their replicas in different zones", arguments: [false, true])
   func zones(isAtStart: Bool) async throws {
     try await Self.withBackup(of: ["a", "b", "c", "d"]) { path in
-      try await HostGroup.with(4) {
+      try await Hosts.with(4) {
         $0.server.zone =
           ["a", "a", "b", "c"][$0.server.peers.firstIndex(of: $0.server.address) ?? 0]
         $0.server.restore = isAtStart ? path : nil
@@ -274,7 +281,7 @@ struct HostBackupTests {
         if !isAtStart { try await hosts[1].restore(from: path, retryingFor: Self.limit) }
         for (index, name) in ["a", "b", "c", "d"].enumerated() {
           #expect(try await Self.read(name, in: hosts) == [index])
-          let servers = try await hosts[1].servers(of: name, within: Self.limit)
+          let servers = try await hosts[1].servers(of: name)
           #expect(servers.compactMap(\.zone).sorted() == ["a", "b", "c"])
         }
       }
@@ -285,7 +292,7 @@ struct HostBackupTests {
   func continuedAtStart() async throws {
     try await Self.withBackup(of: ["a", "b"]) { path in
       let isHidden = Guarded(false)
-      try await HostGroup.run(addresses: 3) { options in
+      try await Hosts.with(3, areStarted: false) { options in
         options.server.restore = path
         let logger = options.server.logger
         options.server.logger = NodeLogger { record in
@@ -297,8 +304,8 @@ struct HostBackupTests {
         }
       } body: { hosts in
         for id in 1...3 { try await hosts.start(id) }
-        try await PeerGroup.until { isHidden.withLock { $0 } }
-        await hosts.stopAll()
+        try await hosts.wait { isHidden.withLock { $0 } }
+        try await hosts.stopAll()
         try Self.files.rename("\(path)/hidden", to: "\(path)/2.backup")
         for id in 1...3 { try await hosts.start(id) }
         #expect(try await [hosts.read("a", at: 1), hosts.read("b", at: 3)] == [[0], [1]])

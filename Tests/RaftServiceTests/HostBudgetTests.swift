@@ -10,19 +10,17 @@ import Testing
 
 @Suite("One group does not starve the others of its host", .realTime, .timeLimit(.minutes(5)))
 struct HostBudgetTests {
-  private static let limit = HostGroup.limit
+  private static let limit = LoopbackSite.limit
 
   /// Calls the body with the first of some hosts, which have 1 MiB for their groups.
   private static func withHost<Machine: StateMachine>(
     of count: Int = 1, _ machine: @escaping @Sendable (HostedReplica) -> Machine,
     body: @escaping @Sendable (RaftHost<Machine>) async throws -> Void
   ) async throws {
-    try await ServerCluster<RaftHost<Machine>>.run(addresses: count) { cluster in
-      let hosts = try await cluster.startAll {
-        try await RaftHost(at: $0, in: $1, peers: cluster.addresses, machine: machine) {
-          ($0.configuration.writeBytesMax, $0.memoryBytesMax) = (1 << 16, 1 << 20)
-          $0.configuration.entriesKept = 0
-        }
+    try await LoopbackCluster<RaftHost<Machine>>.run(addresses: count) { cluster in
+      let hosts = try await cluster.startHosts(machine) {
+        ($0.configuration.writeBytesMax, $0.memoryBytesMax) = (1 << 16, 1 << 20)
+        $0.configuration.entriesKept = 0
       }
       try await body(hosts[0])
     }
@@ -54,7 +52,7 @@ struct HostBudgetTests {
           }
         }
         for _ in 0..<80 { #expect(try await group.next() == .overloaded) }
-        try await PeerGroup.until {
+        try await LoopbackSite.until {
           await host.status.groups.first?.problem?.contains("hangs") == true
         }
         for _ in 0..<50 { try await host.group("well").write(text, within: Self.limit) }
@@ -90,14 +88,14 @@ struct HostBudgetTests {
         try await host.createGroup("g\(number)", within: Self.limit)
         groups.append(try await host.group("g\(number)", within: Self.limit))
         try await groups[number].write(1, within: Self.limit)
-        try await PeerGroup.until { groups[number].node.metrics.applied != nil }
+        try await LoopbackSite.until { groups[number].node.metrics.applied != nil }
         groups[number].node.triggers.buildSnapshot()
       }
-      try await PeerGroup.until { Slow.counts.withLock { $0.frozen == 7 && $0.writing >= 4 } }
+      try await LoopbackSite.until { Slow.counts.withLock { $0.frozen == 7 && $0.writing >= 4 } }
       for group in groups { try await group.write(2, within: Self.limit) }
       #expect(Slow.counts.withLock { $0.writing } == 4)
       Slow.gate.fulfill(())
-      try await PeerGroup.until { groups.allSatisfy { $0.node.metrics.snapshot != nil } }
+      try await LoopbackSite.until { groups.allSatisfy { $0.node.metrics.snapshot != nil } }
     }
   }
 
@@ -117,13 +115,13 @@ struct HostBudgetTests {
     try await Self.withHost(of: 2) { _ in
       Slow()
     } body: { host in
-      try await PeerGroup.until { host.servers.count == 2 }
+      try await LoopbackSite.until { host.servers.count == 2 }
       var groups: [RaftServer<Slow>] = []
       for number in 0..<7 {
         try await host.createGroup("g\(number)", on: [host.member.id], within: Self.limit)
         groups.append(try await host.group("g\(number)", within: Self.limit))
         try await groups[number].write(1, within: Self.limit)
-        try await PeerGroup.until {
+        try await LoopbackSite.until {
           groups[number].node.triggers.buildSnapshot()
           return groups[number].node.metrics.purged != nil
         }
@@ -135,7 +133,7 @@ struct HostBudgetTests {
             try await host.moveGroup("g\(number)", to: host.servers.map(\.id), within: Self.limit)
           }
         }
-        try await PeerGroup.until {
+        try await LoopbackSite.until {
           groups.allSatisfy { $0.node.metrics.replication.first?.phase == .sendingSnapshot }
             && Slow.restoring.withLock { $0 >= 4 }
         }
@@ -147,8 +145,9 @@ struct HostBudgetTests {
 
   @Test("A group gets half of the bytes in flight to a peer, and has them again afterwards")
   func bandwidth() async throws {
-    try await HostGroup.with(2) { hosts in
-      let (host, peer) = (try hosts[1], try hosts[2].member)
+    try await LoopbackCluster<RaftHost<Entries>>.run(addresses: 2) { site in
+      let hosts = try await site.startHosts { _ in Entries() }
+      let (host, peer) = (hosts[0], hosts[1].member)
       let entries = [Sample.slice(from: 1, [String(repeating: "x", count: 1 << 20)])]
       let (responses, rejected) = (Guarded(0), Guarded<[UInt64]>([]))
       for round in 1...2 {
@@ -165,7 +164,7 @@ struct HostBudgetTests {
               })
           }
         }
-        try await PeerGroup.until { responses.withLock { $0 } == 21 * round }
+        try await LoopbackSite.until { responses.withLock { $0 } == 21 * round }
         #expect(rejected.withLock { exchange(&$0, with: []) } == [77, 77, 77, 77])
       }
     }

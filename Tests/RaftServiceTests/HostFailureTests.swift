@@ -8,34 +8,34 @@ import Testing
 
 @Suite("Hosts report what has failed", .realTime, .timeLimit(.minutes(5)))
 struct HostFailureTests {
-  private static let limit = HostGroup.limit
+  private static let limit = LoopbackSite.limit
 
   @Test("A removal that stops halfway says so, and a restart keeps the server")
   func halfRemoved() async throws {
-    try await HostGroup.with { hosts in
+    try await Hosts.with { hosts in
       try await hosts.stop(2)
-      try await hosts[1].registry.read(within: Self.limit) { _ in }
+      try await hosts[1].registry.read { _ in }
       // As after a crash between the two steps of a removal.
-      try await hosts[1].registry.write(.forget(3), within: Self.limit)
+      try await hosts[1].registry.write(.forget(3))
       try await hosts.until { $0[1].readiness.description == "the server is being removed" }
       try await hosts.start(2)
       try await hosts.stop(3)
       try await hosts.start(3)
-      #expect(try await hosts[1].createGroup("a", within: Self.limit))
+      #expect(try await hosts[1].createGroup("a"))
     }
   }
 
   @Test("A group without a majority of running replicas is unavailable, even if it was silent")
   func stoppedReplicas() async throws {
-    try await HostGroup.with {
+    try await Hosts.with {
       $0.balancesLeaders = false
     } body: { hosts in
       for name in ["led", "followed"] {
-        try await hosts[1].createGroup(name, within: Self.limit)
+        try await hosts[1].createGroup(name)
         try await hosts.write(1, to: name, at: 1)
       }
-      try await hosts[1].group("led").transferLeadership(to: 1, within: Self.limit)
-      try await hosts[1].group("followed").transferLeadership(to: 2, within: Self.limit)
+      try await hosts[1].group("led").transferLeadership(to: 1)
+      try await hosts[1].group("followed").transferLeadership(to: 2)
       try await hosts.untilWellAndQuiescent()
       for id in [3, 2] {
         for name in ["led", "followed"] {
@@ -44,32 +44,35 @@ struct HostFailureTests {
           try await hosts[id].group(name).node.core.post(.stop(.storage(error)))
         }
       }
-      try await hosts[1].createGroup("broken at 1", on: [1], within: Self.limit)
+      try await hosts[1].createGroup("broken at 1", on: [1])
       try await hosts.until { $0[0].groups.map(\.isUnavailable) == [true, true, true] }
+      try await hosts.abandon()
     }
   }
 
   @Test("A restore that never ended is named as the problem")
   func unrestored() async throws {
-    try await HostGroup.with(1) { hosts in
+    try await Hosts.with(1) { hosts in
       try await hosts[1].registry.write(
-        .create("a", on: [1], count: 1, avoiding: [], isRestored: true), within: Self.limit)
+        .create("a", on: [1], count: 1, avoiding: [], isRestored: true))
       try await hosts.until { $0[0].groups.first?.problem?.contains("restore") == true }
+      try await hosts.abandon()
     }
   }
 
   @Test("A restored group stays if it finds no majority in time")
   func restoredWithoutMajority() async throws {
-    try await HostGroup.with { hosts in
-      let path = "\(hosts.directory)/backup"
-      try await hosts[1].createGroup("a", on: [1], within: Self.limit)
+    try await Hosts.with { hosts in
+      let path = try "\(hosts.directory)/backup"
+      try await hosts[1].createGroup("a", on: [1])
       try await hosts.write(7, to: "a", at: 1)
       try await hosts[1].group("a").backUp(to: path)
       let name = "broken at 2 and 3"
-      await hosts.expect(.outcomeUnknown) {
-        try await hosts[1].createGroup(name, restoring: path, within: .seconds(5).scaled)
+      await expectError(.outcomeUnknown) {
+        try await hosts[1].createGroup(name, restoring: path, within: .seconds(5))
       }
       #expect(try await hosts[1].group(name).node.metrics.snapshot != nil)
+      try await hosts.abandon()
     }
   }
 
@@ -84,7 +87,7 @@ struct HostFailureTests {
       let node = try await host.group("a", within: Self.limit).node
       await host.shutdown()
       // The cancellation does not reach this task.
-      try await Task { try await PeerGroup.until { node.metrics.failure == .shutdown } }.value
+      try await Task { try await LoopbackSite.until { node.metrics.failure == .shutdown } }.value
     }
   }
 }

@@ -10,28 +10,28 @@ import Testing
 
 @Suite("Hosts that cannot reach each other", .realTime, .timeLimit(.minutes(5)))
 struct HostLinkTests {
-  private static let limit = HostGroup.limit
+  private static let limit = LoopbackSite.limit
   private static let whole: [NodeID: [NodeID]] = [1: [1, 2, 3], 2: [1, 2, 3], 3: [1, 2, 3]]
   private static let cut: [NodeID: [NodeID]] = [1: [1, 3], 2: [2, 3], 3: [1, 2, 3]]
 
   @Test("The server that reaches both leads their groups and the directory, and keeps them")
   func partialPartition() async throws {
-    try await HostGroup.with { hosts in
+    try await Hosts.with { hosts in
       let names = (0..<6).map { "g\($0)" }
-      for name in names { try await hosts[1].createGroup(name, within: Self.limit) }
-      try await hosts[1].registry.transferLeadership(to: 1, within: Self.limit)
+      for name in names { try await hosts[1].createGroup(name) }
+      try await hosts[1].registry.transferLeadership(to: 1)
       try await hosts.until { $0.allSatisfy { $0.leaderCount == 2 } }
       for (id, other) in [(1, NodeID(2)), (2, 1)] {
         try hosts[id].network.connect(to: hosts[id].servers.filter { $0.id != other })
       }
       try await hosts.until { $0.map(\.leaderCount) == [0, 0, 6] }
-      try await PeerGroup.until { try hosts[3].registry.node.isLeader }
+      try await hosts.wait { try hosts[3].registry.node.isLeader }
       for name in names {
         for id in 1...3 { try await hosts.write(id, to: name, at: id) }
       }
       try await hosts.until { $0[2].awakeCount == 0 && $0[2].leaderCount == 6 }
-      try await PeerGroup.until {
-        let result = try await hosts[3].canStop(3, within: Self.limit)
+      try await hosts.wait {
+        let result = try await hosts[3].canStop(3)
         #expect(!result.passes)
         return result.description.hasSuffix("do not reach all others")
       }
@@ -53,9 +53,9 @@ struct HostLinkTests {
         while try await connection.read() != nil {}
       }
     }
-    try await HostGroup.with { hosts in
-      try await hosts.until { $0[0].present.count == 3 }
-      let host = try hosts[1]
+    try await LoopbackCluster<RaftHost<Entries>>.run(addresses: 3) { site in
+      let host = try await site.startHosts { _ in Entries() }[0]
+      try await LoopbackSite.until { await host.status.present.count == 3 }
       host.network.connect(
         to: host.servers.map { $0.id == 2 ? Member(id: 2, address: "\(port.address)") : $0 })
       let error = await #expect(throws: TransportError.self) {

@@ -9,12 +9,12 @@ import Testing
 
 @Suite("Hosts retry what has failed", .realTime, .timeLimit(.minutes(5)))
 struct HostRetryTests {
-  private static let limit = HostGroup.limit
+  private static let limit = LoopbackSite.limit
 
   @Test("Replicas that a shortage stopped on all servers come back with their data")
   func stopped() async throws {
-    try await HostGroup.with { hosts in
-      try await hosts[1].createGroup("a", within: Self.limit)
+    try await Hosts.with { hosts in
+      try await hosts[1].createGroup("a")
       for (round, kind) in [StorageError.Kind.io, .full].enumerated() {
         try await hosts.write(round, to: "a", at: 1)
         try await hosts.untilWellAndQuiescent()
@@ -22,28 +22,28 @@ struct HostRetryTests {
         for id in 1...3 { former.append(try await hosts[id].group("a")) }
         for server in former { server.node.core.post(.stop(.storage(StorageError(kind, "short")))) }
         for id in 1...3 {
-          try await PeerGroup.until {
+          try await hosts.wait {
             (try? await hosts[id].group("a")) ?? former[id - 1] !== former[id - 1]
           }
           #expect(try await hosts.read("a", at: id) == Array(0...round))
         }
       }
-      try await PeerGroup.until { try hosts[1].replicas.withLock { $0.retries.isEmpty } }
-      try await PeerGroup.until { hosts.count(ofMessage: "replica works again") >= 3 }
+      try await hosts.wait { try hosts[1].replicas.withLock { $0.retries.isEmpty } }
+      try await hosts.wait { hosts.count(ofMessage: "replica works again") >= 3 }
     }
   }
 
   @Test("A follower that is restarted in a silent group gets what it has missed")
   func follower() async throws {
-    try await HostGroup.with {
+    try await Hosts.with {
       $0.balancesLeaders = false
     } body: { hosts in
-      try await hosts[1].createGroup("a", within: Self.limit)
-      try await hosts[1].group("a").transferLeadership(to: 1, within: Self.limit)
+      try await hosts[1].createGroup("a")
+      try await hosts[1].group("a").transferLeadership(to: 1)
       try await hosts.untilWellAndQuiescent()
       try await hosts[2].group("a").node.core.post(.stop(.stateMachine("no descriptor")))
       try await hosts.write(7, to: "a", at: 1)
-      try await PeerGroup.until { (try? await hosts[2].group("a").node.read(\.numbers)) == [7] }
+      try await hosts.wait { (try? await hosts[2].group("a").node.read(\.numbers)) == [7] }
     }
   }
 
@@ -58,7 +58,7 @@ struct HostRetryTests {
       $0.server.logger = NodeLogger { if $0.level == .error { errors.withLock { $0 += 1 } } }
     } body: { host in
       try await host.createGroup("a", within: Self.limit)
-      try await PeerGroup.until { (try? await host.group("a")) != nil }
+      try await LoopbackSite.until { (try? await host.group("a")) != nil }
       #expect(try await host.group("a").write(1, within: Self.limit) == 1)
       #expect(attempts.withLock { $0 } == 4 && errors.withLock { $0 } == 1)
     }
@@ -66,15 +66,15 @@ struct HostRetryTests {
 
   @Test("A replica that fails for good leaves the host alive, and can be removed")
   func forGood() async throws {
-    try await HostGroup.with(1) { hosts in
-      try await hosts[1].createGroup("broken at 1", within: Self.limit)
-      try await PeerGroup.until {
+    try await Hosts.with(1) { hosts in
+      try await hosts[1].createGroup("broken at 1")
+      try await hosts.wait {
         try hosts[1].replicas.withLock { $0.retries.values.first?.count ?? 0 >= 3 }
       }
-      try await hosts[1].createGroup("a", within: Self.limit)
+      try await hosts[1].createGroup("a")
       try await hosts.write(1, to: "a", at: 1)
       #expect(try hosts[1].liveness.passes && hosts.count(ofMessage: "replica stopped") == 1)
-      try await hosts[1].removeGroup("broken at 1", within: Self.limit)
+      try await hosts[1].removeGroup("broken at 1")
       #expect(try hosts[1].replicas.withLock { $0.retries.isEmpty && $0.all.count == 1 })
     }
   }
@@ -93,7 +93,7 @@ struct HostRetryTests {
       try await host.removeGroup("a", within: Self.limit)
       try files.remove(path)
       try files.createDirectory(path)
-      try await PeerGroup.until { try files.status(of: path) == nil }
+      try await LoopbackSite.until { try files.status(of: path) == nil }
     }
   }
 

@@ -12,23 +12,23 @@ struct HostSpreadingTests {
   // rabbitmq/rabbitmq-server#3850
   @Test("Groups get the replicas that a grown cluster can give, the older ones by a rebalancing")
   func growth() async throws {
-    try await HostGroup.run(addresses: 4) {
+    try await Hosts.with(4, areStarted: false) {
       $0.assign(zones: "aabc", peers: 1)
     } body: { hosts in
       try await hosts.start(1)
-      for name in Self.names { try await hosts[1].createGroup(name, within: HostGroup.limit) }
+      for name in Self.names { try await hosts[1].createGroup(name) }
       try await hosts.write(7, to: "g1", at: 1)
       for id in 2...4 { try await hosts.start(id) }
       try await hosts.waitUntilReady()
-      try await hosts[1].createGroup("new", within: HostGroup.limit)
+      try await hosts[1].createGroup("new")
       #expect(try await hosts.zones(of: "new") == "abc")
       #expect(try await hosts[1].prometheusText.contains("raft_groups_misplaced 6\n"))
-      let moves = try await hosts[2].rebalance(within: HostGroup.limit) { $0 != "g6" }
+      let moves = try await hosts[2].rebalance { $0 != "g6" }
       #expect(moves >= 10)
       for name in Self.names {
         #expect(try await hosts.zones(of: name) == (name == "g6" ? "a" : "abc"))
       }
-      #expect(try await hosts[2].rebalance(within: HostGroup.limit) { $0 != "g6" } == 0)
+      #expect(try await hosts[2].rebalance { $0 != "g6" } == 0)
       let (first, second) = try await (hosts[1].status.replicaCount, hosts[2].status.replicaCount)
       #expect(first + second >= 7 && second >= 3)
       #expect(try await hosts.read("g1", at: 3) == [7])
@@ -38,43 +38,43 @@ struct HostSpreadingTests {
 
   @Test("A rebalancing begins no more moves than its rate allows")
   func rate() async throws {
-    try await HostGroup.run(addresses: 2) {
+    try await Hosts.with(2, areStarted: false) {
       $0.assign(zones: "ab", peers: 1)
     } body: { hosts in
       try await hosts.start(1)
-      for name in Self.names { try await hosts[1].createGroup(name, within: HostGroup.limit) }
+      for name in Self.names { try await hosts[1].createGroup(name) }
       try await hosts.start(2)
       try await hosts.waitUntilReady()
-      let work = Task { try await hosts[1].rebalance(movesPerSecond: 0.001) }
+      let work = hosts.task { try await hosts[1].rebalance(movesPerSecond: 0.001) }
       try await hosts.until { $0[1].replicaCount == 1 && $0.allSatisfy { $0.problemCount == 0 } }
       work.cancel()
-      await hosts.expect(.outcomeUnknown) { _ = try await work.value }
+      await expectError(.outcomeUnknown) { try await hosts.wait(for: work) }
       #expect(try await hosts[1].status.groups.count { $0.servers.count == 2 } == 1)
-      await hosts.expect(.invalid) { try await hosts[1].rebalance(movesPerSecond: .nan) }
+      await expectError(.invalid) { try await hosts[1].rebalance(movesPerSecond: .nan) }
     }
   }
 
   @Test("A learner takes no replicas until it replaces a dead host, which returns as a learner")
   func replacement() async throws {
-    try await HostGroup.with(4) { options in
+    try await Hosts.with(4) { options in
       options.server.joinsAsLearner = options.server.peers.last == options.server.address
       options.assign(zones: "abcc", peers: 3)
       options.configuration.shortenElections()
       options.server.deadVoters = DeadVoterPolicy(after: .seconds(3), promotesLearners: true)
     } body: { hosts in
       let spare = try hosts[4].member.id
-      for name in Self.names { try await hosts[4].createGroup(name, within: HostGroup.limit) }
+      for name in Self.names { try await hosts[4].createGroup(name) }
       try await hosts.write(7, to: "g1", at: 1)
-      await hosts.expect(.invalid) { try await hosts[1].moveGroup("g1", to: [1, 2, spare]) }
-      await hosts.expect(.invalid) { try await hosts[1].demoteServer(1) }
+      await expectError(.invalid) { try await hosts[1].moveGroup("g1", to: [1, 2, spare]) }
+      await expectError(.invalid) { try await hosts[1].demoteServer(1) }
       #expect(try await hosts[4].status.replicaCount == 0)
       try await hosts.stop(3)
       try await hosts.until { $0.allSatisfy { $0.replicaCount == 6 && $0.problemCount == 0 } }
       #expect(try await hosts.read("g1", at: 4) == [7])
       try await hosts.start(3)
       try await hosts.until { $0[2].replicaCount == 0 && $0[2].readiness.passes }
-      try await hosts[1].promoteServer(3, within: HostGroup.limit)
-      try await hosts[1].demoteServer(spare, within: HostGroup.limit)
+      try await hosts[1].promoteServer(3)
+      try await hosts[1].demoteServer(spare)
       try await hosts.until { $0.map(\.replicaCount) == [6, 6, 6, 0] }
       #expect(try await hosts.read("g1", at: 3) == [7])
     }
@@ -82,13 +82,13 @@ struct HostSpreadingTests {
 
   @Test("The spare gets the replicas of the dead host, although other zones have room")
   func spareInZone() async throws {
-    try await HostGroup.with(6) { options in
+    try await Hosts.with(6) { options in
       options.server.joinsAsLearner = options.server.peers.last == options.server.address
       options.assign(zones: "aabbcc", peers: 6)
       options.configuration.shortenElections()
       options.server.deadVoters = DeadVoterPolicy(after: .seconds(3), promotesLearners: true)
     } body: { hosts in
-      for name in ["g1", "g2"] { try await hosts[1].createGroup(name, within: HostGroup.limit) }
+      for name in ["g1", "g2"] { try await hosts[1].createGroup(name) }
       try await hosts.write(7, to: "g1", at: 5)
       try await hosts.stop(5)
       try await hosts.until { $0[4].replicaCount == 2 && $0.allSatisfy { $0.problemCount == 0 } }
@@ -97,31 +97,31 @@ struct HostSpreadingTests {
 
   @Test("A dead host stays a member while a group has no majority without it")
   func neededHost() async throws {
-    try await HostGroup.with(4) {
+    try await Hosts.with(4) {
       $0.configuration.shortenElections()
       $0.server.deadVoters = DeadVoterPolicy(after: .seconds(2))
     } body: { hosts in
-      try await hosts[1].createGroup("alone", on: [4], within: HostGroup.limit)
+      try await hosts[1].createGroup("alone", on: [4])
       try await hosts.write(7, to: "alone", at: 4)
       try await hosts.stop(4)
-      try await HostGroup.until { hosts.count(ofMessage: "silent voter is kept") > 0 }
+      try await hosts.wait { hosts.count(ofMessage: "silent voter is kept") > 0 }
       #expect(try hosts[1].servers.count == 4)
       // The new replica of a move is empty until the host returns.
-      await hosts.expect(.outcomeUnknown) { try await hosts[1].drainServer(4, within: .seconds(3)) }
+      await expectError(.outcomeUnknown) { try await hosts[1].drainServer(4, within: .seconds(3)) }
       #expect(try await hosts[1].obstacle(toRemoving: 4)?.contains("'alone'") == true)
     }
   }
 
   @Test("Leaderships go to the preferred zone, and are spread within it")
   func preference() async throws {
-    try await HostGroup.with {
+    try await Hosts.with {
       $0.assign(zones: "abb", peers: 3)
       $0.server.preferredZone = "b"
       $0.configuration.shortenElections()
     } body: { hosts in
-      for name in Self.names { try await hosts[1].createGroup(name, within: HostGroup.limit) }
+      for name in Self.names { try await hosts[1].createGroup(name) }
       try await hosts.until { $0.map(\.leaderCount) == [0, 3, 3] }
-      try await HostGroup.until { try [2, 3].contains(hosts[1].registry.node.metrics.leader) }
+      try await hosts.wait { try [2, 3].contains(hosts[1].registry.node.metrics.leader) }
     }
   }
 
@@ -143,9 +143,9 @@ struct HostSpreadingTests {
   }
 }
 
-extension HostGroup {
+extension Hosts {
   /// The sorted zones of a group's servers.
   fileprivate func zones(of name: String) async throws -> String {
-    try await self[1].servers(of: name, within: Self.limit).compactMap(\.zone).sorted().joined()
+    try await self[1].servers(of: name).compactMap(\.zone).sorted().joined()
   }
 }

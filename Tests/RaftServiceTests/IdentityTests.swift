@@ -1,6 +1,3 @@
-import RaftFileStore
-import RaftFiles
-import RaftHTTP
 import TestPace
 import Testing
 
@@ -9,91 +6,79 @@ import Testing
 
 @Suite("A server takes part only in its own cluster", .realTime, .timeLimit(.minutes(5)))
 struct IdentityTests {
-  private static let limit = PeerGroup.limit
-
-  private static func copy(_ source: Int, to destination: Int, in group: PeerGroup) throws {
-    try SystemFileSystem().copyDirectory(
-      "\(group.directory)/\(source)", to: "\(group.directory)/\(destination)")
-  }
-
-  private static func recoverFirst(in group: PeerGroup) async throws {
-    let store = try await FileStore.open(directory: "\(group.directory)/0", node: 1)
-    let recovery = try await UnsafeRecovery.examine(
-      1, logStore: store.log, snapshotStore: store.snapshots)
-    try await recovery.perform(
-      acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "no power")
-    await store.close()
-  }
-
   @Test("Copies of the directories at other addresses leave the first cluster alone")
   func copies() async throws {
-    try await PeerGroup.with { group in
-      try await group[0].write(1, within: Self.limit)
+    try await TestCluster.run(Entries()) { cluster in
+      try await cluster[1].write(1)
       // Each is stopped while another leads, so that its copy knows a leader.
-      for index in 0...2 {
-        try await group.stop(index)
-        try Self.copy(index, to: index + 3, in: group)
-        try await group.start(index).waitUntilReady(within: Self.limit)
+      for id in 1...3 {
+        try await cluster.stop(id)
+        try cluster.install(cluster.disk(id), at: id + 3)
+        try await cluster.start(id).waitUntilReady()
       }
-      for index in 3...5 {
-        try await group.start(index) { $0.peers = Array(group.addresses[3...5]) }
-        try await group.expect(index, isNotReady: "data may be a copy")
-        #expect(try group[index].node.leader == nil)
+      for id in 4...6 {
+        try await cluster.start(id) { $0.peers = cluster.addresses(4...6) }
+        try await cluster.expect(id, isNotReady: "data may be a copy")
+        #expect(try cluster[id].node.leader == nil)
         await #expect(throws: ClusterError.self) {
-          try await group[index].write(2, within: .milliseconds(300))
+          try await cluster[id].write(2, within: .milliseconds(300))
         }
         await #expect(throws: ClusterError.self) {
-          try await group[index].removeMember(1, within: .milliseconds(100))
+          try await cluster[id].removeMember(1, within: .milliseconds(100))
         }
       }
-      #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [1])
-      #expect(try group[0].node.voterIDs == [1, 2, 3])
+      #expect(try await cluster[1].read { $0.numbers } == [1])
+      #expect(try cluster[1].node.voterIDs == [1, 2, 3])
 
       // Nor do they keep new servers at the first addresses from forming a cluster.
-      for index in 0...2 { try await group.stop(index, losingDisk: true) }
-      for index in 0...2 { try await group.start(index) }
-      #expect(try await group[0].write(3, within: Self.limit) == 1)
+      for id in 1...3 { try await cluster.stop(id, losingDisk: true) }
+      for id in 1...3 { try await cluster.start(id) }
+      #expect(try await cluster[1].write(3) == 1)
+      try await cluster.abandon()
     }
   }
 
   @Test("The copy of a single server grows without its newcomers joining the original")
   func grownCopy() async throws {
-    try await PeerGroup.with(starting: 0) { group in
-      let alone = { (options: inout ServerOptions) in
-        (options.peers, options.metadata) = ([group.addresses[0]], ["api": "original"])
+    try await TestCluster.stage(Entries()) { cluster in
+      let alone = { @Sendable (options: inout ServerOptions) in
+        (options.peers, options.metadata) = ([cluster.address(1)], ["api": "original"])
       }
-      try await group.start(0, alone).write(1, within: Self.limit)
-      try await group.stop(0)
-      try Self.copy(0, to: 3, in: group)
-      try await group.start(0, alone).waitUntilReady(within: Self.limit)
-      for index in 3...4 {
-        try await group.start(index) {
-          ($0.peers, $0.metadata) = (Array(group.addresses[3...4]), ["api": "copy"])
+      try await cluster.start(1, alone).write(1)
+      try await cluster.stop(1)
+      try cluster.install(cluster.disk(1), at: 4)
+      try await cluster.start(1, alone).waitUntilReady()
+      for id in 4...5 {
+        try await cluster.start(id) {
+          ($0.peers, $0.metadata) = (cluster.addresses(4...5), ["api": "copy"])
         }
       }
-      #expect(try await group[4].write(2, within: Self.limit) == 2)
-      #expect(try await group[3].status.members.allSatisfy { $0.member.metadata["api"] == "copy" })
+      #expect(try await cluster[5].write(2) == 2)
       #expect(
-        try await group[3].status.members.map(\.member.address) == Array(group.addresses[3...4]))
-      #expect(try await group[0].status.members.count == 1)
-      #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [1])
+        try await cluster[4].status.members.allSatisfy { $0.member.metadata["api"] == "copy" })
+      #expect(
+        try await cluster[4].status.members.map(\.member.address) == cluster.addresses(4...5))
+      #expect(try await cluster[1].status.members.count == 1)
+      #expect(try await cluster[1].read { $0.numbers } == [1])
+      try await cluster.abandon()
     }
   }
 
   @Test("The copy of a single server without peers grows apart from the original")
   func copyGrownByOperator() async throws {
-    try await PeerGroup.with(starting: 0) { group in
-      let first = try await group.start(0, id: 1)
+    try await TestCluster.stage(Entries()) { cluster in
+      let first = try await cluster.start(1, alone: 1)
       _ = try await first.bootstrap(with: [first.member])
-      try await first.write(1, within: Self.limit)
-      try await group.stop(0)
-      try Self.copy(0, to: 3, in: group)
-      let (original, copy) = try await (group.start(0, id: 1), group.start(3, id: 1))
-      try await PeerGroup.until { copy.node.member(1)?.address == group.addresses[3] }
-      let newcomer = try await group.start(4, id: 2)
-      try await copy.node.addVoter(newcomer.member, within: Self.limit)
-      #expect(try await newcomer.write(2, within: Self.limit) == 2)
-      #expect(try await original.read(within: Self.limit) { $0.numbers } == [1])
+      try await first.write(1)
+      try await cluster.stop(1)
+      try cluster.install(cluster.disk(1), at: 4)
+      let (original, copy) = try await (cluster.start(1, alone: 1), cluster.start(4, alone: 1))
+      try await cluster.wait { copy.node.member(1)?.address == cluster.address(4) }
+      let newcomer = try await cluster.start(5, alone: 2)
+      try await copy.node.addVoter(newcomer.member)
+      #expect(try await newcomer.write(2) == 2)
+      #expect(try await original.read { $0.numbers } == [1])
+      try await cluster.abandon()
     }
   }
 
@@ -101,67 +86,69 @@ struct IdentityTests {
     "A newcomer waits while the original or a stranger has its leader's address, until that is joined",
     arguments: [true, false])
   func misplacedLeader(isCopy: Bool) async throws {
-    try await PeerGroup.with(starting: 0) { group in
-      let first = try await group.start(0, id: 1)
+    try await TestCluster.stage(Entries()) { cluster in
+      let first = try await cluster.start(1, alone: 1)
       _ = try await first.bootstrap(with: [first.member])
-      try await first.write(1, within: Self.limit)
-      try await group.stop(0)
-      try Self.copy(0, to: 3, in: group)
-      if !isCopy { try SystemFileSystem().removeAll("\(group.directory)/0") }
-      let moved = try await group.start(3, id: 1)
+      try await first.write(1)
+      try await cluster.stop(1)
+      try cluster.install(cluster.disk(1), at: 4)
+      if !isCopy { try cluster.erase(1) }
+      let moved = try await cluster.start(4, alone: 1)
       // Earlier releases keep the former address.
-      try await PeerGroup.until {
-        moved.node.metrics.committedMembership.membership?.member(1)?.address == group.addresses[3]
+      try await cluster.wait {
+        moved.node.metrics.committedMembership.membership?.member(1)?.address == cluster.address(4)
       }
       var former = try #require(moved.node.member(1))
-      former.address = group.addresses[0]
+      former.address = cluster.address(1)
       try await moved.node.changeMembership(.updateMembers([former]))
-      let other = try await group.start(0) { $0.peers = [group.addresses[0]] }
-      try await other.waitUntilReady(within: Self.limit)
+      let other = try await cluster.start(1) { $0.peers = [cluster.address(1)] }
+      try await other.waitUntilReady()
 
-      let newcomer = try await group.start(4) { $0.peers = Array(group.addresses[3...4]) }
-      try await group.expect(4, isNotReady: "the cluster knows its leader as")
-      try await group.expect(4, isNotReady: "join node 1 with its present address")
-      try await moved.node.addVoter(moved.member, within: Self.limit)
-      try await newcomer.waitUntilReady(within: Self.limit)
-      #expect(try await newcomer.write(2, within: Self.limit) == 2)
-      #expect(await moved.status.members.map(\.member.address) == Array(group.addresses[3...4]))
+      let newcomer = try await cluster.start(5) { $0.peers = cluster.addresses(4...5) }
+      try await cluster.expect(5, isNotReady: "the cluster knows its leader as")
+      try await cluster.expect(5, isNotReady: "join node 1 with its present address")
+      try await moved.node.addVoter(moved.member)
+      try await newcomer.waitUntilReady()
+      #expect(try await newcomer.write(2) == 2)
+      #expect(await moved.status.members.map(\.member.address) == cluster.addresses(4...5))
       #expect(await other.status.members.count == 1)
+      try await cluster.abandon()
     }
   }
 
   @Test("A server that has moved takes part again once the leader has its new address")
   func moved() async throws {
-    try await PeerGroup.with { group in
-      try await group[0].transferLeadership(to: 1, within: Self.limit)
-      try await group.stop(2)
-      try Self.copy(2, to: 3, in: group)
-      let moved = try await group.start(3)
-      try await group.expect(3, isNotReady: "join it at a leader")
-      try await group[0].node.addVoter(moved.member, within: Self.limit)
-      #expect(try await moved.write(1, within: Self.limit) == 1)
+    try await TestCluster.run(Entries()) { cluster in
+      try await cluster[1].transferLeadership(to: 1)
+      try await cluster.stop(3)
+      try cluster.install(cluster.disk(3), at: 4)
+      let moved = try await cluster.start(4)
+      try await cluster.expect(4, isNotReady: "join it at a leader")
+      try await cluster[1].node.addVoter(moved.member)
+      #expect(try await moved.write(1) == 1)
+      try await cluster.abandon()
     }
   }
 
   @Test("Servers that all spell their addresses anew find out that these lead to them")
   func respelled() async throws {
-    try await PeerGroup.with { group in
-      for index in 0...2 { try await group.stop(index) }
-      for index in 0...2 {
-        let port = try SocketAddress(parsing: group.addresses[index]).port
-        try await group.start(index) { $0.advertisedAddress = "localhost:\(port)" }
+    try await LoopbackSite.with { site in
+      _ = try await site.cluster(Entries(), in: "data")
+      await site.stopAll()
+      let servers = try await site.cluster(Entries(), in: "data") {
+        $0.advertisedAddress = "localhost" + $0.address.drop { $0 != ":" }
       }
-      #expect(try await group[0].write(1, within: Self.limit) == 1)
+      #expect(try await servers[0].write(1, within: LoopbackSite.limit) == 1)
     }
   }
 
   @Test("A directory keeps its ID when the peers are reordered or pruned")
   func reordered() async throws {
-    try await PeerGroup.with { group in
-      for peers in [[2, 1, 0], [1, 2]] {
-        try await group.stop(2)
-        let server = try await group.start(2) { $0.peers = peers.map { group.addresses[$0] } }
-        try await server.waitUntilReady(within: Self.limit)
+    try await TestCluster.run(Entries()) { cluster in
+      for peers in [[3, 2, 1], [2, 3]] {
+        try await cluster.stop(3)
+        let server = try await cluster.start(3) { $0.peers = cluster.addresses(peers) }
+        try await server.waitUntilReady()
         #expect(server.node.id == 3)
       }
     }
@@ -169,137 +156,141 @@ struct IdentityTests {
 
   @Test("Servers that have taken one ID form a cluster after the remedy that they name")
   func sameID() async throws {
-    try await PeerGroup.with(starting: 0) { group in
-      for index in 0...2 { try await group.start(index) { $0.peers.swapAt(0, index) } }
-      try await group.expect(0, isNotReady: "and empty their directories")
-      for index in 0...2 { try await group.stop(index, losingDisk: true) }
-      for index in 0...2 { try await group.start(index) }
-      #expect(try await group[0].write(1, within: Self.limit) == 1)
+    try await TestCluster.stage(Entries()) { cluster in
+      for id in 1...3 { try await cluster.start(id) { $0.peers.swapAt(0, id - 1) } }
+      try await cluster.expect(1, isNotReady: "and empty their directories")
+      for id in 1...3 { try await cluster.stop(id, losingDisk: true) }
+      for id in 1...3 { try await cluster.start(id) }
+      #expect(try await cluster[1].write(1) == 1)
     }
   }
 
   @Test("A newcomer with the ID of a stopped member gets it only when that one is removed")
   func takenID() async throws {
-    try await PeerGroup.with { group in
-      try await group.start(3) { $0.peers.append(group.addresses[3]) }
-        .waitUntilReady(within: Self.limit)
-      try await group.stop(3)
-      try await group.start(4) { $0.peers.append(group.addresses[4]) }
-      try await group.expect(4, isNotReady: "remove it if it is gone for good")
-      try await group[0].removeMember(4, within: Self.limit)
-      try await group[4].waitUntilReady(within: Self.limit)
-      try await group.start(3)
-      try await group.expect(3, isNotReady: "was removed")
+    try await TestCluster.run(Entries()) { cluster in
+      try await cluster.start(4) { $0.peers.append(cluster.address(4)) }
+        .waitUntilReady()
+      try await cluster.stop(4)
+      try await cluster.start(5) { $0.peers.append(cluster.address(5)) }
+      try await cluster.expect(5, isNotReady: "remove it if it is gone for good")
+      try await cluster[1].removeMember(4)
+      try await cluster[5].waitUntilReady()
+      try await cluster.start(4)
+      try await cluster.expect(4, isNotReady: "was removed")
+      try await cluster.abandon()
     }
   }
 
   @Test("New servers at an address that a cluster still claims wait until it is removed there")
   func reusedAddress() async throws {
-    try await PeerGroup.with { group in
-      try await group.stop(2, losingDisk: true)
-      let peers = [3, 4, 2].map { group.addresses[$0] }
-      try await group.start(2) { $0.peers = peers }
-      try await group.expect(2, isNotReady: "remove this address from that cluster")
-      for index in [3, 4] { try await group.start(index) { $0.peers = peers } }
-      try await group[0].removeMember(3, within: Self.limit)
-      try await group[0].write(1, within: Self.limit)
-      #expect(try await group[2].write(2, within: Self.limit) == 1)
+    try await TestCluster.run(Entries()) { cluster in
+      try await cluster.stop(3, losingDisk: true)
+      let peers = cluster.addresses([4, 5, 3])
+      try await cluster.start(3) { $0.peers = peers }
+      try await cluster.expect(3, isNotReady: "remove this address from that cluster")
+      for id in [4, 5] { try await cluster.start(id) { $0.peers = peers } }
+      try await cluster[1].removeMember(3)
+      try await cluster[1].write(1)
+      #expect(try await cluster[3].write(2) == 1)
+      try await cluster.abandon()
     }
   }
 
   @Test("Clusters with names share addresses without meeting")
   func named() async throws {
-    try await PeerGroup.with {
-      $0.clusterName = "production"
-    } body: { group in
-      try await group[0].write(1, within: Self.limit)
-      try await group.stop(2, losingDisk: true)
+    try await TestCluster.run(Entries()) {
+      $1.clusterName = "production"
+    } body: { cluster in
+      try await cluster[1].write(1)
+      try await cluster.stop(3, losingDisk: true)
       for name in [nil, "test"] {
-        try await group.start(2) { $0.clusterName = name }
-        try await group.expect(2, isNotReady: "has the name 'production'")
-        try await group.stop(2)
+        try await cluster.start(3) { $0.clusterName = name }
+        try await cluster.expect(3, isNotReady: "has the name 'production'")
+        try await cluster.stop(3)
       }
-      try await group.start(2) { options in
+      try await cluster.start(3) { options in
         options.clusterName = "production"
-        options.peers = [3, 4, 2].map { group.addresses[$0] }
+        options.peers = cluster.addresses([4, 5, 3])
       }
-      try await group.expect(2, isNotReady: "give the two clusters different names")
-      try await group.stop(2)
-      for index in [3, 4, 2] {
-        try await group.start(index) { options in
-          (options.clusterName, options.peers) = ("test", [3, 4, 2].map { group.addresses[$0] })
+      try await cluster.expect(3, isNotReady: "give the two clusters different names")
+      try await cluster.stop(3)
+      for id in [4, 5, 3] {
+        try await cluster.start(id) { options in
+          (options.clusterName, options.peers) = ("test", cluster.addresses([4, 5, 3]))
         }
       }
-      #expect(try await group[2].write(2, within: Self.limit) == 1)
-      #expect(try await group[0].readiness.passes)
+      #expect(try await cluster[3].write(2) == 1)
+      #expect(try await cluster[1].readiness.passes)
+      try await cluster.abandon()
     }
   }
 
   @Test("A running cluster takes a name from all its members, and its data then rejects others")
   func naming() async throws {
-    try await PeerGroup.with { group in
-      for (index, name) in [(0, "ordres"), (1, "orders"), (2, "orders"), (0, "orders")] {
-        try await group.stop(index, losingDisk: name == "ordres")
-        try await group.start(index) { $0.clusterName = name }.waitUntilReady(within: Self.limit)
+    try await TestCluster.run(Entries()) { cluster in
+      for (id, name) in [(1, "ordres"), (2, "orders"), (3, "orders"), (1, "orders")] {
+        try await cluster.stop(id, losingDisk: name == "ordres")
+        try await cluster.start(id) { $0.clusterName = name }.waitUntilReady()
       }
-      try await PeerGroup.until {
-        try group[2].node.metrics.committedMembership.membership?.name == "orders"
+      try await cluster.wait {
+        try cluster[3].node.metrics.committedMembership.membership?.name == "orders"
       }
-      try await group.stop(2)
-      try await group.start(2) { $0.clusterName = "test" }
-      try await group.expect(2, isNotReady: "belongs to the cluster 'orders', not to 'test'")
-      await #expect(throws: NodeFailure.self) { try await group.stop(2) }
+      try await cluster.stop(3)
+      try await cluster.start(3) { $0.clusterName = "test" }
+      try await cluster.expect(3, isNotReady: "belongs to the cluster 'orders', not to 'test'")
+      await #expect(throws: NodeFailure.self) { try await cluster.stop(3) }
+      try await cluster.abandon()
     }
   }
 
   @Test("A server that has bootstrapped anew is unready when it meets its former cluster")
   func bootstrappedAnew() async throws {
-    try await PeerGroup.with(starting: 0) { group in
-      let alone: (inout ServerOptions) -> Void = { $0.peers = [group.addresses[0]] }
-      try await group.start(0, alone).write(1, within: Self.limit)
-      for index in 1...2 { try await group.start(index).waitUntilReady(within: Self.limit) }
-      for index in [2, 1, 0] { try await group.stop(index, losingDisk: index == 0) }
-      try await group.start(0, alone).waitUntilReady(within: Self.limit)
+    try await TestCluster.stage(Entries()) { cluster in
+      let alone: @Sendable (inout ServerOptions) -> Void = { $0.peers = [cluster.address(1)] }
+      try await cluster.start(1, alone).write(1)
+      for id in 2...3 { try await cluster.start(id).waitUntilReady() }
+      for id in [3, 2, 1] { try await cluster.stop(id, losingDisk: id == 1) }
+      try await cluster.start(1, alone).waitUntilReady()
 
       // One server with old data does not take it out of service.
-      try await group.start(1)
-      try await PeerGroup.until { group.count(ofMessage: "another cluster claims this server") > 0 }
-      #expect(try await group[0].readiness.passes)
+      try await cluster.start(2)
+      try await cluster.wait { cluster.count(ofMessage: "another cluster claims this server") > 0 }
+      #expect(try await cluster[1].readiness.passes)
 
-      try await group.start(2)
-      try await group.expect(0, isNotReady: "empty the directories of this cluster")
-      try await group.stop(0, losingDisk: true)
-      #expect(try await group.start(0, alone).read(within: Self.limit) { $0.numbers } == [1])
+      try await cluster.start(3)
+      try await cluster.expect(1, isNotReady: "empty the directories of this cluster")
+      try await cluster.stop(1, losingDisk: true)
+      #expect(try await cluster.start(1, alone).read { $0.numbers } == [1])
     }
   }
 
   @Test("A recovered server stays ready when the majority that it left behind returns")
   func leftBehind() async throws {
-    try await PeerGroup.with { group in
-      for index in 0...2 { try await group.stop(index) }
-      try await Self.recoverFirst(in: group)
-      try await group.start(0).write(1, within: Self.limit)
-      for index in 1...2 { try await group.start(index) }
-      try await group[1].write(2, within: Self.limit)
-      let formation = try #require(try group[0].formation)
-      try await PeerGroup.until { formation.claims.contains { $0.leader != nil } }
+    try await TestCluster.run(Entries()) { cluster in
+      for id in 1...3 { try await cluster.stop(id) }
+      try await cluster.recoverFirst()
+      try await cluster.start(1).write(1)
+      for id in 2...3 { try await cluster.start(id) }
+      try await cluster[2].write(2)
+      let formation = try #require(try cluster[1].formation)
+      try await cluster.wait { formation.claims.contains { $0.leader != nil } }
       await formation.watch(formation.node.metrics)
-      #expect(try await group[0].readiness.passes)
-      #expect(group.count(ofMessage: "another cluster claims this server") > 0)
+      #expect(try await cluster[1].readiness.passes)
+      #expect(cluster.count(ofMessage: "another cluster claims this server") > 0)
     }
   }
 
   @Test("Servers without peers are ready again when the recovery that left them behind is given up")
   func abandonedRecovery() async throws {
-    try await PeerGroup.with { group in
-      for index in 0...2 { try await group.stop(index) }
-      try await Self.recoverFirst(in: group)
-      try await group.start(0)
-      try await group.start(1, id: 2)
-      try await group.expect(1, isNotReady: "left behind")
-      try await group.stop(0)
-      try await group.start(2, id: 3)
-      try await group.waitUntilReady()
+    try await TestCluster.run(Entries()) { cluster in
+      for id in 1...3 { try await cluster.stop(id) }
+      try await cluster.recoverFirst()
+      try await cluster.start(1)
+      try await cluster.start(2, alone: 2)
+      try await cluster.expect(2, isNotReady: "left behind")
+      try await cluster.stop(1)
+      try await cluster.start(3, alone: 3)
+      try await cluster.waitUntilReady()
     }
   }
 
@@ -307,29 +298,29 @@ struct IdentityTests {
     "A server that a recovery left behind says so, and rejoins with an empty directory",
     arguments: [true, false])
   func returnsAfterRecovery(hasPeers: Bool) async throws {
-    try await PeerGroup.with { group in
-      for index in 0...2 { try await group.stop(index) }
-      try await Self.recoverFirst(in: group)
-      try await group.start(0).write(1, within: Self.limit)
-      try await group.start(1, id: hasPeers ? nil : 2)
-      try await group.expect(1, isNotReady: "left behind")
-      try await group.stop(1, losingDisk: true)
-      #expect(try await group.start(1).write(2, within: Self.limit) == 2)
+    try await TestCluster.run(Entries()) { cluster in
+      for id in 1...3 { try await cluster.stop(id) }
+      try await cluster.recoverFirst()
+      try await cluster.start(1).write(1)
+      try await cluster.start(2) { if !hasPeers { $0.peers = [] } }
+      try await cluster.expect(2, isNotReady: "left behind")
+      try await cluster.stop(2, losingDisk: true)
+      #expect(try await cluster.start(2).write(2) == 2)
     }
   }
 
   @Test("A recovered server begins a cluster with another name")
   func renamedByRecovery() async throws {
-    try await PeerGroup.with {
-      $0.clusterName = "production"
-    } body: { group in
-      try await group[0].write(1, within: Self.limit)
-      for index in 0...2 { try await group.stop(index, losingDisk: index > 0) }
-      try await Self.recoverFirst(in: group)
-      for index in 0...2 { try await group.start(index) { $0.clusterName = "test" } }
-      #expect(try await group[2].write(2, within: Self.limit) == 2)
-      try await PeerGroup.until {
-        try group[0].node.metrics.committedMembership.membership?.name == "test"
+    try await TestCluster.run(Entries()) {
+      $1.clusterName = "production"
+    } body: { cluster in
+      try await cluster[1].write(1)
+      for id in 1...3 { try await cluster.stop(id, losingDisk: id > 1) }
+      try await cluster.recoverFirst()
+      for id in 1...3 { try await cluster.start(id) { $0.clusterName = "test" } }
+      #expect(try await cluster[3].write(2) == 2)
+      try await cluster.wait {
+        try cluster[1].node.metrics.committedMembership.membership?.name == "test"
       }
     }
   }

@@ -37,38 +37,35 @@ private final class Members: ServiceCaller {
 
 @Suite("Idempotency keys on servers", .realTime, .timeLimit(.minutes(5)))
 struct KeyTests {
-  private static let limit = PeerGroup.limit
-
   /// The responses to two writes and their retries, before and after a restart from a snapshot.
   private static func responses<Failure: Rejecting>(failing _: Failure.Type) async throws
     -> (responses: [Result<Int, Failure>?], warnings: [Int])
   {
-    var (responses, counts): ([Result<Int, Failure>?], [Int]) = ([], [])
-    try await BackupSite.with { site in
+    try await TestCluster.run(Counter<Failure>(), servers: 1) { cluster in
+      var (responses, counts): ([Result<Int, Failure>?], [Int]) = ([], [])
+      var earlier = 0
       for _ in 0..<2 {
-        let warnings = Guarded(0)
-        let (server, _) = try await site.start(Counter<Failure>(), in: "data") {
-          $0.logger = NodeLogger { record in
-            if record.message.contains("cannot be stored") { warnings.withLock { $0 += 1 } }
-          }
-        }
+        let server = try cluster[1]
         for step in [1, -1, 1, -1] {
           do throws(ClusterError) {
-            responses.append(try await server.write(step, key: "\(step)", within: Self.limit))
+            responses.append(try await server.write(step, key: "\(step)"))
           } catch {
             #expect(error.kind == .responseDiscarded)
             responses.append(nil)
           }
-          counts.append(warnings.withLock { $0 })
+          let records = cluster.logRecords.dropFirst(earlier)
+          counts.append(records.count { $0.message.contains("cannot be stored") })
         }
-        #expect(try await server.read(within: Self.limit) { $0.count } == 2)
+        #expect(try await server.read { $0.count } == 2)
         let applied = try #require(server.node.metrics.applied)
         server.node.triggers.buildSnapshot()
-        try await server.node.wait(for: .snapshot(atLeast: applied.index), within: Self.limit)
-        await site.stopAll()
+        try await server.node.wait(for: .snapshot(atLeast: applied.index), within: .seconds(30))
+        try await cluster.stop(1)
+        earlier = cluster.logRecords.count
+        try await cluster.start(1)
       }
+      return (responses, counts)
     }
-    return (responses, counts)
   }
 
   @Test("A retry gets its first Result, also after a restart")
@@ -90,37 +87,37 @@ struct KeyTests {
 
   @Test("All replicas reject new keys at the limit, until it is raised; retries still succeed")
   func keyCountMax() async throws {
-    try await PeerGroup.with {
-      $0.keyCountMax = 3
-    } body: { group in
-      for index in 0...2 {
-        try await group[index].write(index, key: "\(index)", within: Self.limit)
+    try await TestCluster.run(Entries()) {
+      $1.keyCountMax = 3
+    } body: { cluster in
+      for id in 1...3 {
+        try await cluster[id].write(id - 1, key: "\(id - 1)")
       }
-      for index in 0...2 {
-        await group.expect(.overloaded) {
-          try await group[index].write(3, key: "3", within: Self.limit)
+      for id in 1...3 {
+        await expectError(.overloaded) {
+          try await cluster[id].write(3, key: "3")
         }
-        #expect(try await group[index].write(0, key: "0", within: Self.limit) == 1)
-        let text = try await group[index].prometheusText
+        #expect(try await cluster[id].write(0, key: "0") == 1)
+        let text = try await cluster[id].prometheusText
         for line in ["keys 3", "keys_max 3", "keys_used_percent 100"] {
           #expect(text.contains("\nraft_idempotency_\(line)\n"))
         }
       }
-      try await group.stop(2)
-      try await group.start(2) { $0.keyCountMax = 0 }
-      await group.expect(.unsupported) { try await group[2].write(3, key: "3") }
-      try await group.stop(2)
-      try await group.start(2) { $0.keyCountMax = .max }
-      try await group[2].read(within: Self.limit) { _ in }
-      #expect(try await group[2].write(3, key: "3", within: Self.limit) == 4)
-      #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [0, 1, 2, 3])
+      try await cluster.stop(3)
+      try await cluster.start(3) { $0.keyCountMax = 0 }
+      await expectError(.unsupported) { try await cluster[3].write(3, key: "3") }
+      try await cluster.stop(3)
+      try await cluster.start(3) { $0.keyCountMax = .max }
+      try await cluster[3].read { _ in }
+      #expect(try await cluster[3].write(3, key: "3") == 4)
+      #expect(try await cluster[1].read { $0.numbers } == [0, 1, 2, 3])
     }
   }
 
   @Test("A limit enters the log only near a million keys, and only if all members can read it")
   func upgrade() async throws {
-    try await PeerGroup.with { group in
-      let (members, table, node) = (Members(), KeyService.Gauge(), try group[0].node)
+    try await TestCluster.run(Entries()) { cluster in
+      let (members, table, node) = (Members(), KeyService.Gauge(), try cluster[1].node)
       func service() -> KeyService {
         KeyService(node, caller: members, keysMax: 10_000_000, logger: NodeLogger { _ in })
       }
@@ -134,45 +131,45 @@ struct KeyTests {
       let keys = service()
       #expect(await keys.limit(for: table) == nil)
       members.errors.withLock { $0 = [:] }
-      try await PeerGroup.until { await keys.limit(for: table) == 10_000_000 }
+      try await cluster.wait { await keys.limit(for: table) == 10_000_000 }
       members.errors.withLock { $0[3] = .unsupported("rolled back") }
-      try await PeerGroup.until { await keys.limit(for: table) == nil }
+      try await cluster.wait { await keys.limit(for: table) == nil }
     }
   }
 
   @Test("A member that has confirmed once does not keep the limit from changing while it is down")
   func memberDown() async throws {
-    try await PeerGroup.with {
-      $0.keyCountMax = 1
-    } body: { group in
-      let keys = try #require(try group[0].forwarding.keys)
-      try await PeerGroup.until { keys.hasConfirmed(3) }
-      try await group.stop(2)
-      try await group[0].write(0, key: "0", within: Self.limit)
-      await group.expect(.overloaded) { try await group[0].write(1, key: "1", within: Self.limit) }
+    try await TestCluster.run(Entries()) {
+      $1.keyCountMax = 1
+    } body: { cluster in
+      let keys = try #require(try cluster[1].forwarding.keys)
+      try await cluster.wait { keys.hasConfirmed(3) }
+      try await cluster.stop(3)
+      try await cluster[1].write(0, key: "0")
+      await expectError(.overloaded) { try await cluster[1].write(1, key: "1") }
     }
   }
 
   @Test("Expired keys go on all servers although nobody writes")
   func idle() async throws {
-    try await PeerGroup.with {
-      $0.keyLifetime = .milliseconds(500)
-    } body: { group in
+    try await TestCluster.run(Entries()) {
+      $1.keyLifetime = .milliseconds(500)
+    } body: { cluster in
       for round in 0..<2 {
         try await withThrowingTaskGroup(of: Void.self) { writers in
           for number in 0..<40 {
             writers.addTask {
-              try await group[number % 3].write(
-                number, key: "\(round) \(number)", within: Self.limit)
+              try await cluster[number % 3 + 1].write(
+                number, key: "\(round) \(number)")
             }
           }
           try await writers.waitForAll()
         }
-        for index in 0...2 {
-          let server = try group[index]
+        for id in 1...3 {
+          let server = try cluster[id]
           #expect(
-            try await server.read(within: Self.limit) { $0.numbers.count } == 40 * (round + 1))
-          try await PeerGroup.until { server.forwarding.sweeper.withLock { $0.task == nil } }
+            try await server.read { $0.numbers.count } == 40 * (round + 1))
+          try await cluster.wait { server.forwarding.sweeper.withLock { $0.task == nil } }
           #expect(server.forwarding.applier.gauge.count.load(ordering: .relaxed) == 0)
         }
       }
@@ -181,19 +178,19 @@ struct KeyTests {
 
   @Test("The groups of a host have a limit each, and one gauge")
   func hostLimit() async throws {
-    try await HostGroup.with {
+    try await Hosts.with {
       $0.server.keyCountMax = 2
     } body: { hosts in
       for name in ["a", "b"] {
-        try await hosts[1].createGroup(name, within: Self.limit)
+        try await hosts[1].createGroup(name)
         try await hosts.write(1, to: name, at: 1, key: "1")
       }
       try await hosts.write(2, to: "a", at: 1, key: "2")
-      await hosts.expect(.overloaded) { try await hosts.write(3, to: "a", at: 1, key: "3") }
+      await expectError(.overloaded) { try await hosts.write(3, to: "a", at: 1, key: "3") }
       let text = try await hosts[1].prometheusText
       #expect(text.contains("\nraft_idempotency_keys 3\n") && text.contains("_used_percent 100\n"))
-      try await hosts[1].removeGroup("a", within: Self.limit)
-      try await PeerGroup.until {
+      try await hosts[1].removeGroup("a")
+      try await hosts.wait {
         try await hosts[1].prometheusText.contains("\nraft_idempotency_keys 1\n")
       }
     }
@@ -201,16 +198,16 @@ struct KeyTests {
 
   @Test("A silent group of a host drops its expired keys, and falls silent again")
   func hostIdle() async throws {
-    try await HostGroup.with {
+    try await Hosts.with {
       $0.server.keyLifetime = .seconds(3)
     } body: { hosts in
-      try await hosts[1].createGroup("a", within: Self.limit)
+      try await hosts[1].createGroup("a")
       try await hosts.write(1, to: "a", at: 1, key: "1")
       for id in 1...3 {
         #expect(try await hosts.read("a", at: id) == [1])
       }
       for id in 1...3 {
-        try await PeerGroup.until {
+        try await hosts.wait {
           try await hosts[id].prometheusText.contains("\nraft_idempotency_keys 0\n")
         }
       }

@@ -3,6 +3,7 @@ import TestPace
 import TestServers
 import Testing
 
+@testable import Raft
 @testable import RaftService
 
 @Suite("Observed values, and reads that throw", .realTime, .timeLimit(.minutes(5)))
@@ -17,7 +18,7 @@ struct ObservingTests {
     static func decode(_ payload: PayloadReader) throws -> Int {
       var payload = payload
       let number: Int = try payload.read()
-      if number == Self.poison { throw Odd() }
+      if number == Self.poison, !payload.isReadingBack { throw Odd() }
       return number
     }
 
@@ -31,19 +32,15 @@ struct ObservingTests {
 
   private struct Odd: Error {}
 
-  private static let limit = BackupSite.limit
-
   @Test("A follower's first value is current, equal ones are skipped, and the last one arrives")
   func values() async throws {
-    try await BackupSite.with { site in
-      let servers = try await site.cluster(Tally(), in: "a")
-      let follower = try #require(servers.first { !$0.node.isLeader })
-      let writer = try #require(servers.first { $0 !== follower })
-      try await writer.write(10, within: Self.limit)
-      let tens = follower.observe(within: Self.limit) { $0.sum / 10 }
+    try await TestCluster.run(Tally()) { cluster in
+      let (follower, writer) = try await (cluster.follower, cluster.leader)
+      try await writer.write(10)
+      let tens = follower.observe { $0.sum / 10 }
       var slow = tens.makeAsyncIterator()
       #expect(try await slow.next() == 1)
-      let reader = Task {
+      let reader = cluster.task {
         var seen: [Int] = []
         for try await value in tens {
           seen.append(value)
@@ -51,8 +48,8 @@ struct ObservingTests {
         }
         return seen
       }
-      for _ in 0..<50 { try await writer.write(1, within: Self.limit) }
-      let seen = try await reader.value
+      for _ in 0..<50 { try await writer.write(1) }
+      let seen = try await cluster.wait(for: reader)
       #expect(seen == Set(seen).sorted())
       #expect(try await slow.next() == 6)
     }
@@ -60,12 +57,12 @@ struct ObservingTests {
 
   @Test("A change during an evaluation leads to another one")
   func changeMeanwhile() async throws {
-    try await BackupSite.with { site in
-      let server = try await site.cluster(Tally(), in: "a", of: 1)[0]
+    try await TestCluster.run(Tally(), servers: 1) { cluster in
+      let server = try cluster[1]
       var values = ObservedValues(at: server, overhead: .zero) { consistency, _ in
-        let sum = try await server.read(consistency, within: Self.limit) { $0.sum }
-        if sum == 0 { try await server.write(1, within: Self.limit) }
-        try await server.read(within: Self.limit) { _ in }
+        let sum = try await server.read(consistency) { $0.sum }
+        if sum == 0 { try await server.write(1) }
+        try await server.read { _ in }
         return sum
       }.makeAsyncIterator()
       #expect(try await [values.next(), values.next()] == [0, 1])
@@ -76,11 +73,11 @@ struct ObservingTests {
 
   @Test("An observation ends with an error, once", arguments: Ending.allCases)
   func end(by ending: Ending) async throws {
-    try await BackupSite.with { site in
-      let server = try await site.cluster(Tally(), in: "a", of: 1)[0]
+    try await TestCluster.run(Tally(), servers: 1) { cluster in
+      let server = try cluster[1]
       let hasValue = Promise<Void>()
-      let reader = Task { () -> (any Error)? in
-        var values = server.observe(within: Self.limit) { try $0.evenSum() }.makeAsyncIterator()
+      let reader = cluster.task { () throws -> (any Error)? in
+        var values = server.observe { try $0.evenSum() }.makeAsyncIterator()
         #expect(try await values.next() == 0)
         hasValue.fulfill(())
         let error = await #expect(throws: (any Error).self) { try await values.next() }
@@ -91,37 +88,39 @@ struct ObservingTests {
       switch ending {
       case .cancellation:
         reader.cancel()
-        #expect(try await reader.value is CancellationError)
+        #expect(try await cluster.wait(for: reader) is CancellationError)
       case .shutdown:
         await server.shutdown()
-        #expect((try await reader.value as? ClusterError)?.kind == .unavailable)
+        #expect((try await cluster.wait(for: reader) as? ClusterError)?.kind == .unavailable)
       case .pause:
+        cluster.isCheckedAtEnd = false
         _ = try? await server.node.write(Tally.poison)
-        #expect((try await reader.value as? ClusterError)?.message.contains("Odd") == true)
+        #expect(
+          (try await cluster.wait(for: reader) as? ClusterError)?.message.contains("Odd") == true)
       case .bodyThrows:
-        try await server.write(1, within: Self.limit)
-        #expect(try await reader.value is Odd)
+        try await server.write(1)
+        #expect(try await cluster.wait(for: reader) is Odd)
       }
     }
   }
 
   @Test("An observed group falls silent, and its observer ends when the group is removed")
   func group() async throws {
-    try await HostGroup.with { hosts in
-      try await hosts[1].createGroup("a", within: Self.limit)
-      let server = try await hosts[2].group("a", within: Self.limit)
+    try await Hosts.with { hosts in
+      try await hosts[1].createGroup("a")
+      let server = try await hosts[2].group("a")
       let seen = Guarded<[[Int]]>([])
-      let reader = Task {
-        for try await numbers in server.observe(within: Self.limit, { $0.numbers }) {
+      let reader = hosts.task {
+        for try await numbers in server.observe({ $0.numbers }) {
           seen.withLock { $0.append(numbers) }
         }
       }
-      try await HostGroup.until { seen.withLock { $0 == [[]] } }
+      try await hosts.wait { seen.withLock { $0 == [[]] } }
       try await hosts.untilWellAndQuiescent()
       try await hosts.write(4, to: "a", at: 3)
-      try await HostGroup.until { seen.withLock { $0 == [[], [4]] } }
-      try await hosts[1].removeGroup("a", within: Self.limit)
-      await #expect(throws: ClusterError.self) { try await reader.value }
+      try await hosts.wait { seen.withLock { $0 == [[], [4]] } }
+      try await hosts[1].removeGroup("a")
+      await #expect(throws: ClusterError.self) { try await hosts.wait(for: reader) }
     }
   }
 
@@ -142,16 +141,16 @@ struct ObservingTests {
 
   @Test("The error of a read's body reaches the caller, and other reads keep their typed errors")
   func throwingReads() async throws {
-    func typed(_ server: RaftServer<Tally>) async throws(ClusterError) -> [Int] {
+    @Sendable func typed(_ server: RaftServer<Tally>) async throws(ClusterError) -> [Int] {
       try await [server.read(\.sum), server.read(.local) { $0.sum }]
     }
-    func typed(_ node: RaftNode<Tally>) async throws(ReadError) -> [Int] {
+    @Sendable func typed(_ node: RaftNode<Tally>) async throws(ReadError) -> [Int] {
       try await [node.read { $0.sum }, node.read(.linearizable, \.sum)]
     }
-    try await BackupSite.with { site in
-      let server = try await site.cluster(Tally(), in: "a", of: 1)[0]
-      #expect(try await server.read(within: Self.limit) { try $0.evenSum() } == 0)
-      try await server.write(1, within: Self.limit)
+    try await TestCluster.run(Tally(), servers: 1) { cluster in
+      let server = try cluster[1]
+      #expect(try await server.read { try $0.evenSum() } == 0)
+      try await server.write(1)
       await #expect(throws: Odd.self) { try await server.read { try $0.evenSum() } }
       await #expect(throws: Odd.self) { try await server.read(.local) { try $0.evenSum() } }
       await #expect(throws: Odd.self) { try await server.node.read { try $0.evenSum() } }

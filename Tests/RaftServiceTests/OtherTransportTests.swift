@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Servers over other transports", .realTime, .timeLimit(.minutes(5)))
 struct OtherTransportTests {
-  private static let limit = PeerGroup.limit
+  private static let limit = LoopbackSite.limit
 
   /// A transport with nothing but what the protocol requires.
   private struct Minimal: ServerTransport {
@@ -49,50 +49,55 @@ struct OtherTransportTests {
   @Test("Servers form a cluster, forward, lock, and serve operators", arguments: Kind.allCases)
   func servers(_ kind: Kind) async throws {
     let network = InProcessNetwork()
-    try await PeerGroup.with {
+    let configure: (inout ServerOptions) -> Void = {
       $0.makeTransport = { try kind.makeTransport(in: network) }
       $0.allowsOperators = true
-    } body: { group in
+    }
+    try await LoopbackSite.with { site in
+      let servers = try await site.cluster(Entries(), in: "data", configure)
       for index in 0..<3 {
         #expect(
-          try await group[index].write(index, key: "\(index)", within: Self.limit) == index + 1)
+          try await servers[index].write(index, key: "\(index)", within: Self.limit) == index + 1)
       }
-      #expect(try await group[1].write(0, key: "0", within: Self.limit) == 1)
+      #expect(try await servers[1].write(0, key: "0", within: Self.limit) == 1)
       #expect(
-        try await group[2].withLock("lock") { try await $0.write(3, within: Self.limit) } == 4)
-      let info = try await group[1].backUp(to: "\(group.directory)/backup")
+        try await servers[2].withLock("lock") { try await $0.write(3, within: Self.limit) } == 4)
+      let info = try await servers[1].backUp(to: site.file)
       #expect(info.byteCount > 0)
 
       let outsider = try kind.makeTransport(in: network)
-      let client = OperatorClient(of: group.addresses[0], timeout: Self.limit) {
+      let client = OperatorClient(of: site.addresses[0], timeout: Self.limit) {
         (name, body, limit) async throws(TransportError) in
-        try await outsider.call(name, body, at: group.addresses[0], member: nil, within: limit)
+        try await outsider.call(name, body, at: site.addresses[0], member: nil, within: limit)
       }
       #expect(try await client.transferLeadership(to: 3) == 3)
       await outsider.close()
 
-      try await group.stop(0, losingDisk: true)
-      try await group.start(0) { $0.makeTransport = { try kind.makeTransport(in: network) } }
-      #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [0, 1, 2, 3])
+      try await site.stop(0)
+      let emptied = try await site.start(Entries(), in: "empty", of: 3, configure).server
+      #expect(try await emptied.read(within: Self.limit) { $0.numbers } == [0, 1, 2, 3])
     }
   }
 
   @Test("Hosts forward, move and back up their groups", arguments: Kind.allCases)
   func hosts(_ kind: Kind) async throws {
     let network = InProcessNetwork()
-    try await HostGroup.with(3) {
-      $0.server.makeTransport = { try kind.makeTransport(in: network) }
-      $0.configuration.entriesKept = 0
-    } body: { hosts in
-      try await hosts[1].createGroup("a", on: [1, 2], within: Self.limit)
-      try await hosts[1].createGroup("b", within: Self.limit)
-      for id in 1...2 { #expect(try await hosts.write(id, to: "a", at: id) == id) }
-      for id in 1...3 { #expect(try await hosts.write(id * 10, to: "b", at: id) == id) }
+    try await LoopbackCluster<RaftHost<Entries>>.run(addresses: 3) { site in
+      let hosts = try await site.startHosts { _ in
+        Entries()
+      } configure: {
+        $0.server.makeTransport = { try kind.makeTransport(in: network) }
+        $0.configuration.entriesKept = 0
+      }
+      try await hosts[0].createGroup("a", on: [1, 2], within: Self.limit)
+      try await hosts[0].createGroup("b", within: Self.limit)
+      for id in 1...2 { #expect(try await hosts[id - 1].write(id, to: "a") == id) }
+      for id in 1...3 { #expect(try await hosts[id - 1].write(id * 10, to: "b") == id) }
       // The backup builds the snapshot from which the new replica is filled.
-      #expect(try await hosts[3].backUp(to: "\(hosts.directory)/backup").groups.count == 2)
-      try await hosts[3].moveGroup("a", to: [2, 3], within: Self.limit)
-      #expect(try await hosts.read("a", at: 3) == [1, 2])
-      #expect(try await hosts.read("b", at: 1) == [10, 20, 30])
+      #expect(try await hosts[2].backUp(to: "\(site.directory)/backup").groups.count == 2)
+      try await hosts[2].moveGroup("a", to: [2, 3], within: Self.limit)
+      #expect(try await hosts[2].read("a") == [1, 2])
+      #expect(try await hosts[0].read("b") == [10, 20, 30])
     }
   }
 

@@ -10,28 +10,18 @@ import Testing
 struct RebuilderWaitingTests {
   @Test("Strangers at the addresses confirm nothing", arguments: [true, false])
   func strangers(isPrepared: Bool) async throws {
-    try await PeerGroup.with { group in
+    try await LoopbackSite.with { site in
       let files = SystemFileSystem()
-      try await group[2].write(1, within: PeerGroup.limit)
-      for index in 0..<3 { try await group.stop(index) }
-      func swap(from old: String, to new: String) throws {
-        for index in 0..<3 {
-          let path = "\(group.directory)/\(index)"
-          try files.rename(path, to: path + old)
-          try? files.rename(path + new, to: path)
-        }
-      }
-      try swap(from: "-own", to: "-none")
-      for index in 0..<3 { try await group.start(index) }
-      for index in 0..<3 { try await group[index].waitUntilReady(within: PeerGroup.limit) }
-      try await group.stop(2)
+      try await site.cluster(Entries(), in: "own")[2].write(1, within: LoopbackSite.limit)
+      await site.stopAll()
+      _ = try await site.cluster(Entries(), in: "strange")
+      try await site.stop(2)
 
-      let data = "\(group.directory)/corrupt"
-      try files.rename("\(group.directory)/2-own", to: data)
+      let data = site.directory("own", at: 2)
       try files.replaceFile(at: data + "/IDENTITY", with: [1, 2, 3])
       let rebuilder = Rebuilder(directory: data, logger: NodeLogger { _ in })
-      var options = ServerOptions(address: group.addresses[2])
-      options.peers = Array(group.addresses.prefix(3))
+      var options = ServerOptions(address: site.addresses[2])
+      options.peers = site.addresses
       if isPrepared { rebuilder.prepare(&options) }
       let run = Task {
         try await rebuilder.run {
@@ -41,18 +31,17 @@ struct RebuilderWaitingTests {
         }
       }
       defer { run.cancel() }
-      try await PeerGroup.until { rebuilder.obstacle?.contains("another cluster") == true }
+      try await LoopbackSite.until { rebuilder.obstacle?.contains("another cluster") == true }
       #expect(!rebuilder.isRebuilding)
       await #expect(throws: StorageError.self) {
         try await Salvage.prepare(directory: data, node: 3)
       }
 
-      for index in 0..<2 { try await group.stop(index) }
-      try swap(from: "-strange", to: "-own")
-      try await group.start(0)
-      try await PeerGroup.until { rebuilder.obstacle?.contains("has no leader") == true }
-      try await group.start(1)
-      try await PeerGroup.until { rebuilder.isRebuilding }
+      await site.stopAll()
+      _ = try await site.start(Entries(), in: "own", of: 3)
+      try await LoopbackSite.until { rebuilder.obstacle?.contains("has no leader") == true }
+      _ = try await site.start(Entries(), in: "own", at: 1, of: 3)
+      try await LoopbackSite.until { rebuilder.isRebuilding }
       try await run.value
       #expect(rebuilder.obstacle == nil)
     }
@@ -60,16 +49,16 @@ struct RebuilderWaitingTests {
 
   @Test("Two removals at once do not cost the majority")
   func concurrentRemovals() async throws {
-    try await PeerGroup.with { group in
-      try await group.start(3).waitUntilReady(within: PeerGroup.limit)
-      try await group.stop(3)
-      let leader = try group[0]
-      try await leader.transferLeadership(to: 1, within: PeerGroup.limit)
-      try await leader.write(1, within: PeerGroup.limit)
-      async let second = try? leader.release(2, within: PeerGroup.limit)
-      async let third = try? leader.release(3, within: PeerGroup.limit)
+    try await TestCluster.run(Entries()) { cluster in
+      try await cluster.start(4).waitUntilReady()
+      try await cluster.stop(4)
+      let leader = try cluster[1]
+      try await leader.transferLeadership(to: 1)
+      try await leader.write(1)
+      async let second = try? leader.release(2, within: .seconds(30))
+      async let third = try? leader.release(3, within: .seconds(30))
       #expect(await [second, third].count { $0 != nil } == 1)
-      try await leader.write(2, within: PeerGroup.limit)
+      try await leader.write(2)
     }
   }
 }

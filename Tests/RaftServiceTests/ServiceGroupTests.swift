@@ -66,10 +66,11 @@ struct ServiceGroupTests {
         try await self.server.write(1)
       }
     }
-    try await PeerGroup.with { group in
-      try await group.stop(0)
+    try await LoopbackSite.with { site in
+      let servers = try await site.cluster(Entries(), in: "data")
+      try await site.stop(0)
       let server = try await RaftServer(
-        Entries(), at: group.addresses[0], in: "\(group.directory)/0", peers: group.addresses)
+        Entries(), at: site.addresses[0], in: site.directory("data"), peers: site.addresses)
       let (begun, begin) = AsyncStream.makeStream(of: Never.self)
       let services = ServiceGroup(
         services: [Draining(server: server, begun: begin)], logger: Logger(label: "services"))
@@ -78,7 +79,7 @@ struct ServiceGroupTests {
       try await server.waitUntilReady()
       end.cancel()
       try await end.value
-      #expect(try await group[1].read { $0.numbers } == [1])
+      #expect(try await servers[1].read { $0.numbers } == [1])
     }
   }
 

@@ -8,24 +8,26 @@ import Testing
 
 @Suite("Waiters and watches of a group do not poll", .realTime, .timeLimit(.minutes(5)))
 struct WaiterTests {
-  private static let limit = HostGroup.limit
+  private static let limit = Duration.seconds(30)
+
   /// So long that no renewal helps a waiter.
   private static let lease = Duration.seconds(3600)
 
   /// A client of the group "a" at one host, which counts its reads.
   private final class Counted: Sendable {
     let client: CoordinationClient
+    private let hosts: Hosts
     private let reads: Guarded<Int>
 
-    init(at id: Int, of hosts: HostGroup, polls: Bool = false) async throws {
-      let real = try await hosts[id].group("a", within: WaiterTests.limit).coordination
+    init(at id: Int, of hosts: Hosts, polls: Bool = false) async throws {
+      let real = try await hosts[id].group("a").coordination
       let reads = Guarded(0)
-      var client = CoordinationClient(write: real.write) { query in
+      var client = CoordinationClient(clock: real.clock, write: real.write) { query in
         defer { reads.withLock { $0 += 1 } }
         return try await real.read(query)
       }
       client.replica = polls ? nil : real.replica
-      (self.client, self.reads) = (client, reads)
+      (self.client, self.hosts, self.reads) = (client, hosts, reads)
     }
 
     var count: Int { self.reads.withLock { $0 } }
@@ -41,15 +43,17 @@ struct WaiterTests {
 
     /// Returns a task that ends with the lock, once it waits for it.
     func wait(for name: String) async throws -> Task<Void, any Error> {
-      let task = Task { try await self.client.withLock(name, lease: lease, within: lease) { _ in } }
-      try await PeerGroup.until { self.count > 0 }
+      let task = self.hosts.task {
+        try await self.client.withLock(name, lease: lease, within: lease) { _ in }
+      }
+      try await self.hosts.wait { self.count > 0 }
       return task
     }
   }
 
-  private static func withGroup(_ body: (HostGroup) async throws -> Void) async throws {
-    try await HostGroup.with { hosts in
-      try await hosts[1].createGroup("a", within: Self.limit)
+  private static func withGroup(_ body: @Sendable (Hosts) async throws -> Void) async throws {
+    try await Hosts.with { hosts in
+      try await hosts[1].createGroup("a")
       try await body(hosts)
     }
   }
@@ -64,11 +68,11 @@ struct WaiterTests {
       )
       let waits = [try await woken.wait(for: "x"), try await polling.wait(for: "x")]
       try await holder.client.withLock("another") { _ in }
-      try await PeerGroup.until { polling.count > 5 }
+      try await hosts.wait { polling.count > 5 }
       try await hosts.untilWellAndQuiescent()
       #expect(woken.count == 1)
       _ = try await holder.client.write(.release(name: "x", claim: claim), Self.limit)
-      for wait in waits { try await wait.value }
+      for wait in waits { try await hosts.wait(for: wait) }
     }
   }
 
@@ -79,9 +83,9 @@ struct WaiterTests {
       _ = try await waiter.take("kept")
       let cancelled = try await waiter.wait(for: "kept")
       cancelled.cancel()
-      await #expect(throws: CancellationError.self) { try await cancelled.value }
+      await #expect(throws: CancellationError.self) { try await hosts.wait(for: cancelled) }
       _ = try await Counted(at: 1, of: hosts).take("x", for: .seconds(1))
-      try await waiter.client.withLock("x", lease: .seconds(3).scaled, within: Self.limit) { _ in }
+      try await waiter.client.withLock("x", lease: .seconds(3)) { _ in }
     }
   }
 
@@ -100,14 +104,14 @@ struct WaiterTests {
       try await hosts.write(2, to: "a", at: 2)
       for id in 1...2 {
         let node = try await hosts[id].group("a").node
-        try await PeerGroup.until {
+        try await hosts.wait {
           node.hosting?.buildSnapshot()
           node.hosting?.purgeKeptEntries()
           return node.metrics.purged == node.metrics.lastLogID
         }
       }
       for id in 1...3 { try hosts[id].network.connect(to: hosts[id].servers) }
-      try await wait.value
+      try await hosts.wait(for: wait)
     }
   }
 
@@ -118,7 +122,7 @@ struct WaiterTests {
       for id in 1...3 { clients.append(try await Counted(at: id, of: hosts)) }
       let seen = Guarded([0, 0, 0])
       let watches = clients.enumerated().map { index, counted in
-        Task {
+        hosts.task {
           for try await _ in counted.client.watch("", since: 0) { seen.withLock { $0[index] += 1 } }
         }
       }
@@ -130,7 +134,7 @@ struct WaiterTests {
       defer { wait.cancel() }
       func untilNoWatchReads() async throws {
         var (reads, since) = ([Int](), 0)
-        try await PeerGroup.until {
+        try await hosts.wait {
           if reads != clients.map(\.count) {
             (reads, since) = (clients.map(\.count), polling.count)
           }
@@ -138,14 +142,14 @@ struct WaiterTests {
         }
       }
       try await untilNoWatchReads()
-      try await clients[0].client.commit(.init([.put("k", [1])]), within: Self.limit)
-      try await PeerGroup.until { seen.withLock { $0 } == [1, 1, 1] }
+      try await clients[0].client.commit(.init([.put("k", [1])]))
+      try await hosts.wait { seen.withLock { $0 } == [1, 1, 1] }
       watches[2].cancel()
       try await hosts.stop(3)
       try await untilNoWatchReads()
       try await hosts.stop(2)
       for watch in watches[..<2] {
-        await #expect(throws: (any Error).self) { try await watch.value }
+        await #expect(throws: (any Error).self) { try await hosts.wait(for: watch) }
       }
     }
   }

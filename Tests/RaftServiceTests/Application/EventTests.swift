@@ -50,7 +50,7 @@ struct EventTests {
 
   @Test("A backup has timers, effects and events, but no later position (etcd-io/etcd#16028)")
   func backup() async throws {
-    try await BackupSite.with { site in
+    try await LoopbackSite.with { site in
       let (kept, undone, effects) = try await Self.write(to: site)
       let restore: @Sendable (NodeID, inout ServerOptions) -> Void = { $1.restore = site.file }
       try await TestCluster.run(Alarms(), configure: restore) { cluster in
@@ -69,7 +69,7 @@ struct EventTests {
     }
   }
 
-  private static func write(to site: BackupSite) async throws
+  private static func write(to site: LoopbackSite) async throws
     -> (kept: EventPosition, undone: EventPosition, effects: [String])
   {
     try await TestCluster.run(Alarms(), servers: 1) { cluster in

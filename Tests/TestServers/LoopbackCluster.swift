@@ -22,8 +22,10 @@ extension RaftHost: RunnableServer {
   package func serve() async throws { try await self.run() }
 }
 
-/// Servers or hosts with loopback addresses and a temporary directory, known by numbers.
-package final class ServerCluster<Server>: Sendable {
+/// Servers or hosts on real ports, in real directories and in real time, known by numbers from 0.
+///
+/// It is for tests whose subject is one of these. All others use `TestCluster`.
+package final class LoopbackCluster<Server>: Sendable {
   private struct Running: Sendable {
     let number: Int
     let server: any RunnableServer
@@ -35,28 +37,21 @@ package final class ServerCluster<Server>: Sendable {
 
   package let directory: String
   package let addresses: [String]
-  /// The test's changes to the options of each host, also after a restart.
-  package let configureHost: @Sendable (inout RaftHostOptions) -> Void
   private let running = Guarded<[Running]>([])
   private let records = Guarded<[NodeLogger.Record]>([])
 
-  private init(
-    _ count: Int, in directory: String,
-    _ configureHost: @escaping @Sendable (inout RaftHostOptions) -> Void
-  ) throws {
-    (self.directory, self.configureHost) = (directory, configureHost)
+  private init(_ count: Int, in directory: String) throws {
+    self.directory = directory
     self.addresses = try (0..<count).map { _ in "\(try ServerLocation(data: "").raft)" }
   }
 
   /// Calls the body with so many free addresses, and stops all servers afterwards.
-  package static func run(
-    addresses count: Int,
-    configureHost: @escaping @Sendable (inout RaftHostOptions) -> Void = { _ in },
-    body: (ServerCluster) async throws -> Void
-  ) async throws {
+  package static func run(addresses count: Int, body: (LoopbackCluster) async throws -> Void)
+    async throws
+  {
     let directory = try TemporaryDirectory(prefix: "raft-service-tests-")
     defer { directory.remove() }
-    let cluster = try ServerCluster(count, in: directory.path, configureHost)
+    let cluster = try LoopbackCluster(count, in: directory.path)
     do { try await body(cluster) } catch {
       Issue.record(error, "\(cluster.records.withLock { $0.suffix(30).map { $0.line(.text) } })")
     }
@@ -72,9 +67,6 @@ package final class ServerCluster<Server>: Sendable {
     self.records.withLock { $0.count { $0.message == message } }
   }
 
-  /// The numbers of the running servers, in order.
-  package var numbers: [Int] { self.running.withLock { $0.map(\.number).sorted() } }
-
   package subscript(number: Int) -> Server {
     get throws {
       let found = self.running.withLock { $0.last { $0.number == number } }
@@ -84,11 +76,10 @@ package final class ServerCluster<Server>: Sendable {
 
   /// Runs a server in a task; unless it may fail, a failure of that task fails the test.
   @discardableResult
-  package func launch(
-    _ server: some RunnableServer, as number: Int, mayFail: Bool = false,
-    run: (@Sendable () async throws -> Void)? = nil
-  ) -> Task<Void, any Error> {
-    let end = Task { if let run { try await run() } else { try await server.serve() } }
+  package func launch(_ server: some RunnableServer, as number: Int, mayFail: Bool = false) -> Task<
+    Void, any Error
+  > {
+    let end = Task { try await server.serve() }
     let running = Running(number: number, server: server, end: end, mayFail: mayFail)
     self.running.withLock { $0.append(running) }
     return end
@@ -102,7 +93,20 @@ package final class ServerCluster<Server>: Sendable {
       self.launch(try await open(address, "\(self.directory)/\(number)"), as: number)
     }
     try await self.waitUntilReady()
-    return try self.numbers.map { try self[$0] }
+    return try self.addresses.indices.map { try self[$0] }
+  }
+
+  /// Runs a host at each address, and waits until all are ready.
+  package func startHosts<Machine>(
+    _ machine: @escaping @Sendable (HostedReplica) throws -> Machine,
+    configure: (inout RaftHostOptions) -> Void = { _ in }
+  ) async throws -> [Server] where Server == RaftHost<Machine> {
+    try await self.startAll {
+      try await RaftHost(at: $0, in: $1, peers: self.addresses, machine: machine) {
+        $0.server.logger = self.logger
+        configure(&$0)
+      }
+    }
   }
 
   /// Waits until all running servers are ready.
@@ -113,14 +117,13 @@ package final class ServerCluster<Server>: Sendable {
   }
 
   /// Shuts a server down, and throws if it has failed.
-  package func stop(_ number: Int, losingDisk: Bool = false) async throws {
+  package func stop(_ number: Int) async throws {
     let found = self.running.withLock { all in
       all.lastIndex { $0.number == number }.map { all.remove(at: $0) }
     }
     let running = try #require(found)
     await running.server.shutdown()
     try await running.end.value
-    if losingDisk { try SystemFileSystem().removeAll("\(self.directory)/\(number)") }
   }
 
   package func stopAll() async {
@@ -143,10 +146,10 @@ package final class ServerCluster<Server>: Sendable {
 }
 
 /// Three addresses for servers of any machine, with a directory for each name.
-package typealias BackupSite = ServerCluster<Any>
+package typealias LoopbackSite = LoopbackCluster<Any>
 
-extension BackupSite {
-  package static func with(_ body: (BackupSite) async throws -> Void) async throws {
+extension LoopbackSite {
+  package static func with(_ body: (LoopbackSite) async throws -> Void) async throws {
     try await self.run(addresses: 3, body: body)
   }
 
