@@ -1,4 +1,5 @@
 package import Raft
+import RaftConcurrency
 
 /// Forwards administrative requests from any member to the leader, with retries until a deadline.
 package struct Administration<Machine: StateMachine>: Sendable {
@@ -190,6 +191,8 @@ package struct Administration<Machine: StateMachine>: Sendable {
     of ids: [NodeID],
     where isWanted: @escaping @Sendable (Metrics, Metrics.Replication) -> Bool = { _, _ in true }
   ) async -> Bool {
+    // In a test cluster, an earlier response could otherwise have the present time.
+    await TestThread.time?.pause(for: .nanoseconds(1))
     let (own, asked) = (self.node.id, await self.node.standing.now)
     let responded = WaitCondition("a majority responds") { metrics in
       let received = metrics.replication.filter {
