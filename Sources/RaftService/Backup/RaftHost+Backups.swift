@@ -23,7 +23,9 @@ extension RaftHost: BackedUpHost {
   public func backUp(to path: String, retryingFor limit: Duration = .seconds(30)) async throws
     -> HostBackupInfo
   {
-    try await self.backupClient(retryingFor: limit).backUp(to: path)
+    try await self.clock.attending {
+      try await self.backupClient(retryingFor: limit).backUp(to: path)
+    }
   }
 
   var storeIncarnation: Incarnation { self.store.incarnation }

@@ -26,7 +26,9 @@ extension RaftHost {
   public func restore(from path: String, retryingFor limit: Duration = .seconds(30)) async throws
     -> [String]
   {
-    try await self.backupClient(retryingFor: limit).restore(from: path)
+    try await self.clock.attending {
+      try await self.backupClient(retryingFor: limit).restore(from: path)
+    }
   }
 
   /// Creates a group with the state of a backup; this server gets one of its replicas.

@@ -63,14 +63,9 @@ final class ClientRouter: Sendable {
   {
     // A subscriber beside a test must not keep the test's clock running.
     if case .read(.events) = job { return try await self.retry(job, payload, within: limit) }
-    guard let clock = self.clock.executing else {
-      return try await self.retry(job, payload, within: limit)
+    return try await self.clock.attending { () throws(ClusterError) in
+      try await self.retry(job, payload, within: limit)
     }
-    return try await clock.attend { () -> Result<[UInt8], ClusterError> in
-      do throws(ClusterError) {
-        return .success(try await self.retry(job, payload, within: limit))
-      } catch { return .failure(error) }
-    }.get()
   }
 
   private func retry(_ job: Job, _ payload: [UInt8], within limit: Duration)

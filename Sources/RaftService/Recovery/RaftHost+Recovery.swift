@@ -171,7 +171,7 @@ extension RaftHost {
       try await self.pause(until: deadline, "the replica is busy")
     }
     // A cancellation must not leave the replica stopped.
-    let result = await Task(executorPreference: self.clock.taskExecutor) {
+    let task = Task(executorPreference: self.clock.taskExecutor) {
       guard !self.health.state.withLock({ $0.isStopping }),
         let replica = self.replicas.withLock({ $0.all[number] })
       else { throw ClusterError(.unavailable, "the replica has stopped") }
@@ -190,7 +190,8 @@ extension RaftHost {
       log.reopen()
       await self.start(log)
       if let failure { throw failure }
-    }.result
+    }
+    let result = await self.clock.attending { await task.result }
     if let order = self.replicas.withLock({
       $0.pendingDirectives.removeValue(forKey: number) ?? nil
     }) {
