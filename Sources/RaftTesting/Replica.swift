@@ -32,6 +32,8 @@ protocol Process: Sendable {
   var main: any Replica { get }
   /// The replicas of a host's groups; one that could not start has only its failure.
   var groups: [(group: String, server: (any Replica)?, failure: NodeFailure?)] { get }
+  /// The servers that a host reaches; `nil` for a server.
+  var present: [NodeID]? { get async }
   func serve(alongside work: @escaping @Sendable () async throws -> Void) async throws
   func shutdown() async
 }
@@ -39,6 +41,7 @@ protocol Process: Sendable {
 extension RaftServer: Process {
   var main: any Replica { self }
   var groups: [(group: String, server: (any Replica)?, failure: NodeFailure?)] { [] }
+  var present: [NodeID]? { nil }
 
   func serve(alongside work: @escaping @Sendable () async throws -> Void) async throws {
     try await self.run(alongside: work)
@@ -47,6 +50,10 @@ extension RaftServer: Process {
 
 extension RaftHost: Process {
   var main: any Replica { self.registry }
+
+  var present: [NodeID]? {
+    get async { await self.status.present }
+  }
 
   var groups: [(group: String, server: (any Replica)?, failure: NodeFailure?)] {
     self.startedReplicas.map { ($0.group, $0.server, $0.failure) }

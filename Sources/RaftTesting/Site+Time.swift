@@ -58,6 +58,13 @@ extension Site {
       else { continue }
       return "server \(id) is not ready: \(readiness)"
     }
+    // A host that has not noticed another one yet would give it no replicas.
+    let members = self.groups[0].members.map(\.metrics.id)
+    for (id, running, _) in self.running where members.contains(running.process.main.metrics.id) {
+      guard let present = await running.process.present, !members.allSatisfy(present.contains)
+      else { continue }
+      return "host \(id) reaches only \(present)"
+    }
     return nil
   }
 
@@ -88,7 +95,7 @@ extension Site {
   /// Lets time pass in jumps, with a round of heartbeats after each.
   ///
   /// A jump ends at the next timer, and at the next deadline of the test or the application. It is also
-  /// no longer than the time that has passed, so the library's periodic tasks are late by that at most.
+  /// at most three times the time that has passed, which bounds how late the library's periodic tasks are.
   /// The leaders' heartbeats arrive before the followers look at their timers, so nobody campaigns.
   func advance(by duration: Duration) async throws {
     guard duration >= .zero, duration <= .seconds(100 * 366 * 86400) else {
@@ -105,7 +112,7 @@ extension Site {
       let (now, time, groups) = (self.clock.now(), self.clock.timestamp(), self.groups)
       guard now < end else { return }
       let due = groups.compactMap { $0.leader?.replica.application?.nextDue }.filter { $0 > time }
-      var limit = min(end, now + max(now - start, .seconds(1)))
+      var limit = min(end, now + max((now - start) * 3, .seconds(1)))
       if let due = due.min() { limit = min(limit, now + (due - time)) }
       guard await self.jump(toward: limit, groups.compactMap(\.leader?.replica)) else {
         try await self.pass(until: min(limit, now + Self.step))
