@@ -11,7 +11,7 @@ public struct PayloadWriter: Sendable {
   /// Whether ``encode(_:)`` sorts sets and dictionaries, so that equal values have equal bytes.
   @usableFromInline package var isCanonical = false
   /// Whether the caller decodes the whole command afterwards, so that its parts need no check.
-  @usableFromInline var defersReadBack = false
+  @usableFromInline package var defersReadBack = false
 
   /// All bytes so far.
   public var bytes: [UInt8] { self.buffer }

@@ -72,7 +72,7 @@ extension ServiceCaller {
     within limit: Duration
   ) async throws(TransportError) -> Response {
     let bytes = try await self.call(
-      name, [UInt8](encoding: request), at: address, member: member, within: limit)
+      name, [UInt8](message: request), at: address, member: member, within: limit)
     do { return try bytes.decoded() } catch { throw .malformed("\(error)") }
   }
 }
@@ -82,6 +82,14 @@ extension [UInt8] {
   package init(encoding value: some Encodable) {
     var writer = PayloadWriter()
     writer.encode(value)
+    self = writer.bytes
+  }
+
+  /// The same for a frequent message of the library, whose type needs no check by reading it back.
+  init(message: some Encodable) {
+    var writer = PayloadWriter()
+    writer.defersReadBack = true
+    writer.encode(message)
     self = writer.bytes
   }
 

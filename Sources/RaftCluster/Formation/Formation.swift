@@ -334,6 +334,6 @@ package final class Formation<Machine: StateMachine>: Sendable {
     response?.recipient = self.node.member(message.member.id)
     let dead = self.node.metrics.effectiveMembership.membership?.deadVoters ?? []
     if dead.contains(where: { $0.matches(message.member) }) { response?.awaitsReturn = true }
-    return [UInt8](encoding: response)
+    return [UInt8](message: response)
   }
 }

@@ -213,7 +213,7 @@ package final class HostHeartbeats: Sendable {
     var beat = self.own()
     (beat.number, beat.leaderCount) = (self.seed &+ self.host.stopCount, self.host.leaderCount)
     beat.present = self.host.present
-    return [UInt8](encoding: beat)
+    return [UInt8](message: beat)
   }
 
   /// Returns the groups that this server does not lead, and wakes those whose follower lacks
