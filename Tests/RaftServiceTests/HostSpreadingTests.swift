@@ -4,7 +4,7 @@ import Testing
 @testable import RaftService
 
 @Suite(
-  "Hosts with zones, learners, dead servers and preferred leaders", .realTime,
+  "Hosts with zones, learners, dead servers and preferred leaders", .realTime, .serialized,
   .timeLimit(.minutes(5)))
 struct HostSpreadingTests {
   private static let names = (1...6).map { "g\($0)" }

@@ -4,7 +4,8 @@ import Testing
 @testable import RaftCluster
 @testable import RaftService
 
-@Suite("A server takes part only in its own cluster", .realTime, .timeLimit(.minutes(5)))
+@Suite(
+  "A server takes part only in its own cluster", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct IdentityTests {
   @Test("Copies of the directories at other addresses leave the first cluster alone")
   func copies() async throws {

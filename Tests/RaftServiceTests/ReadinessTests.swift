@@ -6,7 +6,8 @@ import Testing
 @testable import Raft
 @testable import RaftService
 
-@Suite("Ready servers give their share of redundancy", .realTime, .timeLimit(.minutes(5)))
+@Suite(
+  "Ready servers give their share of redundancy", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct ReadinessTests {
   /// Passes heartbeats on, but no entries while the flag is set.
   private struct Starving: ForwardingConnection {

@@ -6,7 +6,8 @@ import Testing
 @testable import RaftCoordination
 @testable import RaftService
 
-@Suite("Waiters and watches of a group do not poll", .realTime, .timeLimit(.minutes(5)))
+@Suite(
+  "Waiters and watches of a group do not poll", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct WaiterTests {
   private static let limit = Duration.seconds(30)
 
