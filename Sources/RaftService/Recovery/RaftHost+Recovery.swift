@@ -113,7 +113,9 @@ extension RaftHost {
         .unavailable, "the registry needs its majority, or a recovery, first: \(error.message)")
     }
     let assignments = group.assignments + group.leaving
-    let reports = await self.reports(of: assignments, in: group.number)
+    let reports = await self.clock.attending { [number = group.number] in
+      await self.reports(of: assignments, in: number)
+    }
     guard !reports.contains(where: { $1.hasMajority || $1.isElectable(by: reports, as: $0) }) else {
       throw ClusterError(.invalid, "the group '\(name)' has a majority, and needs no recovery")
     }
