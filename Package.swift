@@ -262,7 +262,7 @@ let package = Package(
       "raft-chaos",
       on: [
         "Raft", "RaftSimulator", "RaftHTTP", "RaftHTTPTransport", "RaftJSON", "RaftFiles",
-        "RaftConcurrency", "RaftCommandLine", "RaftServing",
+        "RaftConcurrency", "RaftCommandLine", "RaftServing", "RaftService", .sqlite("RaftSQLite"),
       ]),
     program(
       "raftctl",

@@ -65,6 +65,10 @@ struct InvocationTests {
     #expect(try self.run("run --groups 9 --store sqlite")?.shared.store == .sqlite)
     #expect(try self.run("run --tls")?.kinds == all.subtracting([.diskEmptied, .serverJoined]))
     #expect(try self.run("run --tls --self-healing")?.kinds == all.subtracting(FaultKind.operated))
+    #expect(
+      try self.run("run --application")?.kinds
+        == all.subtracting(
+          FaultKind.operated + [.leaderTransferred, .bytesFlipped, .certificatesReplaced]))
     #expect(!options.shared.syncsLie)
     guard case .flips(let flips) = try Invocation(["flips"]) else {
       Issue.record("no flips")
@@ -80,6 +84,8 @@ struct InvocationTests {
       ("run --only weather", "--only 'weather': there are certificates, clocks, disks, membership"),
       ("run --only certificates", "--only certificates needs --tls"),
       ("run --only diskEmptied", "these faults occur only with --self-healing"),
+      ("run --application --groups 3", "--application takes no --groups"),
+      ("run --application --only bytesFlipped", "these faults occur only without --application"),
       ("run --jitter 5", "--jitter needs --round-trip"),
       ("run --round-trip 5 --network namespaces", "--round-trip needs --network relays"),
       ("run --rounds 0", "--rounds must be a number from 1 to 100000, not '0'"),

@@ -35,12 +35,17 @@ struct ChaosOptions: Equatable, Sendable {
   var isSelfHealing = false
   /// How many groups the servers run; `nil` for servers of raft-kv.
   var groups: Int?
+  /// Whether the servers run a ``JournalMachine`` for `RaftClient`s.
+  var isApplication = false
   /// A planted mistake: servers whose syncs do nothing.
   var syncsLie = false
   /// A planted mistake: clients take what any server has for what is.
   var readsAreStale = false
   /// A planted mistake: clients repeat commands without their session.
   var sessionsAreForgotten = false
+
+  /// Whether the servers are raft-kv, and not this program.
+  var runsKV: Bool { self.groups == nil && !self.isApplication }
 
   init() {}
 

@@ -53,6 +53,8 @@ extension Help {
       Option("seconds", "N", "How long the faults of each round last. Default: 12."),
       Option("groups", "N", "Run so many groups on five hosts, in place of raft-kv."),
       Option(
+        "application", nil, "Run timers, effects and events for clients, in place of raft-kv."),
+      Option(
         "only", "WORDS",
         "Families of faults, separated by commas: processes, disks, network, clocks, "
           + "membership, certificates; or single faults, as named by '--format json'. Default: "
@@ -75,13 +77,35 @@ extension Help {
       end all groups must be without problems, and silent. With --store sqlite they are
       applications on SQLiteMachine, whose leaders run the SQL and log its effect.
 
+      With --application, RaftClients set, replace and cancel timers at self-healing servers. Each
+      write and each timer adds an entry to a journal, with an event for three subscribers and an
+      effect that is appended to a file. In the end an acknowledged write must be in the journal
+      once, one in doubt at most once, and a rejected one not at all. No timer may be lost, doubled
+      or early, no effect lost, and no event skipped without an error. Only one server's clock
+      jumps, since timers and idempotency keys follow the clocks of the majority.
+
       The seed determines the faults and their targets, but not the timing of the processes.
       """,
     examples: [
       "raft-chaos run --rounds 50 --seconds 15",
       "raft-chaos run --self-healing --rounds 30",
       "raft-chaos run --groups 100 --rounds 10",
+      "raft-chaos run --application --rounds 20",
       "raft-chaos run --only disks,processes --seed 7 --format json",
+    ])
+
+  static let serveJournal = Help(
+    summary: "Runs one server of 'run --application', which starts these.",
+    options: [
+      Option("id", "N", "The node ID. Default: 1."), Option("data", "DIR", "The data directory."),
+      Option("api-addr", "HOST:PORT", "The address of the probe and the metrics."),
+      Option("raft-addr", "HOST:PORT", "The address for peers and clients."),
+      Option("peers", "ADDRS", "The addresses of the initial servers for peers."),
+      Option("effects", "FILE", "The file to which effects are appended."),
+      Option("store", "file|sqlite", "sqlite keeps the journal in SQLite. Default: file."), .parent,
+    ],
+    examples: [
+      "raft-chaos serve-journal --data d --effects e --api-addr $API --raft-addr $RAFT --peers $RAFT"
     ])
 
   static let flips = Help(

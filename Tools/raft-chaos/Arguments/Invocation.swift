@@ -7,6 +7,7 @@ enum Invocation: Command {
   case flips(FlipsOptions)
   case orchestrate(OrchestrateOptions)
   case serve(GroupServer)
+  case serveJournal(JournalServer)
 
   static let program = "raft-chaos"
   static let help = Help.program
@@ -15,6 +16,7 @@ enum Invocation: Command {
     .init("flips", .flips) { try .flips(FlipsOptions($0)) },
     .init("orchestrate", .orchestrate) { try .orchestrate(OrchestrateOptions($0)) },
     .init("serve", GroupServer.help(of: "raft-chaos")) { try .serve(GroupServer($0)) },
+    .init("serve-journal", .serveJournal) { try .serveJournal(JournalServer($0)) },
   ]
 }
 
@@ -45,6 +47,15 @@ struct RunOptions: Equatable, Sendable {
       self.kinds = self.kinds.filter { $0.family != "membership" && $0 != .bytesFlipped }
         .union(FaultKind.placement + [.diskEmptied])
     }
+    if arguments.has("application") {
+      let others = ["groups", "tls", "server", "stale-reads", "forgotten-sessions"]
+      if let other = others.first(where: arguments.has) {
+        throw arguments.error("--application takes no --\(other)")
+      }
+      (self.shared.isApplication, self.shared.isSelfHealing) = (true, true)
+      self.kinds = self.kinds.filter { $0.family != "membership" && $0 != .bytesFlipped }
+        .union(FaultKind.selfHealing)
+    }
     guard let words = arguments.value("only")?.split(separator: ",") else { return }
     let families = Set(FaultKind.allCases.map(\.family))
     let names = families.union(FaultKind.allCases.map { "\($0)" })
@@ -57,6 +68,9 @@ struct RunOptions: Equatable, Sendable {
       words.contains { $0 == kind.family || $0 == "\(kind)" }
     }
     guard !self.kinds.isEmpty else {
+      if self.shared.isApplication, !words.isEmpty {
+        throw arguments.error("these faults occur only without --application")
+      }
       throw arguments.error(
         words.isEmpty
           ? "--only names no family of faults"

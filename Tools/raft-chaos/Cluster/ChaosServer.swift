@@ -22,6 +22,7 @@ final class ChaosServer: Sendable {
     let isSelfHealing: Bool
     /// How many groups the servers run; `nil` for servers of raft-kv.
     var groups: Int?
+    var isApplication = false
   }
 
   private struct State {
@@ -61,7 +62,8 @@ final class ChaosServer: Sendable {
     ]
     self.process = ServerProcess(id, at: location, log: directory + "/log") {
       location throws(Failure) in
-      let serve = location.serve(launch.program, id: id) + launch.arguments
+      var serve = location.serve(launch.program, id: id) + launch.arguments
+      if launch.isApplication { serve[1] = "serve-journal" }
       let words = network.command("env", environment + serve, at: Int(id.rawValue))
       guard let program = SystemTool.path(of: words[0]) else {
         throw Failure(.unusable, "'\(words[0])' is not installed")
@@ -73,6 +75,8 @@ final class ChaosServer: Sendable {
   /// The number by which the network knows it.
   var number: Int { Int(self.id.rawValue) }
   var data: String { self.process.data }
+  /// The file to which a ``JournalServer`` appends; no fault touches it.
+  var effects: String { self.directory + "/effects" }
   private var medium: String { self.directory + "/medium" }
 
   /// Gives it a new certificate, which its next connections use.
@@ -106,6 +110,8 @@ final class ChaosServer: Sendable {
     let list = ["--peers", peers.map(\.description).joined(separator: ",")]
     if let groups = self.launch.groups {
       words = ["--groups", "\(groups)", "--small"] + list
+    } else if self.launch.isApplication {
+      words = ["--effects", self.effects] + list
     } else if self.launch.isSelfHealing {
       words += ["--forward-writes"] + list
     } else if !others.isEmpty {

@@ -44,7 +44,9 @@ extension FaultInjector {
 
   /// Has the wall clock of one server, or of all, jump forward or back.
   func shiftClocks(_ random: inout SeededGenerator) {
-    let all = self.cluster.servers.shuffled(using: &random)
+    // Timers and idempotency keys follow the clocks of the majority.
+    let count = self.cluster.launch.isApplication ? 1 : .max
+    let all = self.cluster.servers.prefix(count).shuffled(using: &random)
     for server in Bool.random(using: &random) ? all : Array(all.prefix(1)) {
       // From milliseconds to a day, each power of ten as likely as the others.
       let seconds = self.power(of: Self.jump * 1000, &random) / 1000

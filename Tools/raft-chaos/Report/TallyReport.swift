@@ -8,6 +8,8 @@ struct TallyReport {
   let network: String
   /// Where what is needed to look into findings was kept; `nil` if there are none.
   let kept: String?
+  /// Whether the clients wrote to a journal, and not to registers.
+  var isApplication = false
 
   /// A few tables.
   var text: String {
@@ -25,9 +27,11 @@ struct TallyReport {
       rows.append(["  " + effect, "\(count)"])
     }
     rows.append(["clients"])
-    rows.append(["  calls on registers, completed", "\(self.tally.succeeded)"])
-    rows.append(["  calls on registers, rejected without effect", "\(self.tally.failed)"])
-    rows.append(["  calls on registers of unknown outcome", "\(self.tally.unknown)"])
+    if !self.isApplication {
+      rows.append(["  calls on registers, completed", "\(self.tally.succeeded)"])
+      rows.append(["  calls on registers, rejected without effect", "\(self.tally.failed)"])
+      rows.append(["  calls on registers of unknown outcome", "\(self.tally.unknown)"])
+    }
     rows.append(["  writes acknowledged, to be there for ever", "\(self.tally.acknowledged)"])
     rows.append(["  of these looked for, at each member", "\(self.tally.lookups)"])
     let widest = rows.compactMap { $0.count > 1 ? $0[0].count : nil }.max() ?? 0
@@ -40,7 +44,9 @@ struct TallyReport {
 
   private var verdict: String {
     guard !self.tally.findings.isEmpty else {
-      return "nothing acknowledged was lost, every history is linearizable"
+      return self.isApplication
+        ? "no write or timer was lost or doubled, no effect lost, no event skipped silently"
+        : "nothing acknowledged was lost, every history is linearizable"
     }
     let lines = self.tally.findings.map { "\n  seed \($0.seed): \($0.what)" }.joined()
     let location = self.kept.map { "\nlogs, history and data are kept in \($0)" } ?? ""

@@ -59,7 +59,7 @@ struct ChaosHarness: Sendable {
   static func programs(_ options: ChaosOptions) throws(Failure) -> (server: String, library: String)
   {
     let sibling = try CurrentExecutable.sibling("raft-kv")
-    let server = try options.groups == nil ? options.server ?? sibling : CurrentExecutable.path()
+    let server = try options.runsKV ? options.server ?? sibling : CurrentExecutable.path()
     guard access(server, X_OK) == 0 else {
       throw Failure(
         .unusable,
@@ -85,8 +85,9 @@ struct ChaosHarness: Sendable {
       }
     }
     return ChaosServer.Launch(
-      program: server, library: library, arguments: options.groups == nil ? arguments : store,
-      syncsLie: options.syncsLie, isSelfHealing: options.isSelfHealing, groups: options.groups)
+      program: server, library: library, arguments: options.runsKV ? arguments : store,
+      syncsLie: options.syncsLie, isSelfHealing: options.isSelfHealing, groups: options.groups,
+      isApplication: options.isApplication)
   }
 
   /// The network that is wanted; starts this program again where that is needed for it.
@@ -141,7 +142,8 @@ struct ChaosHarness: Sendable {
   private func report(_ total: Tally, _ network: any Network, _ code: ExitCode) -> Report {
     let isKept = !total.findings.isEmpty || self.options.isKept
     let report = TallyReport(
-      tally: total, network: network.explanation, kept: isKept ? self.directory.path : nil)
+      tally: total, network: network.explanation, kept: isKept ? self.directory.path : nil,
+      isApplication: self.options.isApplication)
     return Report(output: self.options.format == .json ? report.json : report.text, code: code)
   }
 
@@ -197,7 +199,8 @@ struct ChaosHarness: Sendable {
         location.remove()
       } else {
         let report = TallyReport(
-          tally: tally, network: network.explanation, kept: location.path)
+          tally: tally, network: network.explanation, kept: location.path,
+          isApplication: self.options.isApplication)
         _ = Output.write(report.text, toFile: location.path + "/report")
       }
       return .finished

@@ -1,6 +1,10 @@
 import RaftCommandLine
 import RaftConcurrency
 
+#if SQLite
+import RaftSQLite
+#endif
+
 /// The subcommand that runs rounds of random faults.
 struct RunSubcommand: Sendable {
   let options: RunOptions
@@ -17,6 +21,14 @@ struct RunSubcommand: Sendable {
         options: options.shared,
         timeline: timeline, directory: directory
       )
+      if options.shared.isApplication {
+        #if SQLite
+        if options.shared.store == .sqlite {
+          return try await JournalRound<SQLiteJournal.Machine>(round: round).run()
+        }
+        #endif
+        return try await JournalRound<Journal>(round: round).run()
+      }
       guard let groups = options.shared.groups else { return try await round.run() }
       return try await GroupsRound(round: round, groups: groups).run()
     }

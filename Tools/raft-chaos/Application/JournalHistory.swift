@@ -1,0 +1,95 @@
+/// What writers, subscribers and the receiver of effects have seen, to be compared with the journal.
+struct JournalHistory: Sendable {
+  enum Outcome: Hashable {
+    case acknowledged(number: Int)
+    case rejected, inDoubt
+  }
+
+  /// The events that a subscriber got from its start, or after it was told that events are lost.
+  struct Subscription {
+    /// The number of the event after which it began.
+    var start = 0
+    var events: [JournalEntry] = []
+
+    var end: Int { self.start + self.events.count }
+  }
+
+  var writes: [Int: Outcome] = [:]
+  var subscribers: [Int: [Subscription]] = [:]
+  /// The lines of the receiver: the ID of an effect, a space, and its entry.
+  var effects: [Substring] = []
+  /// What a client could tell by itself.
+  var errors: [String] = []
+
+  var acknowledgedCount: Int { self.writes.values.count { $0 != .rejected && $0 != .inDoubt } }
+
+  /// The first violation of each kind, for a journal in which nothing is pending any more.
+  func violations(in journal: [JournalEntry]) -> [String] {
+    [
+      self.errors.first, self.writeViolation(in: journal), Self.timerViolation(in: journal),
+      self.effectViolation(in: journal), self.eventViolation(in: journal),
+    ].compactMap { $0 }
+  }
+
+  private func writeViolation(in journal: [JournalEntry]) -> String? {
+    let applied = Dictionary(grouping: journal.filter { $0.kind != .fire }, by: \.write)
+    for write in Set(applied.keys).union(self.writes.keys).sorted() {
+      let numbers = applied[write]?.map(\.number) ?? []
+      switch self.writes[write] {
+      case .acknowledged(let number) where numbers == [number]: continue
+      case .rejected where numbers.isEmpty, .inDoubt where numbers.count <= 1: continue
+      case let outcome:
+        return
+          "write \(write) is \(outcome.map { "\($0)" } ?? "unknown"), but applied as \(numbers)"
+      }
+    }
+    return nil
+  }
+
+  private static func timerViolation(in journal: [JournalEntry]) -> String? {
+    var pending: [Int: JournalEntry] = [:]
+    for entry in journal {
+      let set = pending.removeValue(forKey: entry.timer)
+      if entry.kind == .set { pending[entry.timer] = entry }
+      guard entry.kind == .fire else { continue }
+      guard let set, set.write == entry.write else {
+        return "timer doubled: \(entry) had fired already, or was cancelled or replaced"
+      }
+      if entry.time < set.time + Int64(set.delay) * 1_000_000 { return "timer early: \(entry)" }
+    }
+    return pending.values.min { $0.number < $1.number }.map { "timer lost: \($0) never fired" }
+  }
+
+  private func effectViolation(in journal: [JournalEntry]) -> String? {
+    let committed = Set(journal.map { "\($0)"[...] })
+    var (ids, used) = ([Substring: Substring](), Set<Substring>())
+    for line in Set(self.effects).sorted() {
+      let id = line.prefix { $0 != " " }
+      let entry = line[id.endIndex...].dropFirst()
+      guard committed.contains(entry) else { return "effect without a commit: \(line)" }
+      guard ids.updateValue(id, forKey: entry) == nil, used.insert(id).inserted else {
+        return "effect without an ID of its own: \(line)"
+      }
+    }
+    return journal.first { ids["\($0)"[...]] == nil }.map { "effect lost: \($0)" }
+  }
+
+  private func eventViolation(in journal: [JournalEntry]) -> String? {
+    for (subscriber, subscriptions) in self.subscribers.sorted(by: { $0.key < $1.key }) {
+      for (earlier, later) in zip(subscriptions, subscriptions.dropFirst())
+      where later.start - earlier.end < JournalServer.eventsKept {
+        return "subscriber \(subscriber) was denied the kept events after #\(earlier.end)"
+      }
+      for subscription in subscriptions {
+        for (index, event) in zip(subscription.start..., subscription.events)
+        where journal.dropFirst(index).first != event {
+          return "silent gap or duplicate: subscriber \(subscriber) got \(event) after #\(index)"
+        }
+      }
+      if case let end = subscriptions.last?.end ?? 0, end != journal.count {
+        return "subscriber \(subscriber) got nothing after #\(end) of \(journal.count)"
+      }
+    }
+    return nil
+  }
+}
