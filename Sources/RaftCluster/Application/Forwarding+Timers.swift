@@ -27,8 +27,16 @@ extension Forwarding {
     let clock = self.node.clock
     // A quiescent leader learns only from its peers that all clocks were set forward.
     if time + .seconds(1) < clock.timestamp() { self.node.hosting?.wake() }
+    let isGuess = self.node.clusterTime == nil
     let deadline = clock.now() + min(time - self.now, .seconds(60))
-    _ = await signal.race { await clock.sleep(until: deadline) }
+    _ = await signal.race {
+      // A new leader goes by its own clock, which may be slow, only until it has compared the others.
+      var pause = isGuess && self.node.hosting?.isQuiescent != true ? Outbox.tick : .seconds(60)
+      repeat {
+        await clock.sleep(until: min(clock.now() + pause, deadline))
+        pause *= 2
+      } while !Task.isCancelled && clock.now() < deadline && self.node.clusterTime == nil
+    }
   }
 
   /// Appends envelopes that have no writer, and waits until they are applied or given up.
