@@ -125,6 +125,7 @@ struct JournalRound<Machine: JournalMachine>: Sendable {
   /// Waits until no timer, effect or event is outstanding, and returns what is wrong then.
   private func compare() async -> [String] {
     var (findings, journal, history) = ([String](), [JournalEntry](), JournalHistory())
+    let start = ContinuousClock.now
     try? await self.cluster.wait(for: "timers, effects and events") {
       try? await ContinuousClock().sleep(for: .milliseconds(500))
       // Before the journal, which then has all that these have seen.
@@ -145,6 +146,7 @@ struct JournalRound<Machine: JournalMachine>: Sendable {
       }
       return findings.isEmpty
     }
+    self.round.timeline.report("the journal is checked after \(start.duration(to: .now).forPeople)")
     let (applied, subscriptions) = (Set(journal.map(\.write)), history.subscribers.values.joined())
     self.tally.withLock { tally in
       for (write, outcome) in history.writes {

@@ -16,7 +16,7 @@ import RaftSQLite
 /// Its HTTP port has only the probe and the metrics by which faults are aimed.
 struct JournalServer: Sendable {
   /// A server keeps at least so many events, which take less than 256 bytes each.
-  static let eventsKept = 256
+  static let eventsKept = 80
 
   private let id: NodeID
   private let location: ServerLocation
