@@ -37,7 +37,8 @@ extension ItemSource {
     }
     if ItemLayout.nilLevel(self.first(at: position)) != nil { return "null" }
     let text = self.text(ofScalarAt: position, upTo: self.end)
-    if text.hasSuffix("nan") { return "\"NaN\"" }
+    // A NaN with a payload is described as `nan(0x1)`.
+    if text.prefix(while: { $0 != "(" }).hasSuffix("nan") { return "\"NaN\"" }
     return text.hasSuffix("inf") ? "\"\(text.dropLast(3))Infinity\"" : text
   }
 

@@ -46,6 +46,7 @@ struct StateJSONTests {
     #expect(
       try compact([Double.nan, .signalingNaN, .infinity, -.infinity, -0.0])
         == #"["NaN","NaN","Infinity","-Infinity",-0.0]"#)
+    #expect(try compact([Double(nan: 1, signaling: false)]) == #"["NaN"]"#)
     #expect(try compact([Int128.min, .max]) == "[\(Int128.min),\(Int128.max)]")
     #expect(try compact([Int??.some(nil)]) == "[null]")
   }
