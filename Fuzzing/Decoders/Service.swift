@@ -253,6 +253,15 @@ extension Decoder {
           leader: member, lostMajority: [1, 3], name: "a", addresses: ["a:1"], recipient: member),
       ]),
       body([member]),
+      Decoder(
+        "name", [GroupCall(group: 7, sender: 2, name: "admin/status")],
+        write: { Array($0.text.utf8) },
+        read: { bytes in
+          guard let call = GroupCall(String(decoding: bytes, as: UTF8.self)) else {
+            throw Rejected()
+          }
+          return call
+        }, isSame: { $0.text == $1.text }),
       body([Survey(cluster: nil, receiver: 2, groups: [0, 7], available: [1, 3])]),
       body([Survey.Response(isReady: true, present: [1], led: [7], applied: [9], atRisk: [7])]),
       body([OperatorCall.Outcome.checked(ProbeResult(failure: "no majority"))]),

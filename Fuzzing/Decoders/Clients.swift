@@ -1,0 +1,100 @@
+import RaftJSON
+
+@testable import Raft
+@testable import RaftCluster
+@testable import RaftService
+
+extension Decoder {
+  /// What a `RaftClient` and a server send each other, and the states that `raftctl state` prints.
+  static var clients: [Decoder] {
+    [
+      Decoder(
+        "client-requests", Self.clientRequests, write: { $0.bytes },
+        read: { bytes in
+          let call = try ClientMessage<Request>(bytes)
+          precondition((.zero...Request.limitMax).contains(call.header.limit))
+          return call
+        }),
+      Decoder(
+        "client-replies",
+        oneOf: [
+          Decoder("reply", Self.clientReplies, write: { $0.bytes }, read: { try .init($0) }),
+          Decoder(
+            "greeting", [ClientGreeting(cluster: "c", servers: ["a:1"], now: 7, keyLifetime: 8)],
+            write: { [UInt8](encoding: $0) }, read: Self.greeting),
+          Decoder(
+            "events", [[], [([], .start), ([1, 2], Self.eventPosition)]],
+            write: { EventBatch.bytes(of: $0) }, read: { try EventBatch.events(in: $0) },
+            isSame: { $0.elementsEqual($1, by: ==) }),
+        ]),
+      // Nothing reads the JSON back, so the bytes stay as they are.
+      Decoder("states-as-json", Self.printedStates, write: { $0 }, read: Self.printed),
+    ]
+  }
+
+  private typealias Request = RaftService.ClientRequest
+
+  private static let eventPosition = EventPosition(Ticket(time: .epoch, number: 7))
+
+  private static var clientRequests: [ClientMessage<Request>] {
+    let target = Request.Target(machine: "M", clusterName: "n", cluster: "c", group: "g")
+    let actions: [Request.Action] = [
+      .greet, .write(key: "k", sentAt: -1, keyLifetime: 2), .query(name: "q", isLocal: true),
+      .eventPosition, .events(after: Self.eventPosition),
+    ]
+    return actions.map {
+      ClientMessage(
+        header: Request(target: target, action: $0, nanoseconds: .max), payload: [1, 2])
+    }
+  }
+
+  private static var clientReplies: [ClientMessage<ClientReply>] {
+    let member = Member(id: 2, address: "a:1", incarnation: Incarnation(4))
+    return [nil, ClusterError(.invalid, "no"), ClusterError("moved", redirectingTo: [member])].map {
+      ClientMessage(header: ClientReply(error: $0), payload: [1])
+    }
+  }
+
+  /// Decodes a greeting, and computes with its times as a client does.
+  private static func greeting(_ bytes: [UInt8]) throws -> ClientGreeting {
+    let (start, later) = (Instant(nanoseconds: 1), Instant(nanoseconds: 1 << 40))
+    let session = ServerList.Session(greeting: try bytes.decoded(), receivedAt: start)
+    var window = RetryWindow()
+    window.noteDoubt(from: start, limit: .seconds(1), keyLifetime: session.keyLifetime)
+    _ = window.allowance(at: later, keyLifetime: session.keyLifetime)
+    _ = (session.serverTime(at: later).nanoseconds, session.keyLifetime.nanoseconds)
+    return session.greeting
+  }
+
+  // MARK: States
+
+  private struct PrintedState: Codable {
+    var texts = ["a\"\u{1B}": "ä\n"]
+    var numbers = [1.5, .nan, -.infinity]
+    var nested: [Int: [Int8?]] = [-3: [nil, 4], 5: []]
+    var bytes: [UInt8] = [1, 2]
+    var wide = Int128.min
+    var flag = true
+  }
+
+  private static var printedStates: [[UInt8]] {
+    [[UInt8](encoding: PrintedState()), [UInt8](encoding: 7)]
+  }
+
+  /// Prints a state, which must yield no control characters, and JSON.
+  private static func printed(_ bytes: [UInt8]) throws -> [UInt8] {
+    var text: [UInt8] = []
+    let isState = PayloadReader(bytes).writeStateAsJSON { piece in
+      precondition(piece.utf8.allSatisfy { $0 >= 0x20 || $0 == 0x0A }, "a control character")
+      if text.count < 1 << 12 { text += piece.utf8 }
+    }
+    guard isState else { throw Rejected() }
+    // A longer text was cut.
+    guard text.count < 1 << 12 else { return bytes }
+    do { _ = try JSONDocument(text) } catch {
+      guard error.reason == .malformed else { return bytes }
+      fatalError("\(bytes) is printed as \(String(decoding: text, as: UTF8.self)): \(error)")
+    }
+    return bytes
+  }
+}
