@@ -114,6 +114,20 @@ public struct Coverage: Hashable, Sendable {
   var effectsDiscarded = 0
   /// Restored snapshots that had some parts of an effect.
   var restoresBetweenParts = 0
+  /// Timers that fired.
+  var timersFired = 0
+  /// Timers that were cancelled or replaced.
+  var timersWithdrawn = 0
+  /// Side effects that reached their receiver.
+  var sideEffectsPerformed = 0
+  /// Times at which one reached it again.
+  var sideEffectsRepeated = 0
+  /// Events that a subscriber got.
+  var eventsDelivered = 0
+  /// Times at which a subscriber got the next event from another server.
+  var subscribersResumed = 0
+  /// Times at which a subscriber was told that its next event is no longer kept.
+  var eventGaps = 0
   /// How often each kind of fault came.
   var faults: [String: Int] = [:]
   /// Nanoseconds of the simulated world.

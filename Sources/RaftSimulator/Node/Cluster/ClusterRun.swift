@@ -12,6 +12,7 @@ final class ClusterRun: @unchecked Sendable {
   private let rollbacks: Rollbacks
   private let probes: ReadinessProbes
   private let outages: Outages
+  private let subscribers: Subscribers?
   /// Whether disks are lost even if no majority is left.
   private let isReckless: Bool
   /// Whether most faults give way to rollbacks and replacements, which need a healthy cluster.
@@ -41,6 +42,7 @@ final class ClusterRun: @unchecked Sendable {
     self.rollbacks = Rollbacks(simulation.cluster, self.record)
     self.probes = ReadinessProbes(simulation.cluster, self.record)
     self.outages = Outages(simulation, self.record)
+    self.subscribers = Subscribers(simulation.cluster, self.record)
     let isOfFormation = simulation.world.scenario.kind == .cluster
     self.isReckless = isOfFormation && simulation.world.happens(300)
     self.hasOperator = isOfFormation && !self.isReckless && simulation.world.happens(500)
@@ -68,6 +70,8 @@ final class ClusterRun: @unchecked Sendable {
     self.clients.start()
     let probing = Task { await self.probes.run(whenAllReady: self.replaceDisk) }
     defer { probing.cancel() }
+    let reading = self.subscribers.map { subscribers in Task { await subscribers.run() } }
+    defer { reading?.cancel() }
     self.simulation.enter("chaos")
     await faults.run()
     self.simulation.enter("healing")
@@ -260,7 +264,8 @@ final class ClusterRun: @unchecked Sendable {
     self.clients.shallEnd = true
     guard await self.wait(for: "the end of all writes", { self.clients.running == 0 }),
       await self.wait(
-        for: "agreement of all members", { self.simulation.isConverged || self.hasStopped })
+        for: self.outstanding ?? "agreement of all members",
+        { self.simulation.isConverged && self.outstanding == nil || self.hasStopped })
     else { return false }
     if isLost, !self.clients.served.isEmpty {
       self.world.fail(.invariant, "writes succeed although a majority lost its disks")
@@ -270,13 +275,24 @@ final class ClusterRun: @unchecked Sendable {
     return self.world.violation == nil
   }
 
-  private func wait(for what: String, _ isMet: () -> Bool) async -> Bool {
+  /// A timer, side effect or event that must still come, or the end of one that a server has kept.
+  private var outstanding: String? {
+    guard let model = self.world.application else { return nil }
+    let keeper = self.remaining.first {
+      let counts = $0.process?.server?.replica.forwarding.application?.counts
+      return counts?.timers != 0 || counts?.effects != 0
+    }
+    return model.outstanding ?? self.subscribers?.outstanding
+      ?? keeper.map { "the end of the timers and side effects of node \($0.id)" }
+  }
+
+  private func wait(for what: @autoclosure () -> String, _ isMet: () -> Bool) async -> Bool {
     func waitReasons() -> [String] {
       self.cluster.servers.map {
         "node \($0.id): \($0.process?.server?.formation.waitReason ?? "-")"
       }
     }
-    return await self.simulation.wait(for: "\(what) (\(waitReasons().joined(separator: "; ")))") {
+    return await self.simulation.wait(for: "\(what()) (\(waitReasons().joined(separator: "; ")))") {
       self.clearLostBootstrap()
       self.simulation.reviveAll()
       return isMet()

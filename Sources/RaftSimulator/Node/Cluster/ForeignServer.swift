@@ -41,6 +41,7 @@ final class ForeignServer: Transport, ServiceCaller, PeerConnection, @unchecked 
   private func run() async throws {
     let id = self.original.id
     let host = NodeServer(id: id, world: self.world)
+    host.isOutsider = true
     let disk = try await DiskCopy(of: self.kind == .clone ? self.original : host)
     let node = try RaftNode(
       id: id, machine: SimulatedMachine(server: host), logStore: disk.log,

@@ -146,6 +146,7 @@ final class SimulatedEffects: EffectStore, @unchecked Sendable {
     let earlier = self.pending.last { $0.command.key == command.key }?.command.value
     self.pending.append((command, context))
     self.untakenCount += 1
+    self.machine.act(on: command, in: context)
     self.world.note(.input, self.id, "ran (\(context.logID): \(command))")
     var response = PayloadWriter()
     response.encode(

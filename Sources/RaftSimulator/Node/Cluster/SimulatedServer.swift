@@ -17,20 +17,28 @@ final class SimulatedServer: Sendable {
     let member = world.profile.member(node.id)
     let identity = ServerIdentity(address: member.address, peers: world.profile.peers)
     let formation = Formation(node, as: member, identity, caller: transport, logger: logger)
-    self.init(node, formation, seed: world.next(), deadVoters: world.deadVoterPolicy)
+    var limits = world.application?.limits ?? ApplicationLimits()
+    // Replicas need not agree on their limits.
+    if world.application != nil, world.happens(300) { limits.eventBytesMax *= 3 }
+    self.init(
+      node, formation, seed: world.next(), deadVoters: world.deadVoterPolicy, limits: limits,
+      performingIn: world.application == nil ? nil : transport.process.process)
   }
 
   init(
     _ node: RaftNode<SimulatedMachine>, _ formation: Formation<SimulatedMachine>, seed: UInt64,
-    deadVoters: DeadVoterPolicy? = nil
+    deadVoters: DeadVoterPolicy? = nil, limits: ApplicationLimits = ApplicationLimits(),
+    performingIn process: NodeProcess? = nil
   ) {
-    let forwarding = Forwarding(node, caller: formation.memberCaller, seed: seed)
+    let forwarding = Forwarding(node, caller: formation.memberCaller, seed: seed, limits: limits)
     (self.replica, self.formation) = (ReplicaService(forwarding, formation: formation), formation)
     self.task = Task {
       await withDiscardingTaskGroup { group in
         group.addTask { await forwarding.run() }
         group.addTask { await formation.run() }
         if let deadVoters { group.addTask { await formation.removeDeadVoters(by: deadVoters) } }
+        guard let process else { return }
+        group.addTask { await process.host.world.performEffects(at: forwarding, of: process) }
       }
     }
   }

@@ -82,11 +82,11 @@ struct NodeChecks {
     self.lines[..<index].last { $0.command.key == key && $0.isEffective }?.command.value ?? 0
   }
 
-  /// Every command that was applied was asked for.
+  /// Every command that was applied was asked for; ``ApplicationModel`` checks those of timers.
   private func phantom() -> String? {
     var asked: Set<SimulatedCommand> = []
     for case .write(let commands) in self.calls.map(\.action) { asked.formUnion(commands) }
-    let line = self.lines.first { !asked.contains($0.command) }
+    let line = self.lines.first { !asked.contains($0.command) && !$0.command.isOfTimer }
     return line.map { "\($0.command) as entry \($0.index) was never asked for" }
   }
 

@@ -13,6 +13,8 @@ final class NodeServer: @unchecked Sendable {
   /// The host in that process, if the node is a group's.
   var host: SimulatedHost?
   var processes = 0
+  /// Whether it is meant for another cluster.
+  var isOutsider = false
   /// Until when the machine stands still.
   var pausedUntil: Int64 = 0
   /// How slow the state machine is, and whether it fails.

@@ -26,6 +26,8 @@ final class NodeWorld: @unchecked Sendable {
   private var isWrongClockOutvoted = true
   /// The fencing token of each command that has one, by its value.
   var fencingTokens: [UInt64: UInt64] = [:]
+  /// `nil` unless commands set timers, publish events and ask for side effects.
+  private(set) var application: ApplicationModel?
   /// The first rule that was broken, and when.
   private(set) var violation: Violation?
   /// Every command that was applied anywhere, by index.
@@ -47,6 +49,7 @@ final class NodeWorld: @unchecked Sendable {
     self.profile = profile
     self.guests = guests
     self.random = Random(seed: scenario.seed ^ 0x5EED_0F_7E57)
+    if scenario.hasApplication { self.application = ApplicationModel(self) }
   }
 
   var now: Int64 { self.executor.now }
@@ -153,12 +156,13 @@ final class NodeWorld: @unchecked Sendable {
   var appliedCommands: [AppliedCommand] { self.agreed.compactMap { $0 } }
 
   /// A machine applied a command: every machine must apply this one at this index.
-  func noteApplied(_ command: AppliedCommand, on id: NodeID) {
+  func noteApplied(_ command: AppliedCommand, at time: Timestamp, on id: NodeID) {
     let index = Int(command.logID.index.rawValue)
     while self.agreed.count <= index { self.agreed.append(nil) }
     guard let known = self.agreed[index] else {
       self.agreed[index] = command
       self.coverage.commits += 1
+      self.application?.noteCommitted(command.command, at: time)
       return
     }
     if known != command {

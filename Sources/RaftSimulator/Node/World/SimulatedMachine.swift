@@ -72,6 +72,7 @@ final class SimulatedMachine: SynchronousStateMachine, EffectMachine, @unchecked
     }
     guard self.store?.admitLoggedCommand() != false else { return .skipped }
     let response = try self.take(command, in: context)
+    self.act(on: command, in: context)
     if let wrong = try await self.guest?.apply(command.guest, in: context) {
       world.fail(
         wrong.property, "node \(server.id) after \(context.logID): \(wrong.evidence)")
@@ -86,7 +87,9 @@ final class SimulatedMachine: SynchronousStateMachine, EffectMachine, @unchecked
   func apply(_ command: SimulatedCommand, in context: ApplyContext) throws -> Response {
     precondition(self.guest == nil, "a guest is never applied at once")
     guard self.store?.admitLoggedCommand() != false else { return .skipped }
-    return try self.take(command, in: context)
+    let response = try self.take(command, in: context)
+    self.act(on: command, in: context)
+    return response
   }
 
   func take(
@@ -99,10 +102,11 @@ final class SimulatedMachine: SynchronousStateMachine, EffectMachine, @unchecked
     }
     self.checkOrder(context)
     world.fail(MachineVersionTracker.check(command, in: context, supported: self.supported))
-    if command != ForeignServer.command {
+    // The copy of an only voter is a cluster of its own, and fires the timers again.
+    if command != ForeignServer.command, !(server.isOutsider && command.isOfTimer) {
       world.noteApplied(
         AppliedCommand(logID: context.logID, command: command, version: context.version),
-        on: server.id)
+        at: context.timestamp, on: server.id)
     }
     world.note(.input, server.id, "applied (\(context.logID): \(command))")
     let index = context.logID.index
