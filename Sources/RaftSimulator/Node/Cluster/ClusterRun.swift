@@ -17,8 +17,6 @@ final class ClusterRun: @unchecked Sendable {
   private let isReckless: Bool
   /// Whether most faults give way to rollbacks and replacements, which need a healthy cluster.
   private let hasOperator: Bool
-  /// For each server, the requests to remove it that did not fail with "no effect".
-  private var removals: [NodeID: Int] = [:]
   /// For each server, those that were down when its removal was first asked for, and their starts.
   private var downAtRemoval: [NodeID: [NodeID: Int]] = [:]
   private var requestsUnderWay = 0
@@ -210,7 +208,7 @@ final class ClusterRun: @unchecked Sendable {
     }
     self.world.note(.fault, process.host.id, "is asked to \(request)")
     if case .remove(let id) = request {
-      self.removals[id, default: 0] += 1
+      self.world.removals[id, default: 0] += 1
       let down = self.cluster.servers.filter { $0.process == nil }.map { ($0.id, $0.processes) }
       if self.downAtRemoval[id] == nil {
         self.downAtRemoval[id] = .init(uniqueKeysWithValues: down)
@@ -225,7 +223,7 @@ final class ClusterRun: @unchecked Sendable {
       } catch {
         self.world.note(.fault, process.host.id, "fails to \(request): \(error)")
         guard case .remove(let id) = request, !error.mayHaveTakenEffect else { return }
-        self.removals[id, default: 0] -= 1
+        self.world.removals[id, default: 0] -= 1
       }
     }
   }
@@ -349,7 +347,7 @@ final class ClusterRun: @unchecked Sendable {
         self.world.fail(.stateMachineSafety, "node \(server.id) skipped a command")
       }
     }
-    for id in self.record.removedIDs where self.removals[id, default: 0] == 0 {
+    for id in self.record.removedIDs where self.world.removals[id, default: 0] == 0 {
       self.world.fail(
         .clientOracle, "node \(id) was removed, but no request to do so had an effect")
     }

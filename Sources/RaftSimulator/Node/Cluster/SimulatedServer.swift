@@ -88,6 +88,12 @@ extension SimulatedTransport: ServiceCaller {
     var description: String { self.bytes.map { "\($0.count) bytes" } ?? "connection lost" }
   }
 
+  /// The body of a call of ``Administration``.
+  private struct Management: Decodable {
+    let cluster: ClusterID?
+    let request: Administration<SimulatedMachine>.Request
+  }
+
   private static func deliver(
     _ request: ServiceRequest, to server: SimulatedServer, _ world: NodeWorld
   ) async -> Response {
@@ -96,6 +102,12 @@ extension SimulatedTransport: ServiceCaller {
     }
     if happens() {
       world.coverage.messagesDuplicated += 1
+      // A real transport sends a call at most once, so the response says nothing about this copy.
+      if request.name == "manage",
+        case .remove(let id)? = try? request.body.decoded(as: Management.self).request
+      {
+        world.removals[id, default: 0] += 1
+      }
       Task {
         await world.sleep(for: world.draw(0...1_500_000_000))
         _ = try? await server.replica.respond(to: request)

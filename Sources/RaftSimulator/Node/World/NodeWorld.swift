@@ -26,6 +26,8 @@ final class NodeWorld: @unchecked Sendable {
   private var isWrongClockOutvoted = true
   /// The fencing token of each command that has one, by its value.
   var fencingTokens: [UInt64: UInt64] = [:]
+  /// For each server, the requests to remove it that did not fail with "no effect".
+  var removals: [NodeID: Int] = [:]
   /// `nil` unless commands set timers, publish events and ask for side effects.
   private(set) var application: ApplicationModel?
   /// The first rule that was broken, and when.
