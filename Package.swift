@@ -364,7 +364,7 @@ let package = Package(
       of: "RaftSimulator",
       with: [
         "raft-sim", "RaftCommandLine", "RaftStoreTesting", "RaftConcurrency", "RaftSessions",
-        "RaftCoordination",
+        "RaftCoordination", "RaftCluster",
       ],
       besides: ["Transcripts"]),
     tests(of: "RaftTesting", with: ["RaftConcurrency", "RaftFiles", .sqlite("RaftSQLite")]),
