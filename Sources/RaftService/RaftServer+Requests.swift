@@ -50,8 +50,8 @@ extension RaftServer {
   }
 
   /// Reads this server's machine, with a body whose error reaches the caller.
-  // Disfavored, so that other bodies keep the typed error; hidden, so that links stay unambiguous.
-  @_disfavoredOverload @_documentation(visibility: internal)
+  @_disfavoredOverload  // So that other bodies keep the typed error.
+  @_documentation(visibility: internal)  // So that links stay unambiguous.
   public func read<Value: Sendable>(
     _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) throws -> Value

@@ -1,4 +1,4 @@
-import Raft
+package import Raft
 
 /// The operations of an application, by their names in the log.
 ///
