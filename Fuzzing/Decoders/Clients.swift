@@ -34,7 +34,7 @@ extension Decoder {
 
   private typealias Request = RaftService.ClientRequest
 
-  private static let eventPosition = EventPosition(Ticket(time: .epoch, number: 7))
+  private static let eventPosition = EventPosition(Stamp(time: .epoch, number: 7))
 
   private static var clientRequests: [ClientMessage<Request>] {
     let target = Request.Target(machine: "M", clusterName: "n", cluster: "c", group: "g")

@@ -133,8 +133,8 @@ extension Decoder {
       WriteEnvelope(key: key, fence: fence),
       WriteEnvelope(key: .init(text: "order-2", fingerprint: 3, lifetime: 4, keysMax: 5)),
       WriteEnvelope(coordination: .release(name: "job", claim: 6)),
-      WriteEnvelope(timer: Ticket(time: .epoch, number: 7)),
-      WriteEnvelope(report: EffectReport(Ticket(time: .epoch, number: 8), failure: "no")),
+      WriteEnvelope(timer: Stamp(time: .epoch, number: 7)),
+      WriteEnvelope(report: EffectReport(Stamp(time: .epoch, number: 8), failure: "no")),
     ]
   }
 
@@ -151,10 +151,10 @@ extension Decoder {
     state.write([4] + [UInt8](repeating: 0, count: 28))
     state.write(Self.serviceState(keysMax: nil).dropFirst(9))
     let (number, bytes): ([UInt8], [UInt8]) = ([1, 0, 0, 0, 0, 0, 0, 0], [1, 0, 0, 0, 65])
-    let ticket = number + number
-    state.write(number + ticket)
-    let effect = [ticket, bytes, [2, 0, 0, 0], bytes, number]
-    for parts in [[ticket, [1], bytes, bytes], effect, [bytes, number]] {
+    let stamp = number + number
+    state.write(number + stamp)
+    let effect = [stamp, bytes, [2, 0, 0, 0], bytes, number]
+    for parts in [[stamp, [1], bytes, bytes], effect, [bytes, number]] {
       state.write(UInt32(parts.joined().count))
       state.write(parts.joined())
       state.write(UInt32(0))

@@ -3,7 +3,7 @@ import RaftConcurrency
 package import RaftService
 package import RaftStoreTesting
 
-// For the library's own tests, whose subjects are formation, identity and damaged disks. They start
+// For the library's own tests, whose subjects are formation, identity and corrupt disks. They start
 // each server themselves, and know it by the number in its address, which need not be its node ID.
 extension TestCluster {
   /// Runs a test with so many peers, of which none is started.

@@ -10,11 +10,11 @@ struct ApplicationTests {
     typealias Event = String
     typealias Effect = String
     static let operations: Operations<Orders> = [
-      "place": Place.self, "pay": Pay.self, "expire": Expire.self,
+      "place": Submit.self, "pay": Pay.self, "expire": Expire.self,
     ]
   }
 
-  private struct Place: SQLiteOperation {
+  private struct Submit: SQLiteOperation {
     enum Failure: Error, Codable { case soldOut }
 
     var item: String
@@ -61,15 +61,15 @@ struct ApplicationTests {
       machine: { Orders.Machine(in: $0) }, alongside: work,
       body: { cluster in
         for (count, item) in zip(1..., ["tea", "milk", "rice"]) {
-          #expect(try await cluster.follower.write(Place(item: item)) == count)
+          #expect(try await cluster.follower.write(Submit(item: item)) == count)
         }
         try await cluster.leader.write(Pay(item: "milk"))
         for id in cluster.ids {
-          await #expect(throws: Place.Failure.soldOut) {
-            try await cluster[id].write(Place(item: "gold"), key: "k")
+          await #expect(throws: Submit.Failure.soldOut) {
+            try await cluster[id].write(Submit(item: "gold"), key: "k")
           }
         }
-        await #expect(throws: SQLiteError.self) { try await cluster[1].write(Place(item: "milk")) }
+        await #expect(throws: SQLiteError.self) { try await cluster[1].write(Submit(item: "milk")) }
         for id in cluster.ids { try await cluster.crash(id) }
         for id in cluster.ids { try await cluster.restart(id) }
         try await cluster.empty(try await cluster.follower.node.id)
@@ -96,8 +96,8 @@ struct ApplicationTests {
       Orders.Machine(in: $0)
     } body: { cluster in
       let leader = try await cluster.leader
-      for item in ["first", "second"] { try await leader.write(Place(item: item)) }
-      try await leader.write(Place(item: "tea", milliseconds: 50))
+      for item in ["first", "second"] { try await leader.write(Submit(item: item)) }
+      try await leader.write(Submit(item: "tea", milliseconds: 50))
       for id in cluster.ids where id != leader.node.id { try await cluster.isolate(id) }
       async let payment: Void = leader.write(Pay(item: "tea"))
       try await cluster.advance(by: .milliseconds(100))

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The bytes that clients and servers exchange")
 struct ClientFormatTests {
-  private static let position = EventPosition(Ticket(time: Timestamp(nanoseconds: 7), number: 2))
+  private static let position = EventPosition(Stamp(time: Timestamp(nanoseconds: 7), number: 2))
 
   private func expect<Value: Codable & Equatable>(_ value: Value, is hex: String) throws {
     #expect([UInt8](encoding: value) == [UInt8](hex: hex))

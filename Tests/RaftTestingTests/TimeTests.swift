@@ -153,7 +153,7 @@ import Testing
   }
 
   @Test func retriesEffectsAtTheNextLeader() async throws {
-    struct Refusal: Error {}
+    struct Rejection: Error {}
     let state = Guarded((works: false, attempts: 0, done: [String]()))
     try await TestCluster.run(
       Alarms(),
@@ -161,7 +161,7 @@ import Testing
         try await server.performEffects { name, _ in
           try state.withLock {
             $0.attempts += 1
-            guard $0.works else { throw Refusal() }
+            guard $0.works else { throw Rejection() }
             $0.done.append(name)
           }
         }

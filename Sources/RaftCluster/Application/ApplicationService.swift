@@ -69,8 +69,8 @@ package final class ApplicationService: Sendable {
   /// A text that is equal on equal replicas.
   package var summary: String {
     self.read { state in
-      let tickets = Array(state.timers.keys) + Array(state.attempts.keys)
-      let hash = tickets.reduce(UInt64(0)) { ($0 &* 31 &+ $1.time.nanoseconds) &* 31 &+ $1.number }
+      let stamps = Array(state.timers.keys) + Array(state.attempts.keys)
+      let hash = stamps.reduce(UInt64(0)) { ($0 &* 31 &+ $1.time.nanoseconds) &* 31 &+ $1.number }
       return "\(state.timers.count) timers, \(state.effects.count) effects (\(hash)), "
         + "events through \(state.events.last)"
     }
@@ -133,7 +133,7 @@ package final class ApplicationService: Sendable {
     return wasPending
   }
 
-  func removeTimer(_ due: Ticket) -> ApplicationState.Timer? {
+  func removeTimer(_ due: Stamp) -> ApplicationState.Timer? {
     self.state.withLock { $0.replicated.removeTimer(due) }
   }
 
@@ -215,7 +215,7 @@ package final class ApplicationService: Sendable {
 
 extension ApplicationState {
   /// The attempts of the side effects that have failed.
-  var retries: SortedMap<Ticket, Ticket>.SubSequence {
-    self.attempts.elements(from: Ticket(time: Timestamp(nanoseconds: 1), number: 0))
+  var retries: SortedMap<Stamp, Stamp>.SubSequence {
+    self.attempts.elements(from: Stamp(time: Timestamp(nanoseconds: 1), number: 0))
   }
 }

@@ -7,9 +7,9 @@ private let unknownForm = ClusterError(
   .unsupported, "timers, events or effects have an unknown form")
 
 extension PayloadWriter {
-  mutating func write(_ ticket: Ticket) {
-    self.write(ticket.time.nanoseconds)
-    self.write(ticket.number)
+  mutating func write(_ stamp: Stamp) {
+    self.write(stamp.time.nanoseconds)
+    self.write(stamp.number)
   }
 
   mutating func write(optional text: String?) {
@@ -24,8 +24,8 @@ extension PayloadWriter {
 }
 
 extension PayloadReader {
-  mutating func readTicket() throws -> Ticket {
-    try Ticket(time: self.readTime(), number: self.read())
+  mutating func readStamp() throws -> Stamp {
+    try Stamp(time: self.readTime(), number: self.read())
   }
 
   mutating func readOptionalText() throws -> String? {
@@ -93,21 +93,21 @@ extension ApplicationState {
     self.init()
     var head = PayloadReader(try await reader.read(24))
     self.lastNumber = try head.read()
-    self.events = EventBuffer(after: EventPosition(try head.readTicket()))
-    guard max(self.lastNumber, self.events.last.ticket.number) < 1 << 63 else { throw unknownForm }
+    self.events = EventBuffer(after: EventPosition(try head.readStamp()))
+    guard max(self.lastNumber, self.events.last.stamp.number) < 1 << 63 else { throw unknownForm }
     while var piece = try await reader.nextPiece() {
       while !piece.isAtEnd {
-        let due = try piece.readTicket()
+        let due = try piece.readStamp()
         try self.add(Timer(id: piece.readOptionalText(), command: piece.readCounted()), at: due)
       }
     }
     while var piece = try await reader.nextPiece() {
       while !piece.isAtEnd {
-        let ticket = try piece.readTicket()
+        let stamp = try piece.readStamp()
         let effect = try SideEffect(
           bytes: piece.readCounted(), failures: piece.read(), lastFailure: piece.read(),
           nextAttempt: piece.readTime())
-        self.add(effect, as: ticket)
+        self.add(effect, as: stamp)
       }
     }
     while var piece = try await reader.nextPiece() {
@@ -118,7 +118,7 @@ extension ApplicationState {
   func write(to sink: SnapshotSink) async throws {
     try await sink.write {
       $0.write(self.lastNumber)
-      $0.write(self.events.dropped.ticket)
+      $0.write(self.events.dropped.stamp)
     }
     try await sink.write(piecesOf: self.timers) { writer, timer in
       writer.write(timer.key)

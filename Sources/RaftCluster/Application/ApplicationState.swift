@@ -3,7 +3,7 @@ import RaftCollections
 import RaftCoordination
 
 /// A time and a number, which together identify a timer or a side effect, also after a restore.
-package struct Ticket: Hashable, Comparable, Sendable {
+package struct Stamp: Hashable, Comparable, Sendable {
   package let time: Timestamp
   package let number: UInt64
 
@@ -27,11 +27,11 @@ package struct Ticket: Hashable, Comparable, Sendable {
 
 /// How an attempt to perform a side effect has ended.
 package struct EffectReport: Hashable, Sendable {
-  package let effect: Ticket
+  package let effect: Stamp
   /// `nil` if the effect is done, or shall be removed.
   package let failure: String?
 
-  package init(_ effect: Ticket, failure: String?) {
+  package init(_ effect: Stamp, failure: String?) {
     (self.effect, self.failure) = (effect, failure)
   }
 }
@@ -56,12 +56,12 @@ package struct ApplicationState: Sendable {
   /// The number of the last timer or side effect.
   var lastNumber: UInt64 = 0
   /// By the time at which they are due, then in the order in which they were set.
-  private(set) var timers = SortedMap<Ticket, Timer>()
-  private var timersByID = SortedMap<Text, Ticket>()
+  private(set) var timers = SortedMap<Stamp, Timer>()
+  private var timersByID = SortedMap<Text, Stamp>()
   /// By the time at which they were asked for.
-  private(set) var effects = SortedMap<Ticket, SideEffect>()
+  private(set) var effects = SortedMap<Stamp, SideEffect>()
   /// The same, by the time of their next attempt; first attempts come first.
-  private(set) var attempts = SortedMap<Ticket, Ticket>()
+  private(set) var attempts = SortedMap<Stamp, Stamp>()
   var events = EventBuffer()
 
   /// Whether no command has used any of it.
@@ -71,30 +71,30 @@ package struct ApplicationState: Sendable {
     switch action {
     case .schedule(let command, let due, let id):
       self.lastNumber += 1
-      self.add(Timer(id: id, command: command), at: Ticket(time: due, number: self.lastNumber))
+      self.add(Timer(id: id, command: command), at: Stamp(time: due, number: self.lastNumber))
     case .cancel(let id):
       if let due = self.timersByID.removeValue(forKey: Text(id)) { self.timers[due] = nil }
     case .publish(let bytes): self.events.append(bytes, at: time)
     case .perform(let bytes):
       self.lastNumber += 1
-      self.add(SideEffect(bytes: bytes), as: Ticket(time: time, number: self.lastNumber))
+      self.add(SideEffect(bytes: bytes), as: Stamp(time: time, number: self.lastNumber))
     }
   }
 
-  mutating func add(_ timer: Timer, at due: Ticket) {
+  mutating func add(_ timer: Timer, at due: Stamp) {
     if let id = timer.id, let replaced = self.timersByID.updateValue(due, forKey: Text(id)) {
       self.timers[replaced] = nil
     }
     self.timers[due] = timer
   }
 
-  mutating func add(_ effect: SideEffect, as ticket: Ticket) {
-    self.effects[ticket] = effect
-    self.attempts[Ticket(time: effect.nextAttempt, number: ticket.number)] = ticket
+  mutating func add(_ effect: SideEffect, as stamp: Stamp) {
+    self.effects[stamp] = effect
+    self.attempts[Stamp(time: effect.nextAttempt, number: stamp.number)] = stamp
   }
 
   /// Removes a timer and returns it; `nil` if it has fired, or was cancelled or replaced.
-  mutating func removeTimer(_ due: Ticket) -> Timer? {
+  mutating func removeTimer(_ due: Stamp) -> Timer? {
     guard let timer = self.timers.removeValue(forKey: due) else { return nil }
     if let id = timer.id { self.timersByID[Text(id)] = nil }
     return timer
@@ -103,7 +103,7 @@ package struct ApplicationState: Sendable {
   /// Removes a side effect, or postpones it after a failure; returns whether it was pending.
   mutating func apply(_ report: EffectReport, at time: Timestamp) -> Bool {
     guard var effect = self.effects.removeValue(forKey: report.effect) else { return false }
-    self.attempts[Ticket(time: effect.nextAttempt, number: report.effect.number)] = nil
+    self.attempts[Stamp(time: effect.nextAttempt, number: report.effect.number)] = nil
     guard let failure = report.failure else { return true }
     // From a second to five minutes, and up to a quarter more, so that retries spread out.
     let pause = min(1000 << Int(min(effect.failures, 9)), 300_000)

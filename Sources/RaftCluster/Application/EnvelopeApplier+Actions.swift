@@ -22,7 +22,7 @@ extension EnvelopeApplier {
   }
 
   /// Removes a timer and returns its command, if it is pending and due.
-  func fire(_ due: Ticket, at time: Timestamp) throws -> PayloadReader? {
+  func fire(_ due: Stamp, at time: Timestamp) throws -> PayloadReader? {
     guard due.time <= time, let timer = try self.requireApplication().removeTimer(due) else {
       return nil
     }

@@ -8,16 +8,16 @@ import RaftCollections
 /// this cluster.
 public struct EventPosition: Hashable, Comparable, Sendable, Codable, LosslessStringConvertible {
   /// The position before the first event.
-  public static let start = EventPosition(Ticket(time: .epoch, number: 0))
+  public static let start = EventPosition(Stamp(time: .epoch, number: 0))
 
-  package let ticket: Ticket
+  package let stamp: Stamp
 
-  package init(_ ticket: Ticket) { self.ticket = ticket }
+  package init(_ stamp: Stamp) { self.stamp = stamp }
 
   /// Reads a description.
   public init?(_ description: String) {
-    guard let ticket = Ticket(text: description[...]) else { return nil }
-    self.ticket = ticket
+    guard let stamp = Stamp(text: description[...]) else { return nil }
+    self.stamp = stamp
   }
 
   /// Decodes the description.
@@ -36,10 +36,10 @@ public struct EventPosition: Hashable, Comparable, Sendable, Codable, LosslessSt
   }
 
   /// The time and the number, separated by a hyphen.
-  public var description: String { self.ticket.text }
+  public var description: String { self.stamp.text }
 
   /// Orders positions as their events were published.
-  public static func < (left: Self, right: Self) -> Bool { left.ticket < right.ticket }
+  public static func < (left: Self, right: Self) -> Bool { left.stamp < right.stamp }
 }
 
 /// The newest events, numbered from 1 without gaps.
@@ -59,7 +59,7 @@ struct EventBuffer: Sendable {
   private func position(after count: Int) -> EventPosition {
     guard count > 0 else { return self.dropped }
     return EventPosition(
-      Ticket(time: self.events[count - 1].time, number: self.dropped.ticket.number + UInt64(count)))
+      Stamp(time: self.events[count - 1].time, number: self.dropped.stamp.number + UInt64(count)))
   }
 
   mutating func append(_ bytes: [UInt8], at time: Timestamp) {
@@ -77,13 +77,13 @@ struct EventBuffer: Sendable {
 
   /// The next events, of about 256 KiB at most; `nil` if this replica has not reached the position.
   func events(after position: EventPosition) throws(ClusterError) -> [EncodedEvent]? {
-    guard position.ticket.number <= self.last.ticket.number else { return nil }
-    guard position.ticket.number >= self.dropped.ticket.number else {
+    guard position.stamp.number <= self.last.stamp.number else { return nil }
+    guard position.stamp.number >= self.dropped.stamp.number else {
       throw ClusterError(
         .eventsLost,
         "the events after \(position) are no longer kept; the oldest one follows \(self.dropped)")
     }
-    var count = Int(position.ticket.number - self.dropped.ticket.number)
+    var count = Int(position.stamp.number - self.dropped.stamp.number)
     guard self.position(after: count) == position else { throw .unknown(position) }
     var (batch, bytes) = ([EncodedEvent](), 0)
     while count < self.events.count, bytes < 1 << 18 {

@@ -16,7 +16,7 @@ public struct PendingEffect<Effect: Sendable>: Sendable {
 
 extension ApplicationService {
   /// The ID of a side effect, which differs between the groups of a host.
-  fileprivate func id(of effect: Ticket) -> String {
+  fileprivate func id(of effect: Stamp) -> String {
     (self.name.map { "\($0)/" } ?? "") + effect.text
   }
 }
@@ -27,7 +27,7 @@ extension Forwarding {
   /// What one leadership is doing.
   private struct Attempts {
     /// The effects whose attempt has begun and is not in the state yet.
-    var begun: Set<Ticket> = []
+    var begun: Set<Stamp> = []
     var runningCount = 0
     var reports: [EffectReport] = []
     var isReporting = false
@@ -176,10 +176,10 @@ extension Forwarding {
   {
     let application = try self.requireApplication()
     try await self.node.read(.linearizable, retryingFor: limit) { _ in }
-    return application.read { Array($0.effects.prefix(max(count, 0))) }.map { ticket, effect in
+    return application.read { Array($0.effects.prefix(max(count, 0))) }.map { stamp, effect in
       var reader = PayloadReader(effect.bytes)
       return PendingEffect(
-        id: application.id(of: ticket), effect: try? reader.decode(Effect.self),
+        id: application.id(of: stamp), effect: try? reader.decode(Effect.self),
         failureCount: Int(effect.failures),
         lastFailure: effect.failures > 0 ? effect.lastFailure : nil)
     }
@@ -189,11 +189,11 @@ extension Forwarding {
   package func removeEffect(_ id: String, within limit: Duration) async throws(ClusterError) -> Bool
   {
     let application = try self.requireApplication()
-    guard let ticket = id.split(separator: "/").last.flatMap(Ticket.init(text:)),
-      application.id(of: ticket) == id
+    guard let stamp = id.split(separator: "/").last.flatMap(Stamp.init(text:)),
+      application.id(of: stamp) == id
     else { return false }
     if let error = await self.olderReleaseError() { throw error }
-    let envelope = WriteEnvelope(report: EffectReport(ticket, failure: nil))
+    let envelope = WriteEnvelope(report: EffectReport(stamp, failure: nil))
     return try await self.submit(envelope, version: 1, within: limit) { _ in }
   }
 }

@@ -69,7 +69,7 @@ extension Forwarding {
   func fireTimers(of application: ApplicationService) async {
     let clock = self.node.clock
     // These cannot fire for now, and must not hold up the others.
-    var held: (timers: Set<Ticket>, until: Instant) = ([], clock.now())
+    var held: (timers: Set<Stamp>, until: Instant) = ([], clock.now())
     var pause = Outbox.tick
     while case let signal = application.signal(for: .timerTask),
       let leadership = application.nextRound()
@@ -99,10 +99,10 @@ extension Forwarding {
 
   /// Appends an entry for each timer, and returns those that this cluster cannot apply now.
   private func fire(
-    _ timers: [(key: Ticket, value: ApplicationState.Timer)], of application: ApplicationService,
+    _ timers: [(key: Stamp, value: ApplicationState.Timer)], of application: ApplicationService,
     as leadership: LeaderID
-  ) async -> [Ticket] {
-    var (versions, held, reason) = (SortedMap<Int, [Ticket]>(), [Ticket](), "")
+  ) async -> [Stamp] {
+    var (versions, held, reason) = (SortedMap<Int, [Stamp]>(), [Stamp](), "")
     let inForce = self.node.metrics.machineVersion
     for (due, timer) in timers {
       do {

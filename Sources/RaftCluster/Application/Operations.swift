@@ -14,7 +14,7 @@ public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryL
     /// The part of the response's type that is not `Codable`.
     package let uncodable: Any.Type?
     package let encodeResult: OperationResult.Encode
-    /// `nil` for a query. A cast to this protocol for each command would be slow.
+    /// `nil` for a query; a cast to this protocol for each command would be slow.
     let writeType: (any WriteOperation.Type)?
 
     init(_ name: String, _ type: any RaftOperation.Type) {

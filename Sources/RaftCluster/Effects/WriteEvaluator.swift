@@ -19,7 +19,7 @@ struct WriteEvaluator {
     var keys: [[UInt8]] = []
     var hasCoordination = false
     /// The timers that they fire, and the IDs of those that they set or cancel.
-    var firedTimers: Set<Ticket> = []
+    var firedTimers: Set<Stamp> = []
     var timerIDs: Set<String> = []
 
     var isEmpty: Bool {
@@ -115,7 +115,7 @@ struct WriteEvaluator {
   /// Returns a timer if it is due, and no write in flight fires, replaces or cancels it.
   ///
   /// Otherwise the leader asks again if the timer outlasts those writes.
-  private mutating func fire(_ due: Ticket) -> ApplicationState.Timer? {
+  private mutating func fire(_ due: Stamp) -> ApplicationState.Timer? {
     guard due.time <= self.time, let timer = self.applier.application?.read({ $0.timers[due] })
     else { return nil }
     func touches(_ additions: Additions) -> Bool {

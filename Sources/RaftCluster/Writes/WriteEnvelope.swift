@@ -36,7 +36,7 @@ package struct WriteEnvelope: Hashable, Sendable {
   /// Takes the place of the application's command.
   package var coordination: Coordination.Command?
   /// Takes the place of the application's command: this timer fires, and has the command.
-  package var timer: Ticket?
+  package var timer: Stamp?
   /// Takes the place of the application's command.
   package var report: EffectReport?
 
@@ -71,9 +71,9 @@ extension WriteEnvelope {
     }
     if flags & 2 != 0 { self.fence = try Fence(name: reader.read(), token: reader.read()) }
     if flags & 4 != 0 { self.coordination = try Coordination.decode(reader) }
-    if flags == 32 { self.timer = try reader.readTicket() }
+    if flags == 32 { self.timer = try reader.readStamp() }
     if flags == 64 {
-      self.report = try EffectReport(reader.readTicket(), failure: reader.readOptionalText())
+      self.report = try EffectReport(reader.readStamp(), failure: reader.readOptionalText())
     }
   }
 

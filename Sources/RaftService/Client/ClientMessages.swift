@@ -69,8 +69,8 @@ enum EventBatch {
   static func bytes(of events: [EncodedEvent]) -> [UInt8] {
     var writer = PayloadWriter()
     for (bytes, position) in events {
-      writer.write(position.ticket.time.nanoseconds)
-      writer.write(position.ticket.number)
+      writer.write(position.stamp.time.nanoseconds)
+      writer.write(position.stamp.number)
       writer.write(UInt32(bytes.count))
       writer.write(bytes)
     }
@@ -80,9 +80,9 @@ enum EventBatch {
   static func events(in bytes: [UInt8]) throws -> [EncodedEvent] {
     var (reader, events) = (PayloadReader(bytes), [EncodedEvent]())
     while !reader.isAtEnd {
-      let ticket = try Ticket(time: Timestamp(nanoseconds: reader.read()), number: reader.read())
+      let stamp = try Stamp(time: Timestamp(nanoseconds: reader.read()), number: reader.read())
       let count = Int(try reader.read(UInt32.self))
-      events.append((try reader.read(count: count), EventPosition(ticket)))
+      events.append((try reader.read(count: count), EventPosition(stamp)))
     }
     return events
   }

@@ -13,7 +13,7 @@ final class ServiceFixture: Sendable {
   let base: TransportFixture
   let client: any ServerTransport
   let endpoint: ServerEndpoint
-  let door: TransportDoor
+  let listener: TransportDoor
   let arrivals = Inbox<Arrival>()
   private let services: TransportFixture.Services
   private let pending = Guarded<[Arrival]>([])
@@ -39,17 +39,17 @@ final class ServiceFixture: Sendable {
     }
     self.client = try await services.makeTransport()
     base.atClose { [client] in await client.close() }
-    self.door = try await services.serve(self.endpoint, nil)
-    base.atClose { [door, pending] in
+    self.listener = try await services.serve(self.endpoint, nil)
+    base.atClose { [listener, pending] in
       for arrival in pending.withLock({ $0 }) { arrival.response.fulfill(.success(nil)) }
-      await door.close()
+      await listener.close()
     }
   }
 
-  /// Serves again at the address, after ``door`` was closed.
+  /// Serves again at the address, after ``listener`` was closed.
   func restart() async throws {
-    let door = try await self.services.serve(self.endpoint, self.door.address)
-    self.base.atClose { await door.close() }
+    let listener = try await self.services.serve(self.endpoint, self.listener.address)
+    self.base.atClose { await listener.close() }
   }
 
   /// Begins a call of the client.
@@ -58,7 +58,7 @@ final class ServiceFixture: Sendable {
   {
     self.base.call("the call '\(name)'") { () async throws(TransportError) in
       try await self.client.call(
-        name, body, at: self.door.address, member: 2, within: limit ?? self.base.timeout * 4)
+        name, body, at: self.listener.address, member: 2, within: limit ?? self.base.timeout * 4)
     }
   }
 

@@ -136,7 +136,7 @@ enum ServiceRules {
   ) { fixture in
     let call = fixture.call()
     _ = try await fixture.next()
-    await fixture.door.close()
+    await fixture.listener.close()
     let error = try await fixture.call(within: .seconds(1)).failure(because: "the server is down")
     switch error {
     case .unreachable, .connectionLost, .timedOut: break
@@ -155,7 +155,7 @@ enum ServiceRules {
   ) { fixture in
     let host = try NodeHost(
       id: 2, on: nil, clock: SystemClock(), memoryBytesMax: 1 << 26, flightRecords: 0)
-    let member = Member(id: 2, address: fixture.door.address)
+    let member = Member(id: 2, address: fixture.listener.address)
     let network = GroupNetwork(over: fixture.client, at: fixture.endpoint, as: member, for: host)
     defer { network.close() }
     let connection = fixture.client.connection(to: member)

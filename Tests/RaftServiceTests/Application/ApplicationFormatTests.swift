@@ -29,10 +29,10 @@ struct ApplicationFormatTests {
   @Test(
     "The envelopes of timers and reports have the bytes of version 1",
     arguments: [
-      ("20", "", WriteEnvelope(timer: Ticket(time: Self.time(7), number: 2))),
+      ("20", "", WriteEnvelope(timer: Stamp(time: Self.time(7), number: 2))),
       (
         "40", "01 02000000 6e6f",
-        WriteEnvelope(report: EffectReport(Ticket(time: Self.time(7), number: 2), failure: "no"))
+        WriteEnvelope(report: EffectReport(Stamp(time: Self.time(7), number: 2), failure: "no"))
       ),
     ])
   func envelopes(flags: String, end: String, envelope: WriteEnvelope) throws {
@@ -58,7 +58,7 @@ struct ApplicationFormatTests {
     var state = ServiceState()
     state.application = ApplicationState()
     for action in Self.actions { state.application?.apply(action, at: Self.time(5)) }
-    let report = EffectReport(Ticket(time: Self.time(5), number: 2), failure: "no")
+    let report = EffectReport(Stamp(time: Self.time(5), number: 2), failure: "no")
     #expect(state.application?.apply(report, at: Self.time(6)) == true)
 
     func bytes(of state: ServiceState) async throws -> [UInt8] {
@@ -104,7 +104,7 @@ struct ApplicationFormatTests {
     var state = ApplicationState()
     state.lastNumber = 63
     state.apply(.perform([]), at: .epoch)
-    let report = EffectReport(Ticket(time: .epoch, number: 64), failure: "no")
+    let report = EffectReport(Stamp(time: .epoch, number: 64), failure: "no")
     let pauses = (0..<11).map { _ in
       _ = state.apply(report, at: .epoch)
       return state.attempts.map { Int($0.key.time.nanoseconds / 1_000_000_000) }

@@ -86,7 +86,7 @@ final class Subscribers: @unchecked Sendable {
   private func skipAhead(_ subscriber: Int, at server: Forwarding<SimulatedMachine>) async {
     let committed = self.model.events.count
     guard let position = try? await server.eventPosition(within: .seconds(1)) else { return }
-    let count = Int(position.ticket.number)
+    let count = Int(position.stamp.number)
     guard (committed...self.model.events.count).contains(count) else {
       return self.world.fail(.linearizability, "\(position) is not the last of \(committed) events")
     }
