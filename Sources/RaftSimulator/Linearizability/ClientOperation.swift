@@ -79,9 +79,9 @@ public struct ClientOperation: Hashable, Sendable {
   /// How it ended.
   public internal(set) var outcome: Outcome
   /// The index of its invocation in the order of all events of the history.
-  let invocation: Int
+  package let invocation: Int
   /// The index of its end in the order of all events of the history.
-  var end: Int?
+  package internal(set) var end: Int?
 }
 
 extension ClientOperation.ID: CustomStringConvertible {

@@ -84,6 +84,9 @@ extension Help {
       or early, no effect lost, and no event skipped without an error. Only one server's clock
       jumps, since timers and idempotency keys follow the clocks of the majority.
 
+      A round's directory, which --keep keeps, has the operations on registers in history.edn, in
+      Jepsen's format, for other linearizability checkers. --application has no registers.
+
       The seed determines the faults and their targets, but not the timing of the processes.
       """,
     examples: [

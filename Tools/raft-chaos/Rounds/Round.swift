@@ -113,6 +113,10 @@ struct Round: Sendable {
     _ findings: [String], seed: UInt64, in directory: String
   ) -> Tally {
     _ = Output.write(history.text, toFile: directory + "/history")
+    // A checker would accept an empty file from a round that has no registers.
+    if history.history.eventCount > 0 {
+      _ = Output.write(JepsenHistory(history.history).text, toFile: directory + "/history.edn")
+    }
     var tally = met
     tally.rounds = 1
     for operation in history.history.operations {
