@@ -18,6 +18,7 @@ enum Main {
     case .replayRecordings(let options): exit(RecordingSubcommand(options: options).run())
     case .soak(let options): exit(SoakSubcommand(options: options).run())
     case .failover(let subcommand): exit(subcommand.run())
+    case .explore(let subcommand): exit(subcommand.run())
     case .transcripts(let subcommand): exit(subcommand.run())
     }
   }

@@ -4,24 +4,35 @@ import RaftEngine
 /// with pre-vote, a quorum of the voters granted its last pre-vote request (§9.6).
 ///
 /// No node grants a pre-vote while it has a live leader, and no node repeats its requests too fast.
-struct CampaignValidity {
+struct CampaignValidity: Hashable {
   /// The pre-votes that a node was granted for one term.
-  private struct Round {
+  private struct Round: Hashable {
     let vote: Vote
-    var granted: [NodeID]
+    var granted: Set<NodeID>
   }
 
-  private struct Candidate {
+  private struct LeaderMessage: Hashable {
+    let vote: Vote
+    let receivedAt: Instant
+  }
+
+  private struct PreVotes: Hashable {
+    var count: Int64 = 0
+    let first: Instant
+    var last: Instant
+  }
+
+  private struct Candidate: Hashable {
     var rounds: [Round] = []
     /// The vote for which the node asked last whether it could win.
     var preVote: Vote?
     /// The highest round in which the node rejected somebody in its current run.
     var rejected: Term = 0
     /// The leader whose message arrived last, and when; `nil` once its connection has ended.
-    var leader: (vote: Vote, receivedAt: Instant)?
+    var leader: LeaderMessage?
     /// The pre-vote rounds since the last message of a leader, or since an operator asked for an
     /// election: their count, and the times of the first and the last.
-    var preVotes: (count: Int64, first: Instant, last: Instant)?
+    var preVotes: PreVotes?
   }
 
   private var candidates: [Candidate]
@@ -38,7 +49,7 @@ struct CampaignValidity {
 
   /// A node took a message of its leader that asks for a promise.
   mutating func receivedLeader(_ leader: Vote, by node: NodeID, at now: Instant) {
-    self.candidates[Int(node.rawValue) - 1].leader = (leader, now)
+    self.candidates[Int(node.rawValue) - 1].leader = LeaderMessage(vote: leader, receivedAt: now)
     self.candidates[Int(node.rawValue) - 1].preVotes = nil
   }
 
@@ -61,7 +72,7 @@ struct CampaignValidity {
   mutating func asked(_ vote: Vote, at now: Instant) throws(Finding) {
     let index = Int(vote.leader.node.rawValue) - 1
     self.candidates[index].preVote = vote
-    var requests = self.candidates[index].preVotes ?? (0, now, now)
+    var requests = self.candidates[index].preVotes ?? PreVotes(first: now, last: now)
     if requests.count == 0 || requests.last != now { requests.count += 1 }
     requests.last = now
     self.candidates[index].preVotes = requests
@@ -86,7 +97,7 @@ struct CampaignValidity {
     }
     let index = Int(vote.leader.node.rawValue) - 1
     if let known = self.candidates[index].rounds.firstIndex(where: { $0.vote == vote }) {
-      self.candidates[index].rounds[known].granted.append(voter)
+      self.candidates[index].rounds[known].granted.insert(voter)
     } else {
       self.candidates[index].rounds.append(Round(vote: vote, granted: [voter]))
     }
@@ -127,7 +138,7 @@ struct CampaignValidity {
     // It may have rejected others since it asked, and stand above them.
     let request = self.candidates[index].preVote
     self.candidates[index].preVote = nil
-    let granted = self.candidates[index].rounds.first { $0.vote == request }?.granted ?? []
+    let granted = self.candidates[index].rounds.first { $0.vote == request }?.granted.sorted() ?? []
     self.candidates[index].rounds.removeAll { $0.vote.term <= vote.term }
     guard let asked, !asked.isQuorum(where: { $0 == node || granted.contains($0) }) else { return }
     throw Finding(

@@ -3,7 +3,7 @@ import RaftEngine
 /// Checks responses against the log: nothing appears that no client wrote, an acknowledged write is
 /// there once, a rejected one never, and a read sees every write that was acknowledged before it
 /// began.
-struct ClientOracle {
+struct ClientOracle: Hashable {
   /// How far writes were acknowledged.
   private(set) var acknowledged: LogIndex?
 

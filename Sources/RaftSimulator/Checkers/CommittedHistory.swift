@@ -1,7 +1,7 @@
 import RaftEngine
 
 /// Everything that was ever committed, as the first node to know of it held it.
-struct CommittedHistory {
+struct CommittedHistory: Hashable {
   private(set) var entries: [SimulatedEntry] = []
   /// Whose leadership committed each entry.
   private var committers: [LeaderID] = []

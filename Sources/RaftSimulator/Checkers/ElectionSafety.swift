@@ -2,8 +2,8 @@ import RaftEngine
 
 /// Checks that each leadership belongs to one process of one node, and that a term has one leader
 /// where the cluster's rule demands it (§3.2, Figure 3.2).
-struct ElectionSafety {
-  private struct Elected {
+struct ElectionSafety: Hashable {
+  private struct Elected: Hashable {
     let leader: LeaderID
     let run: Int
   }

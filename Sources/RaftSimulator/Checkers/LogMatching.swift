@@ -5,8 +5,8 @@ import RaftEngine
 ///
 /// Each entry carries the fingerprint of its history; the checker knows the fingerprint that each
 /// position got when its leader wrote it.
-struct LogMatching {
-  private struct Written {
+struct LogMatching: Hashable {
+  private struct Written: Hashable {
     let leader: LeaderID
     let first: LogIndex
     var chains: [UInt64]
@@ -15,6 +15,9 @@ struct LogMatching {
   /// What every leadership wrote, sorted by leadership.
   private var written: [Written] = []
   private var lastIndex = 0
+
+  static func == (left: Self, right: Self) -> Bool { left.written == right.written }
+  func hash(into hasher: inout Hasher) { hasher.combine(self.written) }
 
   /// A leader gave positions to entries of its own, behind this history.
   mutating func proposed(

@@ -1,9 +1,9 @@
 import RaftEngine
 
 /// Checks that a node's vote, commit position and applied position never go back while it runs.
-struct Monotonicity {
+struct Monotonicity: Hashable {
   /// What a node was at when it was last looked at.
-  private struct Position {
+  private struct Position: Hashable {
     var vote: Vote
     var committed: LogID?
     var applied: LogID?

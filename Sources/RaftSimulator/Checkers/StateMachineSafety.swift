@@ -2,7 +2,7 @@ import RaftEngine
 
 /// Every machine applies the committed entries, in order, each once, with the same effect
 /// (§3.6.3, Figure 3.2); and no two nodes take different entries of one index for committed.
-struct StateMachineSafety {
+struct StateMachineSafety: Hashable {
   /// The machine's fingerprint after each entry.
   private var digests: [UInt64] = []
 

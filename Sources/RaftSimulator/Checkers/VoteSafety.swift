@@ -3,14 +3,19 @@ import RaftEngine
 /// Checks that a node keeps its word: votes and acknowledged entries are durable before it sends
 /// them, it never contradicts an earlier vote, and while it has promised a leader to wait, it
 /// neither votes for another node nor campaigns.
-struct VoteSafety {
+struct VoteSafety: Hashable {
+  private struct Promise: Hashable {
+    let vote: Vote
+    var until: Instant
+  }
+
   /// What one node has promised.
-  private struct NodeState {
+  private struct NodeState: Hashable {
     /// The last vote under which the node spoke.
     var spoken = Vote.initial
     /// To whom it promised to wait, under that leader's vote, and until when by its own clock; the
     /// newest one at the end.
-    var promises: [(vote: Vote, until: Instant)] = []
+    var promises: [Promise] = []
 
     var holder: NodeID? { self.promises.last?.vote.leader.node }
     var until: Instant { self.promises.map(\.until).max() ?? Instant(nanoseconds: .min) }
@@ -88,7 +93,7 @@ struct VoteSafety {
       if promise.vote == vote { until = max(until, promise.until) }
       return promise.vote == vote || promise.until <= now
     }
-    self.given[index].promises.append((vote, until))
+    self.given[index].promises.append(Promise(vote: vote, until: until))
   }
 
   /// A quorum chose the node: it is bound to nobody.

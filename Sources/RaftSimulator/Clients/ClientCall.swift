@@ -1,14 +1,14 @@
 import RaftEngine
 
 /// One request of a client, and its outcome.
-struct ClientCall {
-  enum Kind: Equatable {
+struct ClientCall: Hashable {
+  enum Kind: Hashable {
     case write
     case compareAndSet(expected: UInt64)
     case read
   }
 
-  enum Outcome: Equatable {
+  enum Outcome: Hashable {
     /// No response has arrived yet.
     case pending
     /// The command was applied; the register has this version now.

@@ -1,9 +1,8 @@
-import RaftCollections
 import RaftEngine
 
 /// A log store whose writes become durable in order and late, and a snapshot store beside it.
-struct SimulatedDisk {
-  enum Write {
+struct SimulatedDisk: Hashable {
+  enum Write: Hashable {
     case vote(Vote)
     case cluster(ClusterID)
     case append(ArraySlice<SimulatedEntry>)
@@ -12,7 +11,7 @@ struct SimulatedDisk {
     case committed(LogID)
   }
 
-  struct Content {
+  struct Content: Hashable {
     var vote: Vote?
     var cluster: ClusterID?
     var committed: LogID?
@@ -30,6 +29,11 @@ struct SimulatedDisk {
     }
   }
 
+  private struct PendingWrite: Hashable {
+    let write: Write
+    let io: IOID?
+  }
+
   /// What a loss of power took.
   struct Loss {
     var writes = 0
@@ -43,23 +47,23 @@ struct SimulatedDisk {
   private(set) var durable = Content()
   /// The newest snapshot; snapshots are stored whole or not at all.
   var snapshot: SimulatedSnapshot?
-  private var pending = Deque<(write: Write, io: IOID?)>()
+  private var pending: [PendingWrite] = []
 
   var pendingCount: Int { self.pending.count }
 
   mutating func write(_ write: Write, _ io: IOID? = nil) {
     self.readable.apply(write)
-    self.pending.append((write, io))
+    self.pending.append(PendingWrite(write: write, io: io))
   }
 
   /// Makes the oldest writes durable; returns the last of them that reports it.
   mutating func flush(_ count: Int) -> IOID? {
     var reported: IOID?
-    for _ in 0..<count {
-      let (write, io) = self.pending.removeFirst()
-      self.durable.apply(write)
-      reported = io ?? reported
+    for item in self.pending[..<count] {
+      self.durable.apply(item.write)
+      reported = item.io ?? reported
     }
+    self.pending.removeFirst(count)
     return reported
   }
 

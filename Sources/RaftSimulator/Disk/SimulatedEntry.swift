@@ -2,7 +2,7 @@ import RaftEngine
 
 /// An entry of a simulated log: plain numbers, so that logs are copied without counting
 /// references.
-struct SimulatedEntry: Equatable {
+struct SimulatedEntry: Hashable {
   /// How many bytes each entry counts for.
   static let byteCount = 8
 

@@ -1,7 +1,7 @@
 import RaftEngine
 
 /// A log with its entries, as a store holds it.
-struct SimulatedLog {
+struct SimulatedLog: Hashable {
   private(set) var purged: LogID?
   /// The fingerprint of the history through the purged entry.
   private(set) var purgedChain: UInt64 = 0

@@ -1,14 +1,14 @@
 import RaftEngine
 
 /// A state machine of a few registers, to be written, compared and set, and read.
-struct RegisterMachine {
+struct RegisterMachine: Hashable {
   /// What a register holds: a value, and the number of the entry that wrote it; both 0 at first.
   struct Register: Hashable {
     var value: UInt64 = 0
     var version: UInt64 = 0
   }
 
-  struct State {
+  struct State: Hashable {
     var applied: LogID?
     var membership = LoggedMembership.none
     /// The fingerprint of everything that was applied, and of what came of it.
@@ -42,7 +42,7 @@ struct RegisterMachine {
     }
   }
 
-  enum Work {
+  enum Work: Hashable {
     case apply(ArraySlice<SimulatedEntry>)
     case install(SnapshotMeta)
     case build
@@ -60,7 +60,7 @@ struct RegisterMachine {
 }
 
 /// A snapshot with its content.
-struct SimulatedSnapshot {
+struct SimulatedSnapshot: Hashable {
   var meta: SnapshotMeta
   var state: RegisterMachine.State
   /// The fingerprint of the history through the snapshot's last entry.

@@ -1,8 +1,8 @@
 import RaftEngine
 
 /// A message on its way.
-struct Packet {
-  enum Content {
+struct Packet: Hashable {
+  enum Content: Hashable {
     case append(AppendHeader, ArraySlice<SimulatedEntry>, SentRequest)
     case appendResponse(AppendOutcome, SentRequest)
     case vote(VoteRequest)

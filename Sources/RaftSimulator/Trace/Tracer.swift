@@ -71,7 +71,7 @@ extension Packet.Content {
   }
 
   /// What the message says.
-  fileprivate var text: String {
+  var text: String {
     switch self {
     case .append(let header, let entries, let sent):
       """

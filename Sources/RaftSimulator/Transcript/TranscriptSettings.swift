@@ -24,6 +24,8 @@ struct TranscriptSettings {
   var snapshotAfter: Int?
   /// How many entries stay behind a snapshot.
   var entriesKept = 0
+  /// Whether engines have timers and promises; an exhaustive search has neither.
+  var usesTime = true
 
   /// How long node 1 waits for a leader; each other node half a second longer than the one before,
   /// so that it is always clear who stands first.
@@ -83,6 +85,11 @@ extension Plan {
   /// What a node is configured with.
   func configuration(of id: NodeID) -> EngineConfiguration {
     var configuration = self.script?.configuration(of: id).engine ?? self.configuration
+    if self.script?.usesTime == false {
+      (configuration.isTickEnabled, configuration.diskStallLimit) = (false, nil)
+      (configuration.promise, configuration.leaderStickiness) = (0, 0)
+      configuration.commitNoticeDelay = milliseconds
+    }
     configuration.role = self.role(of: id)
     return configuration
   }

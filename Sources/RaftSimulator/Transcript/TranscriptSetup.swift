@@ -27,7 +27,7 @@ struct TranscriptSetup {
   /// Values from here on belong to prepared entries and are shown as `x`.
   static let firstValue: UInt64 = 1_000_000
 
-  private(set) var settings = TranscriptSettings()
+  var settings = TranscriptSettings()
   private(set) var disks: [Disk] = []
 
   /// Puts together what the commands say.

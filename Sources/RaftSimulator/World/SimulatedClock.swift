@@ -1,7 +1,7 @@
 import RaftEngine
 
 /// A node's own clock: it begins anywhere, and runs a little too fast or too slow.
-struct SimulatedClock {
+struct SimulatedClock: Hashable {
   private var worldAnchor: Int64
   private var localAnchor: Int64
   /// How many nanoseconds the clock gains in a millisecond of the world.

@@ -3,7 +3,7 @@ import RaftEngine
 /// One simulated server: the engine, what it runs on, and what the run knows of it.
 final class SimulatedNode {
   /// Who sent a request, and what its response means.
-  enum PendingRequest {
+  enum PendingRequest: Hashable {
     case append(from: NodeID, run: Int, SentRequest)
     case vote(from: NodeID, run: Int, VoteRequest)
     case preVote(from: NodeID, run: Int, VoteRequest)
@@ -18,14 +18,19 @@ final class SimulatedNode {
     case byHand
   }
 
+  fileprivate struct OpenRequest: Hashable {
+    let requestID: RequestID
+    let request: PendingRequest
+  }
+
   /// A write that a client waits for.
-  struct WaitingWrite {
+  struct WaitingWrite: Hashable {
     let index: LogIndex
     let call: Int
   }
 
   /// An admitted read that waits until enough is applied.
-  struct WaitingRead {
+  struct WaitingRead: Hashable {
     let from: LogID
     /// When the lease ends by which it was admitted.
     let end: Instant?
@@ -70,7 +75,7 @@ final class SimulatedNode {
   var isFlushing = false
   var isMachineBusy = false
   /// Pending requests, in the order of their request IDs.
-  private var pendingRequests: [(requestID: RequestID, request: PendingRequest)] = []
+  private var pendingRequests: [OpenRequest] = []
   /// Snapshots that came from peers.
   var received: [SimulatedSnapshot] = []
   /// The entries of the message that is being handled.
@@ -138,7 +143,7 @@ final class SimulatedNode {
   // MARK: Requests
 
   func ask(_ request: PendingRequest, _ requestID: RequestID) {
-    self.pendingRequests.append((requestID, request))
+    self.pendingRequests.append(OpenRequest(requestID: requestID, request: request))
   }
 
   /// Takes the request out; `nil` if it has a response already.
@@ -211,5 +216,47 @@ final class SimulatedNode {
     var response = response
     response.incarnation = self.incarnation
     return response
+  }
+}
+
+extension SimulatedNode {
+  /// A running node between two steps, without the events that are scheduled for it.
+  struct State: Hashable {
+    fileprivate let engine: Engine, clock: SimulatedClock, machine: RegisterMachine
+    fileprivate let disk: SimulatedDisk, lostDisks: [Incarnation: SimulatedDisk]
+    fileprivate let incarnation: Incarnation, run: Int, observed: LogIndex?, led: LeaderID?
+    fileprivate let requests: [OpenRequest], received: [SimulatedSnapshot]
+    fileprivate let writes: [WaitingWrite], reads: [WaitingRead], readDeadlines: [Instant]
+  }
+
+  /// What the checkers read of a node during the step of another one, if there are no promises.
+  struct View: Hashable {
+    fileprivate let disk: SimulatedDisk, lostDisks: [Incarnation: SimulatedDisk]
+    fileprivate let vote: Vote, leads: Bool, holdsLease: Bool
+  }
+
+  var state: State {
+    State(
+      engine: self.engine, clock: self.clock, machine: self.machine, disk: self.disk,
+      lostDisks: self.lostDisks, incarnation: self.incarnation, run: self.run,
+      observed: self.observed, led: self.led, requests: self.pendingRequests,
+      received: self.received, writes: self.waitingWrites, reads: self.waitingReads,
+      readDeadlines: self.readDeadlines)
+  }
+
+  var view: View {
+    View(
+      disk: self.disk, lostDisks: self.lostDisks, vote: self.engine.vote, leads: self.leads,
+      holdsLease: self.engine.holdsLease(at: self.clock.instant(at: 0)))
+  }
+
+  convenience init(_ state: State) {
+    self.init(
+      id: state.engine.id, incarnation: state.incarnation, engine: state.engine, clock: state.clock,
+      machine: state.machine)
+    (self.disk, self.lostDisks, self.run) = (state.disk, state.lostDisks, state.run)
+    (self.observed, self.led, self.readDeadlines) = (state.observed, state.led, state.readDeadlines)
+    (self.pendingRequests, self.received) = (state.requests, state.received)
+    (self.waitingWrites, self.waitingReads) = (state.writes, state.reads)
   }
 }

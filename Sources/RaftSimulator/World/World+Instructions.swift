@@ -245,8 +245,8 @@ extension World {
       self.ownPayloads += 1
       var index: Int32 = -1
       if let membership = run.membership {
-        index = Int32(self.memberships.count)
-        self.memberships.append(membership)
+        index = Int32(self.memberships.lastIndex(of: membership) ?? self.memberships.count)
+        if index == self.memberships.count { self.memberships.append(membership) }
       }
       // A founder that lost its first write repeats it.
       return [

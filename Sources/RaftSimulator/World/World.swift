@@ -163,7 +163,7 @@ final class World {
     self.now = max(self.now, time)
   }
 
-  private func handle(_ event: Event) throws(Finding) {
+  func handle(_ event: Event) throws(Finding) {
     switch event {
     case .timer(let id, let run, let due):
       // Another timer may have been set since.

@@ -15,7 +15,7 @@ struct InvocationTests {
     arguments: [
       (
         "walk",
-        "unknown subcommand 'walk'; there are run, replay, shrink, soak, failover, transcript, work"
+        "unknown subcommand 'walk'; there are run, replay, shrink, soak, explore, failover, transcript, work"
       ),
       ("run 7", "'7' is one word too many"),
       ("run --seeds", "--seeds needs a value: --seeds FIRST..LAST"),
@@ -50,6 +50,7 @@ struct InvocationTests {
       (
         "replay 1 --only-calls 3 --without-calls 4", "--only-calls already leaves all others out"
       ),
+      ("explore --states 0", "--states must be a number from 1 to 1000000000, not '0'"),
       ("soak 7", "'7' is one word too many"),
       ("soak --first -7", "--first must be a seed to go on from, not '-7'"),
     ])

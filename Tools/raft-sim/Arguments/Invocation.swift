@@ -13,6 +13,7 @@ enum Invocation: Command, Equatable {
   case work(RunOptions)
   case transcripts(TranscriptSubcommand)
   case failover(FailoverSubcommand)
+  case explore(ExploreSubcommand)
 
   static let program = "raft-sim"
   static let help = Help.program
@@ -24,6 +25,7 @@ enum Invocation: Command, Equatable {
     },
     .init("shrink", .shrink) { try .shrink(Scenario($0)) },
     .init("soak", .soak) { try .soak(SoakOptions($0)) },
+    .init("explore", ExploreSubcommand.help) { try .explore(ExploreSubcommand($0)) },
     .init("failover", .failover) { try .failover(FailoverSubcommand($0)) },
     .init("transcript", .transcript) { .transcripts(TranscriptSubcommand($0)) },
     .init("work", .work) { try .work(RunOptions($0)) },
@@ -36,7 +38,7 @@ enum Invocation: Command, Equatable {
     case .replay(let options): options.scenario.subject == .nodes
     case .shrink(let scenario): scenario.subject == .nodes
     case .soak: true
-    case .replayRecordings, .transcripts, .failover: false
+    case .replayRecordings, .transcripts, .failover, .explore: false
     }
   }
 }
