@@ -159,7 +159,14 @@ extension Engine {
     }
     following.receiving = requestID
     self.role = .following(following)
-    self.instructions.append(.receiveSnapshot(meta, requestID))
+    // A snapshot that outlasted the vote would leave this node following an earlier leader, whose
+    // entries contradict it (transcript `snapshot-waits-for-the-vote`).
+    if self.io.flushed < self.voteWrite {
+      self.instructions.hold(
+        .receiveSnapshot(meta, requestID), untilFlushed: self.voteWrite, under: self.vote)
+    } else {
+      self.instructions.append(.receiveSnapshot(meta, requestID))
+    }
   }
 
   /// Whether the snapshot's last entry is consistent with the entries committed on this node.

@@ -51,7 +51,7 @@ package struct InstructionQueue: Hashable, Sendable {
   mutating func hold(
     _ instruction: consuming Instruction, untilFlushed sequence: UInt64, under vote: Vote
   ) {
-    // Keeps the queue sorted. Only responses that wait for the vote alone are not added at the end.
+    // Keeps the queue sorted. Only what waits for the vote alone is not added at the end.
     var index = self.held.count
     while index > self.heldHead, self.held[index - 1].sequence > sequence { index -= 1 }
     let held = Held(sequence: sequence, vote: vote, instruction: instruction)

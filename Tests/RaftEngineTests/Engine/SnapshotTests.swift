@@ -74,11 +74,8 @@ struct SnapshotTests {
     var follower = Fixture.follower(log: [Self.zero, Self.one, Self.one])
     let meta = Self.meta(Self.one.at(9), .joint([[1, 2, 3], [1, 2]], learners: [5]))
     let io = follower.io(1, Self.leader.chosen, Self.one.at(2))
-    #expect(
-      self.offer(meta, to: &follower) == [
-        .saveVote(Self.leader.chosen, io), .receiveSnapshot(meta, RequestID(1)),
-      ])
-    _ = follower.flush()
+    #expect(self.offer(meta, to: &follower) == [.saveVote(Self.leader.chosen, io)])
+    #expect(follower.flush() == [.receiveSnapshot(meta, RequestID(1))])
     #expect(
       follower.step(.snapshotReceived(meta, RequestID(1))) == [
         .truncate(after: nil), .purge(through: Self.one.at(9)), .noteCommitted(Self.one.at(9)),
@@ -142,6 +139,7 @@ struct SnapshotTests {
     let meta = Self.meta(Self.one.at(9))
     _ = self.offer(meta, to: &follower)
     #expect(self.offer(meta, to: &follower) == [.respond(RequestID(2), .rejected(.busy))])
+    _ = follower.flush()
     #expect(follower.step(.snapshotReceptionFailed(RequestID(2))) == [])
     #expect(self.offer(meta, to: &follower) == [.respond(RequestID(3), .rejected(.busy))])
     _ = follower.step(.snapshotReceptionFailed(RequestID(1)))
