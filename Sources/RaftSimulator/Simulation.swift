@@ -48,6 +48,18 @@ public struct Simulation {
       scenario: self.scenario, steps: world.steps, coverage: world.coverage,
       pieces: world.pieces, fingerprint: world.fingerprint.value, violation: violation)
   }
+
+  /// Runs the phase of faults without checkers, and writes it as a trace for the specification.
+  ///
+  /// - Returns: Why the run could not go on, such as an instruction that cannot be carried out;
+  ///   `nil` if it reached its last step.
+  package func recordActions(_ writeLine: @escaping (String) -> Void) -> String? {
+    let world = World(self.scenario)
+    world.checkers = nil
+    world.recorder = ActionRecorder(world, write: writeLine)
+    do { try world.runThroughChaos() } catch { return "step \(world.steps): \(error.evidence)" }
+    return nil
+  }
 }
 
 /// What came of a run.

@@ -134,7 +134,7 @@ extension World {
 
   func rejectOpenBatch(of node: SimulatedNode) throws(Finding) {
     for call in node.openBatch {
-      try self.checkers.clientOracle.rejected(self.calls[call])
+      try self.checkers?.clientOracle.rejected(self.calls[call])
       self.respond(call, .rejected)
     }
     node.openBatch = []
@@ -155,7 +155,7 @@ extension World {
   /// - Parameter options: Which read will do; drawn if it is `nil`, or if the request waits.
   func askRead(of node: SimulatedNode, _ options: ReadOptions? = nil) throws(Finding) {
     let call = self.call(.read, on: node)
-    let floor = self.checkers.clientOracle.acknowledged
+    let floor = self.checkers?.clientOracle.acknowledged
     guard node.pausedUntil <= self.now else {
       self.eventQueue.add(
         .readAsked(node.id, run: node.run, call: call, floor: floor), at: self.now)

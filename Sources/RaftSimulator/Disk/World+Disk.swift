@@ -39,6 +39,7 @@ extension World {
       let delay = self.random.duration(upTo: self.flushDelay)
       self.eventQueue.add(.flushed(node.id, run: node.run, io), at: self.now + delay)
     }
+    self.recorder?.flushed(node)
     self.startFlush(node)
   }
 }

@@ -147,7 +147,7 @@ final class StepTable {
     for other in world.nodes.indices {
       world.nodes[other] = other == index ? node : self.facts[Int(state.nodes[other])].node
     }
-    (world.checkers.voteSafety, world.checkers.monotonicity) = (before.votes, before.positions)
+    (world.checkers!.voteSafety, world.checkers!.monotonicity) = (before.votes, before.positions)
     (world.record, world.coverage) = (record, Coverage())
     // A move that ended in a violation may have left events.
     while world.eventQueue.next() != nil {}
@@ -167,8 +167,8 @@ final class StepTable {
 
   private func checked(_ node: SimulatedNode) -> CheckedNode {
     CheckedNode(
-      state: node.state, votes: self.world.checkers.voteSafety,
-      positions: self.world.checkers.monotonicity)
+      state: node.state, votes: self.world.checkers!.voteSafety,
+      positions: self.world.checkers!.monotonicity)
   }
 
   private func number(of node: SimulatedNode) -> Int32 {

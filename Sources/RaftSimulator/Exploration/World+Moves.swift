@@ -23,16 +23,18 @@ extension World {
   var record: Record {
     get {
       Record(
-        history: self.history, calls: self.calls, clients: self.checkers.clientOracle,
-        elections: self.checkers.electionSafety, campaigns: self.checkers.campaignValidity,
-        logs: self.checkers.logMatching, machines: self.checkers.stateMachineSafety)
+        history: self.history, calls: self.calls, clients: self.checkers!.clientOracle,
+        elections: self.checkers!.electionSafety, campaigns: self.checkers!.campaignValidity,
+        logs: self.checkers!.logMatching, machines: self.checkers!.stateMachineSafety)
     }
     set(new) {
-      (self.history, self.calls, self.checkers.clientOracle) = (new.history, new.calls, new.clients)
-      (self.checkers.electionSafety, self.checkers.campaignValidity) = (
+      (self.history, self.calls, self.checkers!.clientOracle) = (
+        new.history, new.calls, new.clients
+      )
+      (self.checkers!.electionSafety, self.checkers!.campaignValidity) = (
         new.elections, new.campaigns
       )
-      (self.checkers.logMatching, self.checkers.stateMachineSafety) = (new.logs, new.machines)
+      (self.checkers!.logMatching, self.checkers!.stateMachineSafety) = (new.logs, new.machines)
     }
   }
 
@@ -88,7 +90,7 @@ extension World {
       self.losePower(node, .noWrite)
       if action == .wipe {
         node.loseDisk(for: Incarnation(node.incarnation.rawValue + UInt64(self.nodes.count)))
-        self.checkers.voteSafety.lostDisk(node.id)
+        self.checkers!.voteSafety.lostDisk(node.id)
       }
       try self.start(node)
     case _ where !node.leads: break

@@ -179,7 +179,8 @@ extension World {
     self.crash(node, restAtMost: 20 * milliseconds)
     self.coverage.disksEmptied += 1
     node.loseDisk(for: self.nextIncarnation())
-    self.checkers.lostDisk(node.id)
+    self.checkers?.lostDisk(node.id)
+    self.recorder?.lostDisk(node)
     self.trace(.fault, node, "gets an empty disk; its data is \(node.incarnation) now")
   }
 
@@ -284,8 +285,7 @@ extension World {
         $0.leads && $0.engine.vote.leader > sequence.leader && $0.engine.hasQuorumContact
       }
       guard isReplaced,
-        self.checkers.clientOracle.acknowledged.nextIndex
-          > leader.engine.committed.map(\.index).nextIndex
+        self.acknowledged.nextIndex > leader.engine.committed.map(\.index).nextIndex
       else { return self.schedule(.deaf(sequence), in: 50 * milliseconds) }
       // The read is its first input when it resumes, before its own timer.
       leader.pausedUntil = self.now

@@ -10,7 +10,8 @@ extension World {
     self.crash(node)
     self.coverage.wipes += 1
     node.loseDisk(for: self.nextIncarnation())
-    self.checkers.lostDisk(node.id)
+    self.checkers?.lostDisk(node.id)
+    self.recorder?.lostDisk(node)
     self.trace(.fault, node, "loses its disk; its data is \(node.incarnation) now")
   }
 

@@ -45,7 +45,7 @@ extension World {
       guard let index = node.received.firstIndex(where: { $0.meta == meta }) else {
         throw Finding(.soundCommands, "installs a snapshot that it has not: \(meta)")
       }
-      try self.checkers.witnessSafety.takesOver(meta, node: node.id)
+      try self.checkers?.witnessSafety.takesOver(meta, node: node.id)
       self.coverage.snapshotInstalls += 1
       node.machine.state = node.received[index].state
       node.received.removeFirst(index + 1)
@@ -58,9 +58,9 @@ extension World {
   }
 
   private func apply(_ entry: SimulatedEntry, on node: SimulatedNode) throws(Finding) {
-    try self.checkers.stateMachineSafety.applies(
+    try self.checkers?.stateMachineSafety.applies(
       entry, after: node.machine.state.applied, node: node.id, self.history)
-    try self.checkers.witnessSafety.applies(entry, node: node.id)
+    try self.checkers?.witnessSafety.applies(entry, node: node.id)
     let outcome = node.machine.state.apply(
       entry, entry.kind == .command ? self.calls[Int(entry.payload)] : nil)
     if entry.membership >= 0 {
@@ -73,14 +73,15 @@ extension World {
       return
     }
     let call = node.waitingWrites.remove(at: index).call
-    try self.checkers.clientOracle.acknowledged(self.calls[call], as: entry, node: node.id)
+    try self.checkers?.clientOracle.acknowledged(self.calls[call], as: entry, node: node.id)
+    self.acknowledged = max(self.acknowledged ?? entry.index, entry.index)
     self.respond(call, outcome)
   }
 
   /// A witness has no state that could be compared.
   private func checkState(of node: SimulatedNode, after index: LogIndex) throws(Finding) {
     guard self.plan.role(of: node.id) == .replica else { return }
-    try self.checkers.stateMachineSafety.applied(
+    try self.checkers?.stateMachineSafety.applied(
       through: index, digest: node.machine.state.digest, node: node.id)
   }
 

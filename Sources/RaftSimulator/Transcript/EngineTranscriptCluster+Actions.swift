@@ -76,7 +76,7 @@ extension EngineTranscriptCluster {
   func read(_ register: Int, at id: NodeID, barrierFrom other: NodeID, call: Int) {
     let number = self.world.begin(.read, of: register, value: 0, at: id)
     self.calls[call] = number
-    let floor = self.world.checkers.clientOracle.acknowledged
+    let floor = self.world.checkers?.clientOracle.acknowledged
     let requestID = self.register(for: call, .read(call: number, floor: floor), on: other)
     self.step(
       other,
@@ -205,7 +205,7 @@ extension EngineTranscriptCluster {
 
   func wipe(_ id: NodeID) {
     self.node(id).loseDisk(for: self.world.nextIncarnation())
-    self.world.checkers.lostDisk(id)
+    self.world.checkers?.lostDisk(id)
   }
 
   func pause(_ id: NodeID, for nanoseconds: Int64) {

@@ -74,7 +74,7 @@ final class EngineTranscriptCluster: TranscriptCluster {
       }
       let role = self.world.plan.role(of: node.id)
       entries = entries.map { $0.form(for: role) }
-      try self.world.checkers.logMatching.proposed(entries[...], after: 0, node: node.id)
+      try self.world.checkers?.logMatching.proposed(entries[...], after: 0, node: node.id)
       node.disk.write(.cluster(TranscriptSettings.cluster))
       if let vote = disk.vote { node.disk.write(.vote(vote)) }
       node.disk.write(.append(entries[...]))

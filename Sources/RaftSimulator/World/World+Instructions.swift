@@ -49,27 +49,27 @@ extension World {
           "sends what it has not: \(ValueFormatter.of(instruction)) of \(node.summary)")
       }
       if let last = entries.last?.logID, self.role(of: peer, by: node) == .witness {
-        try self.checkers.witnessSafety.sends(
+        try self.checkers?.witnessSafety.sends(
           last, to: peer, isHeld: self.isHeldByReplica(last, of: node))
       }
       self.sendAppend(header, entries, to: peer, message, isSized: isSized, of: node)
     case .sendHeartbeat(let peer, let message, let header):
       // A change that this step begins counts from the next one on.
       if header.promise > 0, node.engine.membership.isEffectiveCommitted {
-        try self.checkers.quorumContact.asks(
+        try self.checkers?.quorumContact.asks(
           header.vote, for: header.promise, hasContact: node.engine.hasQuorumContact)
       }
       self.send(header, [], to: peer, message, of: node)
     case .requestVote(let peer, let request):
-      try self.checkers.voteSafety.sentMessage(
+      try self.checkers?.voteSafety.sentMessage(
         node.id, under: request.vote, durable: node.disk.durable.vote)
       self.send(self.packet(from: node, to: peer, .vote(request)))
     case .requestPreVote(let peer, let request):
-      try self.checkers.campaignValidity.asked(request.vote, at: node.clock.instant(at: self.now))
+      try self.checkers?.campaignValidity.asked(request.vote, at: node.clock.instant(at: self.now))
       self.send(self.packet(from: node, to: peer, .preVote(request)))
     case .sendTransfer(let peer, let request):
       self.coverage.transfersRequested += 1
-      try self.checkers.asksToTakeOver(request, self.node(peer), by: node)
+      try self.checkers?.asksToTakeOver(request, self.node(peer), by: node)
       self.send(self.packet(from: node, to: peer, .transfer(request)))
     case .sendSnapshot(let peer, let vote, let session, let message):
       guard let snapshot = node.disk.snapshot else {
@@ -81,7 +81,7 @@ extension World {
       self.send(self.packet(from: node, to: peer, .snapshot(vote, offered, sent)))
     case .apply(let logID):
       if leadBefore == nil, !node.cachedStatus.isLeader {
-        try self.checkers.stateMachineSafety.handsOver(
+        try self.checkers?.stateMachineSafety.handsOver(
           logID, isHeld: node.disk.holdsDurably(logID), node: node.id)
       }
       try self.apply(through: logID, on: node)
@@ -175,10 +175,10 @@ extension World {
 
   private func appendProposed(_ run: EntryRun, _ io: IOID, on node: SimulatedNode) throws(Finding) {
     let log = node.disk.readable.log
-    try self.checkers.leaderAppendOnly.proposed(
+    try self.checkers?.leaderAppendOnly.proposed(
       run.firstLogID, after: log.last, vote: node.engine.vote)
     let entries = self.entries(of: run, behind: log.chain, on: node)
-    try self.checkers.logMatching.proposed(entries, after: log.chain, node: node.id)
+    try self.checkers?.logMatching.proposed(entries, after: log.chain, node: node.id)
     if let membership = run.membership {
       try self.proposed(membership, at: run.firstLogID, log, on: node)
     }
@@ -195,7 +195,7 @@ extension World {
       current = LoggedMembership(
         logID: entry.logID, membership: self.memberships[Int(entry.membership)])
     }
-    try self.checkers.configurationOverlap.proposed(
+    try self.checkers?.configurationOverlap.proposed(
       LoggedMembership(logID: logID, membership: membership), after: current, self.history)
     if membership.isJoint { self.scheduleTargetedFault(for: node) }
   }
@@ -216,9 +216,9 @@ extension World {
       throw Finding(
         .soundCommands, "takes \(first)...\(last) behind \(String(describing: log.last))")
     }
-    try self.checkers.witnessSafety.stores(entries, node: node.id)
+    try self.checkers?.witnessSafety.stores(entries, node: node.id)
     self.coverage.positionsWithheld += entries.count { $0.kind == .withheld }
-    try self.checkers.logMatching.received(entries, after: log.chain, node: node.id)
+    try self.checkers?.logMatching.received(entries, after: log.chain, node: node.id)
     self.write(.append(entries), io, on: node)
   }
 
@@ -227,9 +227,9 @@ extension World {
   ) throws(Finding) {
     let log = node.disk.readable.log
     if let vote = leadBefore, node.cachedStatus.isLeader, node.engine.vote == vote {
-      throw self.checkers.leaderAppendOnly.truncated(after: last, leadingSince: vote)
+      throw LeaderAppendOnly().truncated(after: last, leadingSince: vote)
     }
-    try self.checkers.committedNeverLost.truncated(
+    try self.checkers?.committedNeverLost.truncated(
       log, after: last, following: node.engine.vote.leader,
       snapshot: node.disk.snapshot?.meta.lastLogID, node: node.id, self.history)
     if log.last != last { self.coverage.truncations += 1 }
@@ -286,15 +286,15 @@ extension World {
       self.respond(.appendResponse(outcome, sent), from: node, to: peer, run)
     case (.vote(let peer, let run, let request), .vote(let reply)):
       if reply.isGranted {
-        try self.checkers.voteSafety.sentMessage(
+        try self.checkers?.voteSafety.sentMessage(
           node.id, under: request.vote, durable: node.disk.durable.vote)
       } else {
-        self.checkers.campaignValidity.rejected(request.vote.term, by: node.id)
+        self.checkers?.campaignValidity.rejected(request.vote.term, by: node.id)
       }
       self.respond(
         .voteResponse(node.stating(reply), under: request.vote), from: node, to: peer, run)
     case (.preVote(let peer, let run, let request), .vote(let reply)):
-      try self.checkers.preVoted(
+      try self.checkers?.preVoted(
         node, request, reply.isGranted, at: node.clock.instant(at: self.now))
       self.respond(
         .preVoteResponse(node.stating(reply), under: request.vote), from: node, to: peer, run)
@@ -306,14 +306,14 @@ extension World {
       (.snapshot(let peer, let run, _, _, let sent), .rejected):
       self.reportFailure(to: peer, run: run, sent, .always)
     case (.read(let call, let floor), .readable(let logID, let end)):
-      try self.checkers.clientOracle.admitted(from: logID, floor: floor, node: node.id)
+      try self.checkers?.clientOracle.admitted(from: logID, floor: floor, node: node.id)
       self.admitRead(call, from: logID, while: end, on: self.node(self.calls[call].node))
     case (.read(let call, _), .readRejected):
       self.respond(call, .rejected)
     case (.membership(let expected), .membershipChanged(let logID, let membership)):
       try self.changed(membership, at: logID, insteadOf: expected, by: node)
     case (.membership, .membershipRejected(let rejection)):
-      try self.checkers.clientOracle.rejected(
+      try self.checkers?.clientOracle.rejected(
         rejection, isJoint: node.engine.effective?.isJoint ?? false, node: node.id)
     case (.transfer(let peer, let run, let request), .transfer(let reply)):
       self.respond(.transferResponse(reply, under: request.from), from: node, to: peer, run)
@@ -336,17 +336,17 @@ extension World {
   ) throws(Finding) {
     let entry = self.history.entry(at: logID.index)
     let known = entry.flatMap { $0.logID == logID ? self.memberships[Int($0.membership)] : nil }
-    try self.checkers.clientOracle.changed(membership, at: logID, known, node: node.id)
+    try self.checkers?.clientOracle.changed(membership, at: logID, known, node: node.id)
     guard let expected else { return }
     // A joint membership on the way is part of the change.
     let before = self.history.entries[..<Int(logID.index.rawValue)].last {
       $0.membership >= 0 && !self.memberships[Int($0.membership)].isJoint
     }
-    try self.checkers.clientOracle.changed(before?.logID, expected: expected, node: node.id)
+    try self.checkers?.clientOracle.changed(before?.logID, expected: expected, node: node.id)
   }
 
   private func confirms(_ logID: LogID?, of node: SimulatedNode) throws(Finding) {
-    try self.checkers.voteSafety.confirms(
+    try self.checkers?.voteSafety.confirms(
       node.id, through: logID, vote: node.engine.vote, durable: node.disk.durable.vote,
       isHeld: logID.map { node.disk.holdsDurably($0) } ?? true)
   }

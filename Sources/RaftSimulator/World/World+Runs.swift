@@ -78,6 +78,7 @@ extension World {
       case .noWrite: node.losePower(keeping: 0, andEntries: 0)
       case .allWrites: node.losePower(keeping: pending, andEntries: 0)
       }
+    self.recorder?.flushed(node, loss: loss)
     if loss.entries > 0 { self.coverage.crashesWithLostTail += 1 }
     if loss.isTorn { self.coverage.tornTails += 1 }
     self.trace(.fault, node, "loses power, and with it \(loss.writes) writes", mark: .wentDown)
@@ -103,7 +104,8 @@ extension World {
         recovered: recovered, seed: self.random.next(), at: node.clock.instant(at: self.now)))
     self.trace(.fault, node, "starts: \(node.engine)", mark: .cameUp)
     node.observed = node.disk.snapshot?.meta.lastLogID.index
-    try self.checkers.started(node, clockBefore: clockBefore, at: self.now)
+    self.recorder?.stepped(node, nil)
+    try self.checkers?.started(node, clockBefore: clockBefore, at: self.now)
     try self.execute(node)
     try self.observe(node)
     self.setTimer(node)

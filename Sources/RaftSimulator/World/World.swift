@@ -67,7 +67,11 @@ final class World {
   /// Who sent the message that is being handled, and its number.
   var arriving: (from: NodeID, number: Int)?
   var history = CommittedHistory()
-  var checkers: Checkers
+  /// The highest index of a write whose client got a response.
+  var acknowledged: LogIndex?
+  /// The checkers; `nil` if the specification alone judges the run.
+  var checkers: Checkers?
+  var recorder: ActionRecorder?
   var coverage = Coverage()
   /// The fingerprint of everything that happened.
   var fingerprint = Fingerprint()
@@ -244,33 +248,34 @@ final class World {
     let due = node.cachedStatus.deadline
     let late = wasLeader ? ProgressSafety.LateResponse(input, to: node.engine) : nil
     node.step(input, at: instant)
-    try self.checkers.stepped(node, input, voteBefore: before, at: instant)
+    self.recorder?.stepped(node, input)
+    try self.checkers?.stepped(node, input, voteBefore: before, at: instant)
     if wasLeader, !node.cachedStatus.isLeader, node.engine.stalledSince != nil {
       self.coverage.leadersStalled += 1
     }
     if let late {
-      try self.checkers.progressSafety.respondedLate(
+      try self.checkers?.progressSafety.respondedLate(
         late, to: node.id, after: .init(of: late.peer, in: node.engine))
     }
     if let conduct {
-      try self.checkers.quorumContact.stepped(
+      try self.checkers?.quorumContact.stepped(
         node.id, input, from: conduct, to: .init(node.engine, at: instant))
     }
     if case .appendReceived(let header, _, _, _) = input, header.promise == 0,
       header.vote == before
     {
-      try self.checkers.quorumContact.probed(
+      try self.checkers?.quorumContact.probed(
         node.id, from: due, to: node.cachedStatus.deadline, at: instant)
     }
-    try self.checkers.noAppendsDuringTransfer.stepped(
+    try self.checkers?.noAppendsDuringTransfer.stepped(
       node.id, from: transfer, to: .init(node.engine))
     if let target = node.engine.transferTarget {
-      try self.checkers.witnessSafety.handsOver(to: target)
+      try self.checkers?.witnessSafety.handsOver(to: target)
     }
     if node.cachedStatus.isLeader {
       switch input {
       case .appendResponded(_, let sent, _), .snapshotResponded(_, _, let sent, _):
-        try self.checkers.responded(
+        try self.checkers?.responded(
           node, by: self.node(sent.peer), among: self.nodes, at: self.now)
       default: break
       }
@@ -301,7 +306,7 @@ final class World {
     if node.cachedStatus.isLeader, node.led != node.engine.vote.leader {
       node.led = node.engine.vote.leader
       self.coverage.leaderChanges += 1
-      try self.checkers.elected(node, among: self.nodes, self.history, at: self.now)
+      try self.checkers?.elected(node, among: self.nodes, self.history, at: self.now)
     }
     if let end = node.engine.committed?.index { try self.committed(through: end, on: node) }
   }
@@ -316,20 +321,20 @@ final class World {
       // What a snapshot replaced is checked when the machine takes the snapshot over.
       guard let entry = node.disk.readable.log.entry(at: index) else { continue }
       guard index >= self.history.next else {
-        try self.checkers.stateMachineSafety.committed(entry, node: node.id, self.history)
+        try self.checkers?.stateMachineSafety.committed(entry, node: node.id, self.history)
         continue
       }
       // A leader that this very commit removes has stepped down already.
       guard index == self.history.next, node.engine.vote.isCommitted,
         node.engine.vote.leader == node.led
       else {
-        throw self.checkers.stateMachineSafety.committedAlone(entry.logID, node: node.id)
+        throw StateMachineSafety().committedAlone(entry.logID, node: node.id)
       }
       try self.committed(entry, by: node)
     }
     node.observed = end
     guard self.history.next > before, let last = self.history.last?.logID else { return }
-    try self.checkers.committed(last, by: node, among: self.nodes)
+    try self.checkers?.committed(last, by: node, among: self.nodes)
   }
 
   /// An entry is committed for the first time.
@@ -339,7 +344,7 @@ final class World {
     case .command:
       let number = Int(entry.payload)
       let isKnown = self.calls.indices.contains(number) && number > 0
-      try self.checkers.clientOracle.committed(
+      try self.checkers?.clientOracle.committed(
         isKnown ? self.calls[number] : nil, at: entry.logID)
       self.calls[number].commitCount += 1
     case .membership:

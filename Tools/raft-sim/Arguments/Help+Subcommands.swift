@@ -42,7 +42,11 @@ extension Help {
 
   /// The options of `replay` that do not apply to flight recordings.
   static let seedOptions =
-    [Option("trace", "FILE", "Write the output to a file."), .format] + scenario
+    [
+      Option("trace", "FILE", "Write the output to a file."),
+      Option("actions", "FILE", "Write a trace for the TLA+ specification instead; no checkers."),
+      .format,
+    ] + scenario
 
   static let run = Help(
     summary: "Runs many seeds, and sums up what they covered.",

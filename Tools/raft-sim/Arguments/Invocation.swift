@@ -82,6 +82,8 @@ struct ReplayOptions: Equatable {
   var page: String?
   /// Where to write the trace in the place of standard output.
   var trace: String?
+  /// Where to write the run as actions of the specification, if that is wanted.
+  var actions: String?
 
   init(_ words: Arguments) throws(UsageError) {
     self.page = words.value("html")
@@ -91,6 +93,15 @@ struct ReplayOptions: Equatable {
       throw UsageError("--html and --trace are two replays: ask for one after the other")
     }
     self.scenario = try Scenario(words)
+    self.actions = words.value("actions")
+    if self.actions != nil {
+      guard self.scenario.subject == .engines else {
+        throw UsageError("--actions is for runs of engines, which the specification describes")
+      }
+      for name in ["html", "trace", "from", "to", "format"] where words.has(name) {
+        throw UsageError("--actions writes the whole run in its own format: leave --\(name) out")
+      }
+    }
     if words.has("detail") { throw UsageError("--detail is for flight recordings, not for seeds") }
     let from = try words.number("from", in: 0...Int.max) ?? 0
     let to = try words.number("to", in: 0...Int.max) ?? Int.max

@@ -7,6 +7,7 @@ struct ReplaySubcommand {
 
   func run() -> Int32 {
     if let page = self.options.page { return self.draw(on: page) }
+    if let path = self.options.actions { return self.recordActions(in: path) }
     guard let sink = OutputFile(self.options.trace) else {
       return Self.unwritable(self.options.trace ?? "")
     }
@@ -21,6 +22,16 @@ struct ReplaySubcommand {
     case .json: Output.write(report.json + "\n")
     }
     return Self.status(of: report)
+  }
+
+  /// Writes the run as a trace that TLC can check against the specification.
+  private func recordActions(in path: String) -> Int32 {
+    guard let file = OutputFile(path) else { return Self.unwritable(path) }
+    let failure = Simulation(self.options.scenario).recordActions(file.write)
+    guard file.close() else { return Self.unwritable(path) }
+    guard let failure else { return 0 }
+    Output.writeError("raft-sim: seed \(self.options.scenario.arguments) ends at \(failure)\n")
+    return 1
   }
 
   /// Writes the run, or its last steps, as one web page.
