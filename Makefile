@@ -47,7 +47,7 @@ UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade, \
   "BIN=.build/debug .ci/timed $(name) .ci/check-$(name)")
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
-.PHONY: $(PARTS) alerts released plain-test install-packages
+.PHONY: $(PARTS) prove prove-mutants alerts released plain-test install-packages
 .PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
@@ -74,6 +74,7 @@ help:
 	@echo "  make dist-check  a cluster of the programs of make dist, without the toolchain"
 	@echo "  make docs      the documentation, warnings being errors: .build/docs/static/index.html"
 	@echo "  make simulate  fixed seeds of simulated clusters, in a release build"
+	@echo "  make prove     TLC checks the specification and traces of the engine; exhaustive searches; needs a JDK"
 	@echo "  make demos     the demos of the programs, and the example cluster"
 	@echo "  make chaos-smoke fuzz-smoke bench-smoke  short runs of faults, fuzzers and benchmarks"
 	@echo "  make bench-check  instructions, allocations and memory of fixed workloads; installs valgrind"
@@ -90,6 +91,7 @@ help:
 	@echo "make soak      new seeds of simulated clusters for SOAK_MINUTES (60)"
 	@echo "make fuzz      every decoder, each for FUZZ_SECONDS (60), or only DECODERS"
 	@echo "make mutants   do the simulator's checkers find known bugs? takes many minutes"
+	@echo "make prove-mutants  does TLC reject the traces of known bugs?"
 	@echo "make fix       lay out the Swift sources anew"
 	@echo "make demo      a cluster that loses its leader and no data: swift run raft-kv demo"
 	@echo "make rehearse  a sharded store under 20 runs of faults: swift run sensor-fleet verify"
@@ -105,7 +107,7 @@ verify: lint manifest scripts links
 	@echo "verified"
 
 # The parts with traits come first, since a change of traits rebuilds everything.
-verify-all: install-packages verify older-releases traits plain-test release outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross memory alerts
+verify-all: install-packages verify older-releases traits plain-test release outside dependency dist-check docs simulate prove demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross memory alerts
 	@echo "verified, with the long checks"
 
 older-releases:
@@ -213,6 +215,12 @@ fuzz:
 
 mutants:
 	@.ci/timed mutants $(MUTANTS)
+
+prove:
+	@SWIFT="$(SWIFT)" .ci/timed prove .ci/prove $(JOBS)
+
+prove-mutants:
+	@.ci/timed prove-mutants $(MUTANTS) --traces --jobs $(JOBS)
 
 mutants-check:
 	@.ci/timed mutants-check $(MUTANTS) --check

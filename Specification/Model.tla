@@ -10,10 +10,9 @@ VARIABLE left    \* how often each limited action may still be taken
    faults: it leads in term 1, and all founders commit its first entry. *)
 Defaults ==
   [size |-> 3, founders |-> 1..3, witnesses |-> {}, rules |-> {"manyPerTerm"}, fromStart |-> FALSE,
-   term |-> 2,             \* the highest term
    named |-> TRUE,         \* whether the bootstrap entry names all founders, or only its writer
    base |-> 2,             \* appends start after this index; 0 where a node can be empty
-   candidates |-> 1..9,    \* the nodes that may campaign
+   campaigns |-> 21..23,   \* the leaderships that nodes may campaign for: here, any node in term 2
    faulty |-> 1..9,        \* the nodes that may restart or lose their disks
    slow |-> {},            \* the nodes whose writes become durable one by one; those of others at once
    voters |-> {},          \* the sets of voters that a change may ask for
@@ -22,33 +21,32 @@ Defaults ==
 
 BothRules == {"manyPerTerm", "onePerTerm"}
 
-Elections == [rules |-> BothRules, candidates |-> {2, 3}, limits |-> [Campaign |-> 2]]
-Founding == [rules |-> BothRules, fromStart |-> TRUE, named |-> FALSE, base |-> 0, term |-> 1,
-             candidates |-> {1, 2}, limits |-> [Bootstrap |-> 2, Campaign |-> 2]]
-Overwrites == [term |-> 4, candidates |-> {1, 3}, limits |-> [Campaign |-> 3, Propose |-> 1]]
-LeaderDisk == [slow |-> {1}, faulty |-> {1}, candidates |-> {2},
+Elections == [rules |-> BothRules, limits |-> [Campaign |-> 2, Propose |-> 1]]
+Founding == [rules |-> BothRules, fromStart |-> TRUE, named |-> FALSE, base |-> 0, campaigns |-> 11..13,
+             limits |-> [Bootstrap |-> 2, Campaign |-> 2, ObserveVote |-> 1]]
+Overwrites == [campaigns |-> {23, 31, 43}, limits |-> [Campaign |-> 3, Propose |-> 1]]
+LeaderDisk == [slow |-> {1}, faulty |-> {1}, campaigns |-> {21, 22},
                limits |-> [Campaign |-> 1, Propose |-> 1, Restart |-> 1]]
-VoterDisk == [rules |-> {"onePerTerm"}, slow |-> {2}, faulty |-> {2}, candidates |-> {1, 3},
+VoterDisk == [rules |-> BothRules, slow |-> {2, 3}, faulty |-> {2, 3}, campaigns |-> {21, 23},
               limits |-> [Campaign |-> 2, Restart |-> 1]]
-Changes == [voters |-> {{1}}, candidates |-> {2}, limits |-> [Campaign |-> 1, ChangeMembership |-> 1]]
-Learners == [founders |-> 1..2, voters |-> {{1, 2}}, base |-> 0, candidates |-> {2},
+Changes == [voters |-> {{1}, {2, 3}}, limits |-> [Campaign |-> 1, ChangeMembership |-> 1]]
+Learners == [founders |-> 1..2, voters |-> {{1, 2}, {3}}, base |-> 0, campaigns |-> {22, 23},
              limits |-> [Campaign |-> 1, ChangeMembership |-> 1]]
-LostDisk == [faulty |-> {2}, base |-> 0, candidates |-> {3},
+LostDisk == [faulty |-> {2}, base |-> 0, campaigns |-> {22, 23},
              limits |-> [Campaign |-> 1, Propose |-> 1, LoseDisk |-> 1]]
 Rejoining == [size |-> 2, founders |-> 1..2, named |-> FALSE, base |-> 0, faulty |-> {2},
-              candidates |-> {2}, voters |-> {{1}, {1, 2}},
-              limits |-> [Campaign |-> 1, ChangeMembership |-> 2, LoseDisk |-> 1]]
-Witnesses == [witnesses |-> {3}, candidates |-> {2}, voters |-> {{2, 3}, {3}},
+              voters |-> {{1}, {1, 2}}, limits |-> [Campaign |-> 1, ChangeMembership |-> 2, LoseDisk |-> 1]]
+Witnesses == [witnesses |-> {3}, slow |-> {1}, campaigns |-> {22, 23}, voters |-> {{2, 3}, {3}},
               limits |-> [Campaign |-> 1, ChangeMembership |-> 1]]
-Snapshots == [slow |-> {3}, faulty |-> {3}, candidates |-> {2},
-              limits |-> [Campaign |-> 1, TakeSnapshot |-> 1, Restart |-> 1]]
-Transfers == [candidates |-> {2, 3}, limits |-> [BeginTransfer |-> 1, BeginPreVote |-> 1]]
-Reads == [candidates |-> {2}, limits |-> [Campaign |-> 1, Propose |-> 1, BeginRead |-> 1]]
+Snapshots == [slow |-> {3}, faulty |-> {3}, campaigns |-> {22},
+              limits |-> [Campaign |-> 1, TakeSnapshot |-> 2, Restart |-> 1]]
+Transfers == [rules |-> BothRules, limits |-> [BeginTransfer |-> 1, BeginPreVote |-> 1, StepDown |-> 1]]
+Reads == [campaigns |-> {21, 22}, limits |-> [Campaign |-> 1, Propose |-> 1, BeginRead |-> 1]]
 
 (* Too large to exhaust; for random behaviours. *)
 Everything ==
-  [size |-> 4, witnesses |-> {4}, rules |-> BothRules, term |-> 6, slow |-> {1, 2}, reduced |-> FALSE,
-   named |-> FALSE, base |-> 0, voters |-> SUBSET (1..4),
+  [size |-> 4, witnesses |-> {4}, rules |-> BothRules, campaigns |-> 21..53, slow |-> {1, 2},
+   reduced |-> FALSE, named |-> FALSE, base |-> 0, voters |-> SUBSET (1..4),
    limits |-> [Campaign |-> 4, Propose |-> 3, ChangeMembership |-> 3, Restart |-> 3, LoseDisk |-> 1,
                TakeSnapshot |-> 2, BeginRead |-> 2, BeginTransfer |-> 1, BeginPreVote |-> 1,
                ObserveVote |-> 1, StepDown |-> 1, DropRead |-> 1]]
@@ -85,8 +83,7 @@ Changed(s, voters) ==
   IF c.configs = <<voters>> THEN NextMembership(s, c.configs, Nodes)
   ELSE NextMembership(s, <<c.configs[1], voters>>, c.members \cup voters)
 
-IsCandidate(s) == IF IsForming THEN s.id = 1 ELSE s.id \in B.candidates
-Terms(s) == IF IsCandidate(s) /\ TermOf(s.vote.leader) < B.term THEN {TermOf(s.vote.leader) + 1} ELSE {}
+Terms(s) == {TermOf(l) : l \in {k \in IF IsForming THEN {11} ELSE B.campaigns : NodeOf(k) = s.id}}
 
 Receives ==
   [ReceiveAppend |-> {"append"}, CountAck |-> {"ack", "snapshotAck"}, GrantVote |-> {"vote"},
@@ -105,14 +102,14 @@ Arguments(action, s) ==
          IF s.id \notin B.faulty THEN {}
          ELSE [commit : {Length(s.snapshot), s.commit}, purged : {0, Length(s.snapshot)}]
     [] action = "LoseDisk" -> When(s.id \in B.faulty, s.incarnation + B.size)
-    [] action = "Bootstrap" -> When(IsCandidate(s), NextMembership(s, <<B.founders>>, B.founders))
+    [] action = "Bootstrap" -> When(Terms(s) # {}, NextMembership(s, <<B.founders>>, B.founders))
     [] action = "ChangeMembership" -> IF IsLeader(s) THEN {Changed(s, v) : v \in B.voters} ELSE {}
     [] action = "LeaveJoint" ->
          IF ~IsLeader(s) \/ ~IsJoint(Effective(s)) THEN {}
          ELSE {NextMembership(s, Tail(Effective(s).configs), members) :
                  members \in {Effective(s).members, Effective(s).configs[2]}}
     [] action = "ObserveVote" -> {node[n].vote.leader : n \in Nodes}
-    [] action = "BeginTransfer" -> Nodes \cap B.candidates
+    [] action = "BeginTransfer" -> Nodes
     [] action = "TakeOver" -> [request : net, term : Terms(s)]
     [] action = "ConfirmRead" -> s.lead.reads
     [] action = "DropRead" -> {read.round : read \in s.lead.reads}
@@ -173,9 +170,7 @@ ModelNext ==
 (* Broken variants. Each replaces one definition of Raft.tla; checks.txt says which, and the property that
    must then fail. *)
 
-Always1(a) == TRUE
 Always2(a, b) == TRUE
-ByLength(p, q) == p.index >= q.index
 ByNewVoters(nodes, c) == IsMajority(nodes, c.configs[Len(c.configs)])
 WholeLog(s, m) == Max(End(m), Length(s.log))
 CommitIndex(s) == s.commit

@@ -9,11 +9,16 @@ import RaftSimulator
 ///
 /// Words: the mutant's number, the first seed, how many seeds, the steps of a run, `on` or `off`
 /// for the engine's preconditions, how many seconds of work a run may take, and the kind of run,
-/// such as `engines`.
+/// such as `engines`. Or `trace`, the mutant's number, the first and the last seed, and a path.
 @main
 enum Main {
   static func main() {
     let words = CommandLine.arguments.dropFirst().map { $0 }
+    if words.count == 5, words[0] == "trace", let mutant = Int(words[1]), let first = Int(words[2]),
+      let last = Int(words[3])
+    {
+      Self.writeTraces(mutant, first..<(last + 1), to: words[4])
+    }
     guard words.count == 7, let mutant = Int(words[0]), let first = UInt64(words[1]),
       let count = UInt64(words[2]), let steps = Int(words[3]), let seconds = Int(words[5])
     else { exit(64) }
@@ -58,8 +63,7 @@ enum Main {
     while true { pause() }
   }
 
-  private static func violation(of scenario: Scenario, _ mutant: Int, _ seconds: Int) -> Violation?
-  {
+  static func violation(of scenario: Scenario, _ mutant: Int, _ seconds: Int) -> Violation? {
     Mutation.active = mutant
     // The signal ends the process: the run goes on without end.
     var limit = itimerval()

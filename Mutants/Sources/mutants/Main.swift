@@ -23,9 +23,11 @@ enum Main {
       throw MutantError("there is no Mutants/Known/\(name).mutant")
     }
     let document = try Files.text(of: "\(options.root)/Mutants/results.txt")
+    let traceHunt = try TraceHunt(workshop: workshop)
     guard !options.isCheck else { return Self.check(workshop.known, document) }
     Hunt.say("weaving and building in \(workshop.directory)")
-    try workshop.build(mechanical: options.mechanical, seed: options.seed)
+    try workshop.build(mechanical: options.mechanical, seed: options.seed, jobs: options.jobs)
+    if options.usesTraces { return try traceHunt.run(only: options.only) ? 0 : 1 }
     let hunt = Hunt(options: options, workshop: workshop)
     Hunt.say("running without a mutant")
     try hunt.checkUnchanged()

@@ -12,6 +12,8 @@ struct Options {
   var wantsHelp = false
   /// Only see whether all places and all rows are still there.
   var isCheck = false
+  /// Let TLC judge traces, instead of the checkers.
+  var usesTraces = false
   /// The known mutants to run; empty for all.
   var only: [String] = []
   /// Run the mechanical mutants alone.
@@ -34,6 +36,8 @@ struct Options {
     with one of them switched on at a time, until a checker notices.
 
       --only NAME        run this known mutant alone, and no mechanical ones; may stand repeatedly
+      --traces           let TLC check traces of the engine's mutants against the specification
+                         instead; only --only, --jobs and --root apply
       --skip-known       run the mechanical mutants alone
       --mechanical N     how many mechanical mutants to draw (40)
       --seed S           from which they are drawn (1)
@@ -59,6 +63,7 @@ struct Options {
       switch word {
       case "--help", "-h": self.wantsHelp = true
       case "--check": self.isCheck = true
+      case "--traces": self.usesTraces = true
       case "--only": self.only.append(try Self.value(of: word, &rest))
       case "--skip-known": self.skipsKnown = true
       case "--mechanical": self.mechanical = try Self.number(of: word, &rest, 0...1000)
@@ -77,7 +82,7 @@ struct Options {
       default: throw MutantError("unknown word '\(word)'; --help names those that there are")
       }
     }
-    if !self.only.isEmpty { self.mechanical = 0 }
+    if !self.only.isEmpty || self.usesTraces { self.mechanical = 0 }
   }
 
   private static func value(

@@ -33,7 +33,7 @@ struct Workshop {
 
   /// The runner, and the crash test of the shared log.
   private static let runnerFiles =
-    ["Mutants/Runner/Main.swift"]
+    ["Mutants/Runner/Main.swift", "Mutants/Runner/Traces.swift"]
     + ["StoreModel", "Crashes/RandomSteps", "Shared/SharedRun"].map {
       "Tests/RaftFileStoreTests/\($0).swift"
     }
@@ -81,7 +81,7 @@ struct Workshop {
 
   /// Draws mechanical mutants, weaves, and builds; mutants that do not compile make room for
   /// others.
-  mutating func build(mechanical count: Int, seed: UInt64) throws(MutantError) {
+  mutating func build(mechanical count: Int, seed: UInt64, jobs: Int) throws(MutantError) {
     var candidates: [MechanicalMutant] = []
     for path in Self.mechanicalFiles { candidates += MechanicalMutant.all(in: try self.text(path)) }
     var drawn = MechanicalMutant.draw(candidates.count, of: candidates, seed: seed)
@@ -92,7 +92,7 @@ struct Workshop {
     for _ in 0..<8 {
       self.mechanical = Array(drawn.prefix(count))
       try self.writeCopy()
-      guard let broken = try self.compile() else { return }
+      guard let broken = try self.compile(jobs: jobs) else { return }
       let refused = Set(self.mechanical.indices.filter { broken.contains(self.number(of: $0)) })
       guard !refused.isEmpty else {
         throw MutantError("the woven sources do not compile; see \(self.directory)/build.txt")
@@ -152,11 +152,11 @@ struct Workshop {
   }
 
   /// Builds; `nil` if that succeeds, else the mutants in whose lines the compiler found errors.
-  private func compile() throws(MutantError) -> Set<Int>? {
+  private func compile(jobs: Int) throws(MutantError) -> Set<Int>? {
     let log = "\(self.directory)/build.txt"
     let words = [
       "swift", "build", "--configuration", "release", "--package-path", self.directory, "--jobs",
-      "2",
+      "\(jobs)",
     ]
     guard try Child.await(try Child.start(words, outputTo: log)).end != .exited(0) else {
       return nil

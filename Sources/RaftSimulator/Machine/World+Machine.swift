@@ -112,8 +112,12 @@ extension World {
     if snapshot.meta.lastLogID.index >= newest.nextIndex { node.disk.snapshot = snapshot }
   }
 
-  func receiveSnapshot(_ requestID: RequestID, on node: SimulatedNode) {
-    guard case .snapshot(_, _, _, let snapshot, _) = node.pendingRequest(requestID) else { return }
+  func receiveSnapshot(_ requestID: RequestID, on node: SimulatedNode) throws(Finding) {
+    guard case .snapshot(_, _, let vote, let snapshot, _) = node.pendingRequest(requestID) else {
+      return
+    }
+    // Like a message, a stored snapshot outlasts a power failure, so its vote must too.
+    try self.checkers?.voteSafety.sentMessage(node.id, under: vote, durable: node.disk.durable.vote)
     let delay = self.random.duration(upTo: 10 * self.network.conditions.delay)
     self.eventQueue.add(
       .snapshotReceived(node.id, run: node.run, snapshot, requestID), at: self.now + delay)

@@ -88,7 +88,7 @@ extension World {
     case .buildSnapshot:
       self.enqueue(.build, to: node)
     case .receiveSnapshot(_, let requestID):
-      self.receiveSnapshot(requestID, on: node)
+      try self.receiveSnapshot(requestID, on: node)
     case .installSnapshot(let meta):
       node.machine.handedOver = meta.lastLogID
       self.enqueue(.install(meta), to: node)
