@@ -13,6 +13,7 @@ Defaults ==
    named |-> TRUE,         \* whether the bootstrap entry names all founders, or only its writer
    base |-> 2,             \* appends start after this index; 0 where a node can be empty
    campaigns |-> 21..23,   \* the leaderships that nodes may campaign for: here, any node in term 2
+   followers |-> 1..9,     \* the nodes that appends reach
    faulty |-> 1..9,        \* the nodes that may restart or lose their disks
    slow |-> {},            \* the nodes whose writes become durable one by one; those of others at once
    voters |-> {},          \* the sets of voters that a change may ask for
@@ -24,7 +25,7 @@ BothRules == {"manyPerTerm", "onePerTerm"}
 Elections == [rules |-> BothRules, limits |-> [Campaign |-> 2, Propose |-> 1]]
 Founding == [rules |-> BothRules, fromStart |-> TRUE, named |-> FALSE, base |-> 0, campaigns |-> 11..13,
              limits |-> [Bootstrap |-> 2, Campaign |-> 2, ObserveVote |-> 1]]
-Overwrites == [campaigns |-> {23, 31, 43}, limits |-> [Campaign |-> 3, Propose |-> 1]]
+Overwrites == [campaigns |-> {23, 31, 43}, followers |-> {1, 2}, limits |-> [Campaign |-> 3, Propose |-> 1]]
 LeaderDisk == [slow |-> {1}, faulty |-> {1}, campaigns |-> {21, 22},
                limits |-> [Campaign |-> 1, Propose |-> 1, Restart |-> 1]]
 VoterDisk == [rules |-> BothRules, slow |-> {2, 3}, faulty |-> {2, 3}, campaigns |-> {21, 23},
@@ -36,10 +37,11 @@ LostDisk == [faulty |-> {2}, base |-> 0, campaigns |-> {22, 23},
              limits |-> [Campaign |-> 1, Propose |-> 1, LoseDisk |-> 1]]
 Rejoining == [size |-> 2, founders |-> 1..2, named |-> FALSE, base |-> 0, faulty |-> {2},
               voters |-> {{1}, {1, 2}}, limits |-> [Campaign |-> 1, ChangeMembership |-> 2, LoseDisk |-> 1]]
-Witnesses == [witnesses |-> {3}, slow |-> {1}, campaigns |-> {22, 23}, voters |-> {{2, 3}, {3}},
+Witnesses == [witnesses |-> {3}, voters |-> {{2, 3}, {3}},
               limits |-> [Campaign |-> 1, ChangeMembership |-> 1]]
 Snapshots == [slow |-> {3}, faulty |-> {3}, campaigns |-> {22},
               limits |-> [Campaign |-> 1, TakeSnapshot |-> 2, Restart |-> 1]]
+Purging == [campaigns |-> {22}, limits |-> [Campaign |-> 1, Propose |-> 1, TakeSnapshot |-> 1]]
 Transfers == [rules |-> BothRules, limits |-> [BeginTransfer |-> 1, BeginPreVote |-> 1, StepDown |-> 1]]
 Reads == [campaigns |-> {21, 22}, limits |-> [Campaign |-> 1, Propose |-> 1, BeginRead |-> 1]]
 
@@ -60,7 +62,7 @@ IsReduced == B.reduced \/ IsForming
 Base == IF IsForming THEN 0 ELSE B.base
 With(limited, actions) == IF limited \in DOMAIN B.limits THEN actions ELSE {}
 
-(* Counting a response early only enables more. But the first incarnation to respond excludes others. *)
+(* Counting a response early enables more actions, and forces none. *)
 Urgent == {"CountVote", "CountAck"} \cup With("BeginPreVote", {"CountPreVote"})
             \cup With("TakeSnapshot", {"Apply", "Purge"})
 
@@ -90,9 +92,12 @@ Receives ==
    CountVote |-> {"grant"}, GrantPreVote |-> {"preVote"}, CountPreVote |-> {"preGrant"},
    ReceiveOffer |-> {"snapshot"}, StoreSnapshot |-> {"snapshot"}]
 
+IsUnreached(action, n) ==
+  IF IsForming THEN n \notin B.founders ELSE action = "ReceiveAppend" /\ n \notin B.followers
+
 Arguments(action, s) ==
   CASE action \in DOMAIN Receives ->
-         IF IsForming /\ s.id \notin B.founders THEN {} ELSE {m \in net : m.type \in Receives[action]}
+         IF IsUnreached(action, s.id) THEN {} ELSE {m \in net : m.type \in Receives[action]}
     [] action = "Commit" -> s.commit + 1..Length(s.log)
     [] action \in {"Campaign", "BeginPreVote", "WinPreVote"} -> Terms(s)
     [] action = "Apply" -> {s.commit}

@@ -364,7 +364,7 @@ Restart(s, commit, purged) ==
                  !.commit = commit, !.applied = covered, !.purged = purged])
 
 (* An assumption about the world: a voter loses its disk only after every voter is named, and has stored
-   a membership that names it. *)
+   a membership that names it. It is enough for one loss; the page Verification has the limit for more. *)
 MayLoseDisk(n) ==
   \A p \in Nodes : \A c \in {Effective(node[p]), MembershipBack(Recovered(node[p]), 0)} :
     (p # n /\ n \in Voters(c)) =>
@@ -489,9 +489,10 @@ LinearizableReads ==
   \A n \in Nodes : \A read \in node[n].lead.reads :
     read.barrier >= read.floor \/ ~IsConfirmed(node[n], read)
 
-(* No node would follow a leader that lacks what the node has committed. The engine takes that for a
-   loss of data, and stops. *)
-NoDivergence ==
-  \A l \in Nodes : IsLeader(node[l]) =>
-    \A n \in Nodes : Agree(node[l].log, node[n].log, node[n].commit) \/ ~MayAdopt(node[n], node[l].vote)
+(* A node's vote has reached a leadership that committed what the node takes for committed. So it follows
+   no leader that lacks those entries, which the engine would take for a loss of data, and stop. *)
+VoteCoversCommit ==
+  \A n \in Nodes : node[n].commit > 0 =>
+    \E c \in history.commits :
+      c.index >= node[n].commit /\ RuleAllows(cluster.rule, node[n].vote, Vote(c.leader, TRUE))
 =============================================================================

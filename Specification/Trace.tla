@@ -23,7 +23,7 @@ Violated ==
     [] ~StateMachineSafety -> "StateMachineSafety"
     [] ~CommitDurability -> "CommitDurability"
     [] ~LinearizableReads -> "LinearizableReads"
-    [] ~NoDivergence -> "NoDivergence"
+    [] ~VoteCoversCommit -> "VoteCoversCommit"
     [] OTHER -> ""
 
 (* A verdict ends the run: it has no next state. *)

@@ -38,6 +38,14 @@ struct InvocationTests {
       ("shrink x", "a seed is a number, not 'x'"),
       ("replay 1 2", "'2' is one word too many: one seed at a time"),
       ("replay 1 --from 5 --to 4", "--from 5 lies behind --to 4"),
+      (
+        "replay 1 --actions a --node",
+        "--actions is for runs of engines, which the specification describes"
+      ),
+      (
+        "replay 1 --actions a --to 4",
+        "--actions writes the whole run in its own format: leave --to out"
+      ),
       ("replay 1 --from -1", "--from must be a number from 0 upwards, not '-1'"),
       (
         "replay 1 --html a --trace b",
