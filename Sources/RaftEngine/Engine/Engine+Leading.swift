@@ -153,11 +153,12 @@ extension Engine {
   /// Hands committed entries to the state machine.
   ///
   /// A follower applies only entries that are durable locally. Otherwise a restart could lose state
-  /// that it has already shown to readers.
+  /// that it has already shown to readers. It also waits for its vote, which a snapshot or a durable
+  /// machine must not outlast (transcript `applying-waits-for-the-vote`).
   mutating func applyReady() {
     guard var target = self.committed else { return }
     if !self.isLeading {
-      guard let durable = self.io.durable else { return }
+      guard let durable = self.io.durable, self.io.flushed >= self.voteWrite else { return }
       if durable < target.index {
         guard let logID = self.log.logID(at: durable) else { return }
         target = logID

@@ -83,6 +83,8 @@ extension World {
       if leadBefore == nil, !node.cachedStatus.isLeader {
         try self.checkers?.stateMachineSafety.handsOver(
           logID, isHeld: node.disk.holdsDurably(logID), node: node.id)
+        try self.checkers?.voteSafety.sentMessage(
+          node.id, under: node.engine.vote, durable: node.disk.durable.vote)
       }
       try self.apply(through: logID, on: node)
     case .buildSnapshot:

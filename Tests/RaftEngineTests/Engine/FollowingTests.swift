@@ -99,7 +99,7 @@ struct FollowingTests {
     let commands = follower.flush(through: 1, logID: Self.one.at(5))
     #expect(commands == [.respond(RequestID(1), .append(.higherVote(Self.two.chosen)))])
     #expect(follower.engine.io.durable == 3)
-    #expect(follower.flush(through: 2, logID: Self.one.at(5)) == [])
+    #expect(follower.flush(through: 2, logID: Self.one.at(5)) == [.apply(through: Self.one.at(3))])
     #expect(follower.engine.io.durable == 3)
     #expect(
       follower.flush(through: 3, logID: Self.two.at(5)) == [
