@@ -41,6 +41,7 @@ Witnesses == [witnesses |-> {3}, voters |-> {{2, 3}, {3}},
               limits |-> [Campaign |-> 1, ChangeMembership |-> 1]]
 Snapshots == [slow |-> {3}, faulty |-> {3}, campaigns |-> {22},
               limits |-> [Campaign |-> 1, TakeSnapshot |-> 2, Restart |-> 1]]
+Applying == [slow |-> {1}, campaigns |-> {22}, limits |-> [Campaign |-> 1, Propose |-> 1, Apply |-> 1]]
 Purging == [campaigns |-> {22}, limits |-> [Campaign |-> 1, Propose |-> 1, TakeSnapshot |-> 1]]
 Transfers == [rules |-> BothRules, limits |-> [BeginTransfer |-> 1, BeginPreVote |-> 1, StepDown |-> 1]]
 Reads == [campaigns |-> {21, 22}, limits |-> [Campaign |-> 1, Propose |-> 1, BeginRead |-> 1]]
@@ -100,12 +101,12 @@ Arguments(action, s) ==
          IF IsUnreached(action, s.id) THEN {} ELSE {m \in net : m.type \in Receives[action]}
     [] action = "Commit" -> s.commit + 1..Length(s.log)
     [] action \in {"Campaign", "BeginPreVote", "WinPreVote"} -> Terms(s)
-    [] action = "Apply" -> {s.commit}
-    [] action = "TakeSnapshot" -> When(s.applied > 2, s.applied)
+    [] action = "Apply" -> When(s.commit > 2, s.commit)
+    [] action = "TakeSnapshot" -> {s.applied}
     [] action \in {"Purge", "InstallSnapshot"} -> {Length(s.snapshot)}
     [] action = "Restart" ->
          IF s.id \notin B.faulty THEN {}
-         ELSE [commit : {Length(s.snapshot), s.commit}, purged : {0, Length(s.snapshot)}]
+         ELSE [commit : {Length(s.snapshot), Noted(s)}, purged : {0, Length(s.snapshot)}]
     [] action = "LoseDisk" -> When(s.id \in B.faulty, s.incarnation + B.size)
     [] action = "Bootstrap" -> When(Terms(s) # {}, NextMembership(s, <<B.founders>>, B.founders))
     [] action = "ChangeMembership" -> IF IsLeader(s) THEN {Changed(s, v) : v \in B.voters} ELSE {}
@@ -178,6 +179,7 @@ ModelNext ==
 Always2(a, b) == TRUE
 ByNewVoters(nodes, c) == IsMajority(nodes, c.configs[Len(c.configs)])
 WholeLog(s, m) == Max(End(m), Length(s.log))
+WithoutVote(s, i) == IsLeader(s) \/ IsDurable(s, i)
 CommitIndex(s) == s.commit
 ByEarlierRound(s, read) ==
   IsQuorum({n \in Nodes : n = s.id \/ s.lead.peers[n].round + 1 >= read.round}, Effective(s))

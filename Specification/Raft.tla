@@ -50,17 +50,17 @@ Accepts(expected, incarnation) == expected = 0 \/ expected = incarnation
 -----------------------------------------------------------------------------
 (* Durability. Writes become durable in order. Each entry is one write, so a batch can be torn. *)
 
-Write(vote, keep, entries) == [vote |-> vote, keep |-> keep, entries |-> entries]
+Write(s, vote, keep, entries) == [vote |-> vote, keep |-> keep, entries |-> entries, commit |-> s.commit]
 
 Extend(s, entries) ==
   LET end == Length(s.log) IN
   [s EXCEPT !.log = Join(@, entries),
             !.writes = @ \o [k \in 1..Length(entries) |->
-                               Write(s.vote, end + k - 1, Part(entries, end, end + k, end + k))]]
+                               Write(s, s.vote, end + k - 1, Part(entries, end, end + k, end + k))]]
 
 Truncate(s, i) ==
   IF i >= Length(s.log) THEN s
-  ELSE [s EXCEPT !.log = Prefix(@, i), !.writes = Append(@, Write(s.vote, i, NoEntries))]
+  ELSE [s EXCEPT !.log = Prefix(@, i), !.writes = Append(@, Write(s, s.vote, i, NoEntries))]
 
 RECURSIVE Written(_, _)
 Written(s, k) ==
@@ -98,7 +98,7 @@ AsFollower(s) == [s EXCEPT !.role = "follower", !.granted = {}, !.lead = NotLead
 
 SaveVote(s, vote) ==
   [AsFollower(s) EXCEPT !.vote = vote, !.preVote = 0, !.preGranted = {},
-                        !.writes = Append(@, Write(vote, Length(s.log), NoEntries)),
+                        !.writes = Append(@, Write(s, vote, Length(s.log), NoEntries)),
                         !.outbox = {m \in @ : m.type \in {"grant", "snapshotAck"}}]
 
 Adopt(s, vote) == IF vote = s.vote THEN s ELSE SaveVote(s, vote)
@@ -237,8 +237,8 @@ Commit(s, i) ==
        /\ IsQuorum(Holders(s, i), Effective(s)),
        [s EXCEPT !.commit = i])
 
-Apply(s, i) ==
-  When(i \in s.applied + 1..s.commit /\ (IsLeader(s) \/ IsDurable(s, i)), [s EXCEPT !.applied = i])
+MayApply(s, i) == IsLeader(s) \/ (IsDurable(s, i) /\ IsVoteDurable(s, s.vote))
+Apply(s, i) == When(i \in s.applied + 1..s.commit /\ MayApply(s, i), [s EXCEPT !.applied = i])
 
 -----------------------------------------------------------------------------
 (* Witnesses *)
@@ -310,7 +310,7 @@ InstallSnapshot(s, i) ==
       t == [s EXCEPT !.commit = i, !.applied = i, !.purged = i]
   IN When(s.role = "follower" /\ i \in s.commit + 1..Length(s.snapshot),
           IF Contains(s.log, content) THEN t
-          ELSE [t EXCEPT !.log = content, !.writes = Append(@, Write(s.vote, 0, content))])
+          ELSE [t EXCEPT !.log = content, !.writes = Append(@, Write(s, s.vote, 0, content))])
 
 -----------------------------------------------------------------------------
 (* Leadership transfer *)
@@ -355,9 +355,12 @@ ConfirmRead(s, round, barrier) ==
 
 Recovered(s) == IF Contains(s.disk.log, s.snapshot) THEN s.disk.log ELSE s.snapshot
 
+(* The commit index is written in order too, so the disk has none from after a pending write. *)
+Noted(s) == IF s.writes = <<>> THEN s.commit ELSE s.writes[1].commit
+
 Restart(s, commit, purged) ==
   LET covered == Length(s.snapshot) IN
-  When(commit \in covered..Max(covered, s.commit) /\ IsDurable(s, commit) /\ purged \in 0..covered,
+  When(commit \in covered..Max(covered, Noted(s)) /\ purged \in 0..covered,
        [EmptyNode(s.id, s.incarnation)
           EXCEPT !.vote = s.disk.vote, !.disk.vote = s.disk.vote, !.snapshot = s.snapshot,
                  !.log = Recovered(s), !.disk.log = Recovered(s),
@@ -489,10 +492,12 @@ LinearizableReads ==
   \A n \in Nodes : \A read \in node[n].lead.reads :
     read.barrier >= read.floor \/ ~IsConfirmed(node[n], read)
 
-(* A node's vote has reached a leadership that committed what the node takes for committed. So it follows
-   no leader that lacks those entries, which the engine would take for a loss of data, and stop. *)
+(* A node's vote has reached a leadership that committed what the node takes for committed, and its
+   durable vote one that committed what it has applied. So it follows no leader that lacks those entries,
+   which the engine would take for a loss of data, and stop. *)
 VoteCoversCommit ==
-  \A n \in Nodes : node[n].commit > 0 =>
-    \E c \in history.commits :
-      c.index >= node[n].commit /\ RuleAllows(cluster.rule, node[n].vote, Vote(c.leader, TRUE))
+  LET Covers(vote, i) ==
+        i = 0 \/ \E c \in history.commits :
+                   c.index >= i /\ RuleAllows(cluster.rule, vote, Vote(c.leader, FALSE))
+  IN \A n \in Nodes : Covers(node[n].vote, node[n].commit) /\ Covers(node[n].disk.vote, node[n].applied)
 =============================================================================
