@@ -9,26 +9,11 @@ import Testing
 @Suite(
   "Ready servers give their share of redundancy", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct ReadinessTests {
-  /// Passes heartbeats on, but no entries while the flag is set.
-  private struct Starving: ForwardingConnection {
-    let base: any PeerConnection
-    let isStarving: Guarded<Bool>
-
-    func append(_ request: AppendRequest, within limit: Duration) async throws(TransportError)
-      -> AppendResponse
-    {
-      guard request.entries.isEmpty || !self.isStarving.withLock({ $0 }) else { throw .timedOut }
-      return try await self.base.append(request, within: limit)
-    }
-  }
-
   @Test("A server that lacks one entry for seconds is unready, and an empty one reads nothing")
   func catchingUp() async throws {
     let isStarving = Guarded(false)
     try await TestCluster.run(Entries()) {
-      $1.wrapTransport = {
-        WrappingTransport($0) { $1.id == 3 ? Starving(base: $0, isStarving: isStarving) : $0 }
-      }
+      $1.filterAppends { _, peer in peer != 3 || !isStarving.withLock { $0 } }
     } body: { cluster in
       let leader = try cluster[1]
       try await leader.transferLeadership(to: 1)

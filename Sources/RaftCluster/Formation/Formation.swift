@@ -166,7 +166,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     while !Task.isCancelled, case let metrics = self.node.metrics, metrics.failure == nil {
       let standing = self.membershipStatus(in: metrics)
       if standing == .removed {
-        self.report(.removed)
+        if await !self.awaitsItsAddition(in: metrics) { self.report(.removed) }
         await self.returnIfTakenForDead(by: metrics.effectiveMembership.membership)
       } else if standing == .member {
         await self.watch(metrics)
@@ -181,6 +181,18 @@ package final class Formation<Machine: StateMachine>: Sendable {
       }
       await self.node.clock.sleep(for: Self.pause)
     }
+  }
+
+  /// Whether the server only seems removed, since its snapshot is older than its addition.
+  private func awaitsItsAddition(in metrics: Metrics) async -> Bool {
+    guard metrics.removedAt == nil, self.state.withLock({ $0.waitReason != .removed }) else {
+      return false
+    }
+    let own = self.member
+    let members = metrics.effectiveMembership.membership?.members.map(\.address) ?? []
+    // The message of an empty server makes no claim on the others.
+    return await self.probePeers(members, DiscoveryMessage(member: own, peers: []))
+      .contains { (try? $0.result.get())?.recipient?.incarnation == own.incarnation }
   }
 
   private func nextStep(_ own: DiscoveryMessage) async -> FormationStep {

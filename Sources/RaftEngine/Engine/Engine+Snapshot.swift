@@ -316,7 +316,8 @@ extension Engine {
     for id in lead.snapshotQueue {
       // A peer in backoff leaves the queue, and joins it again at the end after the backoff.
       guard let index = lead.progress.firstIndex(where: { $0.id == id }),
-        lead.progress[index].next < self.log.first, self.canSend(to: index, &lead)
+        lead.progress[index].next < self.log.first, self.canSend(to: index, &lead),
+        !self.isUncommittedLearner(id)
       else { continue }
       guard underWay < self.configuration.snapshotsSentMax else {
         waiting.append(id)
@@ -333,6 +334,18 @@ extension Engine {
           to: id, self.vote, session: lead.progress[index].session, message: message))
     }
     lead.snapshotQueue = waiting
+  }
+
+  /// Whether a new leader could still drop the entry that adds this learner.
+  ///
+  /// It gets no snapshot until then. A node that restarts with a snapshot which does not name it takes
+  /// itself for removed, and only the log of a leader that knows it can correct that.
+  private func isUncommittedLearner(_ id: NodeID) -> Bool {
+    guard let member = self.effective?.member(id), self.effective?.isVoter(id) == false else {
+      return false
+    }
+    guard let known = self.membership.committed.membership?.member(id) else { return true }
+    return known.incarnation != member.incarnation
   }
 }
 
