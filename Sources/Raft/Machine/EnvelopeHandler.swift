@@ -87,17 +87,6 @@ extension MachineBox {
     return (try self.decode(payload, at: context.logID.index), action == .applyAndFinish)
   }
 
-  @inlinable @inline(never)
-  func applyEnvelope(_ payload: PayloadReader, in context: ApplyContext) async throws {
-    if let (command, needsResponse) = try self.open(payload, in: context) {
-      let response = try await self.machine.apply(command, in: context)
-      self.finishActions(in: context)
-      if needsResponse { self.envelopes?.finish(with: response) }
-    }
-    var next = 0
-    self.respondToEnvelope(at: context.logID, offset: 0, [], &next)
-  }
-
   /// Applies the envelopes of a slice, and the commands between them in runs.
   @inlinable @inline(never)
   func applyEnvelopesInline(_ slice: EntrySlice, _ writers: [Writer], _ next: inout Int) throws

@@ -85,7 +85,13 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
         logID: LogID(leader: run.leader, index: index), timestamp: run.timestamp,
         version: levels.version, featureLevel: levels.feature, actions: actions)
       if self.hasEnvelopes, payload.isEnvelope {
-        try await self.applyEnvelope(payload, in: context)
+        if let (command, needsResponse) = try self.open(payload, in: context) {
+          let response = try await self.machine.apply(command, in: context)
+          self.finishActions(in: context)
+          if needsResponse { self.envelopes?.finish(with: response) }
+        }
+        var next = 0
+        if isAwaited { self.respondToEnvelope(at: context.logID, offset: 0, [], &next) }
         continue
       }
       let command = try self.decode(payload, at: index)
@@ -127,7 +133,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     var start = slice.byteRange.lowerBound
     // The responses for the next writer, if it wrote several commands that are all in this slice.
     var responses: [Machine.Response] = []
-    let (levels, marker, actions) = (self.levels, self.marker, self.actions)
+    let (levels, marker, hasActions) = (self.levels, self.marker, self.actions != nil)
     defer { marker?.clear() }
     for offset in slice.offsets {
       // The indexes of a chunk cannot overflow.
@@ -136,11 +142,18 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       marker?.mark(index)
       let command = try self.decode(PayloadReader(bytes, start..<end), at: index)
       start = end
-      let context = ApplyContext(
-        logID: LogID(leader: leader, index: index), timestamp: timestamp, version: levels.version,
-        featureLevel: levels.feature, actions: actions)
-      let response = try self.machine.apply(command, in: context)
-      self.finishActions(in: context)
+      let logID = LogID(leader: leader, index: index)
+      // A context that is known to have no buffer needs no reference counting.
+      let response =
+        if hasActions {
+          try self.applyWithActions(command, at: logID, timestamp)
+        } else {
+          try self.machine.apply(
+            command,
+            in: ApplyContext(
+              logID: logID, timestamp: timestamp, version: levels.version,
+              featureLevel: levels.feature))
+        }
       guard next < writers.count else {
         if isAwaited, let writer = self.writers.writer(at: index) {
           self.respond(writer, response, at: index)
@@ -164,6 +177,18 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       }
       if offset == writer.last { next += 1 }
     }
+  }
+
+  @inlinable @inline(never)
+  func applyWithActions(_ command: Machine.Command, at logID: LogID, _ timestamp: Timestamp) throws
+    -> Machine.Response where Machine: SynchronousStateMachine
+  {
+    let context = ApplyContext(
+      logID: logID, timestamp: timestamp, version: self.levels.version,
+      featureLevel: self.levels.feature, actions: self.actions)
+    let response = try self.machine.apply(command, in: context)
+    self.finishActions(in: context)
+    return response
   }
 
   @inlinable
