@@ -18,6 +18,8 @@ extension EventLoop: TaskExecutor {
 }
 
 extension EventLoop: TimingExecutor {
+  package func submit(_ job: @escaping @Sendable () -> Void) -> Bool { self.post(job) == .accepted }
+
   package func run(after nanoseconds: Int64, _ job: @escaping @Sendable () -> Void) {
     LoopConfined(self, to: self).run { _ = $0.schedule(after: .nanoseconds(nanoseconds), job) }
   }

@@ -72,6 +72,8 @@ final class Mailbox: Sendable {
     var closed: NodeFailure?
     /// The memory that the node shares with the others of its host.
     var budget: Budget?
+    /// Whether the host's event loop runs turns as a guest, which costs less than resuming a task.
+    var hasLoop = false
 
     /// Whether there is something that the core would take now.
     var hasPendingWork: Bool {
@@ -92,6 +94,7 @@ final class Mailbox: Sendable {
         TurnChain.add(runner)
         return .nobody
       }
+      if self.hasLoop, let runner = self.admitGuest() { return .loop(runner) }
       return self.waiter.take().map(Wake.task) ?? .nobody
     }
 
@@ -126,12 +129,14 @@ final class Mailbox: Sendable {
     case task(UnsafeContinuation<Void, Never>)
     /// The calling thread runs the turn itself.
     case here(TurnRunner)
+    case loop(TurnRunner)
 
     func perform() {
       switch self {
       case .nobody: break
       case .task(let waiter): waiter.resume()
       case .here(let runner): runner.runTurnsOnCaller()
+      case .loop(let runner): runner.submitTurnToHost()
       }
     }
   }
@@ -222,8 +227,10 @@ final class Mailbox: Sendable {
     return writes
   }
 
-  /// Limits the writes by the memory of a host.
-  func share(_ budget: Budget) { self.state.withLock { $0.budget = budget } }
+  /// Limits the writes by the memory of a host, and lets its event loop run the turns.
+  func share(_ host: NodeHost) {
+    self.state.withLock { ($0.budget, $0.hasLoop) = (host.memory, host.timer != nil) }
+  }
 
   /// Frees the memory of the open batch if it is empty.
   func shrink() { self.state.withLock { if $0.batch.isEmpty { $0.batch = Batch() } } }

@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 /// Runs the turns of a core, in the core's own task or on a calling thread.
 ///
 /// A *guest* is a calling thread that runs a turn in place of the core's task while that task
@@ -61,6 +63,13 @@ final class TurnRunner: @unchecked Sendable {
     let hasWork = self.driver.pointee.take(by: self, of: self.core)
     if hasWork { self.driver.pointee.turn(of: self.core) }
     self.leave(isSlow: hasWork && self.driver.pointee.isSlow())
+  }
+
+  /// Has the event loop of the node's host run a turn, for which the mailbox has admitted a guest.
+  @inline(never)
+  func submitTurnToHost() {
+    let isAccepted = self.core.hosting?.host.timer?.submit { self.runTurnOnCaller() }
+    if isAccepted != true { self.leave(isSlow: false) }
   }
 
   /// Runs several turns on a single writer's thread, which completes its write if the quorum is in

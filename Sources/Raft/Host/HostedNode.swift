@@ -190,7 +190,7 @@ extension RaftNode {
     let hosted = HostedNode(self, of: group, on: host)
     self.core.worker.hosting = hosted
     self.setGroup(group)
-    self.core.mailbox.share(host.memory)
+    self.core.mailbox.share(host)
     return hosted
   }
 }

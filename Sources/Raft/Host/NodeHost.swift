@@ -33,7 +33,7 @@ package final class NodeHost: Sendable {
   /// Grows with each change of ``present``.
   let presenceVersion = Atomic<UInt64>(1)
   private let snapshotSends = Permits(NodeHost.threadsMax)
-  private let timer: (any TimingExecutor)?
+  let timer: (any TimingExecutor)?
   private let servers: Guarded<[NodeID]>
   private let table = Guarded<[UInt64: HostedNode]>([:])
   private let stops = Atomic<UInt64>(0)
