@@ -1,3 +1,5 @@
+import RaftPlatform
+
 /// The first bytes of an item that is no container.
 package struct ItemHead {
   package let major: UInt8
@@ -69,6 +71,8 @@ extension [UInt8] {
       self.appendItem(unsafeBitCast(value, to: String.self))
     } else if Value.self == Int.self {
       self.appendItem(unsafeBitCast(value, to: Int.self))
+    } else if Value.self == Bool.self {
+      self.append(unsafeBitCast(value, to: Bool.self) ? ItemLayout.yes : ItemLayout.no)
     } else if Value.self == UInt64.self {
       self.appendItem(unsafeBitCast(value, to: UInt64.self))
     } else if Value.self == Double.self {
@@ -87,6 +91,20 @@ extension [UInt8] {
       self.append(byte)
     }
     self.append(ItemLayout.end)
+  }
+
+  /// The text with these bytes; `nil` unless they are UTF-8.
+  func text(in range: Range<Int>) -> String? {
+    self.withUnsafeBufferPointer {
+      // `String(validating:)` costs three times as much. A repair changes only invalid bytes.
+      let bytes = UnsafeBufferPointer(rebasing: $0[range])
+      var text = String(decoding: bytes, as: UTF8.self)
+      let isValid = text.withUTF8 {
+        guard let own = $0.baseAddress, let given = bytes.baseAddress else { return true }
+        return $0.count == bytes.count && memcmp(own, given, bytes.count) == 0
+      }
+      return isValid ? text : nil
+    }
   }
 
   /// Continues a hash with these bytes, in the same way on every server.

@@ -198,19 +198,7 @@ final class ItemSource {
     return head.end..<(head.end + Int(head.number))
   }
 
-  /// The text with these bytes; `nil` unless they are UTF-8.
-  func text(in range: Range<Int>) -> String? {
-    self.bytes.withUnsafeBufferPointer {
-      // `String(validating:)` costs three times as much. A repair changes only invalid bytes.
-      let bytes = UnsafeBufferPointer(rebasing: $0[range])
-      var text = String(decoding: bytes, as: UTF8.self)
-      let isValid = text.withUTF8 {
-        guard let own = $0.baseAddress, let given = bytes.baseAddress else { return true }
-        return $0.count == bytes.count && memcmp(own, given, bytes.count) == 0
-      }
-      return isValid ? text : nil
-    }
-  }
+  func text(in range: Range<Int>) -> String? { self.bytes.text(in: range) }
 
   /// Finds the key of a map among those from `start` up to `limit` or the map's end.
   func find(_ name: UnsafeBufferPointer<UInt8>, from start: Int, upTo limit: Int)

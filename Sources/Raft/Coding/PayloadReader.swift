@@ -39,7 +39,7 @@ public struct PayloadReader {
   }
 
   /// All bytes that are not read yet.
-  @inlinable public var bytes: [UInt8] { Array(self.batch[self.range]) }
+  @inlinable public var bytes: [UInt8] { self.withUnsafeBytes { Array($0) } }
 
   /// The number of bytes that are not read yet.
   @inlinable public var count: Int { self.range.count }
@@ -74,7 +74,7 @@ public struct PayloadReader {
   /// Reads a text.
   public mutating func read(_ type: String.Type = String.self) throws(DecodingError) -> String {
     let index = try self.take(Int(try self.read(UInt32.self)))
-    guard let text = String(validating: self.batch[index], as: UTF8.self) else {
+    guard let text = self.batch.text(in: index) else {
       throw .unreadable("the \(index.count) bytes from \(index.lowerBound) on are no UTF-8 text")
     }
     return text
@@ -169,7 +169,7 @@ public struct PayloadReader {
 
   /// Takes the next bytes away, and returns their range in the batch.
   @usableFromInline
-  mutating func take(_ count: Int) throws(DecodingError) -> Range<Int> {
+  package mutating func take(_ count: Int) throws(DecodingError) -> Range<Int> {
     guard 0 <= count, count <= self.range.count else {
       throw .unreadable("\(count) bytes are expected, \(self.range.count) are left")
     }

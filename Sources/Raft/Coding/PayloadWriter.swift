@@ -56,6 +56,11 @@ public struct PayloadWriter: Sendable {
 
   private mutating func appendAndReadBack<Value: Encodable>(_ value: Value) {
     let start = self.buffer.count
+    // Most responses and events are plain values, which need neither an encoder nor a check.
+    if start == 0 { self.buffer.reserveCapacity(24) }
+    self.buffer.append(ItemLayout.version)
+    if self.buffer.appendPlain(value) { return }
+    self.buffer.removeLast()
     guard self.append(value), let type = Value.self as? any Decodable.Type else { return }
     self.readBack(Value.self, from: start) { try $0.check(type) }
   }
