@@ -24,6 +24,24 @@ extension RaftServer {
     }
   }
 
+  /// Replicates commands from any server, applies each exactly once and in order, and returns their
+  /// responses.
+  ///
+  /// This costs less than a call for each command, but is no transaction: a read can see a part of
+  /// the commands, and after a change of the leader other writes can come between them. There may be
+  /// 65,536 commands, which together must not exceed `Configuration.writeBytesMax`.
+  ///
+  /// - Throws: `ClusterError`. If it says that the call may have taken effect, that may hold for
+  ///   only some of the commands.
+  @discardableResult
+  public func write(
+    contentsOf commands: [Machine.Command], within limit: Duration = .seconds(10)
+  ) async throws(ClusterError) -> [Machine.Response] {
+    do { return try await self.forwarding.write(contentsOf: commands, within: limit) } catch {
+      throw self.replica.explained(error)
+    }
+  }
+
   /// Reads this server's machine, which shows every write that any server has acknowledged.
   ///
   /// If the body throws, so does the call, whose error type is then `any Error`.

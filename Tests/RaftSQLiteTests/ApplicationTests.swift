@@ -90,6 +90,20 @@ struct ApplicationTests {
       })
   }
 
+  @Test("Each operation of one call gets its own response or error")
+  func batch() async throws {
+    try await TestCluster.run {
+      Orders.Machine(in: $0)
+    } body: { cluster in
+      for (round, id) in cluster.ids.enumerated() {
+        let orders = ["tea \(id)", "gold", "rice \(id)"].map { Submit(item: $0) }
+        let results = try await cluster[id].write(contentsOf: orders)
+        #expect(results.map { try? $0.get() } == [2 * round + 1, nil, 2 * round + 2])
+        #expect(throws: Submit.Failure.soldOut) { try results[1].get() }
+      }
+    }
+  }
+
   @Test("A timer does not fire behind a cancellation that is still in flight")
   func cancellationInFlight() async throws {
     try await TestCluster.run {

@@ -82,6 +82,36 @@ extension ClientGreeting {
 
 @Suite("The retries of a client", .timeLimit(.minutes(1)))
 struct ClientRetryTests {
+  @Test("After a server has run out of time for a query, the next one gets all that is left")
+  func slowQuery() async throws {
+    let slow = ClusterError(.unavailable, "timeout: \(ClusterError.slowQuery) 1.5 seconds")
+    let servers = ScriptedServers([.fail(slow), .respond(1)])
+    #expect(try await servers.client().write(1) == 1)
+    #expect(servers.attempts.withLock { $0.map(\.end) } == [.seconds(2), .seconds(10)])
+  }
+
+  @Test("An attempt that comes too late does not hide the error before it")
+  func lateAttempt() async throws {
+    let servers = ScriptedServers([.fail(ClusterError(.overloaded, "full")), .fail(.tooLate)])
+    #expect(try await servers.error()?.kind == .overloaded)
+  }
+
+  @Test("The client of a group finds it after a move away from all servers that it has used")
+  func movedGroup() async throws {
+    try await Hosts.with(3) {
+      ($0.server.allowsClients, $0.replicaCount) = (true, 1)
+    } body: { hosts in
+      try await hosts[1].createGroup("a")
+      try await hosts[1].moveGroup("a", to: [1])
+      let client = try RaftClient<Entries>(
+        [hosts.address(1)], group: "a", over: hosts[3].registry.transport, clock: hosts.clock)
+      #expect(try await client.write(1) == 1)
+      try await hosts[1].moveGroup("a", to: [2])
+      try await hosts.stop(1)
+      #expect(try await client.write(2, within: .seconds(600)) == 2)
+    }
+  }
+
   @Test("All attempts of a write have one key, and the client stays with the server that works")
   func oneKey() async throws {
     let servers = ScriptedServers([.hang, .transport(.connectionLost("reset")), .respond(7)])

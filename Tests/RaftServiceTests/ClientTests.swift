@@ -205,16 +205,15 @@ struct ClientTests {
       await self.expect(.invalid, "clientFilter") {
         try await client.write(Noticeboard.Clear(), within: limit)
       }
-      typealias Other = Newer.Noticeboard
-      let newer = try RaftClient<Other>(peers)
+      let newer = try RaftClient<Newer.Noticeboard>(peers)
       await self.expect(.unsupported, "colour") {
-        try await newer.write(Other.Pin(), within: limit)
+        try await newer.write(Newer.Noticeboard.Pin(), within: limit)
       }
       await self.expect(.unsupported, "no operation 'find'") {
-        try await newer.write(Other.FindAsWrite(), within: limit)
+        try await newer.write(Newer.Noticeboard.FindAsWrite(), within: limit)
       }
       await self.expect(.invalid, "clientFilter") {
-        _ = try await newer.read(Other.ClearAsQuery(), within: limit)
+        _ = try await newer.read(Newer.Noticeboard.ClearAsQuery(), within: limit)
       }
 
       func error(_ target: ClientRequest.Target = .init(), age: Int, keyLifetime: Int = 600)

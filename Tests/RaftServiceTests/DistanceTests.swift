@@ -40,9 +40,8 @@ struct DistanceTests {
       var wakeups = stream.makeAsyncIterator()
       for serial in UInt64(1)...3 {
         group.addTask {
-          var envelope = WriteEnvelope()
-          envelope.serial = serial
-          _ = await outbox.submit(envelope, [0], version: 1, within: .seconds(3600))
+          _ = await outbox.submit(
+            EncodedCall([[0]], serial: serial), within: .seconds(3600))
         }
         while batches.count < serial, await wakeups.next() != nil {
           if let next = outbox.nextBatch() { batches.append(next.serials) }

@@ -76,7 +76,10 @@ extension RaftNode {
     }
     var encoded: [[UInt8]] = []
     for command in commands {
-      do { encoded.append(try self.encodeEntry { $0.encode(command, of: Machine.self) }) } catch {
+      do {
+        encoded += try self.encodeEntries(1) { writer, _ in writer.encode(command, of: Machine.self)
+        }
+      } catch {
         return error
       }
     }

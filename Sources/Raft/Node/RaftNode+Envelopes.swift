@@ -13,12 +13,11 @@ extension RaftNode {
     { [weak core = self.core] in core?.log($0, $1, $2) }
   }
 
-  /// Encodes an entry in the form and within the limits of this node's own writes.
-  package func encodeEntry(_ body: (inout PayloadWriter) -> Void) throws(WriteError) -> [UInt8] {
-    try self.core.mailbox.encodeAhead(1) { writer, _ in
-      writer.buffer.reserveCapacity(192)
-      body(&writer)
-    }.payloads.buffer
+  /// Encodes entries in the form of this node's own writes, and together within the limit of one.
+  package func encodeEntries(_ count: Int, _ body: (inout PayloadWriter, Int) -> Void)
+    throws(WriteError) -> [[UInt8]]
+  {
+    try self.core.encodeEntries(count, body)
   }
 
   /// Lets this leadership append envelopes, or returns the members that may not understand them.
@@ -49,6 +48,23 @@ extension RaftNode {
 }
 
 extension RaftCore {
+  fileprivate func encodeEntries(_ count: Int, _ body: (inout PayloadWriter, Int) -> Void)
+    throws(WriteError) -> [[UInt8]]
+  {
+    let encoded = try self.mailbox.encodeAhead(count) { writer, number in
+      if number == 0 { writer.buffer.reserveCapacity(480 * min(count, 256)) }
+      body(&writer, number)
+    }
+    let (bytes, limit) = (encoded.payloads.buffer, self.mailbox.writeBytesMax)
+    guard count > 1 else { return [bytes] }
+    // They travel to the leader in one message, in which each has four bytes for its length.
+    guard bytes.count + 4 * count <= limit else {
+      throw .tooLarge(bytes: bytes.count + 4 * count, limit: limit)
+    }
+    var start = 0
+    return encoded.ends.map { Array(bytes[exchange(&start, with: Int($0))..<Int($0)]) }
+  }
+
   /// Proposes envelopes; the reply gets the position of the last one when it is applied here.
   func propose(_ entries: PreparedEntries, _ reply: Reply<LogID, WriteError>) {
     let rejection = self.mailbox.propose(

@@ -27,9 +27,14 @@ package final class ApplicationService: Sendable {
     /// The task that fires the timers; it exists only on a leader that has some.
     var timerTask: Task<Void, Never>?
     var isPerforming = false
+    /// How many more commands pass a full backlog; none once side effects are performed here.
+    var startupAllowance = 1000
     var closed: String?
     var name: String?
   }
+
+  /// Whether this task is performing a side effect.
+  static let isInHandler = TaskLocal(wrappedValue: false)
 
   let buffer: ActionBuffer
   let limits: ApplicationLimits
@@ -76,11 +81,23 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// Why a further command must be rejected; `nil` unless the backlog of side effects is full.
-  var backlogError: ClusterError? {
-    guard case let count = self.read({ $0.effects.count }), count > 0,
-      count >= self.limits.effectCountMax
-    else { return nil }
+  /// How many more side effects the backlog takes.
+  var effectRoom: Int { max(self.limits.effectCountMax, 1) - self.read { $0.effects.count } }
+
+  /// Why further commands must be rejected; `nil` unless the backlog of side effects is full.
+  ///
+  /// The backlog could never shrink without the writes of handlers, and without those that a program
+  /// makes before it starts its handler, such as migrations. So these pass.
+  func rejection(ofCommands commands: Int, areOfClient: Bool = false) -> ClusterError? {
+    guard self.effectRoom <= 0, !Self.isInHandler.get() else { return nil }
+    let count = self.state.withLock { state -> Int? in
+      guard !areOfClient, state.startupAllowance >= commands else {
+        return state.replicated.effects.count
+      }
+      state.startupAllowance -= commands
+      return nil
+    }
+    guard let count else { return nil }
     return ClusterError(
       .overloaded,
       "\(count) effects are not performed yet: see pendingEffects(), and check that every server "
@@ -209,7 +226,10 @@ package final class ApplicationService: Sendable {
 
   /// Notes whether a task performs the side effects here, and returns whether one did before.
   func setPerforming(_ isPerforming: Bool) -> Bool {
-    self.state.withLock { exchange(&$0.isPerforming, with: isPerforming) }
+    self.state.withLock { state in
+      state.startupAllowance = 0
+      return exchange(&state.isPerforming, with: isPerforming)
+    }
   }
 }
 

@@ -51,7 +51,8 @@ extension Forwarding {
       await self.perform(of: application, concurrency, as: leadership.leaderID) { bytes, id in
         await Self.failure(within: timeout, on: clock) {
           var reader = PayloadReader(bytes)
-          try await handler(reader.decode(Effect.self), id)
+          let effect = try reader.decode(Effect.self)
+          try await ApplicationService.isInHandler.withValue(true) { try await handler(effect, id) }
         }
       }
     }
@@ -122,9 +123,13 @@ extension Forwarding {
   }
 
   /// Whether a majority confirms the leadership, and this node has applied all earlier entries.
+  ///
+  /// Beside an older release it is `false`, since no outcome could be reported.
   private func confirm(_ leadership: LeaderID) async -> Bool {
+    let obstacle = await self.olderReleaseError()
+    if let obstacle { self.keys?.warnOnce("effects are not performed", "reason", obstacle.message) }
     let read: Void? = try? await self.node.read(.linearizable, retryingFor: .zero) { _ in }
-    if read != nil, self.node.metrics.leadership == leadership { return true }
+    if obstacle == nil, read != nil, self.node.metrics.leadership == leadership { return true }
     await self.node.clock.sleep(for: self.node.configuration.electionTimeoutMax)
     return false
   }
@@ -194,6 +199,6 @@ extension Forwarding {
     else { return false }
     if let error = await self.olderReleaseError() { throw error }
     let envelope = WriteEnvelope(report: EffectReport(stamp, failure: nil))
-    return try await self.submit(envelope, version: 1, within: limit) { _ in }
+    return try await self.write(envelope, within: limit)
   }
 }

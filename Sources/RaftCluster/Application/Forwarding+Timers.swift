@@ -88,8 +88,9 @@ extension Forwarding {
         continue
       }
       // Timers wait like other commands while the backlog of effects is full.
-      if application.backlogError == nil {
-        held.timers.formUnion(await self.fire(due, of: application, as: leadership))
+      if case let room = application.effectRoom, room > 0 {
+        let timers = Array(due.prefix(room))
+        held.timers.formUnion(await self.fire(timers, of: application, as: leadership))
       }
       let isStuck = application.read { state in due.allSatisfy { state.timers[$0.key] != nil } }
       if isStuck { await clock.sleep(for: pause) }

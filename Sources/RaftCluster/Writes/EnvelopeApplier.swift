@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// Use it only with exclusive access to the node's machine.
 final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
-  var state = ServiceState()
+  @exclusivity(unchecked) var state = ServiceState()
   let gauge = KeyService.Gauge()
   let signals = CoordinationSignals()
   /// Called when the first key is stored, also after a time without any; set before the node runs.
@@ -23,10 +23,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   /// The envelope whose command the machine is applying.
   private var current: (envelope: WriteEnvelope, context: ApplyContext)?
   /// Its serial instead, if it is this server's and has no other parts.
-  private var plain: UInt64?
+  @exclusivity(unchecked) private var plain: UInt64?
   private(set) var journal: ResponseJournal?
   /// The time of the last applied envelope.
-  private var time = Timestamp.epoch
+  @exclusivity(unchecked) private var time = Timestamp.epoch
 
   init(
     _ outbox: Outbox, application: ApplicationService? = nil,
@@ -55,15 +55,22 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
 
   func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction {
     self.time = context.timestamp
-    if self.state.keys.count > 0 {
+    if case let count = self.state.keys.count, count > 0 {
       self.state.keys.expire(at: context.timestamp)
-      self.measureKeys()
+      if self.state.keys.count != count { self.measureKeys() }
     }
     if let (origin, serial) = WriteEnvelope.readPlain(from: &payload) {
       guard origin == self.outbox.origin else { return .apply }
       self.plain = serial
       return .applyAndFinish
     }
+    return try self.openParts(&payload, in: context)
+  }
+
+  @inline(never)
+  private func openParts(_ payload: inout PayloadReader, in context: ApplyContext) throws
+    -> EnvelopeAction
+  {
     if EffectEntry.isNext(in: payload) {
       if let entry = try EffectEntry(from: &payload) { try self.apply(entry, in: context) }
       return .skip

@@ -4,7 +4,7 @@ package import Raft
 extension Forwarding {
   /// Whether writes can have idempotency keys; known once the node has started.
   package var takesKeys: Bool {
-    self.keyLifetime > 0 && self.keys?.keysMax != 0 && self.applier.outbox.allowsState
+    self.keyLifetime > 0 && self.keys?.keysMax != 0 && self.outbox.allowsState
   }
 
   /// The coder of the machine's responses.

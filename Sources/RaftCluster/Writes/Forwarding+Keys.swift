@@ -9,7 +9,7 @@ extension Forwarding {
     _ response: any Sendable, _ coder: ResponseCoder<Machine.Response>, _ keys: KeyService?
   ) -> (bytes: [UInt8], value: (any Sendable)?) {
     // Without a response, the key alone suffices.
-    guard Machine.Response.self != Void.self, let typed = response as? Machine.Response else {
+    guard Machine.Response.self != Void.self, let typed = type(of: coder).cast(response) else {
       return ([], nil)
     }
     var writer = PayloadWriter()
@@ -85,9 +85,7 @@ extension Forwarding {
   package func writeNothing(version: Int, within limit: Duration) async throws(ClusterError) {
     // No lock has this claim, and every release with envelopes can apply the command.
     let idle = WriteEnvelope(coordination: .release(name: "", claim: 0))
-    let _: Coordination.Response = try await self.submit(idle, version: version, within: limit) {
-      _ in
-    }
+    let _: Coordination.Response = try await self.write(idle, version: version, within: limit)
   }
 
   /// Removes expired keys in short steps; returns when more can go, or `nil` if the sweeper must end.

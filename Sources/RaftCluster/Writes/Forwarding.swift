@@ -16,10 +16,10 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let keyLifetime: UInt64
   package let coder = ResponseCoder<Machine.Response>.make(for: Machine.self)
   let hasWarned = Atomic(false)
-  private let versionMin = Atomic(1)
+  let versionMin = Atomic(1)
   /// The task that removes expired keys; there is none without keys.
   let sweeper = Guarded<(task: Task<Void, Never>?, isClosed: Bool)>((nil, false))
-  private let outbox: Outbox
+  let outbox: Outbox
   let applier: EnvelopeApplier
   /// `nil` unless the machine has effects.
   let pipeline: EffectPipeline<Machine>?
@@ -128,34 +128,6 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   // MARK: Writers
 
-  package func write(
-    _ command: Machine.Command, key: String? = nil, fence: WriteEnvelope.Fence? = nil,
-    within limit: Duration
-  ) async throws(ClusterError) -> Machine.Response {
-    do { try Machine.validate(command) } catch {
-      throw ClusterError(.invalid, (error as? ClusterError)?.message ?? "\(error)")
-    }
-    if let error = self.application?.backlogError { throw error }
-    let version = max(Machine.version(of: command), self.versionMin.load(ordering: .relaxed))
-    var envelope = WriteEnvelope(fence: fence)
-    if let key {
-      envelope.key = try self.key(key, of: command)
-      envelope.key?.keysMax = await self.keys?.limit(for: self.applier.gauge)
-      self.warnOfUncodableResponse()
-    }
-    do throws(ClusterError) {
-      return try await self.submit(envelope, version: version, within: limit, coder: self.coder) {
-        $0.encode(command, of: Machine.self)
-      }
-    } catch {
-      // Beside older releases, the leader still takes what it always took.
-      guard error.kind == .unsupported, envelope.flags == 0, self.node.isLeader,
-        self.versionMin.load(ordering: .relaxed) == 1, !self.mayHaveActions(under: version)
-      else { throw error }
-    }
-    do { return try await self.node.write(command) } catch { throw ClusterError(error) }
-  }
-
   /// Whether older releases would apply a command of this version otherwise than this one does.
   ///
   /// An existing machine becomes a ``RaftApplication`` with a new version, which they do not have.
@@ -167,11 +139,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   package var coordination: CoordinationClient {
     var client = CoordinationClient(clock: self.node.clock) { command, limit throws(SessionError) in
       do throws(ClusterError) {
-        return try await self.submit(
-          WriteEnvelope(coordination: command), version: 1, within: limit
-        ) {
-          _ in
-        }
+        return try await self.write(WriteEnvelope(coordination: command), within: limit)
       } catch {
         throw error.mayHaveTakenEffect ? .outcomeUnknown(error.message) : .notWritten(error.message)
       }
@@ -202,54 +170,6 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     guard self.outbox.allowsState else { throw .durableMachine }
   }
 
-  private func key(_ text: String, of command: Machine.Command) throws(ClusterError)
-    -> WriteEnvelope.Key
-  {
-    guard WriteEnvelope.Key.lengths.contains(text.utf8.count) else {
-      throw ClusterError(.invalid, "an idempotency key has 1 to 256 bytes")
-    }
-    guard self.keyLifetime > 0, self.keys?.keysMax != 0 else {
-      throw ClusterError(
-        .unsupported, "idempotency keys need a positive ServerOptions.keyLifetime and keyCountMax")
-    }
-    var writer = PayloadWriter()
-    writer.isCanonical = true
-    Machine.encode(command, into: &writer)
-    return WriteEnvelope.Key(
-      text: text, fingerprint: writer.bytes.withUnsafeBytes(Fingerprint.of),
-      lifetime: self.keyLifetime)
-  }
-
-  func submit<Response>(
-    _ envelope: WriteEnvelope, version: Int, within limit: Duration,
-    coder: ResponseCoder<Response>? = nil,
-    command: (inout PayloadWriter) -> Void
-  ) async throws(ClusterError) -> Response {
-    var envelope = envelope
-    (envelope.origin, envelope.serial) = (self.outbox.origin, self.outbox.nextSerial())
-    let bytes: [UInt8]
-    do {
-      bytes = try self.node.encodeEntry {
-        envelope.write(to: &$0)
-        command(&$0)
-      }
-    } catch {
-      throw ClusterError(error)
-    }
-    switch await self.outbox.submit(envelope, bytes, version: version, within: limit) {
-    case .failed(let error): throw error
-    case .applied(let response):
-      if let response = response as? Response, coder?.isKnown(response) != false { return response }
-    case .encoded(let bytes):
-      if Response.self == Void.self, let response = () as? Response { return response }
-      var reader = PayloadReader(bytes)
-      if let coder, case .success(let response?) = Result(catching: { try coder.decode(&reader) }) {
-        return response
-      }
-    }
-    throw ClusterError(.responseDiscarded, "the command took effect, but its response was not kept")
-  }
-
   // MARK: Sending
 
   /// Sends the batch that is due, or waits until one is.
@@ -269,6 +189,10 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private func send(_ batch: ForwardedBatch, _ serials: [UInt64]) async -> ClusterError? {
     let (metrics, leader) = (self.node.metrics, batch.leadership.node)
     guard leader != self.node.id else { return await self.append(batch, metrics) }
+    // An older leader would not check this.
+    if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
+      return error
+    }
     // A leader that removes itself is only in the committed membership.
     let member =
       metrics.effectiveMembership.membership?.member(leader)

@@ -1,5 +1,4 @@
 import Raft
-import RaftCollections
 import RaftConcurrency
 import Synchronization
 
@@ -14,20 +13,8 @@ final class Outbox: Sendable {
     /// The response is that of a known key, or that which the leader has logged.
     case encoded([UInt8])
     case failed(ClusterError)
-  }
-
-  struct Write: Sendable {
-    let bytes: [UInt8]
-    let version: Int
-    let needsState: Bool
-    var deadline: Instant
-    let writer: UnsafeContinuation<Outcome, Never>
-    /// `nil` while it is queued.
-    var batch: (number: UInt64, leadership: LeaderID)?
-    /// Whether it may be among entries that this server got only as a snapshot.
-    var mayBeInSnapshot = false
-    /// Whether it needs a batch of its own, since it may be the reason why one was rejected.
-    var needsOwnBatch = false
+    /// The outcomes of a call with several commands.
+    case several([Outcome])
   }
 
   /// A batch without a reply.
@@ -40,9 +27,7 @@ final class Outbox: Sendable {
   }
 
   private struct State {
-    var writes = SortedMap<UInt64, Write>()
-    var queue = SortedMap<UInt64, Void>()
-    var bytes = 0
+    var writes = WaitingWrites()
     /// The leadership to which batches go, and its batches that have no reply yet.
     var leadership: LeaderID?
     var inFlight: [InFlightBatch] = []
@@ -56,23 +41,20 @@ final class Outbox: Sendable {
     var waitReason: String?
     var isBackingOff = false
     var isTicking = false
-    /// No deadline is before this.
-    var earliest = Instant(nanoseconds: .max)
     var allowsState = false
     /// Whether all writes need that, since any command may have actions.
     var requiresState = false
     var closed: String?
-    /// The memory of the host, in which ``bytes`` count.
-    var budget: Budget?
 
     var bytesInFlight: Int { self.inFlight.reduce(0) { $0 + $1.bytes } }
 
     /// When the next batch may leave: at once if it is large, measured by the batches in flight.
     var due: Instant? {
-      guard !self.queue.isEmpty, !self.isBackingOff, self.inFlight.count < Outbox.inFlightMax,
+      guard !self.writes.queue.isEmpty, !self.isBackingOff,
+        self.inFlight.count < Outbox.inFlightMax,
         self.bytesInFlight < self.path.byteLimit
       else { return nil }
-      guard self.queue.count <= 4 * self.inFlight.count, let oldest = self.inFlight.first,
+      guard self.writes.queue.count <= 4 * self.inFlight.count, let oldest = self.inFlight.first,
         let newest = self.inFlight.last
       else { return Outbox.atOnce }
       return PeerFlowControl.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
@@ -80,31 +62,6 @@ final class Outbox: Sendable {
 
     /// Whether the sender has a batch to take, or an alarm to set.
     var needsSender: Bool { self.due.map { $0 == Outbox.atOnce || !self.hasFlushTimer } ?? false }
-
-    mutating func end(_ serial: UInt64, with outcome: Outcome) {
-      guard let write = self.writes.removeValue(forKey: serial) else { return }
-      if write.batch == nil { self.queue[serial] = nil }
-      self.bytes -= write.bytes.count
-      self.budget?.add(-write.bytes.count)
-      write.writer.resume(returning: outcome)
-    }
-
-    mutating func giveUp(_ serial: UInt64, _ reason: String) {
-      let isSent = self.writes[serial]?.batch != nil
-      self.end(serial, with: .failed(ClusterError(isSent ? .outcomeUnknown : .unavailable, reason)))
-    }
-
-    mutating func requeue(_ serial: UInt64) {
-      self.writes[serial]?.batch = nil
-      self.writes[serial]?.mayBeInSnapshot = false
-      self.queue[serial] = ()
-    }
-
-    mutating func limit(_ serial: UInt64, to deadline: Instant) {
-      guard let former = self.writes[serial]?.deadline else { return }
-      self.writes[serial]?.deadline = min(former, deadline)
-      self.earliest = min(self.earliest, deadline)
-    }
   }
 
   /// The precision of deadlines, and the pause before a retry.
@@ -132,10 +89,10 @@ final class Outbox: Sendable {
   ) {
     (self.origin, self.clock, self.bytesMax) = (origin, clock, bytesMax)
     (self.host, self.wake, self.testClock) = (host, wake, clock.executing)
-    self.state.withLock { $0.budget = host?.memory }
+    self.state.withLock { $0.writes.budget = host?.memory }
   }
 
-  var isEmpty: Bool { self.state.withLock { $0.writes.isEmpty } }
+  var isEmpty: Bool { self.state.withLock { $0.writes.count == 0 } }
 
   /// Whether the machine's state is in memory, so that keys and locks are restored together with it.
   var allowsState: Bool { self.state.withLock { $0.allowsState } }
@@ -146,28 +103,24 @@ final class Outbox: Sendable {
 
   // MARK: Writers
 
-  func nextSerial() -> UInt64 { self.serials.add(1, ordering: .relaxed).newValue }
-
-  /// Queues the bytes of an envelope and its command, and waits for the outcome.
-  func submit(_ envelope: WriteEnvelope, _ bytes: [UInt8], version: Int, within limit: Duration)
-    async
-    -> Outcome
-  {
-    guard let testClock else { return await self.queue(envelope, bytes, version, limit) }
-    return await testClock.attend { await self.queue(envelope, bytes, version, limit) }
+  /// The serial of the first command of a new call.
+  func nextSerial() -> UInt64 {
+    self.serials.wrappingAdd(UInt64(EncodedCall.commandsMax), ordering: .relaxed).newValue
   }
 
-  private func queue(_ envelope: WriteEnvelope, _ bytes: [UInt8], _ version: Int, _ limit: Duration)
-    async -> Outcome
-  {
-    let (now, serial) = (self.clock.now(), envelope.serial)
+  /// Queues the entries of one call, and waits for the outcome.
+  func submit(_ call: EncodedCall, within limit: Duration) async -> Outcome {
+    guard let testClock else { return await self.queue(call, limit) }
+    return await testClock.attend { await self.queue(call, limit) }
+  }
+
+  @inline(__always)
+  private func queue(_ call: EncodedCall, _ limit: Duration) async -> Outcome {
+    let (serial, deadline) = (call.serial, self.clock.now() + limit)
     return await withTaskCancellationHandler {
       await withUnsafeContinuation { writer in
-        let write = Write(
-          bytes: bytes, version: version, needsState: envelope.flags != 0,
-          deadline: now + limit, writer: writer)
         do throws(ClusterError) {
-          try self.add(write, as: serial)
+          try self.add(WaitingWrite(call: call, deadline: deadline, writer: writer))
         } catch {
           writer.resume(returning: .failed(error))
         }
@@ -175,24 +128,21 @@ final class Outbox: Sendable {
     } onCancel: {
       // The runtime holds the task's lock here, which resuming the writer under ours also takes.
       Task(executorPreference: self.clock.taskExecutor) {
-        self.state.withLock { $0.limit(serial, to: self.clock.now() + Self.grace) }
+        self.state.withLock { $0.writes.limit(serial, to: self.clock.now() + Self.grace) }
       }
     }
   }
 
-  private func add(_ write: Write, as serial: UInt64) throws(ClusterError) {
+  private func add(_ write: WaitingWrite) throws(ClusterError) {
     let (isFirst, wasTicking) = try self.state.withLock { state throws(ClusterError) in
       if let reason = state.closed { throw ClusterError(.unavailable, reason) }
       guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
-      let bytesMax = min(self.bytesMax, state.budget?.share ?? .max)
-      guard state.writes.count < Self.writesMax, write.bytes.count <= bytesMax - state.bytes
+      let bytesMax = min(self.bytesMax, state.writes.budget?.share ?? .max)
+      guard state.writes.count < Self.writesMax,
+        write.call.byteCount <= bytesMax - state.writes.byteCount
       else { throw ClusterError(WriteError.overloaded) }
-      state.writes[serial] = write
       let neededSender = state.needsSender
-      state.queue[serial] = ()
-      state.bytes += write.bytes.count
-      state.budget?.add(write.bytes.count)
-      state.earliest = min(state.earliest, write.deadline)
+      state.writes.add(write)
       return (!neededSender && state.needsSender, exchange(&state.isTicking, with: true))
     }
     if isFirst { self.wake() }
@@ -213,18 +163,10 @@ final class Outbox: Sendable {
   private func expire() -> Bool {
     self.update { state in
       state.isBackingOff = false
-      if case let now = self.clock.now(), state.earliest <= now {
-        let reason = state.leadership == nil ? "no leader is known" : state.waitReason
-        state.earliest = Instant(nanoseconds: .max)
-        for (serial, write) in state.writes {
-          if write.deadline <= now {
-            state.giveUp(serial, "timeout: \(reason ?? "this server did not see the write commit")")
-          } else {
-            state.earliest = min(state.earliest, write.deadline)
-          }
-        }
-      }
-      state.isTicking = !state.writes.isEmpty
+      let reason = state.leadership == nil ? "no leader is known" : state.waitReason
+      state.writes.expire(
+        at: self.clock.now(), "timeout: \(reason ?? "this server did not see the write commit")")
+      state.isTicking = state.writes.count > 0
       return state.isTicking
     }
   }
@@ -234,14 +176,20 @@ final class Outbox: Sendable {
 
   /// Fails all present and future writes.
   func close(_ reason: String) {
-    self.state.withLock { state in
+    self.update { state in
       state.closed = state.closed ?? reason
-      for (serial, _) in state.writes { state.giveUp(serial, reason) }
+      for serial in state.writes.serials(where: { _ in true }) {
+        state.writes.giveUp(serial, reason)
+      }
     }
   }
 
   private func update<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
-    let (value, hasQueued) = self.state.withLock { (body(&$0), $0.needsSender) }
+    let (value, hasQueued) = self.state.withLock { state in
+      let value = body(&state)
+      state.writes.tidy()
+      return (value, state.needsSender)
+    }
     if hasQueued { self.wake() }
     return value
   }
@@ -268,22 +216,23 @@ final class Outbox: Sendable {
       var batch = ForwardedBatch(
         leadership: leadership, origin: self.origin, number: number,
         oldest: state.inFlight.first?.number ?? number)
-      var (serials, bytes): ([UInt64], Int) = ([], 0)
-      while let serial = state.queue.first?.key, let write = state.writes[serial] {
-        guard state.allowsState || !write.needsState && !state.requiresState else {
-          state.end(serial, with: .failed(.durableMachine))
-          continue
+      var (serials, unsupported, bytes): ([UInt64], [UInt64], Int) = ([], [], 0)
+      let (allowsState, requiresState) = (state.allowsState, state.requiresState)
+      let bytesMax = min(Self.batchBytesMax, state.path.byteLimit)
+      state.writes.dequeue { serial, write in
+        guard allowsState || !write.call.needsState && !requiresState else {
+          unsupported.append(serial)
+          return true
         }
-        bytes += write.needsOwnBatch ? Self.batchBytesMax : write.bytes.count
-        guard serials.isEmpty || bytes <= min(Self.batchBytesMax, state.path.byteLimit) else {
-          break
-        }
-        state.queue[serial] = nil
-        state.writes[serial]?.batch = (number, leadership)
+        bytes += write.needsOwnBatch ? Self.batchBytesMax : write.call.byteCount
+        guard serials.isEmpty || bytes <= bytesMax else { return false }
+        write.batch = (number, leadership)
         serials.append(serial)
-        batch.envelopes.append(write.bytes)
-        batch.version = max(batch.version, write.version)
+        batch.envelopes += write.rest
+        batch.version = max(batch.version, write.call.version)
+        return true
       }
+      for serial in unsupported { state.writes.fail(serial, with: .durableMachine) }
       guard !serials.isEmpty else { return nil }
       state.lastBatch = number
       state.inFlight.append(
@@ -320,7 +269,7 @@ final class Outbox: Sendable {
       guard state.inFlight.contains(where: { $0.number == number }) else { return false }
       state.waitReason = waitReason
       state.path.lost()
-      return serials.contains { state.writes[$0]?.batch?.number == number }
+      return serials.contains { state.writes.batch(of: $0) == number }
     }
   }
 
@@ -337,15 +286,14 @@ final class Outbox: Sendable {
       }
       state.waitReason = rejection?.message
       guard let rejection else { return }
-      for serial in serials where state.writes[serial]?.batch?.number == number {
+      for serial in serials where state.writes.batch(of: serial) == number {
         if rejection.kind == .unavailable {
           state.isBackingOff = true
-          state.requeue(serial)
+          state.writes.requeue(serial)
         } else if !rejection.isTransient, serials.count > 1 {
-          state.writes[serial]?.needsOwnBatch = true
-          state.requeue(serial)
+          state.writes.requeue(serial, alone: true)
         } else {
-          state.end(serial, with: .failed(rejection))
+          state.writes.fail(serial, with: rejection)
         }
       }
     }
@@ -354,7 +302,10 @@ final class Outbox: Sendable {
   // MARK: Applying
 
   func complete(_ serial: UInt64, with outcome: Outcome) {
-    self.state.withLock { $0.end(serial, with: outcome) }
+    var outcome = outcome
+    // The writer is resumed outside of the lock, since it is likely to write again at once.
+    let writer = self.state.withLock { $0.writes.complete(serial, with: &outcome) }
+    writer?.resume(returning: outcome)
   }
 
   /// Notes that the log has no further entries of leaderships before this one.
@@ -362,20 +313,19 @@ final class Outbox: Sendable {
     self.update { state in
       guard leadership > state.reached else { return }
       state.reached = leadership
-      for (serial, write) in state.writes {
-        guard let sent = write.batch?.leadership, sent < leadership else { continue }
-        if !write.mayBeInSnapshot { state.requeue(serial) }
+      let lost = state.writes.serials { write in
+        write.batch?.leadership ?? leadership < leadership && !write.mayBeInSnapshot
       }
+      for serial in lost { state.writes.requeue(serial) }
     }
   }
 
   /// Notes that a snapshot replaces entries up to one of this leadership.
   func skipEntries(through leadership: LeaderID) {
     self.update { state in
-      for (serial, write) in state.writes {
-        guard let sent = write.batch?.leadership, sent <= leadership else { continue }
-        state.writes[serial]?.mayBeInSnapshot = true
-        state.limit(serial, to: self.clock.now() + Self.grace)
+      let sent = state.writes.serials { $0.batch.map { $0.leadership <= leadership } ?? false }
+      for serial in sent {
+        state.writes.limit(serial, to: self.clock.now() + Self.grace, mayBeInSnapshot: true)
       }
     }
     self.advanceLeadership(leadership)

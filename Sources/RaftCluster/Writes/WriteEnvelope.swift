@@ -79,9 +79,13 @@ extension WriteEnvelope {
 
   /// Reads the most frequent envelope quickly: one without flags; `nil`, reading nothing, for others.
   static func readPlain(from reader: inout PayloadReader) -> (origin: UInt64, serial: UInt64)? {
-    guard reader.withUnsafeBytes({ $0.count >= 25 && $0[8] == 0 }) else { return nil }
-    _ = try? (reader.read(UInt64.self), reader.read(UInt8.self))
-    return try? (reader.read(), reader.read())
+    let plain = reader.withUnsafeBytes { bytes -> (UInt64, UInt64)? in
+      guard bytes.count >= 25, bytes[8] == 0 else { return nil }
+      let (origin, serial) = bytes.loadUnaligned(fromByteOffset: 9, as: (UInt64, UInt64).self)
+      return (UInt64(littleEndian: origin), UInt64(littleEndian: serial))
+    }
+    if plain != nil { _ = try? reader.take(25) }
+    return plain
   }
 
   func write(to writer: inout PayloadWriter) {

@@ -3,6 +3,7 @@ import CSQLite
 import Raft
 import RaftCollections
 import RaftConcurrency
+import RaftService
 import Synchronization
 
 /// Runs queries on read-only connections, beside the writing connection.
@@ -148,7 +149,7 @@ final class Readers: Sendable {
     self.state.withLock { _ in job.isAbandoned.store(true, ordering: .relaxed) }
     self.state.wake()
     try Task.checkCancellation()
-    throw SQLiteError(.limit, "timeout: the query did not end within \(limit)")
+    throw SQLiteError(.limit, "timeout: \(ClusterError.slowQuery) \(limit)")
   }
 
   private func dispatch(_ state: inout State) {

@@ -15,6 +15,18 @@ extension RaftServer {
     let response = try await self.write(AnyOperation(operation), key: key, within: limit)
     return try OperationResult.get(Operation.self, from: response)
   }
+
+  /// Replicates operations in one call, as for commands, and returns the response or the error of
+  /// each.
+  ///
+  /// An operation that throws does not stop the later ones.
+  public func write<Operation: WriteOperation>(
+    contentsOf operations: [Operation], within limit: Duration = .seconds(10)
+  ) async throws(ClusterError) -> [Result<Operation.Response, any Error>]
+  where Machine.Command == AnyOperation<Operation.State> {
+    try await self.write(contentsOf: operations.map { AnyOperation($0) }, within: limit)
+      .map { response in Result { try OperationResult.get(Operation.self, from: response) } }
+  }
 }
 
 extension HeldLock {

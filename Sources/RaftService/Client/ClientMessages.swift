@@ -40,7 +40,7 @@ struct ClientReply: Hashable, Codable, Sendable {
 struct ClientGreeting: Hashable, Codable, Sendable {
   /// The cluster's ID without its generation.
   var cluster: String
-  /// The addresses of the servers that have a replica.
+  /// The addresses of the servers that have a replica, followed by those of the other hosts.
   var servers: [String]
   /// The time of the server's monotonic clock, in nanoseconds.
   var now: Int64

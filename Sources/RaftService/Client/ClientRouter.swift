@@ -1,5 +1,5 @@
 import Raft
-import RaftCluster
+package import RaftCluster
 import RaftConcurrency
 import RaftSockets
 
@@ -220,8 +220,15 @@ extension ClientRouter {
       switch failure.cause {
       case .silence: self.lastSilence = failure.error
       case .rejection: self.rejection = failure.error
-      case .transient: self.lastResponse = failure.error
+      case .transient:
+        // The last attempt has hardly any time, and must not hide why the others failed.
+        let isLate = failure.error.message.hasSuffix(ClusterError.tooLate.message)
+        if !isLate || self.lastResponse == nil { self.lastResponse = failure.error }
       case .redirection, .final: self.lastSilence = self.lastSilence ?? failure.error
+      }
+      // The query is slow and not the server, so short attempts would only use up its time.
+      if failure.error.message.contains(ClusterError.slowQuery) {
+        self.attemptLimit = ClientRequest.limitMax
       }
       guard time >= self.attemptLimit / 2 else { return }
       // A subscription can outlast a long failure, and must still notice a server that hangs.
@@ -277,6 +284,12 @@ extension ClientRouter.Failure {
 }
 
 extension ClusterError {
+  /// Part of the message of a query that has run out of time.
+  package static let slowQuery = "the query did not end within"
+
+  static let tooLate = ClusterError(
+    .unavailable, "the request came too late, or the server has restarted")
+
   static let otherCluster = ClusterError(
     .unsupported,
     "the server belongs to another cluster than the first that this client reached: correct the "

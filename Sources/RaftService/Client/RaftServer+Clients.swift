@@ -92,6 +92,12 @@ extension RaftHost: ClientService {
     let deadline = self.clock.now() + call.header.limit
     let replica = try await self.group(call.header.target.group ?? "", within: call.header.limit)
     switch call.header.action {
+    case .greet:
+      // Any other host can redirect the client after the group has moved.
+      var greeting = try await replica.greeting(of: cluster)
+      let hosts = self.registry.node.metrics.effectiveMembership.membership?.members ?? []
+      greeting.servers += hosts.map(\.address).filter { !greeting.servers.contains($0) }
+      return [UInt8](encoding: greeting)
     // Its limit counts from when it was sent.
     case .write: break
     default: call.header.nanoseconds = (deadline - self.clock.now()).nanoseconds
@@ -116,7 +122,7 @@ extension RaftServer: ClientService {
       // A request that was held up, say in a frozen process, must not outlive the key of its retry.
       let age = self.node.clock.now() - Instant(nanoseconds: sentAt)
       guard max(age, .zero - age) < limit, keyLifetime == self.keyLifetimeForClients else {
-        throw ClusterError(.unavailable, "the request came too late, or the server has restarted")
+        throw .tooLate
       }
       return try await self.write(command, encodingResponseWith: key, limit - max(age, .zero))
     case .query(let name, let isLocal):
@@ -132,7 +138,7 @@ extension RaftServer: ClientService {
     self.forwarding.takesKeys ? self.options.keyLifetime.nanoseconds : 0
   }
 
-  private func greeting(of cluster: String) async throws(ClusterError) -> ClientGreeting {
+  fileprivate func greeting(of cluster: String) async throws(ClusterError) -> ClientGreeting {
     guard self.node.configuration.role == .replica else {
       throw ClusterError(.unsupported, "a witness serves no clients")
     }
@@ -169,7 +175,13 @@ extension RaftServer: ClientService {
     if let type = coder.uncodableSuccess {
       throw ClusterError(.invalid, "a client cannot get the response: \(type) is not Codable")
     }
-    guard let bytes = coder.bytes(of: try await self.write(command, key: key, within: limit)) else {
+    let response: Machine.Response
+    do {
+      response = try await self.forwarding.write(command, key: key, isOfClient: true, within: limit)
+    } catch {
+      throw self.replica.explained(error)
+    }
+    guard let bytes = coder.bytes(of: response) else {
       throw ClusterError(
         .responseDiscarded, "the command took effect, but its response cannot be encoded")
     }

@@ -99,8 +99,8 @@ struct OperationTests {
       options.makeTransport = { OlderPeer(base: try make()) { isOlder.withLock { $0 } } }
     }
     try await TestCluster.run(Alarms(), configure: configure) { cluster in
-      try await cluster[1].transferLeadership(to: 1)
-      for id: NodeID in [1, 2] {
+      for (leader, id): (NodeID, NodeID) in [(3, 2), (1, 1), (1, 2)] {
+        try await cluster[1].transferLeadership(to: leader)
         let error = await #expect(throws: ClusterError.self) {
           try await cluster[id].write(Alarms.Ring("a"))
         }

@@ -8,20 +8,26 @@ struct SideEffectTests {
 
   private struct Unreachable: Error {}
 
-  /// Runs a cluster whose handler fails for the effect "fails", and hangs once for "hangs".
+  /// Runs a cluster whose handler fails for the effect "fails", hangs once for "hangs", and writes
+  /// for "writes".
   private static func run(
-    effectCountMax: Int = 100,
+    effectCountMax: Int = 100, writesFirst: Bool = false,
     _ body:
       @escaping @Sendable (TestCluster<RaftServer<Alarms>>, Guarded<[Attempt]>) async throws ->
       Void
   ) async throws {
     let attempts = Guarded<[Attempt]>([])
     let work: @Sendable (RaftServer<Alarms>) async throws -> Void = { server in
+      if writesFirst, !attempts.withLock({ $0.isEmpty }) {
+        try await server.waitUntilReady()
+        try await server.write(Alarms.Ring("started"))
+      }
       try await server.performEffects { effect, id in
         let isFirst = attempts.withLock { attempts in
           attempts.append((effect, id, server.node.id))
           return attempts.count { $0.id == id } == 1
         }
+        if effect == "writes" { try await server.write(Alarms.Disarm(name: "none")) }
         if effect == "hangs", isFirst { _ = await Promise<Void>().value() }
         if effect == "fails" || Task.isCancelled { throw Unreachable() }
       }
@@ -74,6 +80,35 @@ struct SideEffectTests {
       try await cluster.advance(by: .seconds(20))
       let servers = attempts.withLock { $0.dropFirst().map(\.server) }
       #expect(!servers.isEmpty && !servers.contains(isolated))
+    }
+  }
+
+  @Test("A full backlog passes the writes of handlers and of starting servers, and known keys")
+  func passesBacklog() async throws {
+    try await Self.run(effectCountMax: 1, writesFirst: true) { cluster, attempts in
+      try await cluster.leader.write(Alarms.Ring("writes"))
+      try await cluster.wait { try await cluster.leader.pendingEffects().isEmpty }
+
+      for id in cluster.ids { _ = try await cluster[id].pendingEffects() }
+      for id in cluster.ids { try await cluster[id].write(Alarms.Ring("fails"), key: "known") }
+      await expectError(.overloaded) { try await cluster[1].write(Alarms.Ring("x"), key: "new") }
+
+      try await cluster.restart(try await cluster.crash(.follower))
+      try await cluster.wait { attempts.withLock { $0.contains { $0.effect == "started" } } }
+      #expect(try await cluster.leader.read { $0.names } == ["writes", "fails", "started"])
+    }
+  }
+
+  @Test("Neither timers nor clients overfill the backlog of servers without a handler")
+  func timersWait() async throws {
+    try await TestCluster.run(Alarms()) {
+      ($1.effectCountMax, $1.allowsClients) = (3, true)
+    } body: { cluster in
+      let alarms = (0..<10).map { Alarms.Arm(name: "\($0)", seconds: 1) }
+      _ = try await cluster.leader.write(contentsOf: alarms)
+      try await cluster.advance(by: .seconds(5))
+      #expect(try await cluster.leader.pendingEffects().count == 3)
+      await expectError(.overloaded) { try await cluster.client().write(Alarms.Ring("x")) }
     }
   }
 

@@ -11,6 +11,8 @@ final class ForwardingClients: @unchecked Sendable {
   var served: Set<NodeID> = []
   /// The fencing tokens that clients got.
   private var tokens: [UInt64] = []
+  /// The value before each value in a call with several commands.
+  private var predecessors: [UInt64: UInt64] = [:]
   /// The token of each fenced write, and the greatest that was granted when it began.
   private var fences: [UInt64: (token: UInt64, newest: UInt64)] = [:]
 
@@ -105,14 +107,47 @@ final class ForwardingClients: @unchecked Sendable {
     }
   }
 
-  /// Writes one command; with a key, it is sent to several servers, even after a success.
+  private func command(_ random: inout Random) -> SimulatedCommand {
+    self.simulation.lastValue += 1
+    return SimulatedCommand(
+      value: self.simulation.lastValue, key: random.below(SimulatedMachine.keyCount), expected: nil)
+  }
+
+  /// Writes commands in one call; the history has a call for each, since others may come between.
+  private func write(
+    _ commands: [SimulatedCommand], by client: Int, at process: NodeProcess, _ milliseconds: Int
+  ) async {
+    guard let forwarding = process.server?.replica.forwarding else { return }
+    let id = process.host.id
+    let calls = commands.map { self.simulation.history.begin(.write([$0]), by: client, at: id) }
+    for (before, command) in zip(commands, commands.dropFirst()) {
+      self.predecessors[command.value] = before.value
+    }
+    do {
+      let responses = try await forwarding.write(
+        contentsOf: commands, within: .milliseconds(milliseconds))
+      for (index, call) in calls.enumerated() {
+        self.simulation.history.end(call, .written([responses[index]]))
+      }
+      self.served.insert(id)
+    } catch {
+      for call in calls {
+        self.simulation.history.end(
+          call, error.mayHaveTakenEffect ? .unknown : .rejected(.noQuorum))
+      }
+    }
+  }
+
+  /// Writes one command, or now and then several; with a key, it is sent to several servers, even after a success.
   private func write(
     by client: Int, at first: NodeProcess, isKeyed: Bool = false, token: UInt64? = nil, seed: UInt64
   ) async {
     var random = Random(seed: seed)
-    self.simulation.lastValue += 1
-    let command = SimulatedCommand(
-      value: self.simulation.lastValue, key: random.below(SimulatedMachine.keyCount), expected: nil)
+    if !isKeyed, token == nil, seed.isMultiple(of: 4) {
+      let commands = (0..<random.number(in: 2...4)).map { _ in self.command(&random) }
+      return await self.write(commands, by: client, at: first, random.pick([10, 100, 500, 2000]))
+    }
+    let command = self.command(&random)
     if let token { self.fences[command.value] = (token, self.tokens.max() ?? 0) }
     self.world.fencingTokens[command.value] = token
     let call = self.simulation.history.begin(.write([command]), by: client, at: first.host.id)
@@ -152,8 +187,13 @@ final class ForwardingClients: @unchecked Sendable {
 
   /// Checks all calls against the commands that were applied.
   func violation(in lines: [SimulatedMachine.Line]) -> Finding? {
-    var greatest: UInt64 = 0
+    var (greatest, applied): (UInt64, Set<UInt64>) = (0, [])
     for line in lines {
+      applied.insert(line.command.value)
+      if let before = self.predecessors[line.command.value], !applied.contains(before) {
+        return Finding(
+          .invariant, "\(line.command) was applied without the one before it in its call")
+      }
       guard let (token, newest) = self.fences[line.command.value] else { continue }
       greatest = max(greatest, newest, token)
       guard token < greatest else { continue }

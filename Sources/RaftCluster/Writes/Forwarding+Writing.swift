@@ -1,0 +1,154 @@
+package import Raft
+import RaftSessions
+import Synchronization
+
+// Checks and encodes the commands of writers, and gives them their responses.
+extension Forwarding {
+  package func write(
+    _ command: Machine.Command, key: String? = nil, fence: WriteEnvelope.Fence? = nil,
+    isOfClient: Bool = false, within limit: Duration
+  ) async throws(ClusterError) -> Machine.Response {
+    var limit = limit
+    if let error = self.application?.rejection(ofCommands: 1, areOfClient: isOfClient) {
+      // The retry of a write that took effect adds nothing, and must get its response.
+      guard let key else { throw error }
+      let deadline = self.node.clock.now() + limit
+      try await self.node.read(.linearizable, retryingFor: limit) { _ in }
+      guard await self.hasAppliedKey(key: key) else { throw error }
+      limit = deadline - self.node.clock.now()
+    }
+    let keysMax = key == nil ? nil : await self.keys?.limit(for: self.applier.gauge)
+    let call = try self.prepare(command, key: key, keysMax: keysMax, fence: fence)
+    let outcome = await self.outbox.submit(call, within: limit)
+    guard self.needsPlainWrite(call, after: outcome) else {
+      return try self.coder.response(in: outcome)
+    }
+    do { return try await self.node.write(command) } catch { throw ClusterError(error) }
+  }
+
+  package func write(contentsOf commands: [Machine.Command], within limit: Duration)
+    async throws(ClusterError) -> [Machine.Response]
+  {
+    guard !commands.isEmpty else { return [] }
+    guard commands.count <= EncodedCall.commandsMax else {
+      throw ClusterError(.tooLarge, "one call takes at most \(EncodedCall.commandsMax) commands")
+    }
+    if let error = self.application?.rejection(ofCommands: commands.count) { throw error }
+    var version = 1
+    for index in commands.indices { version = max(version, try self.admit(commands[index])) }
+    let call = try self.encode(commands.count, in: WriteEnvelope(), version: version) {
+      $0.encode(commands[$1], of: Machine.self)
+    }
+    let outcome = await self.outbox.submit(call, within: limit)
+    guard self.needsPlainWrite(call, after: outcome) else {
+      return try self.coder.responses(in: outcome)
+    }
+    do { return try await self.node.write(contentsOf: commands) } catch {
+      throw ClusterError(error)
+    }
+  }
+
+  /// Writes a command of the library.
+  func write<Response>(_ envelope: WriteEnvelope, version: Int = 1, within limit: Duration)
+    async throws(ClusterError) -> Response
+  {
+    let call = try self.encode(1, in: envelope, version: version) { _, _ in }
+    return try ResponseCoder().response(in: await self.outbox.submit(call, within: limit))
+  }
+
+  /// Checks a command, and returns the version of the machine that it needs.
+  private func admit(_ command: Machine.Command) throws(ClusterError) -> Int {
+    do { try Machine.validate(command) } catch {
+      throw ClusterError(.invalid, (error as? ClusterError)?.message ?? "\(error)")
+    }
+    return max(Machine.version(of: command), self.versionMin.load(ordering: .relaxed))
+  }
+
+  /// Whether to write without envelopes: beside older releases, the leader still takes that.
+  private func needsPlainWrite(_ call: EncodedCall, after outcome: Outbox.Outcome) -> Bool {
+    guard case .failed(let error) = outcome, error.kind == .unsupported else { return false }
+    return self.node.isLeader && self.versionMin.load(ordering: .relaxed) == 1
+      && !call.needsState && !self.mayHaveActions(under: call.version)
+  }
+
+  /// It is not inlined, so that a waiting writer does not keep its variables.
+  @inline(never)
+  private func prepare(
+    _ command: Machine.Command, key text: String?, keysMax: Int?, fence: WriteEnvelope.Fence?
+  ) throws(ClusterError) -> EncodedCall {
+    let version = try self.admit(command)
+    var envelope = WriteEnvelope(fence: fence)
+    guard let text else {
+      return try self.encode(1, in: envelope, version: version) { writer, _ in
+        writer.encode(command, of: Machine.self)
+      }
+    }
+    guard WriteEnvelope.Key.lengths.contains(text.utf8.count) else {
+      throw ClusterError(.invalid, "an idempotency key has 1 to 256 bytes")
+    }
+    guard self.keyLifetime > 0, self.keys?.keysMax != 0 else {
+      throw ClusterError(
+        .unsupported, "idempotency keys need a positive ServerOptions.keyLifetime and keyCountMax")
+    }
+    self.warnOfUncodableResponse()
+    var canonical = PayloadWriter()
+    canonical.isCanonical = true
+    canonical.encode(command, of: Machine.self)
+    envelope.key = WriteEnvelope.Key(
+      text: text, fingerprint: canonical.bytes.withUnsafeBytes(Fingerprint.of),
+      lifetime: self.keyLifetime, keysMax: keysMax)
+    return try self.encode(1, in: envelope, version: version) { writer, _ in
+      // The canonical form of a SQL command lacks the version of SQLite.
+      if canonical.rejection == nil, !writer.writesLegacyEncoding, self.pipeline == nil {
+        writer.write(canonical.bytes)
+      } else {
+        writer.encode(command, of: Machine.self)
+      }
+    }
+  }
+
+  /// Encodes commands behind copies of an envelope.
+  private func encode(
+    _ count: Int, in envelope: consuming WriteEnvelope, version: Int,
+    command: (inout PayloadWriter, Int) -> Void
+  ) throws(ClusterError) -> EncodedCall {
+    let serial = self.outbox.nextSerial()
+    envelope.origin = self.outbox.origin
+    do {
+      let entries = try self.node.encodeEntries(count) { writer, number in
+        envelope.serial = serial + UInt64(number)
+        envelope.write(to: &writer)
+        command(&writer, number)
+      }
+      return EncodedCall(entries, serial: serial, version: version, needsState: envelope.flags != 0)
+    } catch {
+      throw ClusterError(error)
+    }
+  }
+}
+
+extension ResponseCoder {
+  fileprivate func response(in outcome: Outbox.Outcome) throws(ClusterError) -> Value {
+    switch outcome {
+    case .failed(let error): throw error
+    case .applied(let response):
+      if let response = Self.cast(response), self.isKnown(response) { return response }
+    case .encoded(let bytes):
+      if Value.self == Void.self, let response = () as? Value { return response }
+      if let response = self.value(in: bytes) { return response }
+    case .several: break
+    }
+    throw ClusterError(.responseDiscarded, "the command took effect, but its response was not kept")
+  }
+
+  func responses(in outcome: Outbox.Outcome) throws(ClusterError) -> [Value] {
+    guard case .several(let outcomes) = outcome else { return [try self.response(in: outcome)] }
+    for case .failed(let error) in outcomes where !error.mayHaveTakenEffect { throw error.inPart }
+    return try outcomes.map(self.response(in:))
+  }
+
+  /// Casts a response; comparing the types first saves the runtime's general cast.
+  static func cast<Given>(_ response: Given) -> Value? {
+    Given.self == Value.self ? .some(unsafeBitCast(response, to: Value.self)) : response as? Value
+  }
+}
