@@ -240,3 +240,14 @@ tests:
             exp_annotations: {summary: "kv has had no backup for two intervals; see the leader's log."}
           - exp_labels: {severity: ticket, job: new}
             exp_annotations: {summary: "new has had no backup for two intervals; see the leader's log."}
+
+  - interval: 1m
+    input_series:
+      - {series: "raft_effects_failing{job='kv',instance='a'}", values: 1x10 0x10 3x60}
+    alert_rule_test:
+      - {eval_time: 40m, alertname: RaftEffectsFailing}
+      - eval_time: 60m
+        alertname: RaftEffectsFailing
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv}
+            exp_annotations: {summary: "Effects of kv keep failing; see the leader's log."}

@@ -107,6 +107,12 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.job }} has had no backup for two intervals; see the leader's log."}
+      # Writes are rejected once ServerOptions.effectCountMax effects are pending.
+      - alert: RaftEffectsFailing
+        expr: max by (job) (raft_effects_failing) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations: {summary: "Effects of {{ $labels.job }} keep failing; see the leader's log."}
       - alert: RaftGroupsTroubled
         expr: raft_groups_troubled > 0
         for: 30m
