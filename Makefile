@@ -48,7 +48,7 @@ UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade, \
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
 .PHONY: $(PARTS) prove prove-mutants alerts released plain-test install-packages
-.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
+.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves bench-embedded fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
 help:
@@ -86,6 +86,7 @@ help:
 	@echo "make dist      stripped programs with a static Swift runtime, and TRAITS such as TLS: .build/dist"
 	@echo "make crash-suite  the file store, crashed before each file operation, in every manner"
 	@echo "make bench     what a write costs: the whole table, with both executors"
+	@echo "make bench-embedded  the calls of a RaftServer, beside libraft if it is installed"
 	@echo "make bench-curves  what it costs as members, commands, logs and delays grow"
 	@echo "make bench-costs  write the table anew that bench-check compares with: .ci/bench-costs"
 	@echo "make soak      new seeds of simulated clusters for SOAK_MINUTES (60)"
@@ -233,6 +234,13 @@ bench-check:
 
 bench-costs:
 	@.ci/timed bench-costs .ci/check-bench-costs --renew
+
+bench-embedded:
+	$(SWIFT) build -c release --product raft-bench
+	rm -f .build/libraft
+	$(CC) -O2 Tools/Peers/libraft.c -o .build/libraft -lraft -luv || echo "libraft needs libraft-dev and libuv1-dev"
+	.build/release/raft-bench embedded --clients 1,64,256 --directory .build --plot .build/embedded.svg \
+	  $$([ ! -e .build/libraft ] || echo --libraft .build/libraft)
 
 bench-curves:
 	$(SWIFT) build -c release --product raft-bench

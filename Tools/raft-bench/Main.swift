@@ -49,6 +49,8 @@ enum Main {
       self.perform(bench.run)
     case .serve(let server):
       server.run(as: Invocation.program)
+    case .serveEmbedded(let server):
+      server.run()
     case .serveSQL(let server):
       server.run()
     case .engine(let options):

@@ -45,26 +45,42 @@ extension Help {
       """,
     examples: ["raft-bench in-process --clients 64 --operations 200k --executor loop"])
 
+  static let embeddedLoad = [
+    Option("clients", "LIST", "The numbers of writes in flight to measure. Default: 256."),
+    Option("seconds", "N", "The length of each measurement. Default: 4."),
+    Option("value-bytes", "N", "The size of a value. Default: 256."),
+    Option("keys", "N", "The number of keys in the dictionary. Default: 100k."),
+  ]
+
   static let embedded = Help(
     summary: "Measures RaftServer.write on durable servers with default options.",
-    options: [
-      Option("clients", "LIST", "The numbers of writing tasks to measure. Default: 256."),
-      Option("seconds", "N", "The length of each measurement. Default: 4."),
-      Option("value-bytes", "N", "The size of a value. Default: 256."),
-      Option("keys", "N", "The number of keys in the dictionary. Default: 100k."),
+    options: Self.embeddedLoad + [
+      Option("calls", "LIST", "The rows to measure. Default: all."),
+      Option("rounds", "N", "Report the medians of N alternating runs. Default: 3."),
+      Option("libraft", "PATH", "Also measure this program, built from Tools/Peers/libraft.c."),
+      Option("plot", "FILE", "Draw the rates of the main rows as SVG."),
       Option("directory", "DIR", "Where temporary data goes. Default: the working directory."),
       Option(
         "operations", "N",
-        "Instead, write N empty commands at one server with stores in memory, on its thread and "
-          + "with a slowed clock, for counting instructions."),
+        "Instead, write N empty commands at one server, on its thread and with a slowed clock, "
+          + "for counting instructions."),
       .format,
     ],
     text: """
-      Three servers with peers run in this process, and replicate a Codable dictionary over TCP. Each
-      task has one write in flight at the leader. Each row has a new cluster: write is
-      RaftServer.write, key adds a new idempotency key to each write, and node is RaftNode.write. The
-      row operation writes a ReplicatedOperation, event lets it publish its key, and subscriber adds
-      one subscriber at the leader. CPU is that of all servers, per write.
+      Three processes replicate a Codable dictionary, and tasks in the first one each write one
+      value after another. Each run has a new cluster. CPU and sleeps are those of all servers, and
+      allocations those of the first. The rows are:
+
+        write       RaftServer.write at the leader
+        key         the same with a new idempotency key each time
+        node        RaftNode.write
+        follower    RaftServer.write at a follower
+        operation   a ReplicatedOperation
+        event       one that publishes its key
+        subscriber  the same with one subscriber at the leader
+        batch       commands of raw bytes, all in one call of RaftServer.write(contentsOf:)
+        groups      writes to random ones of the 1000 groups of a RaftHost
+        libraft     the load of the row batch, on libraft
       """,
     examples: ["raft-bench embedded --clients 1,64,256"])
 

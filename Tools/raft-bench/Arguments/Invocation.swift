@@ -9,6 +9,7 @@ enum Invocation: Command {
   case state(StateBench)
   case groups(GroupsBench)
   case serve(GroupServer)
+  case serveEmbedded(EmbeddedServer)
   case serveSQL(SQLServer)
   case curves(CurvesOptions)
   case engine(EngineOptions)
@@ -29,6 +30,7 @@ enum Invocation: Command {
     .init("encoding", .encoding) { _ in .encoding },
     .init("log", .log) { try .log(LogOptions($0)) },
     .init("serve", GroupServer.help(of: "raft-bench")) { try .serve(GroupServer($0)) },
+    .init("serve-embedded", EmbeddedServer.help) { try .serveEmbedded(EmbeddedServer($0)) },
     .init("serve-sql", SQLServer.help) { try .serveSQL(SQLServer($0)) },
   ]
 }

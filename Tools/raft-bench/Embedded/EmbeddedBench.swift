@@ -1,0 +1,179 @@
+import RaftCommandLine
+import RaftConcurrency
+import RaftFiles
+import RaftPlatform
+import RaftServing
+import RaftSockets
+import Synchronization
+
+/// Measures the calls of an application that embeds a server, beside libraft.
+struct EmbeddedBench: Sendable {
+  enum Call: String, CaseIterable {
+    case write, key, node, follower, operation, event, subscriber, batch, groups, libraft
+  }
+
+  private typealias Row = (system: String, figures: Figures)
+
+  let options: ClusterOptions
+  private let calls: [Call]
+  /// The program that `Tools/Peers/libraft.c` was compiled to.
+  private let libraft: String?
+  /// The number of writes whose instructions are counted; `nil` to measure rates.
+  private let operations: Int?
+
+  init(_ arguments: Arguments) throws {
+    self.options = try Self.options(in: arguments)
+    self.operations = try arguments.magnitude("operations", in: 1...10_000_000_000)
+    self.libraft = arguments.value("libraft")
+    let all = Call.allCases.filter { $0 != .libraft || arguments.has("libraft") }
+    self.calls =
+      try arguments.value("calls")?.split(separator: ",", omittingEmptySubsequences: false)
+      .map { try arguments.choice(String($0), for: "calls") }
+      ?? (self.operations == nil ? all : [.write])
+    guard self.calls.allSatisfy(all.contains) else {
+      throw arguments.error("the row libraft needs --libraft")
+    }
+  }
+
+  static func options(in arguments: Arguments) throws -> ClusterOptions {
+    var options = try ClusterOptions(arguments)
+    if !arguments.has("seconds") { options.seconds = 4 }
+    if !arguments.has("clients") { options.clients = [256] }
+    return options
+  }
+
+  func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+    try await self.options.inDirectory(until: stop) { directory, _ throws(Failure) in
+      var rows: [Row] = []
+      for clients in self.options.clients {
+        rows += try await outcome { try await self.rows(clients, in: directory) }.get()
+      }
+      if let plot = self.options.plot, !Output.write(Chart.svg([self.chart(rows)]), toFile: plot) {
+        throw Failure(.unusable, "'\(plot)' could not be written: \(systemMessage(errno))")
+      }
+      return self.options.report(rows)
+    }
+  }
+
+  /// The medians of alternating runs.
+  private func rows(_ clients: Int, in directory: String) async throws -> [Row] {
+    var runs = self.calls.map { _ in [Figures]() }
+    for _ in 0..<(self.operations == nil ? self.options.rounds : 1) {
+      for (index, call) in self.calls.enumerated() {
+        let data = TemporaryDirectory(existing: "\(directory)/run")
+        mkdir(data.path, 0o700)
+        defer { data.remove() }
+        if let operations {
+          runs[index].append(try await self.count(operations, of: call, clients, in: data.path))
+        } else {
+          runs[index].append(try await self.measure(call, clients, in: data.path))
+        }
+      }
+    }
+    return zip(self.calls, runs).map { call, runs in
+      let medians: Figures = runs[0].enumerated().map { index, figure in
+        (figure.name, [Measured].median(runs.map { $0[index].value }))
+      }
+      return (call.rawValue, [("clients", Double(clients))] + medians)
+    }
+  }
+
+  private func measure(_ call: Call, _ clients: Int, in directory: String) async throws -> Figures {
+    let servers = ServerList<Int>()
+    let locations = try (1...3).map { try ServerLocation(data: "\(directory)/\($0)") }
+    let program = try (call == .libraft ? self.libraft : nil) ?? CurrentExecutable.path()
+    let command = [
+      program, "serve-embedded", "--call", call.rawValue, "--parent", "\(getpid())",
+      "--peers", locations.map { "\($0.raft)" }.joined(separator: ","), "--clients", "\(clients)",
+      "--seconds", "\(self.options.seconds)", "--keys", "\(self.options.keys)",
+      "--value-bytes", "\(self.options.valueBytes)",
+    ]
+    for (id, location) in zip(1..., locations) {
+      servers.add(
+        ServerProcess(id, at: location) { command + ["--id", "\(id)", "--data", $0.data] })
+    }
+    let result = await outcome { try await self.figures(of: servers) }
+    await servers.killAll()
+    do { return try result.get() } catch { throw Failure(.failed, "\(error)\n\(servers.logTails)") }
+  }
+
+  private func figures(of servers: ServerList<Int>) async throws -> Figures {
+    var children: [ChildProcess] = []
+    for server in servers.all { children.append(try await server.launch()) }
+    func usage() -> (time: Int64, sleeps: Int) {
+      children.reduce((0, 0)) {
+        ($0.0 + raft_processor_time($1.pid), $0.1 + Self.sleeps(of: $1.pid))
+      }
+    }
+    _ = await children[0].line(within: .seconds(120))
+    let before = usage()
+    try await ContinuousClock().sleep(for: .seconds(self.options.seconds))
+    let line = try await servers.find("the figures", within: .seconds(60)) {
+      children[0].output.split(separator: "\n").dropFirst().first
+    }
+    let figures: Figures = line.split(separator: ",").compactMap {
+      let words = $0.split(whereSeparator: \.isWhitespace)
+      return words.last.flatMap { Double($0) }.map { (String(words[0]), $0) }
+    }
+    let (after, writes) = (usage(), max(figures["writes"], 1))
+    return figures + [
+      ("cpuMicrosecondsPerWrite", Double(after.time - before.time) / 1e3 / writes),
+      ("sleepsPerWrite", Double(after.sleeps - before.sleeps) / writes),
+    ]
+  }
+
+  /// How often the threads that a process has now have waited for something.
+  private static func sleeps(of process: Int32) -> Int {
+    let threads = (try? SystemFileSystem().names(in: "/proc/\(process)/task")) ?? []
+    return threads.reduce(0) { sum, thread in
+      let status = FileContent.bytes(of: "/proc/\(process)/task/\(thread)/status") ?? []
+      let words = String(decoding: status, as: UTF8.self).split(whereSeparator: \.isWhitespace)
+      let count = words.drop { $0 != "voluntary_ctxt_switches:" }.dropFirst().first
+      return sum + (count.flatMap { Int($0) } ?? 0)
+    }
+  }
+
+  private func chart(_ rows: [Row]) -> Chart {
+    let curves = [Call.write, .libraft, .key, .batch].filter(self.calls.contains).map { call in
+      Chart.Curve(
+        name: call.rawValue,
+        values: rows.filter { $0.system == call.rawValue }.map { $0.figures["writesPerSecond"] })
+    }
+    return Chart(
+      title: "Durable writes a second on three servers", axis: "writes in flight",
+      labels: self.options.clients.map { "\($0)" }, curves: curves, unit: "", isLinear: true)
+  }
+
+  /// Lets each client make one call after another; the closures get the number of the call.
+  static func load(
+    clients: Int, commands: Int = 1, while isWanted: @escaping @Sendable (Int) -> Bool,
+    _ write: @escaping @Sendable (Int) async throws -> Void
+  ) async throws -> Figures {
+    let (tally, before) = (Load.Tally(), ProcessFigures())
+    try await withThrowingDiscardingTaskGroup { group in
+      for _ in 0..<clients {
+        group.addTask {
+          while case let number = tally.taken.add(1, ordering: .relaxed).oldValue, isWanted(number)
+          {
+            let start = ProcessFigures.monotonic()
+            try await write(number)
+            tally.latencies.withLock { $0.add(ProcessFigures.monotonic() - start) }
+          }
+        }
+      }
+    }
+    let (after, latencies) = (ProcessFigures(), tally.latencies.withLock { $0 })
+    // Each client has taken one number that it did not write.
+    let writes = Double((tally.taken.load(ordering: .relaxed) - clients) * commands)
+    return [
+      ("writes", writes), ("writesPerSecond", writes * 1e9 / Double(after.time - before.time)),
+      ("p50Microseconds", Double(latencies.latency(0.5)) / 1e3),
+      ("longestMicroseconds", Double(latencies.latency(1)) / 1e3),
+      ("allocations", Double(after.allocations - before.allocations)),
+    ]
+  }
+}
+
+extension Figures {
+  fileprivate subscript(name: String) -> Double { self.first { $0.name == name }?.value ?? 0 }
+}

@@ -1,0 +1,74 @@
+import RaftService
+
+/// The tutorial's kind of machine: a `Codable` dictionary.
+struct CodableMap: StateMachine, Codable {
+  struct Put: Codable {
+    var key: String
+    var value: String
+  }
+
+  var values: [String: String] = [:]
+
+  mutating func apply(_ put: Put, in context: ApplyContext) -> Bool {
+    self.values.updateValue(put.value, forKey: put.key) == nil
+  }
+}
+
+/// The same with a typed operation.
+struct OperatedMap: ReplicatedState {
+  struct Put: ReplicatedOperation {
+    var key: String
+    var value: String
+    var publishes: Bool?
+
+    func apply(to map: inout OperatedMap, in step: Step<OperatedMap>) -> Bool {
+      if self.publishes == true { step.publish(self.key) }
+      return map.values.updateValue(self.value, forKey: self.key) == nil
+    }
+  }
+
+  typealias Event = String
+  static let operations: Operations<OperatedMap> = ["put": Put.self]
+
+  var values: [String: String] = [:]
+}
+
+/// The machine of `Tools/Peers/libraft.c`: a command is a key of eight bytes and a value, and a hash
+/// table keeps the last command of each key.
+struct ByteMap: StateMachine, FrozenState {
+  private var commands: [UInt64: [UInt8]] = [:]
+
+  static func command(key: Int, valueBytes: Int) -> [UInt8] {
+    var bytes = [UInt8](repeating: UInt8(ascii: "x"), count: 8 + valueBytes)
+    bytes.withUnsafeMutableBytes { $0.storeBytes(of: UInt64(key), as: UInt64.self) }
+    return bytes
+  }
+
+  mutating func apply(_ command: [UInt8], in context: ApplyContext) { self.store(command) }
+
+  private mutating func store(_ command: [UInt8]) {
+    self.commands[command.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) }] = command
+  }
+
+  func freeze() -> any FrozenState { self }
+
+  func write(to sink: SnapshotSink) async throws {
+    var piece: [UInt8] = []
+    for command in self.commands.values {
+      withUnsafeBytes(of: UInt32(command.count).littleEndian) { piece += $0 }
+      piece += command
+      guard piece.count >= 1 << 20 else { continue }
+      try await sink.write(piece)
+      piece.removeAll(keepingCapacity: true)
+    }
+    try await sink.write(piece)
+  }
+
+  mutating func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader)
+    async throws
+  {
+    var reader = try await content.readToEnd()
+    self.commands = [:]
+    while !reader.isAtEnd { self.store(try reader.read(count: Int(reader.read(UInt32.self)))) }
+  }
+}
