@@ -238,7 +238,7 @@ bench-costs:
 bench-embedded:
 	$(SWIFT) build -c release --product raft-bench
 	rm -f .build/libraft
-	$(CC) -O2 Tools/Peers/libraft.c -o .build/libraft -lraft -luv || echo "libraft needs libraft-dev and libuv1-dev"
+	$(CC) -O2 .ci/libraft.c -o .build/libraft -lraft -luv || echo "libraft needs libraft-dev and libuv1-dev"
 	.build/release/raft-bench embedded --clients 1,64,256 --directory .build --plot .build/embedded.svg \
 	  $$([ ! -e .build/libraft ] || echo --libraft .build/libraft)
 

@@ -30,7 +30,17 @@ public final class TraceFile {
         List.of("cluster", "rows"), List.of(parse(lines.get(1)), IntValue.gen(lines.size() - 2)));
     for (int line = 2; line < lines.size(); line++) {
       for (String message : messages(lines.get(line))) lastMentions.put(message, line);
+      if (line > 2 && lacksState(lines.get(line - 1), lines.get(line))) {
+        throw new IOException(path + ": line " + line + " ends a step without the engine's state");
+      }
     }
+  }
+
+  /** Whether a step ends with this row, and nothing would be compared. Only a disk's steps may. */
+  private static boolean lacksState(String row, String next) {
+    String[] columns = row.split("\t", -1);
+    return columns[4].isEmpty() && !next.startsWith(columns[0] + "\t")
+        && !List.of("Flush", "LoseDisk").contains(columns[2]);
   }
 
   public static Value RunCount() {

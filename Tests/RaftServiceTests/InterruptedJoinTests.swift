@@ -23,6 +23,7 @@ struct InterruptedJoinTests {
       let leader = try cluster[1]
       try await leader.transferLeadership(to: 1)
       try await leader.write(1)
+      try await cluster.advance(by: .seconds(1))
       let last = try #require(leader.node.metrics.applied).index
       leader.node.triggers.buildSnapshot()
       try await leader.node.wait(for: .snapshot(atLeast: last), within: .seconds(30))

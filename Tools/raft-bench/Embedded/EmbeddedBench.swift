@@ -16,7 +16,7 @@ struct EmbeddedBench: Sendable {
 
   let options: ClusterOptions
   private let calls: [Call]
-  /// The program that `Tools/Peers/libraft.c` was compiled to.
+  /// The program that `.ci/libraft.c` was compiled to.
   private let libraft: String?
   /// The number of writes whose instructions are counted; `nil` to measure rates.
   private let operations: Int?

@@ -33,7 +33,7 @@ struct OperatedMap: ReplicatedState {
   var values: [String: String] = [:]
 }
 
-/// The machine of `Tools/Peers/libraft.c`: a command is a key of eight bytes and a value, and a hash
+/// The machine of `.ci/libraft.c`: a command is a key of eight bytes and a value, and a hash
 /// table keeps the last command of each key.
 struct ByteMap: StateMachine, FrozenState {
   private var commands: [UInt64: [UInt8]] = [:]

@@ -1,6 +1,6 @@
 // One server of the row libraft in `raft-bench embedded`; it takes the options of `raft-bench serve-embedded`.
 //
-//   cc -O2 Tools/Peers/libraft.c -o libraft -lraft -luv
+//   cc -O2 .ci/libraft.c -o libraft -lraft -luv
 //
 // It shows libraft, the C library under dqlite, at its best: commands are raw bytes, all writes in flight are
 // one call of raft_apply, and snapshots are uncompressed and as rare as those of a RaftServer.
