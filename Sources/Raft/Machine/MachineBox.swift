@@ -127,6 +127,9 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     _ slice: EntrySlice, _ writers: [Writer], _ next: inout Int
   ) throws where Machine: SynchronousStateMachine {
     let isAwaited = self.writers.isAwaited(through: slice.last)
+    guard isAwaited || next < writers.count || self.actions != nil else {
+      return try self.applyUnawaited(slice)
+    }
     let (leader, first) = (slice.chunk.run.leader, slice.chunk.run.first)
     let timestamp = slice.chunk.run.timestamp
     let (bytes, ends) = (slice.chunk.bytes, slice.chunk.ends)
@@ -176,6 +179,26 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
         self.respond(IndexedWriter(writer, from: first), response, at: index)
       }
       if offset == writer.last { next += 1 }
+    }
+  }
+
+  /// Applies commands that have neither writers here nor actions, as on most followers.
+  @inlinable @inline(never)
+  func applyUnawaited(_ slice: EntrySlice) throws where Machine: SynchronousStateMachine {
+    let (leader, timestamp) = (slice.chunk.run.leader, slice.chunk.run.timestamp)
+    let (bytes, levels, marker) = (slice.chunk.bytes, self.levels, self.marker)
+    var (index, start) = (slice.first, slice.byteRange.lowerBound)
+    defer { marker?.clear() }
+    try slice.chunk.ends.withUnsafeBufferPointer { ends in
+      for end in UnsafeBufferPointer(rebasing: ends[slice.offsets]) {
+        marker?.mark(index)
+        let command = try self.decode(PayloadReader(bytes, start..<Int(end)), at: index)
+        let context = ApplyContext(
+          logID: LogID(leader: leader, index: index), timestamp: timestamp, version: levels.version,
+          featureLevel: levels.feature)
+        _ = try self.machine.apply(command, in: context)
+        (index, start) = (LogIndex(index.rawValue &+ 1), Int(end))
+      }
     }
   }
 
