@@ -94,7 +94,9 @@ extension RaftNode {
     let metrics = standing.metrics
     if let failure = metrics.failure { return "\(failure)" }
     if let pause = metrics.pause { return "\(pause)" }
-    guard let identity = self.identity else { return "the server is starting" }
+    guard let identity = self.identity else {
+      return self.repairObstacle ?? "the server is starting"
+    }
     if let conflict = formation?.conflict { return conflict }
     if case .stalled? = metrics.storageTrouble { return "the server's disk has stalled" }
     let membership = metrics.effectiveMembership.membership

@@ -31,6 +31,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     switch request.name {
     case ForwardedBatch.call: try await self.forwarding.respond(to: request)
+    case RepairRequest.call: try await self.node.respond(toRepair: request.body)
     case KeyService.call: [ServiceState.version]
     case Administration<Machine>.call, Administration<Machine>.memberCall:
       try await self.administration.respond(to: request)
@@ -42,7 +43,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   package func explained(_ error: ClusterError) -> ClusterError {
     guard error.kind == .unavailable || error.kind == .outcomeUnknown,
       let cause = self.node.metrics.pause?.description ?? self.forwarding.obstacle
-        ?? self.formation?.waitReason
+        ?? self.node.repairObstacle ?? self.formation?.waitReason
     else { return error }
     return ClusterError(error.kind, cause)
   }

@@ -214,10 +214,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       isStateInMemory: options.isStateInMemory, limits: options.applicationLimits)
     self.replica = ReplicaService(forwarding, formation: formation)
     self.node.setServerRecorder(lifecycle.measures)
-    (logStore as? FileLogStore)?.reportDamage { [corruption] error in
-      logger.log(.error, "corruption found", ["reason": error])
-      if options.stopsOnCorruption { corruption.fulfill(error) }
-    }
+    self.allowRepairs(of: logStore)
   }
 
   /// Creates the replica of a group, which shares the port and the options of the host's own server.

@@ -108,8 +108,13 @@ public struct ServerOptions: Sendable {
   public var onRelocated: @Sendable () -> Void = {}
   /// Receives the node's events, corruption that was found, and failed connections.
   public var logger = NodeLogger.standardError()
-  /// Whether the server stops with `NodeFailure.storage` as soon as the file store's scrubber finds
-  /// corruption, so that a ``Rebuilder`` can replace the data; otherwise it only logs an error.
+  /// Whether the server replaces corrupt entries and snapshots of its file store with the copies of
+  /// other members. At its start it waits for them, and ``RaftServer/readiness`` says why.
+  ///
+  /// It supplies the other members in either case.
+  public var repairsCorruption = true
+  /// Whether the server stops with `NodeFailure.storage` as soon as it finds corruption that it does
+  /// not repair, so that a ``Rebuilder`` can replace the data; otherwise it only logs an error.
   ///
   /// It first gives up its vote, and so keeps running while the other voters are no working majority.
   public var stopsOnCorruption = false

@@ -15,6 +15,7 @@ final class SharedResources: Sendable {
   let transport: any ServerTransport
   let endpoint: ServerEndpoint
   let listeningAddress: String
+  let repairs = RepairHistory()
 
   init(
     _ options: ServerOptions, _ transport: any ServerTransport, _ endpoint: ServerEndpoint,

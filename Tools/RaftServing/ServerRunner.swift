@@ -112,6 +112,9 @@ package struct ServerRunner: Sendable {
         to: self.options.api.listening, on: loop, self.portSettings(on: loop, for: started)
       ) { request in
         guard !Self.isProbe(request) else { return await Self.probe(server, request) }
+        if server.node.isRepairingAtStart, request.path != "/metrics" {
+          return await Self.probe(server, request)
+        }
         return await started.current?.respond(request) ?? .text("not ready\n", .serviceUnavailable)
       }
     } catch {
@@ -121,16 +124,24 @@ package struct ServerRunner: Sendable {
     let ready = self.announcement(of: server, port)
     server.describe(ready.member.metadata)
     let http = HTTPClient(on: loop, self.security.client(self.client))
-    let service = makeService(server, ready.member, http, port)
+    var made = makeService(server, ready.member, http, port)
+    if let respond = made.respondToBatch {
+      made.respondToBatch = {
+        server.node.isRepairingAtStart ? $0.map { _ in nil } : await respond($0)
+      }
+    }
+    let service = made
     started.fulfill(service)
     let failure = Promise<any Error>()
     try await server.run {
       // In tasks of their own, which go on when the server cancels this one in order to drain it.
       let tasks = Task {
-        guard (try? await server.node.isInitialized) != nil else { return }
-        self.settings.logger.log(
-          .info, "server ready", ["api": ready.apiAddress, "raft": ready.member.address])
-        whenReady(ready)
+        let isStarted = await Self.waitForStart(of: server, until: stop) {
+          self.settings.logger.log(
+            .info, "server ready", ["api": ready.apiAddress, "raft": ready.member.address])
+          whenReady(ready)
+        }
+        guard isStarted else { return }
         await withTaskGroup(of: Void.self) { group in
           for task in service.tasks {
             group.addTask { do { try await task() } catch { failure.fulfill(error) } }
@@ -147,6 +158,28 @@ package struct ServerRunner: Sendable {
       await http.close()
     }
     if let failure = failure.current { throw failure }
+  }
+
+  /// Waits until the node has read its stores; `false` if it stops first.
+  ///
+  /// A server that waits long for a repair is announced meanwhile, so that its peers get started.
+  private static func waitForStart<Machine>(
+    of server: RaftServer<Machine>, until stop: Promise<ExitCode>,
+    announce: @escaping @Sendable () -> Void
+  ) async -> Bool {
+    let watch = Task {
+      var isAnnounced = false
+      while await stop.value(within: .seconds(2)) == nil {
+        if Task.isCancelled { return isAnnounced }
+        if server.node.isRepairingAtStart, !exchange(&isAnnounced, with: true) { announce() }
+      }
+      await server.shutdown()
+      return isAnnounced
+    }
+    let isStarted = (try? await server.node.isInitialized) != nil
+    watch.cancel()
+    if await !watch.value, isStarted { announce() }
+    return isStarted
   }
 
   /// Stands in for a server that cannot start yet: it is alive, and rejects requests with the reason.

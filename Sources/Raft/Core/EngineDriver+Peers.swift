@@ -195,7 +195,7 @@ extension EngineDriver {
           case .replica:
             SnapshotRequest(
               contact: contact, vote: vote, snapshot: snapshot.meta,
-              content: try await snapshot.read())
+              content: try await core.read(snapshot))
           case .witness:
             SnapshotRequest(contact: contact, vote: vote, withheld: snapshot.meta)
           }

@@ -81,11 +81,13 @@ final class PeerLink: Sendable {
     var entries = append.entries
     if entries.isEmpty {
       do throws(StorageError) {
-        entries = try await core.logStore.entries(
+        entries = try await core.worker.entries(
           from: append.header.previous.nextIndex, through: append.through,
           byteLimit: append.bytesMax
         ).map { $0.form(for: append.role) }
       } catch {
+        // The link was closed while the read waited for a repair.
+        if Task.isCancelled { return }
         // Purged entries mean that the peer needs a snapshot; after any other error the node stops.
         core.post(
           error.kind == .missing

@@ -1,12 +1,30 @@
 extension RaftCore {
-  /// Opens the machine and the stores, and restores the newest snapshot.
+  /// Opens the machine and the stores, repairs them if need be, and restores the newest snapshot.
   func recover() async throws(NodeFailure) -> (Recovery, MachineWorker.Position) {
-    var recovery: Recovery
     let (kept, objection) = try await self.worker.recover()
+    var stored: StoredLog
+    do { stored = try await self.logStore.load() } catch { throw .storage(error) }
+    while true {
+      if let repairer { stored = try await repairer.repairAtStart(stored) }
+      do { return try await self.restore(stored, kept, objection) } catch {
+        guard case .storage(let cause) = error, cause.kind == .corrupted,
+          await self.repairer?.canRetryStart() == true
+        else { throw error }
+      }
+    }
+  }
+
+  private func restore(_ stored: StoredLog, _ kept: LogID?, _ objection: (any Error)?)
+    async throws(NodeFailure) -> (Recovery, MachineWorker.Position)
+  {
+    var recovery: Recovery
     do throws(StorageError) {
+      let snapshot =
+        if let repairer { try await repairer.latestSnapshot() } else {
+          try await self.snapshotStore.latest()
+        }
       recovery = try await Recovery(
-        logStore: self.logStore, snapshotStore: self.snapshotStore, role: self.configuration.role,
-        kept: kept)
+        stored, self.logStore, snapshot, role: self.configuration.role, kept: kept)
       try recovery.checkVoteAndMembership()
     } catch {
       throw .storage(error)
@@ -55,6 +73,8 @@ extension RaftCore {
     _ kept: LogID?
   ) async -> Recovery? {
     guard case .storage(let error) = failure, error.kind == .corrupted else { return nil }
+    // A repair starts again, and also checks the entries after the earlier snapshot.
+    if self.repairer?.store != nil, (try? await self.isCorrupt(snapshot)) == true { return nil }
     await self.snapshotStore.setAside(snapshot)
     guard let earlier = try? await self.snapshotStore.latest(),
       earlier.meta.lastLogID < snapshot.meta.lastLogID

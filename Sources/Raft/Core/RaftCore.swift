@@ -221,6 +221,7 @@ final class RaftCore: Sendable {
     } catch {
       return self.exitUnsupported(.storage(error))
     }
+    self.repairer?.nodeStarts()
     // A task without an executor preference is cheaper than one whose preference is `nil`.
     let work: @Sendable () async -> Void = { [snapshot = recovery.snapshot?.meta] in
       await self.worker.run(from: position, after: snapshot) { self.post($0) }
@@ -297,7 +298,7 @@ final class RaftCore: Sendable {
       return phase
     }
     guard before == .made else {
-      self.post(.stop(.shutdown))
+      self.requestStop(.shutdown)
       _ = await self.ended.wait()
       return
     }
@@ -332,6 +333,7 @@ final class RaftCore: Sendable {
     metrics.clockSkews = []
     self.clusterOffset.withLock { $0 = nil }
     self.board.publish(metrics)
+    self.worker.repairer.withLock { $0.take() }?.close(failure)
     self.instruments.end()
     self.events.end(metrics, failure, at: self.timestamp(of: self.clock.now()))
     self.ended.fulfill(failure)

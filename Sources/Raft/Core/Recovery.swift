@@ -40,7 +40,8 @@ package struct Recovery: Sendable {
     try await self.init(failed.stored, logStore, snapshot, role: role, kept: kept)
   }
 
-  private init(
+  /// Recovers from a log that is loaded already.
+  init(
     _ loaded: StoredLog, _ logStore: any LogStore, _ snapshot: (any StoredSnapshot)?,
     role: Member.Role?, kept: LogID?
   ) async throws(StorageError) {

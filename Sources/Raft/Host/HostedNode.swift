@@ -85,9 +85,20 @@ package final class HostedNode: Sendable {
 
   /// Reads the stores and starts the node, which keeps no task beside those of core and machine.
   ///
+  /// It returns early if the node must be repaired first, which needs the host to run.
+  ///
   /// - Parameter ended: Called when the node has stopped and its log store is closed.
   package func start(then ended: @escaping @Sendable (NodeFailure) -> Void) async {
     guard let core = self.core else { return ended(.shutdown) }
+    guard let settled = core.repairer?.startSettled else { return await self.launch(core, ended) }
+    Task(executorPreference: core.clock.taskExecutor) {
+      await self.launch(core, ended)
+      settled.fulfill(())
+    }
+    await settled.wait()
+  }
+
+  private func launch(_ core: RaftCore, _ ended: @escaping @Sendable (NodeFailure) -> Void) async {
     self.host.add(self)
     let tasks = await core.launch(on: self.host.executor) ?? []
     let onStop: @Sendable () -> Void = { [tasksEnded] in

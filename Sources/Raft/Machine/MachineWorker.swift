@@ -58,7 +58,9 @@ final class MachineWorker: Sendable {
   let applying: EntryApplying
   /// `nil` unless the machine is a ``DurableStateMachine`` with a store.
   let durability: DurablePart?
-  private let logStore: any LogStore
+  let logStore: any LogStore
+  /// Set before the node runs, and cleared when it stops.
+  let repairer = Guarded<Repairer?>(nil)
   let snapshotStore: any SnapshotStore
   let clock: any NodeClock
   let instruments: Instruments
@@ -380,7 +382,7 @@ final class MachineWorker: Sendable {
     guard first <= last else { return .success([]) }
     do throws(StorageError) {
       return .success(
-        try await self.logStore.entries(from: first, through: last, byteLimit: 1 << 20))
+        try await self.entries(from: first, through: last, byteLimit: 1 << 20))
     } catch {
       return .failure(error)
     }

@@ -37,3 +37,26 @@ package struct ServiceRequest: Sendable {
     self.sender = sender
   }
 }
+
+extension [UInt8] {
+  /// The body of a service call or of its response.
+  package init(encoding value: some Encodable) {
+    var writer = PayloadWriter()
+    writer.encode(value)
+    self = writer.bytes
+  }
+
+  /// The same for a frequent message of the library, whose type needs no check by reading it back.
+  package init(message: some Encodable) {
+    var writer = PayloadWriter()
+    writer.defersReadBack = true
+    writer.encode(message)
+    self = writer.bytes
+  }
+
+  /// The value in the body of a service call or of its response.
+  package func decoded<Value: Decodable>(as type: Value.Type = Value.self) throws -> Value {
+    var reader = PayloadReader(self)
+    return try reader.decode()
+  }
+}

@@ -25,7 +25,7 @@ extension RaftNode {
   }
 
   /// Stops the node at once, as if its disk had failed.
-  package func halt(_ error: StorageError) { self.core.post(.stop(.storage(error))) }
+  package func halt(_ error: StorageError) { self.core.requestStop(.storage(error)) }
 
   /// Lets a held node take part in its cluster.
   package func release() { self.core.send(ReleaseRequest()) }

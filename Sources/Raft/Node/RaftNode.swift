@@ -120,7 +120,7 @@ public struct RaftNode<Machine: StateMachine>: Sendable {
     let failure = await withTaskCancellationHandler {
       await Task(executorPreference: core.clock.taskExecutor) { await core.run(on: executor) }.value
     } onCancel: {
-      core.post(.stop(.shutdown))
+      core.requestStop(.shutdown)
     }
     guard case .shutdown = failure else { throw failure }
   }

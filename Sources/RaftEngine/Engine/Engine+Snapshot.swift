@@ -53,8 +53,10 @@ extension Engine {
   }
 
   private mutating func buildSnapshot() {
-    guard !self.isBuildingSnapshot, let applied = self.applied, applied.isNewer(than: self.snapshot)
+    guard !self.isBuildingSnapshot, let applied = self.applied,
+      applied.isNewer(than: self.snapshot) || self.isSnapshotCorrupt
     else { return }
+    self.isSnapshotCorrupt = false
     self.isBuildingSnapshot = true
     self.snapshotTried = applied.index
     self.snapshotTriedAt = self.now

@@ -97,6 +97,8 @@ package struct Engine: Hashable, Sendable {
   var isBuildingSnapshot = false
   /// Whether another snapshot was requested while one is being built.
   var isSnapshotWanted = false
+  /// Whether the next snapshot is built even if it reaches no further than the last one.
+  package var isSnapshotCorrupt = false
   /// Whether entries that a snapshot contains stay in the log for a peer that needs them.
   var isPurgeHeld = false
   /// The number of the write that makes the current vote durable.

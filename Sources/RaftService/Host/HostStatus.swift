@@ -157,6 +157,8 @@ extension HostStatus.Group {
     } else if let failure = replica?.failure {
       self.isUnavailable = (absent.count + 1) * 2 >= self.servers.count && !isMoving
       self.problem = "its replica has stopped: \(failure)"
+    } else if let obstacle = node?.repairObstacle {
+      self.problem = obstacle
     } else if let metrics, metrics.lastLogID == nil, self.leader == nil, group.founders.isEmpty,
       !isMoving
     {

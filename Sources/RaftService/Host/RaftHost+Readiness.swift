@@ -126,6 +126,7 @@ extension RaftHost {
       }
       let node =
         replica?.log.identity?.incarnation == assignment.incarnation ? replica?.server?.node : nil
+      if node?.isRepairingAtStart == true { return suspect("waits for a repair") }
       let metrics = node?.metrics
       // A group that was created beside this process has nothing yet that the replica could lack.
       let isNew =

@@ -9,7 +9,7 @@ extension RaftServer {
       let readiness = await self.readiness
       return ServerStatus(
         self.node.metrics, at: self.member.address, readiness: readiness,
-        failuresTolerated: self.failuresTolerated)
+        failuresTolerated: self.failuresTolerated, repairs: self.repairWarnings)
     }
   }
 

@@ -46,11 +46,12 @@ public struct ServerStatus: Hashable, Sendable, Codable {
   public let failuresTolerated: Int?
   /// The members, sorted by ID.
   public let members: [MemberState]
-  /// Problems of its disk and, on a leader, replicas whose state or clock differs.
+  /// Problems and repairs of its disk and, on a leader, replicas whose state or clock differs.
   public let warnings: [String]
 
   init(
-    _ metrics: Metrics, at address: String, readiness: ProbeResult, failuresTolerated: Int? = nil
+    _ metrics: Metrics, at address: String, readiness: ProbeResult, failuresTolerated: Int? = nil,
+    repairs: [String] = []
   ) {
     self.failuresTolerated = failuresTolerated
     (self.id, self.address, self.role) = (metrics.id, address, metrics.role)
@@ -65,7 +66,7 @@ public struct ServerStatus: Hashable, Sendable, Codable {
     }
     self.warnings =
       [metrics.storageTrouble].compactMap { $0.map { "\($0)" } }
-      + metrics.divergences.map { "\($0)" } + metrics.clockSkews.map { "\($0)" }
+      + metrics.divergences.map { "\($0)" } + metrics.clockSkews.map { "\($0)" } + repairs
   }
 }
 

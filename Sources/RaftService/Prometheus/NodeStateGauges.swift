@@ -108,7 +108,7 @@ extension RaftServer {
       let gauges = await NodeStateGauges(
         standing: self.node.standing, stateAge: measures?.stateAge ?? .zero,
         isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated)
-      return (measures?.text ?? "") + gauges.text
+      return (measures?.text ?? "") + gauges.text + self.shared.repairs.prometheusText
         + (self.forwarding.keys?.prometheusText ?? "")
         + [self.forwarding.application].compactMap(\.self).prometheusText
         + (self.backups?.prometheusText(at: self.node.clock.timestamp()) ?? "")

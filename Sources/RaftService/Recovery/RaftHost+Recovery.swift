@@ -272,7 +272,9 @@ extension RaftHost {
     guard let replica = self.replicas.withLock({ $0.all[number] }),
       replica.log.identity?.incarnation ?? query.incarnation == query.incarnation
     else { return [UInt8](encoding: report) }
-    guard !replica.isCorrupt else { return [UInt8](encoding: ReplicaReport()) }
+    guard !replica.isCorrupt, replica.server?.node.isRepairingAtStart != true else {
+      return [UInt8](encoding: ReplicaReport())
+    }
     guard let server = replica.server, replica.failure == nil else {
       throw ClusterError(.unavailable, "the replica has stopped")
     }

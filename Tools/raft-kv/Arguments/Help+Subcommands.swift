@@ -54,9 +54,10 @@ extension Help {
       "scrub-rate", "BYTES",
       "How many bytes a second of older log segments are checked for corruption; 0: none. "
         + "Default: 1 MiB."),
+    Option("no-repair", nil, "Do not replace corrupt entries and snapshots with those of peers."),
     Option(
       "rebuild-from", "ADDRS",
-      "After corruption: move the data aside, start empty, and ask these servers (API "
+      "If a repair fails: move the data aside, start empty, and ask these servers (API "
         + "addresses) to add this one again. Default: log it, and stop if the data is needed."),
     Option(
       "role", "replica|witness",
@@ -110,8 +111,9 @@ extension Help {
       Its peers relied on what it had acknowledged: they reject its node ID until 'raft-kv join'
       adds it again, or it rejoins by --peers.
 
-      Corrupt data is never treated as missing. The server reports the file, the offset, and the
-      last entry that can be read. With --rebuild-from or several --peers it waits until the other
+      Corrupt data is never treated as missing. The server reports the file and the offset, and
+      fetches the entries or the snapshot from another member; at its start it waits for that.
+      If the repair fails, a server with --rebuild-from or several --peers waits until the other
       voters are a working majority, and then replaces its data: it renames the directory to
       DIR.damaged-1, which stays as evidence (a mount point keeps it in DIR/damaged-1), and joins as
       with 'raft-kv join', without a vote until it has caught up. While DIR.rebuilding or

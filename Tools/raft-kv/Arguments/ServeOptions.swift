@@ -37,6 +37,8 @@ struct ServeOptions: Equatable, HostOptions {
   /// The API addresses of servers that are asked to add this one again if its data is corrupt;
   /// without any, the server stops at corruption.
   var rebuildFrom: [SocketAddress] = []
+  /// Whether corrupt entries and snapshots are fetched from other members.
+  var repairsCorruption = true
   /// The raft addresses of the initial servers.
   var peers: [SocketAddress] = []
   /// The name of the cluster that the server is meant for.
@@ -188,6 +190,7 @@ struct ServeOptions: Equatable, HostOptions {
     if let rate = try arguments.magnitude("scrub-rate", in: 0...(1 << 40)) {
       self.files.scrubRate = rate > 0 ? rate : nil
     }
+    self.repairsCorruption = !arguments.has("no-repair")
     self.rebuildFrom = try arguments.addresses("rebuild-from") ?? []
   }
 

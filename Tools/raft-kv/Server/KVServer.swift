@@ -78,6 +78,7 @@ struct KVServer: Sendable {
     self.options.autopilot.apply(to: &host.settings)
     host.settings.allowsOperators = self.options.allowsOperators
     host.settings.isStateInMemory = self.options.store != .rocksdb
+    host.settings.repairsCorruption = self.options.repairsCorruption
     self.rebuilder?.prepare(&host.settings)
     if self.options.forwardsWrites {
       // Longer than an election, and by default shorter than an attempt of the client.

@@ -1,0 +1,46 @@
+/// The store of a durable machine that repairs its own files with the help of other replicas.
+package protocol RepairableState: Sendable {
+  /// Called before the machine is opened, unless repairs are off.
+  func allowRepairs(with peers: RepairPeers)
+
+  /// Responds to the request of another replica; `nil` if this one cannot help.
+  func respond(toRepair request: [UInt8]) async -> [UInt8]?
+}
+
+/// The other replicas of a ``RepairableState``.
+package struct RepairPeers: Sendable {
+  /// Sends a request to all of them once; it needs neither a leader nor the machine's thread.
+  package let ask: @Sendable ([UInt8]) async -> [(peer: NodeID, response: [UInt8])]
+  /// Logs and counts a repair.
+  package let didRepair: @Sendable (_ what: String, _ peer: NodeID, _ byteCount: Int) -> Void
+
+  package init(
+    ask: @escaping @Sendable ([UInt8]) async -> [(peer: NodeID, response: [UInt8])],
+    didRepair: @escaping @Sendable (String, NodeID, Int) -> Void
+  ) {
+    (self.ask, self.didRepair) = (ask, didRepair)
+  }
+}
+
+extension Repairer {
+  var machineState: (any RepairableState)? {
+    self.core.worker.durability?.store as? any RepairableState
+  }
+
+  var machinePeers: RepairPeers {
+    RepairPeers { [weak self] request in
+      guard let self else { return [] }
+      var responses: [(peer: NodeID, response: [UInt8])] = []
+      for peer in self.peers(in: self.runningMemberships) {
+        if let response = try? await self.ask(peer, for: .state(request)),
+          case .state(let bytes) = response.content
+        {
+          responses.append((response.node, bytes))
+        }
+      }
+      return responses
+    } didRepair: { [weak self] what, peer, byteCount in
+      self?.didRepair(what, by: "fetched from node \(peer)", byteCount: byteCount)
+    }
+  }
+}

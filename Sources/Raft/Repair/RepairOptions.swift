@@ -1,0 +1,75 @@
+import RaftConcurrency
+
+/// How a node reaches the peers that repair its corrupt data, and whom it tells.
+package struct RepairOptions: Sendable {
+  /// A server to ask; its node ID is unknown if only the configuration lists it.
+  package typealias Peer = (address: String, id: NodeID?)
+
+  let caller: any ServiceCaller
+  let history: RepairHistory
+  /// If it is off, the node still supplies its peers.
+  package var isEnabled = true
+  /// The servers to ask, from the other members that the stored data names.
+  package var peers: @Sendable ([Member]) -> [Peer] = { $0.map { ($0.address, $0.id) } }
+  /// Called when a starting node begins to wait for a repair, and when that is done.
+  package var onWaiting: @Sendable (Bool) -> Void = { _ in }
+  /// Called if a running node has corruption that it cannot repair.
+  package var onFailure: @Sendable (StorageError) -> Void = { _ in }
+
+  package init(caller: any ServiceCaller, history: RepairHistory = RepairHistory()) {
+    (self.caller, self.history) = (caller, history)
+  }
+}
+
+/// Counts the repairs of all nodes of a server.
+package final class RepairHistory: Sendable {
+  package struct Totals: Sendable {
+    package var count = 0
+    /// The bytes that peers have supplied.
+    package var byteCount = 0
+    /// How many nodes wait for a repair.
+    package var waitingCount = 0
+    /// What was repaired last, and how.
+    package var last: String?
+  }
+
+  let state = Guarded(Totals())
+
+  package init() {}
+
+  package var totals: Totals { self.state.withLock { $0 } }
+}
+
+extension RaftNode {
+  /// Lets the node repair corrupt data, and supply its peers; call it before the node runs.
+  package func allowRepairs(_ options: RepairOptions) {
+    let repairer = Repairer(self.core, options)
+    self.core.worker.repairer.withLock { $0 = repairer }
+  }
+
+  /// What is corrupt, and why it is not repaired yet; `nil` unless the node waits for a repair.
+  package var repairObstacle: String? { self.core.repairer?.state.withLock { $0.obstacle } }
+
+  /// Whether the node cannot start before it is repaired.
+  package var isRepairingAtStart: Bool { self.identity == nil && self.repairObstacle != nil }
+
+  /// Handles the service call ``RepairRequest/call``, also while the node itself waits for a repair.
+  package func respond(toRepair body: [UInt8]) async throws -> [UInt8]? {
+    guard let repairer = self.core.repairer else {
+      if let failure = self.metrics.failure { throw failure }
+      return nil
+    }
+    return [UInt8](message: try await repairer.respond(to: body.decoded()))
+  }
+}
+
+extension RaftCore {
+  /// `nil` for a node without a server, and after it has stopped.
+  var repairer: Repairer? { self.worker.repairer.withLock { $0 } }
+
+  /// Asks the node to stop, also while it waits for a repair.
+  func requestStop(_ failure: NodeFailure) {
+    self.post(.stop(failure))
+    self.repairer?.stopping.fulfill(failure)
+  }
+}

@@ -1,0 +1,134 @@
+import RaftConcurrency
+
+// Repairs what scrubbing or a read finds while the node runs. Only the engine changes the log then.
+extension Repairer {
+  /// Called before the engine's first turn.
+  func nodeStarts() {
+    let hasWork = self.state.withLock { state in
+      state.isRunning = true
+      return state.corruptSnapshot != nil
+    }
+    if hasWork || self.store?.gaps.isEmpty == false { self.activate() }
+  }
+
+  /// Reads entries, and waits for their repair if they are corrupt.
+  func entries(from first: LogIndex, through last: LogIndex, byteLimit: Int)
+    async throws(StorageError) -> [EntrySlice]
+  {
+    while true {
+      let before = self.state.withLock { $0.completions }
+      do {
+        return try await self.core.logStore.entries(
+          from: first, through: last, byteLimit: byteLimit)
+      } catch {
+        guard error.kind == .corrupted,
+          self.state.withLock({ $0.isActive || $0.completions != before })
+        else { throw error }
+      }
+      try await self.sleep()
+    }
+  }
+
+  /// Starts the task that repairs, unless it exists.
+  func activate() {
+    guard let store,
+      self.state.withLock({ state in
+        state.hasNews = true
+        return state.isRunning && !exchange(&state.isActive, with: true)
+      })
+    else { return }
+    Task.detached(executorPreference: self.core.clock.taskExecutor) {
+      await self.stopping.race { await self.repairFindings(in: store) }
+    }
+  }
+
+  private func repairFindings(in store: any RepairableLogStore) async {
+    while self.state.withLock({ state in
+      state.isActive = exchange(&state.hasNews, with: false)
+      state.completions += 1
+      return state.isActive
+    }) {
+      do throws(StorageError) {
+        // The metrics have the membership after the engine's first turn.
+        while self.core.board.latest.lastLogID == nil { try await self.sleep() }
+        while let gap = store.gaps.first { try await self.repair(gap, in: store) }
+        try await store.repair(with: [])
+        try await self.rebuildSnapshot()
+      } catch {
+        guard self.stopping.current == nil else { return }
+        self.core.log(.error, "repair failed", ["reason": error])
+        if error.kind == .corrupted { self.options.onFailure(error) }
+      }
+      self.setObstacle(nil)
+    }
+  }
+
+  private func repair(_ gap: LogGap, in store: any RepairableLogStore) async throws(StorageError) {
+    let peers = self.peers(in: self.runningMemberships)
+    guard let survey = try await self.fetch(gap, into: store, from: peers) else { return }
+    guard self.core.board.latest.applied.nextIndex > gap.last else {
+      return try await self.wait(for: "\(gap)", after: survey)
+    }
+    _ = try await self.intactSnapshot()
+    try await self.buildSnapshot(including: gap.last)
+    while store.gap(at: gap.first) != nil {
+      self.core.post(.input(.purgeRequested(through: gap.last)))
+      try await self.sleep()
+    }
+    self.didRepair("\(gap)", by: "dropped, since a snapshot includes it")
+  }
+
+  private func rebuildSnapshot() async throws(StorageError) {
+    guard self.state.withLock({ $0.corruptSnapshot }) != nil else { return }
+    _ = try await self.intactSnapshot()
+    guard let corrupt = self.state.withLock({ $0.corruptSnapshot }) else { return }
+    // A node that has started from an earlier snapshot applies entries first, and may meet a gap.
+    while self.core.board.latest.applied.nextIndex <= corrupt.index {
+      if self.state.withLock({ $0.hasNews }) { return }
+      try await self.sleep()
+    }
+    try await self.buildSnapshot(including: corrupt.index)
+    self.state.withLock { if $0.corruptSnapshot == corrupt { $0.corruptSnapshot = nil } }
+    self.didRepair("the snapshot through entry \(corrupt)", by: "built again")
+  }
+
+  /// Returns when the newest snapshot includes this applied index.
+  private func buildSnapshot(including index: LogIndex) async throws(StorageError) {
+    let before = self.core.snapshotFailures.withLock { $0.count }
+    var requestedAfter: Int?
+    while (try await self.latestSnapshot()?.meta.lastLogID).nextIndex <= index {
+      let failures = self.core.snapshotFailures.withLock { $0.count }
+      guard failures < before + 3, self.core.board.latest.pause == nil else {
+        throw self.failure(toRepair: "it, and no snapshot can be built")
+      }
+      if exchange(&requestedAfter, with: failures) != failures { self.core.send(RebuildRequest()) }
+      try await self.sleep()
+    }
+  }
+}
+
+/// Builds a snapshot, even if nothing was applied since the last one.
+private struct RebuildRequest: Request {
+  func begin(in driver: inout EngineDriver) {
+    driver.engine.isSnapshotCorrupt = true
+    driver.step(.snapshotRequested)
+  }
+
+  func respond(_ response: Response, in driver: inout EngineDriver) {
+    preconditionFailure("\(response) matches no request")
+  }
+
+  func stop(_ failure: NodeFailure, isBegun: Bool) {}
+}
+
+extension MachineWorker {
+  /// Reads entries from the log store, through the repairer if there is one.
+  func entries(from first: LogIndex, through last: LogIndex, byteLimit: Int)
+    async throws(StorageError) -> [EntrySlice]
+  {
+    guard let repairer = self.repairer.withLock({ $0 }) else {
+      return try await self.logStore.entries(from: first, through: last, byteLimit: byteLimit)
+    }
+    return try await repairer.entries(from: first, through: last, byteLimit: byteLimit)
+  }
+}

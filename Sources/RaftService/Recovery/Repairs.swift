@@ -1,0 +1,64 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFileStore
+
+extension RaftServer {
+  /// Lets the node of a standalone server repair its data from members and configured peers.
+  func allowRepairs(of logStore: any LogStore) {
+    let (options, own) = (self.options, self.member.address.lowercased())
+    let listed = ((try? options.peerAddresses()) ?? []).filter { $0 != own }
+    var repair = RepairOptions(caller: self.transport, history: self.shared.repairs)
+    repair.isEnabled = options.repairsCorruption
+    repair.peers = { stored in
+      let members = stored.map { options.relocation?.relocated($0) ?? $0 }
+      let known = members.map { $0.address.lowercased() }
+      return members.map { ($0.address, $0.id) }
+        + listed.filter { !known.contains($0) }.map { ($0, nil) }
+    }
+    repair.onFailure = { [corruption] in if options.stopsOnCorruption { corruption.fulfill($0) } }
+    self.node.allowRepairs(repair)
+    guard !repair.isEnabled else { return }
+    (logStore as? FileLogStore)?.reportDamage { [logger, onFailure = repair.onFailure] error in
+      logger.log(.error, "corruption found", ["reason": error])
+      onFailure(error)
+    }
+  }
+
+  /// What operators should know about the repairs of this server.
+  var repairWarnings: [String] {
+    let totals = self.shared.repairs.totals
+    let done = totals.last.map {
+      "repairs of corrupt data since its start: \(totals.count), the last of \($0); check its disk"
+    }
+    // A starting server says it in its readiness.
+    return [self.node.identity == nil ? nil : self.node.repairObstacle, done].compactMap { $0 }
+  }
+}
+
+extension RaftHost {
+  /// Lets the node of a group repair its data from the other replicas.
+  func allowRepairs(of node: RaftNode<Machine>, in group: UInt64, by caller: any ServiceCaller) {
+    var repair = RepairOptions(caller: caller, history: self.registry.shared.repairs)
+    repair.isEnabled = self.options.server.repairsCorruption
+    repair.peers = { [weak self, id = node.id] members in
+      // The group's only membership may be the corrupt entry.
+      let known = members.isEmpty ? self?.servers.filter { $0.id != id } : nil
+      return (known ?? members).map { ($0.address, $0.id) }
+    }
+    repair.onWaiting = { [heartbeats] in heartbeats.note(group, hasFailed: $0) }
+    node.allowRepairs(repair)
+  }
+}
+
+extension RepairHistory {
+  /// The counters of repairs, in the text format of Prometheus.
+  var prometheusText: String {
+    var page = PrometheusText()
+    let totals = self.totals
+    page.counter("raft_repairs_total", totals.count, "Repairs of corrupt data, in all groups.")
+    page.counter("raft_repair_bytes_total", totals.byteCount, "Bytes that peers sent for repairs.")
+    page.gauge("raft_repairs_waiting", totals.waitingCount, "Replicas that wait for a repair.")
+    return page.text
+  }
+}
