@@ -36,6 +36,8 @@ public struct FileStoreConfiguration: Hashable, Sendable {
   /// An existing directory keeps its own. Only tests have a reason to set it: two incarnations of a
   /// node must never have the same number.
   public var newIncarnation: Incarnation?
+  /// Whether a changed byte of the identity file is corrected; a log that allows repairs reports it.
+  package var correctsIdentity = false
 
   /// Creates settings for a file store.
   ///

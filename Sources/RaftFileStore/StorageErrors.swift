@@ -30,6 +30,23 @@ extension StorageError {
     StorageError(.corrupted, Self.isCorrupt(path) + what + Self.advice)
   }
 
+  /// The finding for bytes that were restored from their checksum.
+  static func corrected(_ path: String, at offset: Int) -> StorageError {
+    StorageError(.corrupted, "\(path) had a changed byte in the header or record at byte \(offset)")
+  }
+
+  /// The finding for records that may be repaired.
+  static func unreadable(_ path: String, at offsets: [Int]) -> StorageError {
+    let list = offsets.prefix(8).map { "byte \($0)" }.joined(separator: ", ")
+    return StorageError(.corrupted, "\(path) is corrupt at \(list)")
+  }
+
+  /// The same error without the advice to rebuild the node.
+  var withoutRebuilding: StorageError {
+    guard self.message.hasSuffix(Self.advice) else { return self }
+    return StorageError(self.kind, String(self.message.dropLast(Self.advice.count)))
+  }
+
   /// The part of the message that describes the corruption, without path and advice.
   func reason(of path: String) -> String {
     var message = self.message[...]

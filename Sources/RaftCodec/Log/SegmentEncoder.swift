@@ -45,6 +45,26 @@ public struct SegmentEncoder: Sendable {
     self.position = header.end
   }
 
+  /// Encodes a record that every reader finds corrupt in the last byte of its body.
+  ///
+  /// It looks like a torn write until a later record states that it is synced.
+  package mutating func encode(lost block: EntryBlock, group: UInt64, into writer: inout ByteWriter)
+  {
+    var body = ByteWriter()
+    body.write(block)
+    var changed = body.bytes
+    changed[changed.count - 1] ^= 0xFF
+    var header = RecordHeader(
+      kind: .entries, group: group, position: self.position, synced: self.synced,
+      bodyLength: body.count, bodyChecksum: CRC32C.checksum(of: changed))
+    let start = writer.count
+    writer.write(zeros: RecordHeader.size)
+    writer.write(bytes: body.bytes)
+    writer.write(zeros: header.recordLength - RecordHeader.size - body.count)
+    writer.fill(from: start) { header.finish(into: $0, salt: self.salt) }
+    self.position = header.end
+  }
+
   /// Notes that everything before this position is synced.
   ///
   /// - Precondition: the position is an earlier value of ``position``, not before the last one

@@ -34,6 +34,8 @@ public struct SegmentScanner: Sendable {
   private var phase = Phase.records
   /// The ends of records that a later record may state as synced, in ascending order.
   private var boundaries: [SegmentPosition]
+  /// The ends of records before this offset are unknown.
+  private var start = 0
 
   /// Creates a scanner at the first record of a segment.
   ///
@@ -90,6 +92,11 @@ public struct SegmentScanner: Sendable {
     return true
   }
 
+  /// Begins at a later record instead of the first one.
+  package mutating func begin(at position: SegmentPosition) {
+    (self.position, self.boundaries, self.start) = (position, [position], position.offset)
+  }
+
   /// Reads one record, or changes the phase and returns `nil`.
   private mutating func nextRecord() -> Step? {
     let offset = self.position.offset
@@ -127,8 +134,10 @@ public struct SegmentScanner: Sendable {
   /// Whether the header continues the chain, and states an earlier end of a record as synced.
   private mutating func follows(_ header: RecordHeader) -> Bool {
     guard header.sequence == self.position.nextSequence,
-      header.previousChecksum == self.position.checksum,
-      let index = self.boundaries.firstIndex(where: { $0.offset >= header.syncedEnd }),
+      header.previousChecksum == self.position.checksum
+    else { return false }
+    if header.syncedEnd < self.start { return true }
+    guard let index = self.boundaries.firstIndex(where: { $0.offset >= header.syncedEnd }),
       self.boundaries[index].offset == header.syncedEnd,
       self.boundaries[index].checksum == header.syncedChecksum
     else { return false }

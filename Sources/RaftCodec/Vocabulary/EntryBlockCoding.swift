@@ -73,7 +73,7 @@ extension ByteReader {
     return header.run(carrying: nil)
   }
 
-  private mutating func readEntryBlockHeader() throws(CodecError) -> EntryBlockHeader {
+  mutating func readEntryBlockHeader() throws(CodecError) -> EntryBlockHeader {
     let leader = try self.readLeaderID()
     let first = try self.readLogIndex()
     let timestamp = Timestamp(nanoseconds: try self.readUInt64("the entries' timestamp"))
@@ -138,7 +138,7 @@ extension ByteReader {
 }
 
 /// The header of an entry block.
-private struct EntryBlockHeader {
+struct EntryBlockHeader {
   let leader: LeaderID
   let first: LogIndex
   let timestamp: Timestamp

@@ -8,6 +8,7 @@ struct DirectoryOpening: Sendable {
   struct Opened: Sendable {
     let lock: any FileLock
     let identity: DirectoryIdentity
+    var isCorrected = false
   }
 
   let layout: DirectoryLayout
@@ -23,6 +24,7 @@ struct DirectoryOpening: Sendable {
       try self.fileSystem.createDirectoryDurably(self.layout.root)
       return try self.fileSystem.lock(self.layout.lock)
     }
+    let isCorrected = try self.correctIdentity()
     let found = try DirectoryIdentity.read(
       in: self.layout, self.fileSystem, isShared: self.isShared)
     if found == nil { try self.expectNoLog() }
@@ -33,7 +35,17 @@ struct DirectoryOpening: Sendable {
     // An earlier process may have failed to sync this file. All later writes rely on it, so write
     // it again.
     try self.write(found)
-    return Opened(lock: lock, identity: found)
+    return Opened(lock: lock, identity: found, isCorrected: isCorrected)
+  }
+
+  private func correctIdentity() throws(StorageError) -> Bool {
+    guard self.isShared || self.configuration.correctsIdentity,
+      let found = try? self.fileSystem.readFile(at: self.layout.identity),
+      (try? DirectoryIdentity(decoding: found)) == nil,
+      let identity = try? DirectoryIdentity(decoding: ChangedByte.undone(in: found))
+    else { return false }
+    try self.write(identity)
+    return true
   }
 
   /// Throws if neither cluster admits the other one.

@@ -11,6 +11,7 @@ final class LockedDirectory: Sendable {
   let identity: DirectoryIdentity
   /// The thread that opens the directory and later serves the snapshots.
   let thread: WorkerThread
+  private let isIdentityCorrected: Bool
   private let lock: any FileLock
   private let expectedCluster: ClusterID?
 
@@ -34,6 +35,7 @@ final class LockedDirectory: Sendable {
     self.layout = layout
     self.fileSystem = fileSystem
     self.identity = opened.identity
+    self.isIdentityCorrected = opened.isCorrected
     self.lock = opened.lock
     self.expectedCluster = cluster
     self.thread = thread
@@ -56,11 +58,12 @@ final class LockedDirectory: Sendable {
 
   /// Reads the log; blocks.
   func recoverLog(
-    _ configuration: FileStoreConfiguration
+    _ configuration: FileStoreConfiguration, correcting report: SegmentSurvey.Report?
   ) throws(StorageError) -> RecoveredLog {
+    if self.isIdentityCorrected { report?(0, .corrected(self.layout.identity, at: 0)) }
     let recovery = LogRecovery(
       directory: self.segments(configuration), identity: self.identity,
-      reserve: self.reserve(configuration))
+      reserve: self.reserve(configuration), report: report)
     var recovered = try recovery.run()
     let own = recovered.state.cluster
     if let cluster = self.identity.cluster {

@@ -98,6 +98,16 @@ struct DiskIndex: Sendable {
     self.parts[end].next = next
   }
 
+  /// The index after the last entry; 0 without entries.
+  var next: LogIndex { self.parts.last?.next ?? 0 }
+
+  /// Notes where the marks of a segment are; returns its entries.
+  mutating func setSource(_ source: Source, of segment: SegmentFile) -> Range<LogIndex> {
+    guard let index = self.parts.firstIndex(where: { $0.segment === segment }) else { return 0..<0 }
+    self.parts[index].source = source
+    return self.parts[index].first..<self.parts[index].next
+  }
+
   /// Removes the entries from this index on.
   mutating func truncate(from next: LogIndex) {
     while let part = self.parts.last, part.first >= next { self.parts.removeLast() }

@@ -14,9 +14,12 @@ internal import RaftConcurrency
 /// All methods may be called from any thread.
 public final class FileLogStore: LogStore {
   /// The waiting writes and the location of each entry, which change together.
-  private struct Shared {
+  struct Shared {
     var queue = LogQueue()
     var disk = DiskIndex()
+    var repairs = LogRepairs()
+    /// Work for the writer's thread after the next batch, which a busy log cannot delay further.
+    var jobs: [WorkerThread.Job] = []
 
     /// The entries that are only on disk, by segment; empty unless `first` is among them.
     func spans(from first: LogIndex, through last: LogIndex) -> [DiskIndex.Span] {
@@ -27,21 +30,24 @@ public final class FileLogStore: LogStore {
     mutating func add(_ write: LogOperation, completion: IOCompletion?) throws(StorageError) -> Bool
     {
       let mustWake = try self.queue.add(write, completion: completion)
-      if case .truncate = write { self.disk.truncate(from: self.queue.cache.last.nextIndex) }
-      if case .purge = write { self.disk.purge(upTo: self.queue.cache.purged.nextIndex) }
+      switch write {
+      case .truncate: self.disk.truncate(from: self.queue.cache.last.nextIndex)
+      case .purge: self.disk.purge(upTo: self.queue.cache.purged.nextIndex)
+      default: return mustWake
+      }
+      self.repairs.trim(to: self.queue.cache)
       return mustWake
     }
   }
 
-  private let shared = Guarded(Shared())
-  private let writer: Monitor<LogWriter?>
-  private let directory: LockedDirectory
-  private let writing: WorkerThread
+  let shared = Guarded(Shared())
+  let writer: Monitor<LogWriter?>
+  let directory: LockedDirectory
+  let writing: WorkerThread
   private let reading: WorkerThread
-  private let scrubber: Scrubber?
+  let scrubber: Scrubber?
   private let freeSpace = FreeSpace()
-  private let configuration: FileStoreConfiguration
-  private var tailSize: Int { self.configuration.tailSize }
+  let configuration: FileStoreConfiguration
 
   /// Starts the threads of the log in an open directory; `catalog` holds the snapshots to be
   /// scrubbed.
@@ -72,7 +78,7 @@ public final class FileLogStore: LogStore {
     if let rate = configuration.scrubRate {
       self.scrubber = try Scrubber(
         rate: rate, next: { number in writer.withLock { $0?.completeSegment(after: number) } },
-        snapshot: { catalog.withLock { $0.list.snapshots.last } })
+        catalogs: { [Scrubber.Catalog(catalog: catalog)] })
     } else {
       self.scrubber = nil
     }
@@ -86,17 +92,23 @@ public final class FileLogStore: LogStore {
   public func load() async throws(StorageError) -> StoredLog {
     try self.shared.withLock { (shared) throws(StorageError) in try shared.queue.requireUnloaded() }
     let (directory, configuration, freeSpace) = (self.directory, self.configuration, self.freeSpace)
+    let report = self.repairs.report == nil ? nil : self.reportCorrection
     let (recovered, writer) = try await self.writing.run { () throws(StorageError) in
-      let recovered = try directory.recoverLog(configuration)
+      let recovered = try directory.recoverLog(configuration, correcting: report)
       let writer = try LogWriter(
         recovered, segmentSize: configuration.segmentSize,
-        reserve: directory.reserve(configuration), freeSpace: freeSpace)
+        reserve: directory.reserve(configuration), freeSpace: freeSpace, repeatsVote: report != nil)
       return (recovered, writer)
     }
     self.writer.withLock { $0 = writer }
     self.shared.withLock { shared in
       shared.queue.serve(purged: recovered.state.purged, last: recovered.state.last)
       shared.disk = recovered.index
+    }
+    if !recovered.suspects.isEmpty, let error = await self.mend(recovered.suspects).wait(),
+      error.kind != .full
+    {
+      throw error
     }
     let state = recovered.state
     return StoredLog(
@@ -167,23 +179,41 @@ public final class FileLogStore: LogStore {
     from first: LogIndex, through last: LogIndex, byteLimit: Int
   ) async throws(StorageError) -> [EntrySlice] {
     guard first <= last else { return [] }
-    let (spans, cached) = try self.shared.withLock { (shared) throws(StorageError) in
-      (
-        shared.spans(from: first, through: last),
-        try shared.queue.cachedEntries(from: first, through: last, byteLimit: byteLimit)
-      )
-    }
-    if let cached { return cached }
-    guard !spans.isEmpty else { throw StorageError(.missing, "no segment holds entry \(first)") }
-    let read = LogRead(first: first, last: last, byteLimit: byteLimit)
-    do throws(StorageError) {
-      return try await self.reading.run { () throws(StorageError) in try read.readBack(spans) }
-    } catch {
-      // The segment may have been purged before the read began.
-      try self.shared.withLock { (shared) throws(StorageError) in
-        try shared.queue.cache.require(first)
+    var examined: UInt64?
+    while true {
+      let (spans, cached) = try self.shared.withLock { (shared) throws(StorageError) in
+        (
+          shared.spans(from: first, through: last),
+          try shared.queue.cachedEntries(from: first, through: last, byteLimit: byteLimit)
+        )
       }
-      throw error
+      if let cached { return cached }
+      guard !spans.isEmpty else { throw StorageError(.missing, "no segment holds entry \(first)") }
+      let (repairs, number) = (self.repairs, spans[0].segment.header.number)
+      if let gap = repairs.gaps.first(where: { $0.first <= first && first <= $0.last }) {
+        throw gap.error(repairs.segments[number]?.error)
+      }
+      let read = LogRead(
+        first: first, last: last, byteLimit: byteLimit, skipsHoles: repairs.report != nil)
+      do throws(StorageError) {
+        return try await self.reading.run { () throws(StorageError) in try repairs.read(read, spans)
+        }
+      } catch {
+        // The segment may have been purged before the read began.
+        try self.shared.withLock { (shared) throws(StorageError) in
+          try shared.queue.cache.require(first)
+        }
+        // Or a repair has replaced it.
+        let isReplaced =
+          !self.repairs.segments.isEmpty
+          || self.shared.withLock {
+            $0.spans(from: first, through: first).first?.segment !== spans[0].segment
+          }
+        guard read.skipsHoles, error.kind == .corrupted || isReplaced,
+          repairs.unrepairable[number] == nil, exchange(&examined, with: number) != number
+        else { throw error }
+        _ = await self.mend(error.kind == .corrupted ? [number] : []).wait()
+      }
     }
   }
 
@@ -196,14 +226,20 @@ public final class FileLogStore: LogStore {
       try shared.queue.requireReadable()
       return shared.spans(from: first, through: last)
     }
-    guard spans.last?.last == last else {
-      return try await LogOutline.scanning(self, from: first, through: last)
+    let (writer, allowsRepairs) = (self.writer, self.repairs.report != nil)
+    if spans.last?.last == last {
+      do throws(StorageError) {
+        return try await self.reading.run { () throws(StorageError) in
+          var read = OutlineRead(
+            current: writer.withLock { $0?.isIndexPartial == true ? nil : $0?.currentIndex })
+          return try read.read(spans)
+        }
+      } catch {
+        // Reads of entries correct what they can, and list the gaps.
+        guard allowsRepairs else { throw error }
+      }
     }
-    let writer = self.writer
-    return try await self.reading.run { () throws(StorageError) in
-      var read = OutlineRead(current: writer.withLock { $0?.currentIndex })
-      return try read.read(spans)
-    }
+    return try await LogOutline.scanning(self, from: first, through: last)
   }
 
   /// Reads all complete segments again from the device, at full speed, and checks them.
@@ -243,7 +279,8 @@ public final class FileLogStore: LogStore {
     return verification
   }
 
-  /// The corruption that scrubbing has found so far; see ``FileStoreConfiguration/scrubRate``.
+  /// The corruption that scrubbing has found and that is not repaired; see
+  /// ``FileStoreConfiguration/scrubRate``.
   public var damage: [StorageError] { self.scrubber?.corruption ?? [] }
 
   /// Calls a closure once for each corruption that scrubbing finds or has already found.
@@ -269,78 +306,6 @@ public final class FileLogStore: LogStore {
     await self.writing.stop()
     await self.reading.stop()
     await self.directory.close()
-  }
-
-  // MARK: Writing
-
-  /// Queues a write, or reports its rejection to the completion.
-  @discardableResult
-  private func write(_ operation: LogOperation, _ completion: IOCompletion? = nil) -> Durability {
-    do throws(StorageError) {
-      let mustWake = try self.shared.withLock { (shared) throws(StorageError) in
-        try shared.add(operation, completion: completion)
-      }
-      if mustWake { self.wakeWriter() }
-    } catch {
-      completion?.failed(error)
-    }
-    return .pending
-  }
-
-  private func wakeWriter() {
-    let (shared, writer, tailSize, directory) = (
-      self.shared, self.writer, self.tailSize, self.directory
-    )
-    // The thread stops only after the queue is closed, and its last job drains the queue.
-    _ = self.writing.submit {
-      // Keep the directory locked while its files are written.
-      withExtendedLifetime(directory) { Self.drain(shared, writer, tailSize: tailSize) }
-    }
-  }
-
-  /// Writes batches until the queue is empty.
-  private static func drain(
-    _ shared: Guarded<Shared>, _ writer: Monitor<LogWriter?>, tailSize: Int
-  ) {
-    while var batch = shared.withLock({ $0.queue.takeBatch() }) {
-      let isWritten = self.attempt(
-        shared, writer, reportingTo: { batch.completion },
-        { (writer) throws(StorageError) in
-          let written = try writer.commit(&batch) { sizeMax in
-            shared.withLock { $0.queue.takeMore { $0.estimatedSize <= sizeMax } }
-          }
-          shared.withLock {
-            $0.disk.note(written, entries: $0.queue.markDurable(cacheSize: tailSize))
-          }
-        })
-      guard isWritten else { return }
-      batch.completion?.flushed()
-      self.attempt(shared, writer) { (writer) throws(StorageError) in try writer.reclaim() }
-    }
-  }
-
-  /// Runs the body with the writer; after a failure the writer is gone, and all waiting writes
-  /// fail.
-  @discardableResult
-  private static func attempt(
-    _ shared: Guarded<Shared>, _ writer: Monitor<LogWriter?>,
-    reportingTo completion: () -> IOCompletion? = { nil },
-    _ body: (inout LogWriter) throws(StorageError) -> Void
-  ) -> Bool {
-    do throws(StorageError) {
-      return try writer.withLock { (writer) throws(StorageError) in
-        guard var open = writer else { return false }
-        // After a failure no call may use the files again.
-        writer = nil
-        try body(&open)
-        writer = open
-        return true
-      }
-    } catch {
-      let waiting = shared.withLock { $0.queue.fail(error) }
-      completion()?.failed(error)
-      waiting?.failed(error)
-      return false
-    }
+    self.shared.withLock { $0.repairs.report = nil }
   }
 }

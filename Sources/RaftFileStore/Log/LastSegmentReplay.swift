@@ -46,6 +46,12 @@ struct LastSegmentReplay: Sendable {
     if scanned.kind == .seal { self.preludeEnd = self.preludeEnd ?? scanned.header.end }
   }
 
+  /// Adds entries whose records are corrupt.
+  mutating func assume(_ run: EntryRun, at offset: Int) {
+    self.index.append(run, at: offset)
+    self.state.append(run)
+  }
+
   /// Begins a new index after corrupt records; the next record of entries says where the log ended.
   ///
   /// That shows the effect of one record. Several may have truncated entries and written others.

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftCodec
+internal import RaftFiles
 
 /// A read of consecutive entries.
 struct LogRead: Sendable {
@@ -10,6 +11,8 @@ struct LogRead: Sendable {
   let first: LogIndex
   let last: LogIndex
   let byteLimit: Int
+  /// Whether to search for the records after a corrupt header.
+  var skipsHoles = false
 
   /// Reads and checks entries from the disk.
   ///
@@ -53,10 +56,15 @@ struct LogRead: Sendable {
         } catch {
           let first = corruption ?? span.unreadable(next, error)
           corruption = first
-          guard error.kind == .corrupted, let header = reader.header(at: offset) else {
-            throw first
+          guard error.kind == .corrupted else { throw first }
+          var following = reader.header(at: offset)?.end.offset
+          if following == nil, self.skipsHoles {
+            let size = try onDisk { () throws(FileError) in try span.segment.file().size() }
+            following = try reader.first(from: offset + 8, before: size) { _ in true }?.header
+              .offset
           }
-          offset = header.end.offset
+          guard let following else { throw first }
+          offset = following
           continue
         }
         offset = scanned.header.end.offset

@@ -16,31 +16,30 @@ struct RecoveredLog: Sendable {
   var preludeEnd: Int
   /// Whether the last record is a seal.
   var isSealed: Bool
+  /// The numbers of the segments in which holes were met.
+  var suspects: [UInt64] = []
 }
 
 /// Reads a log from its files, and repairs its end after an interrupted write.
 ///
 /// Acknowledged writes are never cut off: if a record is known to have been synced and cannot be
-/// read, recovery fails. Only the last segment is read completely: it begins with the state of the
-/// log, and each earlier segment ends with an index. Corruption in earlier segments is found when
-/// they are read.
+/// read or repaired, recovery fails. Only the last segment is read completely: it begins with the
+/// state of the log, and each earlier segment ends with an index. Corruption in earlier segments is
+/// found when they are read.
 struct LogRecovery {
-  private let directory: SegmentDirectory
-  private let identity: DirectoryIdentity
-  private let reserve: DiskReserve
-
-  init(directory: SegmentDirectory, identity: DirectoryIdentity, reserve: DiskReserve) {
-    self.directory = directory
-    self.identity = identity
-    self.reserve = reserve
-  }
+  let directory: SegmentDirectory
+  let identity: DirectoryIdentity
+  let reserve: DiskReserve
+  /// If set, single bytes are corrected, and holes of known content are accepted.
+  var report: SegmentSurvey.Report?
 
   /// Reads the log, makes its end durable, and returns the state for the writer.
   func run() throws(StorageError) -> RecoveredLog {
-    let row = try SegmentChain(self.directory, self.identity)
+    let row = try SegmentChain(self.directory, self.identity, correcting: self.report)
+    var suspects: [UInt64] = []
     let last = row.segments[row.segments.count - 1]
-    let (tail, verdict) = try self.readLast(last)
-    let (parts, highest) = try self.parts(of: row, tail.index)
+    let (tail, verdict) = try self.readLast(last, &suspects)
+    let (parts, highest) = try self.parts(of: row, tail.index, &suspects)
     let purged = tail.state.purged
     let base = row.segments[0].header.previousLogID
     if let corruption = Self.missing(before: base, behind: purged, in: self.directory.layout) {
@@ -56,7 +55,8 @@ struct LogRecovery {
       identity: self.identity, directory: directory, state: tail.state,
       index: disk, segments: segments,
       lastIndex: tail.index, encoder: SegmentEncoder(last.header),
-      preludeEnd: tail.preludeEnd?.offset ?? 0, isSealed: tail.lastKind == .seal)
+      preludeEnd: tail.preludeEnd?.offset ?? 0, isSealed: tail.lastKind == .seal, suspects: suspects
+    )
     try self.repairTail(last, tail, verdict, &recovered)
     return recovered
   }
@@ -76,7 +76,7 @@ struct LogRecovery {
 
   /// The entries of each segment, and the largest index ever written to each.
   private func parts(
-    of row: SegmentChain, _ lastIndex: SegmentIndex
+    of row: SegmentChain, _ lastIndex: SegmentIndex, _ suspects: inout [UInt64]
   ) throws(StorageError) -> ([DiskIndex.Part], [LogIndex?]) {
     let last = row.segments[row.segments.count - 1]
     var highest = [lastIndex.highest]
@@ -88,7 +88,7 @@ struct LogRecovery {
         DiskIndex.Part(segment: last, first: limit, next: lastIndex.next, source: .current))
     }
     for (segment, next) in zip(row.segments, row.segments.dropFirst()).reversed() {
-      let (index, source) = try self.index(of: segment, before: next)
+      let (index, source) = try self.index(of: segment, before: next, &suspects)
       guard index.next == next.header.previousLogID.nextIndex else {
         throw .corrupt(next.path, SegmentChain.isDisconnected)
       }
@@ -106,22 +106,26 @@ struct LogRecovery {
 
   /// The index of a segment that has a successor.
   private func index(
-    of segment: SegmentFile, before next: SegmentFile
+    of segment: SegmentFile, before next: SegmentFile, _ suspects: inout [UInt64]
   ) throws(StorageError) -> (SegmentIndex, DiskIndex.Source) {
-    if let offset = next.header.previousIndexOffset {
-      let index = try segment.readIndex(at: offset, before: next.header.previousEnd)
-      segment.release()
-      return (index, .stored(at: offset))
+    defer { segment.release() }
+    do throws(StorageError) {
+      if let offset = next.header.previousIndexOffset {
+        let index = try segment.readIndex(at: offset, before: next.header.previousEnd)
+        return (index, .stored(at: offset))
+      }
+      // Version 1 of the format has no index.
+      let index = try segment.buildIndex(through: next.header.previousEnd)
+      return (index, .inMemory(index.marks))
+    } catch {
+      guard error.kind == .corrupted, let report else { throw error }
+      suspects.append(segment.header.number)
+      // That of a shared log is empty, and its start reads all segments anyway.
+      if self.identity.isShared {
+        return (SegmentIndex(continuing: nil), .inMemory(SegmentMarks()))
+      }
+      return try GapReplay.index(of: segment, before: next.header, report: report)
     }
-    // Version 1 of the format has no index.
-    var index = SegmentIndex(continuing: segment.header.previousLogID)
-    let verdict = try SegmentScan.run(segment, through: next.header.previousEnd) {
-      (scanned) throws(CodecError) in try index.take(scanned)
-    }
-    let last = index.next.previous.map { LogID(term: 0, node: 0, index: $0) }
-    _ = try SegmentScan.end(of: segment, verdict, after: last)
-    segment.release()
-    return (index, .inMemory(index.marks))
   }
 
   /// Removes segments that were purged before the start.
@@ -137,15 +141,19 @@ struct LogRecovery {
 
   /// Reads the last segment, which begins with the state of the log.
   private func readLast(
-    _ segment: SegmentFile
+    _ segment: SegmentFile, _ suspects: inout [UInt64]
   ) throws(StorageError) -> (tail: LastSegmentReplay, SegmentVerdict) {
     var tail = LastSegmentReplay(segment.header)
-    let isShared = self.identity.isShared
-    let verdict = try SegmentScan.run(segment, through: nil) {
-      isShared && $0.group != 0
-    } _: {
-      (scanned) throws(CodecError) in
-      try tail.take(scanned, isShared: isShared)
+    let verdict: SegmentVerdict
+    if let report {
+      let survey = SegmentSurvey(segment: segment, end: nil, report: report)
+      let (replay, end) = try GapReplay.last(survey, isShared: self.identity.isShared)
+      (tail, verdict) = (replay.tail, end)
+      if replay.hasHoles { suspects.append(segment.header.number) }
+    } else {
+      verdict = try SegmentScan.run(segment, through: nil) {
+        (scanned) throws(CodecError) in try tail.take(scanned)
+      }
     }
     _ = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
     // The prelude was synced before the file got the name of a segment.

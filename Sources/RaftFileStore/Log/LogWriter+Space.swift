@@ -28,7 +28,7 @@ extension LogWriter {
     try self.removeSpares()
   }
 
-  private func lacksSpace(for byteCount: Int) throws(StorageError) -> Bool {
+  func lacksSpace(for byteCount: Int) throws(StorageError) -> Bool {
     try onDisk { () throws(FileError) in try self.reserve.available < byteCount }
   }
 

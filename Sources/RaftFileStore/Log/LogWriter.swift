@@ -47,17 +47,24 @@ struct LogWriter: Sendable {
   /// Space for the last record of a log: an index or a seal.
   static let margin = 1 << 14
 
+  /// After how many bytes the vote is repeated, with a batch and with a seal.
+  private static let voteInterval = (batch: 1 << 16, seal: 1 << 10)
+
   var directory: SegmentDirectory
   var reserve: DiskReserve
   let freeSpace: FreeSpace
   private let segmentSize: Int
-  private var identity: DirectoryIdentity
+  private(set) var identity: DirectoryIdentity
   private(set) var state: LogState
-  private(set) var encoder: SegmentEncoder
+  var encoder: SegmentEncoder
   /// All segments, in order; the last one is being written.
   private(set) var segments: [Segment]
   /// The index of the last segment's records.
-  private var index: SegmentIndex
+  var index: SegmentIndex
+  /// Whether the index may lack memberships of gaps; the segment is not completed meanwhile.
+  var isIndexPartial: Bool
+  /// Where the vote was last repeated, so that it is known after a hole; `nil` if it never is.
+  private var voteOffset: Int?
   /// The marks that the entry index has.
   private var knownMarks: SegmentMarks
   /// Where the prelude of the last segment ends.
@@ -67,13 +74,14 @@ struct LogWriter: Sendable {
   /// All bytes before this offset are synced, or the device was asked to write them.
   private var aheadEnd: Int
   /// Encoded records that are not yet in the file; they end at the encoder's position.
-  private var buffer = ByteWriter(reserving: Self.bufferSize)
+  var buffer = ByteWriter(reserving: Self.bufferSize)
   /// Whether the last record is a seal.
   private var isSealed: Bool
 
   /// Continues where recovery ended.
   init(
-    _ recovered: RecoveredLog, segmentSize: Int, reserve: DiskReserve, freeSpace: FreeSpace
+    _ recovered: RecoveredLog, segmentSize: Int, reserve: DiskReserve, freeSpace: FreeSpace,
+    repeatsVote: Bool = false
   ) throws(StorageError) {
     self.directory = recovered.directory
     self.reserve = reserve
@@ -84,6 +92,10 @@ struct LogWriter: Sendable {
     self.encoder = recovered.encoder
     self.segments = recovered.segments
     self.index = recovered.lastIndex
+    self.isIndexPartial = recovered.suspects.contains {
+      $0 == recovered.segments.last?.file.header.number
+    }
+    self.voteOffset = repeatsVote ? recovered.preludeEnd : nil
     self.knownMarks = recovered.lastIndex.marks
     self.preludeEnd = recovered.preludeEnd
     self.preparedEnd = recovered.encoder.position.offset
@@ -108,7 +120,7 @@ struct LogWriter: Sendable {
     var seals: [CommitResult.Seal] = []
     let start = self.encoder.position.offset
     let size = batch.estimatedSize
-    if start > self.preludeEnd, start + size > self.segmentSize {
+    if start > self.preludeEnd, start + size > self.segmentSize, !self.isIndexPartial {
       seals.append(try self.beginSegment())
     }
     try self.prepare(for: size)
@@ -166,6 +178,7 @@ struct LogWriter: Sendable {
   mutating func seal(after marks: LogBatch? = nil) throws(StorageError) {
     if let marks { try self.write(marks) }
     guard !self.isSealed else { return }
+    try self.repeatVote(after: Self.voteInterval.seal)
     try self.write(.seal)
     try self.flush()
     self.isSealed = true
@@ -239,6 +252,7 @@ struct LogWriter: Sendable {
     self.knownMarks = SegmentMarks()
     self.preludeEnd = made.encoder.position.offset
     self.aheadEnd = self.preludeEnd
+    if self.voteOffset != nil { self.voteOffset = self.preludeEnd }
     self.preparedEnd = made.preparedEnd
     self.isSealed = true
     return seal
@@ -252,6 +266,15 @@ struct LogWriter: Sendable {
       if case .note = operation { mark = operation } else { try self.write(operation.record) }
     }
     if let mark { try self.write(mark.record) }
+    try self.repeatVote(after: Self.voteInterval.batch)
+  }
+
+  private mutating func repeatVote(after interval: Int) throws(StorageError) {
+    guard let last = self.voteOffset, self.encoder.position.offset - last >= interval,
+      let vote = self.state.vote
+    else { return }
+    try self.write(LogRecord.vote(vote))
+    self.voteOffset = self.encoder.position.offset
   }
 
   /// Rejects a cluster other than the one of the log.

@@ -15,7 +15,9 @@ struct SegmentChain {
   let spares: [String]
 
   /// Reads the directory, removes unfinished files, and checks that the segments fit together.
-  init(_ dir: SegmentDirectory, _ identity: DirectoryIdentity) throws(StorageError) {
+  init(
+    _ dir: SegmentDirectory, _ identity: DirectoryIdentity, correcting report: SegmentSurvey.Report?
+  ) throws(StorageError) {
     let directory = dir.layout.log
     let names = try onDisk { () throws(FileError) in
       // Renames of an earlier process may not be durable yet.
@@ -36,7 +38,8 @@ struct SegmentChain {
     var segments: [SegmentFile] = []
     for number in names.consecutive {
       segments.append(
-        try Self.open(number, .readWrite, in: dir.layout, dir.fileSystem, identity))
+        try Self.open(
+          number, .readWrite, in: dir.layout, dir.fileSystem, identity, correcting: report))
     }
     for (segment, next) in zip(segments, segments.dropFirst()) {
       if let corruption = try Self.corruption(of: segment, before: next) {
@@ -68,13 +71,14 @@ struct SegmentChain {
   ///   with kind `StorageError.Kind.foreign` if it names another node or incarnation.
   static func open(
     _ number: UInt64, _ mode: FileMode, in layout: DirectoryLayout, _ fileSystem: any FileSystem,
-    _ owner: DirectoryIdentity?
+    _ owner: DirectoryIdentity?, correcting report: SegmentSurvey.Report? = nil
   ) throws(StorageError) -> SegmentFile {
     let path = layout.segment(number)
     let file = try onDisk { () throws(FileError) in try fileSystem.open(path, mode) }
-    let bytes = try onDisk { () throws(FileError) in
+    let found = try onDisk { () throws(FileError) in
       try file.read(upTo: SegmentHeader.size, at: 0)
     }
+    let bytes = report == nil ? found : ChangedByte.undone(in: found)
     let header: SegmentHeader
     do throws(CodecError) {
       header = try SegmentHeader(decoding: bytes)
@@ -91,7 +95,12 @@ struct SegmentChain {
           + "to incarnation \(owner.incarnation) of node \(owner.node): put the files back where they "
           + "came from")
     }
-    return SegmentFile(header, file: file, path: path, fileSystem: fileSystem)
+    let segment = SegmentFile(header, file: file, path: path, fileSystem: fileSystem)
+    if bytes != found {
+      try segment.overwrite(bytes, at: 0)
+      report?(0, .corrected(path, at: 0))
+    }
+    return segment
   }
 
   /// The corruption of a completed segment that can be found without reading its records.

@@ -123,7 +123,7 @@ struct SegmentDirectory: Sendable {
   ///
   /// The seal states a sync that is still to come. Nothing reads it before, since the file gets the
   /// name of a segment after the sync.
-  private static func prelude(
+  static func prelude(
     _ header: SegmentHeader, state: LogState, _ encoder: inout SegmentEncoder
   ) -> [UInt8] {
     var writer = ByteWriter(reserving: 1024)

@@ -68,6 +68,30 @@ final class SegmentFile: Sendable {
     }
   }
 
+  /// Builds the segment's index from its records.
+  func buildIndex(through end: SegmentPosition?) throws(StorageError) -> SegmentIndex {
+    var index = SegmentIndex(continuing: self.header.previousLogID)
+    let verdict = try SegmentScan.run(self, through: end) {
+      (scanned) throws(CodecError) in try index.take(scanned)
+    }
+    let last = index.next.previous.map { LogID(term: 0, node: 0, index: $0) }
+    _ = try SegmentScan.end(of: self, verdict, after: last)
+    return index
+  }
+
+  /// Writes the original bytes over corrupt ones, durably; an interruption makes nothing worse.
+  func overwrite(_ bytes: [UInt8], at offset: Int) throws(StorageError) {
+    do throws(FileError) {
+      let file = try self.fileSystem.open(self.path, .readWrite)
+      defer { file.close() }
+      try file.write(bytes, at: offset)
+      try file.sync()
+    } catch {
+      // Final even on a full disk, like every failed write to a segment.
+      throw StorageError(.io, error.description)
+    }
+  }
+
   /// Closes the file and drops the marks until they are needed again; running reads are not
   /// disturbed.
   func release() {

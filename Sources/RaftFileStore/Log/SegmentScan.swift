@@ -8,6 +8,7 @@ enum SegmentScan {
   ///
   /// - Parameters:
   ///   - segment: The segment.
+  ///   - start: Where to begin; `nil` for the first record.
   ///   - end: Where it ends, as its successor states; `nil` for the last one.
   ///   - stretch: About how many bytes are read at once.
   ///   - skipping: Whether to continue after a synced record of which only this header is intact.
@@ -15,7 +16,8 @@ enum SegmentScan {
   ///   - body: Takes a record.
   /// - Throws: `StorageError` if the file cannot be read, or if the body throws.
   static func run(
-    _ segment: SegmentFile, through end: SegmentPosition?, stretch: Int = 1 << 20,
+    _ segment: SegmentFile, from start: SegmentPosition? = nil, through end: SegmentPosition?,
+    stretch: Int = 1 << 20,
     skipping: (RecordHeader) -> Bool = { _ in false },
     before read: (Int) throws(StorageError) -> Void = { (_) throws(StorageError) in },
     _ body: (ScannedRecord) throws(CodecError) -> Void
@@ -24,6 +26,7 @@ enum SegmentScan {
     let length = try onDisk { () throws(FileError) in try file.size() }
     var scanner = SegmentScanner(
       segment.header, length: length, sealedEnd: end, stretch: stretch)
+    if let start { scanner.begin(at: start) }
     while true {
       switch scanner.next() {
       case .wants(let range):

@@ -8,10 +8,32 @@ internal import RaftFiles
 ///
 /// Has its own thread, which ends with ``stop()`` or with the last reference.
 final class Scrubber: Sendable {
+  /// A file that is read.
+  enum Subject: Hashable {
+    case segment(UInt64)
+    case snapshot(group: UInt64, LogID)
+  }
+
+  /// Takes corruption in each round that meets it.
+  typealias Repair = @Sendable (Subject, StorageError, _ isNew: Bool) -> Void
+
+  /// The snapshots of a group.
+  struct Catalog {
+    var group: UInt64 = 0
+    let catalog: Monitor<SnapshotCatalog>
+    /// Where to open them, if the catalog keeps their files closed.
+    var directory: LockedDirectory?
+  }
+
   private struct State {
     var isStopping = false
-    var corruption: [StorageError] = []
+    var found: [(subject: Subject, error: StorageError)] = []
+    var repair: Repair?
+    /// What `repair` has been given, and whether the current round has met it.
+    var passed: [StorageError: Bool] = [:]
     var reports: [@Sendable (StorageError) -> Void] = []
+
+    var corruption: [StorageError] { self.found.map(\.error) }
   }
 
   /// How many bytes are read at once.
@@ -30,16 +52,18 @@ final class Scrubber: Sendable {
   /// - Parameters:
   ///   - rate: How many bytes are read a second.
   ///   - next: Returns the first complete segment after this number.
-  ///   - snapshot: Returns the newest snapshot.
+  ///   - catalogs: Returns the catalogs whose newest snapshots are read.
+  ///   - isKnown: Whether the corrupt body of this record, in this segment, needs no report.
   init(
     rate: Int, next: @escaping @Sendable (_ number: UInt64?) -> Complete?,
-    snapshot: @escaping @Sendable () -> FileSnapshot?
+    catalogs: @escaping @Sendable () -> [Catalog],
+    isKnown: @escaping @Sendable (RecordHeader, UInt64) -> Bool = { _, _ in false }
   ) throws(StorageError) {
     let state = Monitor(State())
     self.state = state
     self.thread = try WorkerThread(name: "raft-log-scrub")
     _ = self.thread.submit {
-      while Self.round(next, snapshot, rate: rate, state) {}
+      while Self.round(next, catalogs, isKnown, rate: rate, state) {}
     }
   }
 
@@ -59,6 +83,14 @@ final class Scrubber: Sendable {
     for corruption in known { body(corruption) }
   }
 
+  /// Passes corruption to the closure too; from now on, errors are dropped when their cause is gone.
+  func allowRepairs(_ repair: @escaping Repair) { self.state.withLock { $0.repair = repair } }
+
+  /// Drops the errors of a repaired segment.
+  func forget(_ number: UInt64) {
+    self.state.withLock { $0.found.removeAll { $0.subject == .segment(number) } }
+  }
+
   /// Ends the thread, and returns when it has ended.
   func stop() async {
     self.requestStop()
@@ -72,7 +104,8 @@ final class Scrubber: Sendable {
 
   /// Reads everything once; `false` if the scrubber must stop.
   private static func round(
-    _ next: (UInt64?) -> Complete?, _ snapshot: () -> FileSnapshot?, rate: Int,
+    _ next: (UInt64?) -> Complete?, _ catalogs: () -> [Catalog],
+    _ isKnown: (RecordHeader, UInt64) -> Bool, rate: Int,
     _ state: Monitor<State>
   ) -> Bool {
     func pause(for count: Int) throws(StorageError) {
@@ -82,29 +115,40 @@ final class Scrubber: Sendable {
     var number: UInt64?
     while let (segment, end) = next(number) {
       number = segment.header.number
-      let isGoingOn = Self.attempt(state) { () throws(StorageError) in
-        _ = try Self.read(segment, through: end, before: pause)
+      let isGoingOn = Self.attempt(.segment(segment.header.number), state) {
+        () throws(StorageError) in
+        _ = try Self.read(
+          segment, through: end, skipping: { isKnown($0, segment.header.number) }, before: pause)
       }
       guard isGoingOn else { return false }
     }
-    if let snapshot = snapshot() {
-      let isGoingOn = Self.attempt(state) { () throws(StorageError) in
-        try snapshot.scrub(after: pause)
+    for source in catalogs() {
+      guard let snapshot = source.catalog.withLock({ $0.list.snapshots.last }) else { continue }
+      let isGoingOn = Self.attempt(.snapshot(group: source.group, snapshot.meta.lastLogID), state) {
+        () throws(StorageError) in
+        guard let directory = source.directory else { return try snapshot.scrub(after: pause) }
+        // Many small snapshots must not keep an idle host busy.
+        try pause(for: Self.chunkSize)
+        try FileSnapshot(openedAt: snapshot.path, in: directory).scrub(after: pause)
       }
       guard isGoingOn else { return false }
+    }
+    state.withLock { state in
+      state.found = state.found.filter { state.passed[$0.error] != false }
+      state.passed = state.passed.filter(\.value).mapValues { _ in false }
     }
     return !Self.mustStop(within: Self.roundPause, state)
   }
 
   /// Runs a read and notes the corruption it finds; `false` if the scrubber must stop.
   private static func attempt(
-    _ state: Monitor<State>, _ body: () throws(StorageError) -> Void
+    _ subject: Subject, _ state: Monitor<State>, _ body: () throws(StorageError) -> Void
   ) -> Bool {
     do throws(StorageError) {
       try body()
     } catch {
       if error.kind == .closed { return false }
-      if error.kind == .corrupted { Self.note(error, state) }
+      if error.kind == .corrupted { Self.note(error, in: subject, state) }
     }
     return true
   }
@@ -114,6 +158,7 @@ final class Scrubber: Sendable {
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is corrupt.
   static func read(
     _ segment: SegmentFile, through end: SegmentPosition,
+    skipping: (RecordHeader) -> Bool = { _ in false },
     before read: (Int) throws(StorageError) -> Void = { (_) throws(StorageError) in }
   ) throws(StorageError) -> Int {
     do throws(FileError) {
@@ -125,7 +170,7 @@ final class Scrubber: Sendable {
     defer { segment.release() }
     var last = segment.header.previousLogID
     let verdict = try SegmentScan.run(
-      segment, through: end, stretch: Self.chunkSize, before: read
+      segment, through: end, stretch: Self.chunkSize, skipping: skipping, before: read
     ) { (scanned) throws(CodecError) in
       if scanned.kind == .entries { last = try scanned.entryRun().lastLogID }
     }
@@ -133,13 +178,19 @@ final class Scrubber: Sendable {
     return end.offset
   }
 
-  private static func note(_ corruption: StorageError, _ state: Monitor<State>) {
-    let reports = state.withLock { state -> [@Sendable (StorageError) -> Void] in
-      guard !state.corruption.contains(corruption) else { return [] }
-      state.corruption.append(corruption)
-      return state.reports
+  private static func note(_ error: StorageError, in subject: Subject, _ state: Monitor<State>) {
+    let repair = state.withLock { $0.repair }
+    let corruption = repair == nil ? error : error.withoutRebuilding
+    let (reports, isNew) = state.withLock { state -> ([@Sendable (StorageError) -> Void], Bool) in
+      let known = state.corruption.first { $0 == error || $0 == corruption }
+      let isNew =
+        repair != nil && state.passed.updateValue(true, forKey: known ?? corruption) == nil
+      guard known == nil else { return ([], isNew) }
+      state.found.append((subject, corruption))
+      return (state.reports, true)
     }
     for report in reports { report(corruption) }
+    repair?(subject, corruption, isNew)
   }
 
   /// Waits up to `nanoseconds` for the request to stop; returns whether there was one.

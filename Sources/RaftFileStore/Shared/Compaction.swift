@@ -27,6 +27,8 @@ struct Compaction: Sendable {
   private var groups: [GroupLog] = []
   /// Where the copying of the last group's entries continues.
   private var next: LogIndex = 0
+  /// The last record that could not be copied, and whether its segment was examined since.
+  private var obstacle: (location: GroupIndex.Location, isExamined: Bool)?
   /// The end of the log at the last review.
   private var reviewed: (segment: UInt64, offset: Int) = (0, 0)
   /// When a review last found that the log had grown.
@@ -54,7 +56,10 @@ struct Compaction: Sendable {
         for (_, run) in log.index.runs.elements(from: self.next)
         where run.location.segment == oldest {
           guard size < Self.stepSize else { return }
-          guard let entries = try self.read(run, of: log, writer, shared) else { break }
+          guard let entries = try self.read(run, of: log, writer, shared) else {
+            if log.index.corruption == nil { return }
+            break
+          }
           add(.entries(EntryBlock(entries)), log, run.location.size)
           (self.next, size) = (run.last.next, size + run.location.size)
         }
@@ -70,8 +75,9 @@ struct Compaction: Sendable {
     add(.commitWatermark(LogID(term: 0, node: 0, index: LogIndex(oldest + 1))), nil, 128)
   }
 
-  /// Reads entries; `nil` if the group is corrupt, which is no reason to keep the segment.
-  private func read(
+  /// Reads entries; `nil` if the segment must be examined first, or if the group is corrupt, which
+  /// is no reason to keep the segment.
+  private mutating func read(
     _ run: GroupIndex.Run, of log: GroupLog, _ writer: LogWriter, _ shared: SharedLog
   )
     throws(StorageError) -> EntrySlice?
@@ -81,7 +87,12 @@ struct Compaction: Sendable {
       return try run.read(from: writer.segments[0].file, of: log.group)
     } catch {
       guard error.kind == .corrupted else { throw error }
+      guard self.obstacle?.location == run.location else {
+        self.obstacle = (run.location, false)
+        return nil
+      }
       shared.state.withLock { _ in log.index.markRecordLost(error, at: run.location) }
+      log.note(.unrepairable(error))
       return nil
     }
   }
@@ -98,6 +109,10 @@ struct Compaction: Sendable {
   {
     let end = (writer.currentIndex.segment.header.number, writer.encoder.position.offset)
     if let oldest {
+      if self.obstacle?.isExamined == false {
+        try shared.examine(oldest, &writer, movesGaps: true)
+        self.obstacle?.isExamined = true
+      }
       guard self.groups.isEmpty, writer.state.committed?.index.rawValue == oldest + 1 else {
         return
       }

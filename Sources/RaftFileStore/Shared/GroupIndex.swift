@@ -19,9 +19,12 @@ struct GroupIndex: Sendable {
 
   /// Consecutive entries that are read from one record, which may have more.
   struct Run: Sendable {
+    let leader: LeaderID
     let first: LogIndex
     let last: LogIndex
     let location: Location
+
+    var gap: LogGap { LogGap(leader: self.leader, first: self.first, last: self.last) }
   }
 
   /// The name and incarnation; `nil` while a start has not found a record with them.
@@ -33,6 +36,13 @@ struct GroupIndex: Sendable {
   private(set) var corruption: StorageError?
   /// The runs by their last indexes.
   private(set) var runs = SortedMap<LogIndex, Run>()
+  /// The corrupt records whose entries are known.
+  private(set) var lost: [Location: StorageError] = [:]
+
+  /// The runs that cannot be read.
+  var lostRuns: [Run] {
+    self.lost.isEmpty ? [] : self.runs.compactMap { self.lost[$1.location] == nil ? nil : $1 }
+  }
 
   /// The record that restates the group.
   var checkpointRecord: LogRecord {
@@ -60,10 +70,23 @@ struct GroupIndex: Sendable {
     if run.last >= self.state.last.nextIndex { self.state.last = run.lastLogID }
     while let (key, old) = self.runs.elements(from: run.first).first, old.first <= run.last {
       self.runs[key] = nil
-      if old.first < run.first { self.keep(old.first, run.first.previous, old.location) }
-      if old.last > run.last { self.keep(run.last.next, old.last, old.location) }
+      if old.first < run.first { self.keep(old.first, run.first.previous, of: old) }
+      if old.last > run.last { self.keep(run.last.next, old.last, of: old) }
     }
-    self.keep(run.first, run.last, location)
+    self.runs[run.last] = Run(
+      leader: run.leader, first: run.first, last: run.last, location: location)
+  }
+
+  /// Adds or moves entries that cannot be read.
+  mutating func add(_ gap: LogGap, at location: Location, _ error: StorageError) {
+    self.add(gap.run, at: location)
+    self.lost[location] = error
+  }
+
+  /// Drops the corrupt records whose entries were replaced or removed.
+  mutating func pruneLost() {
+    let needed = Set(self.lostRuns.map(\.location))
+    self.lost = self.lost.filter { needed.contains($0.key) }
   }
 
   /// Notes that a record of the group cannot be read.
@@ -74,6 +97,14 @@ struct GroupIndex: Sendable {
 
   /// Checks, after the last record of a start, that nothing is missing.
   mutating func check(in directory: String) {
+    self.pruneLost()
+    for run in self.lostRuns {
+      let before = run.first.previous.flatMap { self.runs[$0]?.leader } ?? self.state.purged?.leader
+      let after = self.runs.elements(from: run.last.next).first?.1.leader ?? self.state.last?.leader
+      let fits: Bool = before ?? run.leader <= run.leader && run.leader <= after ?? run.leader
+      if fits, run.leader.term <= self.state.vote?.term ?? run.leader.term { continue }
+      self.corruption = self.lost[run.location]
+    }
     var next = self.state.purged.nextIndex
     for (_, run) in self.runs where run.first == next { next = run.last.next }
     guard self.corruption == nil, self.identity == nil || next != self.state.last.nextIndex else {
@@ -101,19 +132,21 @@ struct GroupIndex: Sendable {
   private mutating func truncate(from next: LogIndex) {
     while let (key, run) = self.runs.last, run.last >= next {
       self.runs[key] = nil
-      if run.first < next { self.keep(run.first, next.previous, run.location) }
+      if run.first < next { self.keep(run.first, next.previous, of: run) }
     }
   }
 
   private mutating func purge(upTo next: LogIndex) {
     while let (key, run) = self.runs.first, run.first < next {
       self.runs[key] =
-        run.last < next ? nil : Run(first: next, last: run.last, location: run.location)
+        run.last < next
+        ? nil : Run(leader: run.leader, first: next, last: run.last, location: run.location)
     }
   }
 
-  private mutating func keep(_ first: LogIndex, _ last: LogIndex?, _ location: Location) {
-    if let last { self.runs[last] = Run(first: first, last: last, location: location) }
+  private mutating func keep(_ first: LogIndex, _ last: LogIndex?, of run: Run) {
+    guard let last else { return }
+    self.runs[last] = Run(leader: run.leader, first: first, last: last, location: run.location)
   }
 }
 

@@ -3,10 +3,11 @@ internal import RaftConcurrency
 
 /// One group's view of a ``SharedStore``: a log store of its own, whose writes share syncs with all
 /// others.
-package final class GroupLog: LogStore, @unchecked Sendable {
+package final class GroupLog: RepairableLogStore, @unchecked Sendable {
   package let group: UInt64
   /// The group's snapshots.
   package let snapshots: FileSnapshotStore
+  let catalog = Monitor(SnapshotCatalog())
   private let log: SharedLog
 
   // Under the lock of the shared log. Only its writer changes the index, and so reads it without.
@@ -14,6 +15,10 @@ package final class GroupLog: LogStore, @unchecked Sendable {
   var index: GroupIndex
   /// Whether the next batch, or the next one with commit marks, takes this queue.
   var listing = QueueRegistration.none
+  /// `nil` unless repairs are allowed.
+  var report: (@Sendable (StoreFinding) -> Void)?
+  /// The newest findings from before that.
+  var findings: [StoreFinding] = []
 
   // Only on the writer's thread.
   /// `nil` after a change of the index.
@@ -25,7 +30,7 @@ package final class GroupLog: LogStore, @unchecked Sendable {
   init(_ group: UInt64, _ index: GroupIndex, in log: SharedLog) {
     (self.group, self.index, self.log) = (group, index, log)
     self.snapshots = FileSnapshotStore(
-      log.directory, catalog: Monitor(SnapshotCatalog()), snapshotCount: 1,
+      log.directory, catalog: self.catalog, snapshotCount: 1,
       replica: Self.directoryName(group, index.identity?.incarnation))
   }
 
@@ -38,7 +43,7 @@ package final class GroupLog: LogStore, @unchecked Sendable {
     self.log.state.withLock { _ in self.index.identity }
   }
 
-  /// Why records of this group are lost; ``load()`` then fails.
+  /// Why records of this group are lost, other than in gaps; ``load()`` then fails.
   package var corruption: StorageError? { self.log.state.withLock { _ in self.index.corruption } }
 
   /// The directory of the replica's files, which may not exist yet; it is removed with the replica.
@@ -51,9 +56,13 @@ package final class GroupLog: LogStore, @unchecked Sendable {
     let index = try self.log.state.withLock { (_) throws(StorageError) in
       try self.queue.requireUnloaded()
       if let corruption = self.index.corruption { throw corruption }
+      if self.report == nil, let run = self.index.lostRuns.first {
+        throw run.gap.error(self.index.lost[run.location])
+      }
       self.queue.serve(purged: self.index.state.purged, last: self.index.state.last)
       return self.index
     }
+    for run in index.lostRuns { self.note(.gap(run.gap.error(index.lost[run.location]))) }
     let state = index.state
     return StoredLog(
       incarnation: index.identity?.incarnation ?? Incarnation(0), cluster: state.cluster,
@@ -84,6 +93,7 @@ package final class GroupLog: LogStore, @unchecked Sendable {
     async throws(StorageError) -> [EntrySlice]
   {
     guard first <= last else { return [] }
+    var examined: GroupIndex.Location?
     while true {
       let (cached, runs) = try self.locate(from: first, through: last, byteLimit: byteLimit)
       if let cached { return cached }
@@ -95,7 +105,14 @@ package final class GroupLog: LogStore, @unchecked Sendable {
       } catch {
         // The entries may have been purged or moved before the read began.
         let now = try self.locate(from: first, through: first, byteLimit: 0)
-        guard now.runs.first?.run.location != runs[0].run.location else { throw error }
+        let location = runs[0].run.location
+        guard now.runs.first?.run.location == location else { continue }
+        guard error.kind == .corrupted else { throw error }
+        guard exchange(&examined, with: location) != location else {
+          self.note(.unrepairable(error))
+          throw error
+        }
+        try await self.log.perform(.examine(location.segment))
       }
     }
   }
@@ -114,11 +131,16 @@ package final class GroupLog: LogStore, @unchecked Sendable {
       if let corruption = self.index.corruption { throw corruption }
       var (runs, size): ([Located], Int) = ([], 0)
       for (_, run) in self.index.runs.elements(from: first) {
+        if let cause = self.index.lost[run.location] {
+          guard runs.isEmpty else { break }
+          throw run.gap.error(cause)
+        }
         guard run.first <= end, size <= byteLimit,
           let segment = state.segments[run.location.segment]
         else { break }
         let part = GroupIndex.Run(
-          first: max(run.first, first), last: min(run.last, end), location: run.location)
+          leader: run.leader, first: max(run.first, first), last: min(run.last, end),
+          location: run.location)
         runs.append((part, segment))
         size += run.location.size
       }
@@ -140,11 +162,48 @@ package final class GroupLog: LogStore, @unchecked Sendable {
     return response.slices
   }
 
+  package func allowRepairs(reportingTo report: @escaping @Sendable (StoreFinding) -> Void) {
+    let earlier: [StoreFinding] = self.log.state.withLock { _ in
+      self.report = report
+      return exchange(&self.findings, with: [])
+    }
+    for finding in earlier { report(finding) }
+  }
+
+  package var gaps: [LogGap] {
+    self.log.state.withLock { _ in
+      let first = self.queue.cache.purged.nextIndex
+      let last = self.queue.cache.lastUncached(from: first, through: LogIndex(.max))
+      return self.index.lostRuns.map(\.gap).within(from: first, upTo: last?.next ?? 0)
+    }
+  }
+
+  package var bounds: (purged: LogID?, last: LogID?) {
+    self.log.state.withLock { _ in (self.queue.cache.purged, self.queue.cache.last) }
+  }
+
+  package func repair(with entries: [EntrySlice]) async throws(StorageError) {
+    try self.log.state.withLock { (_) throws(StorageError) in try self.queue.requireWritable() }
+    try await self.log.perform(.repair(self, entries))
+    if let corruption = self.corruption { throw corruption }
+  }
+
+  /// Reports a finding, or keeps it until repairs are allowed; ``load()`` reports the gaps.
+  func note(_ finding: StoreFinding) {
+    let report = self.log.state.withLock { _ in
+      if case .gap = finding { return self.report }
+      if self.report == nil { self.findings = self.findings.suffix(15) + [finding] }
+      return self.report
+    }
+    report?(finding)
+  }
+
   /// Lets another node load the log, once the former one has closed it.
   package func reopen() { self.log.state.withLock { _ in self.queue = LogQueue() } }
 
   /// Waits until this group's writes are durable; the store stays open.
   package func close() async {
+    self.log.state.withLock { _ in self.report = nil }
     guard self.log.state.withLock({ _ in self.queue.close() }) else { return }
     try? await self.log.perform(.flush(self))
   }

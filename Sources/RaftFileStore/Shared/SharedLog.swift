@@ -13,15 +13,21 @@ final class SharedLog: Sendable {
     case flush(GroupLog)
     /// Writes the waiting commit marks, or else a file, to show that the disk works.
     case probe
+    /// Reads the segment with this number, in which corruption was met.
+    case examine(UInt64)
+    case repair(GroupLog, [EntrySlice])
   }
 
-  fileprivate typealias Waiting = (request: Request, result: Promise<StorageError?>)
+  typealias Waiting = (request: Request, result: Promise<StorageError?>)
 
   struct State {
     var groups: [UInt64: GroupLog] = [:]
     var segments: [UInt64: SegmentFile] = [:]
     /// Asks a group to shorten its log.
     var ask: (@Sendable (UInt64, LogRequest) -> Void)?
+    /// Takes the corruption that belongs to no group; until it is set, the newest is kept.
+    var report: (@Sendable (StorageError) -> Void)?
+    var findings: [StorageError] = []
     fileprivate var withWrites: [GroupLog] = []
     fileprivate var withMarks: [GroupLog] = []
     fileprivate var requests: [Waiting] = []
@@ -30,7 +36,7 @@ final class SharedLog: Sendable {
   }
 
   /// The records of one sync, and who waits for it.
-  private struct Batch {
+  struct Batch {
     var records: [GroupRecord] = []
     /// The log of each record's group.
     var logs: [GroupLog?] = []
@@ -107,6 +113,10 @@ final class SharedLog: Sendable {
 
   /// Waits until a request is durable.
   func perform(_ request: Request) async throws(StorageError) {
+    if let error = try await self.submit(request).wait() { throw error }
+  }
+
+  func submit(_ request: Request) throws(StorageError) -> Promise<StorageError?> {
     let result = Promise<StorageError?>()
     let mustWake = try self.state.withLock { (state) throws(StorageError) in
       if let rejection = state.rejection { throw rejection }
@@ -114,7 +124,7 @@ final class SharedLog: Sendable {
       return !exchange(&state.isDraining, with: true)
     }
     if mustWake { _ = self.writing.submit { self.drain() } }
-    if let error = await result.wait() { throw error }
+    return result
   }
 
   /// Writes the rest, and ends the threads.
@@ -150,6 +160,10 @@ final class SharedLog: Sendable {
         try self.commit(batch, with: &log)
         for (_, completion) in exchange(&batch.queues, with: []) { completion?.flushed() }
         if batch.hasRemoval { try compaction.noteRemoval(&log) }
+        for (request, _) in batch.requests {
+          if case .examine(let number) = request { try self.examine(number, &log) }
+          if case .repair(let group, let entries) = request { try self.fill(group, entries, &log) }
+        }
         for (_, result) in exchange(&batch.requests, with: []) { result.fulfill(nil) }
         try compaction.finishStep(in: self, &log, isProbe: batch.isProbe)
         isCompacting = compaction.isUnderWay
@@ -198,7 +212,7 @@ final class SharedLog: Sendable {
     }
   }
 
-  private func commit(_ batch: Batch, with writer: inout LogWriter) throws(StorageError) {
+  func commit(_ batch: Batch, with writer: inout LogWriter) throws(StorageError) {
     if batch.isProbe {
       if self.freeSpace.isLow { try writer.checkFreeSpace() }
       try writer.removeSurplus { self.state.withLock { $0.withWrites.isEmpty } }

@@ -5,7 +5,8 @@ package import RaftFiles
 
 /// The logs and snapshots of many groups in one directory, with one writer and one sync for all.
 ///
-/// Corruption of a record's body costs only its group. A failed write or sync is final for all.
+/// A changed byte is corrected or becomes a gap, and other corruption of a record's body costs only
+/// its group. A failed write or sync is final for all.
 package final class SharedStore: Sendable {
   private let log: SharedLog
   private let scrubber: Scrubber?
@@ -19,11 +20,24 @@ package final class SharedStore: Sendable {
     throws(StorageError)
   {
     self.log = try SharedLog(directory, configuration: configuration)
-    let writer = self.log.writer
+    let (log, writer) = (self.log, self.log.writer)
     self.scrubber = try configuration.scrubRate.map { (rate) throws(StorageError) in
       try Scrubber(
         rate: rate, next: { number in writer.withLock { $0?.log.completeSegment(after: number) } },
-        snapshot: { nil })
+        catalogs: {
+          log.state.withLock { Array($0.groups.values) }.map {
+            Scrubber.Catalog(group: $0.group, catalog: $0.catalog, directory: directory)
+          }
+        },
+        isKnown: { log.isKnown($0, in: $1) })
+    }
+    self.scrubber?.allowRepairs { subject, error, isNew in
+      guard isNew else { return }
+      switch subject {
+      case .segment(let number): _ = try? log.submit(.examine(number))
+      case .snapshot(let group, let last):
+        log.state.withLock { $0.groups[group] }?.note(.snapshot(last, error))
+      }
     }
   }
 
@@ -69,12 +83,16 @@ package final class SharedStore: Sendable {
   package func failure() async -> StorageError? { await self.log.failure.value() }
 
   /// Sets the functions that ask a group to shorten its log, and that report corruption which
-  /// scrubbing finds.
+  /// scrubbing finds or which belongs to no group.
   package func observe(
     requests: @escaping @Sendable (UInt64, LogRequest) -> Void,
     corruption: @escaping @Sendable (StorageError) -> Void
   ) {
-    self.log.state.withLock { $0.ask = requests }
+    let earlier: [StorageError] = self.log.state.withLock { state in
+      (state.ask, state.report) = (requests, corruption)
+      return exchange(&state.findings, with: [])
+    }
+    for error in earlier { corruption(error) }
     self.scrubber?.report(to: corruption)
   }
 
@@ -133,7 +151,11 @@ package final class SharedStore: Sendable {
   private func recover(_ configuration: FileStoreConfiguration, sizeMax: Int, clock: any NodeClock)
     throws(StorageError)
   {
-    var recovered = try self.directory.recoverLog(configuration)
+    let corrections = Guarded<[(UInt64, StorageError)]>([])
+    let report: SegmentSurvey.Report = { group, error in
+      corrections.withLock { $0.append((group, error)) }
+    }
+    var recovered = try self.directory.recoverLog(configuration, correcting: report)
     // Unlike that of a single group, this log frees one segment for each that it needs.
     recovered.directory.spareLimit = 2
     let files = recovered.segments.map(\.file)
@@ -147,7 +169,8 @@ package final class SharedStore: Sendable {
     for (position, file) in files.enumerated() {
       let isLast = position + 1 == files.count
       let end = isLast ? recovered.encoder.position : files[position + 1].header.previousEnd
-      if try Self.replay(file, through: end, into: &indexes) { hasRemoval = true }
+      let survey = SegmentSurvey(segment: file, end: end, report: report)
+      if try Self.replay(survey, into: &indexes) { hasRemoval = true }
       if !isLast { file.release() }
     }
     // They may have bytes of a replica whose record of removal is gone.
@@ -163,6 +186,7 @@ package final class SharedStore: Sendable {
         state.groups[group] = GroupLog(group, index, in: self.log)
       }
     }
+    for (group, error) in corrections.withLock({ $0 }) { self.log.noteCorrection(group, error) }
     // Through the last segment, since an earlier release may have reused spares after the removal.
     let erasure = Erasure(through: hasRemoval ? files[files.count - 1].header.number : 0)
     let compaction = Compaction(sizeMax: sizeMax, erasure: erasure, clock: clock)
@@ -171,37 +195,42 @@ package final class SharedStore: Sendable {
 
   /// Applies the records of a segment; returns whether one of them removes a replica.
   private static func replay(
-    _ file: SegmentFile, through end: SegmentPosition?, into indexes: inout [UInt64: GroupIndex]
+    _ survey: SegmentSurvey, into indexes: inout [UInt64: GroupIndex]
   ) throws(StorageError) -> Bool {
-    func index(_ header: RecordHeader) -> GroupIndex.Location {
-      .init(segment: file.header.number, offset: header.offset, size: header.recordLength)
+    let (path, number) = (survey.segment.path, survey.segment.header.number)
+    var hasRemoval = false
+    try survey.run { (item) throws(CodecError) in
+      switch item {
+      case .hole(let hole):
+        guard let header = hole.header, header.group != 0 else {
+          throw GapReplay.unknown(at: hole.range.lowerBound)
+        }
+        let location = GroupIndex.Location(header, in: number)
+        var index = indexes.removeValue(forKey: header.group) ?? GroupIndex()
+        if let gap = hole.entries, hole.isVerified || index.state.expects(gap) {
+          index.add(gap, at: location, .unreadable(path, at: [header.offset]))
+        } else {
+          index.markRecordLost(
+            .corrupt(path, "the record at byte \(header.offset) cannot be read"), at: location)
+        }
+        indexes[header.group] = index
+      case .record(let scanned):
+        let (group, location) = (
+          scanned.header.group, GroupIndex.Location(scanned.header, in: number)
+        )
+        guard group != 0 else { return }
+        guard scanned.kind != .entries else {
+          return indexes[group, default: GroupIndex()].add(try scanned.entryRun(), at: location)
+        }
+        let record = try scanned.record()
+        guard record != .replica(nil) else {
+          (hasRemoval, indexes[group]) = (true, nil)
+          return
+        }
+        indexes[group, default: GroupIndex()].apply(record, at: location)
+      }
     }
-    let found = Guarded(exchange(&indexes, with: [:]))
-    let hasRemoval = Guarded(false)
-    defer { indexes = found.withLock { $0 } }
-    let verdict = try SegmentScan.run(file, through: end) { header in
-      let error = StorageError.corrupt(
-        file.path, "the record at byte \(header.offset) cannot be read")
-      found.withLock {
-        $0[header.group, default: GroupIndex()].markRecordLost(error, at: index(header))
-      }
-      return header.group != 0
-    } _: { (scanned) throws(CodecError) in
-      let (group, index) = (scanned.header.group, index(scanned.header))
-      guard group != 0 else { return }
-      guard scanned.kind != .entries else {
-        let run = try scanned.entryRun()
-        return found.withLock { $0[group, default: GroupIndex()].add(run, at: index) }
-      }
-      let record = try scanned.record()
-      guard record != .replica(nil) else {
-        hasRemoval.withLock { $0 = true }
-        return found.withLock { $0[group] = nil }
-      }
-      found.withLock { $0[group, default: GroupIndex()].apply(record, at: index) }
-    }
-    _ = try SegmentScan.end(of: file, verdict, after: nil)
-    return hasRemoval.withLock { $0 }
+    return hasRemoval
   }
 
   /// Removes the directories of former replicas; returns the groups that have one.

@@ -129,6 +129,8 @@ struct SharedStoreTests {
         continue
       }
       try disk.flip(bit: 0, at: range.lowerBound + 50, in: "\(Self.logs)/\(name)")
+      // With its count intact, the record would be a gap.
+      try disk.flip(bit: 0, at: range.lowerBound - 20, in: "\(Self.logs)/\(name)")
     }
     for group in UInt64(3)...4 {
       run = try await SharedRun(on: disk)

@@ -1,0 +1,93 @@
+internal import Raft
+internal import RaftConcurrency
+
+extension FileLogStore {
+  /// Queues a write, or reports its rejection to the completion.
+  @discardableResult
+  func write(_ operation: LogOperation, _ completion: IOCompletion? = nil) -> Durability {
+    do throws(StorageError) {
+      let mustWake = try self.shared.withLock { (shared) throws(StorageError) in
+        try shared.add(operation, completion: completion)
+      }
+      if mustWake { self.wakeWriter() }
+    } catch {
+      completion?.failed(error)
+    }
+    return .pending
+  }
+
+  func wakeWriter() {
+    let (shared, writer, tailSize, directory) = (
+      self.shared, self.writer, self.configuration.tailSize, self.directory
+    )
+    // The thread stops only after the queue is closed, and its last job drains the queue.
+    _ = self.writing.submit {
+      // Keep the directory locked while its files are written.
+      withExtendedLifetime(directory) { Self.drain(shared, writer, tailSize: tailSize) }
+    }
+  }
+
+  /// Writes batches, and runs the jobs that wait for them, until the queue is empty.
+  static func drain(
+    _ shared: Guarded<Shared>, _ writer: Monitor<LogWriter?>, tailSize: Int
+  ) {
+    while true {
+      var jobs: [WorkerThread.Job] = []
+      let taken: LogBatch? = shared.withLock { shared in
+        swap(&jobs, &shared.jobs)
+        return shared.queue.takeBatch()
+      }
+      if let batch = consume taken {
+        self.commit(batch, shared, writer, tailSize: tailSize)
+      } else if jobs.isEmpty {
+        return
+      }
+      for job in jobs { job() }
+    }
+  }
+
+  static func commit(
+    _ batch: consuming LogBatch, _ shared: Guarded<Shared>, _ writer: Monitor<LogWriter?>,
+    tailSize: Int
+  ) {
+    var batch = batch
+    let isWritten = self.attempt(
+      shared, writer, reportingTo: { batch.completion },
+      { (writer) throws(StorageError) in
+        let written = try writer.commit(&batch) { sizeMax in
+          shared.withLock { $0.queue.takeMore { $0.estimatedSize <= sizeMax } }
+        }
+        shared.withLock {
+          $0.disk.note(written, entries: $0.queue.markDurable(cacheSize: tailSize))
+        }
+      })
+    guard isWritten else { return }
+    batch.completion?.flushed()
+    self.attempt(shared, writer) { (writer) throws(StorageError) in try writer.reclaim() }
+  }
+
+  /// Runs the body with the writer; after a failure the writer is gone, and all waiting writes
+  /// fail.
+  @discardableResult
+  static func attempt(
+    _ shared: Guarded<Shared>, _ writer: Monitor<LogWriter?>,
+    reportingTo completion: () -> IOCompletion? = { nil },
+    _ body: (inout LogWriter) throws(StorageError) -> Void
+  ) -> Bool {
+    do throws(StorageError) {
+      return try writer.withLock { (writer) throws(StorageError) in
+        guard var open = writer else { return false }
+        // After a failure no call may use the files again.
+        writer = nil
+        try body(&open)
+        writer = open
+        return true
+      }
+    } catch {
+      let waiting = shared.withLock { $0.queue.fail(error) }
+      completion()?.failed(error)
+      waiting?.failed(error)
+      return false
+    }
+  }
+}
