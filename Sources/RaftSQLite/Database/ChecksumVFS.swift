@@ -33,6 +33,7 @@ final class ChecksumVFS: @unchecked Sendable {
   /// Unless it is `nil`, collects the pages that the writing connection writes; only its thread uses this.
   var changedPages: Set<Int>?
   let temporaryFiles = TemporaryFiles()
+  let repair: PageRepair
   /// The checksums of the pages in the write-ahead log by their offsets, as far as this process
   /// wrote them.
   ///
@@ -46,7 +47,8 @@ final class ChecksumVFS: @unchecked Sendable {
   private let page = Page()
   private let observers = Monitor<[Observer]>([])
 
-  init() {
+  init(for path: String) {
+    self.repair = PageRepair(of: path)
     // This must precede the first use of SQLite.
     _ = AllocationHook.isInstalled
     let owner = Unmanaged.passUnretained(self).toOpaque()
@@ -189,18 +191,25 @@ final class ChecksumVFS: @unchecked Sendable {
   private static func read(
     _ file: File, _ bytes: UnsafeMutableRawPointer?, _ count: Int32, _ offset: Int64
   ) -> Int32 {
-    let code = Self.extended(file).system.pointee.xRead(file, bytes, count, offset)
-    guard code == SQLITE_OK else { return code }
+    let methods = Self.extended(file)
     guard count == Self.pageSize else {
       // The header is read before the log is recovered; newer versions read long values in parts.
-      guard offset >= Self.pageSize else { return code }
-      return withUnsafeTemporaryAllocation(byteCount: Self.pageSize, alignment: 8) {
-        Self.read(file, $0.baseAddress, Int32($0.count), offset - offset % Int64($0.count))
+      let check = withUnsafeTemporaryAllocation(byteCount: Self.pageSize, alignment: 8) {
+        guard offset >= Self.pageSize else { return SQLITE_OK }
+        return Self.read(file, $0.baseAddress, Int32($0.count), offset - offset % Int64($0.count))
       }
+      // The check may repair the page, so it comes first.
+      let code = methods.system.pointee.xRead(file, bytes, count, offset)
+      return code == SQLITE_OK ? check : code
     }
+    let code = methods.system.pointee.xRead(file, bytes, count, offset)
+    guard code == SQLITE_OK else { return code }
     let page = UnsafeMutableRawBufferPointer(start: bytes, count: Self.pageSize)
-    guard Self.isIntact(UnsafeRawBufferPointer(page), at: Int(offset)) else {
-      return raft_sqlite_bad_checksum
+    if !Self.isIntact(UnsafeRawBufferPointer(page), at: Int(offset)) {
+      guard (unretained(methods.owner) as ChecksumVFS).repair.repair(pageAt: Int(offset)),
+        methods.system.pointee.xRead(file, bytes, count, offset) == SQLITE_OK,
+        Self.isIntact(UnsafeRawBufferPointer(page), at: Int(offset))
+      else { return raft_sqlite_bad_checksum }
     }
     page.storeBytes(of: 0, toByteOffset: page.count - Self.reservedSize, as: UInt64.self)
     return code
@@ -240,6 +249,8 @@ final class ChecksumVFS: @unchecked Sendable {
       ),
       checksum != CRC32C.checksum(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
     else { return code }
+    (unretained(methods.owner) as ChecksumVFS).repair
+      .noteFailure(of: "a page", because: "it is in the write-ahead log")
     return raft_sqlite_bad_checksum
   }
 

@@ -72,13 +72,16 @@ final class Connection {
   private var processBytes = 0
   private var allocationCount = 0
   private let path: String
+  private let repair: PageRepair?
   private var traits = Traits()
   private var isCompiling = false
   private var cache: [Key: Statement] = [:]
   /// Counts how often the cache was emptied.
   private var generation = 0
 
-  init(_ path: String, vfs: String, isReadOnly: Bool = false) throws(StorageError) {
+  init(_ path: String, vfs: String, isReadOnly: Bool = false, repair: PageRepair? = nil)
+    throws(StorageError)
+  {
     let mode = isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
     var opened: OpaquePointer?
     let code = sqlite3_open_v2(path, &opened, mode | SQLITE_OPEN_NOMUTEX, vfs)
@@ -86,7 +89,7 @@ final class Connection {
       sqlite3_close(opened)
       throw StorageError(.io, "cannot open \(path): \(String(cString: sqlite3_errstr(code)))")
     }
-    (self.handle, self.path) = (handle, path)
+    (self.handle, self.path, self.repair) = (handle, path, repair)
     sqlite3_extended_result_codes(handle, 1)
     sqlite3_busy_timeout(handle, 2000)
     // These defaults depend on how the library was built.
@@ -349,7 +352,7 @@ final class Connection {
       switch code & 0xFF {
       case SQLITE_CORRUPT, SQLITE_NOTADB: StorageError.corruption(self.path, message)
       case _ where code == raft_sqlite_bad_checksum:
-        StorageError.corruption(self.path, "a page has a wrong checksum")
+        StorageError.corruption(self.path, self.repair?.finding ?? "a page has a wrong checksum")
       case SQLITE_FULL:
         StorageError(.full, "the disk of \(self.path) or of SQLITE_TMPDIR is full: free some space")
       case SQLITE_BUSY: StorageError(.locked, "another process has locked \(self.path)")

@@ -19,6 +19,7 @@ final class FrozenFile: FrozenState {
 
   private let file: any File
   private let path: String
+  private let repair: PageRepair
   private let size: Int
   private let suffix: (file: any File, size: Int)?
   private let onCorruption: @Sendable (StorageError) -> Void
@@ -30,11 +31,11 @@ final class FrozenFile: FrozenState {
   /// - Parameter suffix: A file that is only appended to, whose present bytes follow the pages.
   init(
     _ file: any File, pageCount: Int, followedBy suffix: (file: any File, size: Int)?,
-    at path: String,
+    at path: String, repair: PageRepair,
     onCorruption: @escaping @Sendable (StorageError) -> Void, onEnd: @escaping @Sendable () -> Void
   ) {
     (self.file, self.size, self.suffix) = (file, pageCount * Page.size, suffix)
-    (self.path, self.onCorruption, self.onEnd) = (path, onCorruption, onEnd)
+    (self.path, self.onCorruption, self.onEnd, self.repair) = (path, onCorruption, onEnd, repair)
   }
 
   deinit { self.onEnd() }
@@ -93,13 +94,21 @@ final class FrozenFile: FrozenState {
     return try onDisk { try file.read(exactly: min(Self.pieceSize, size - start), at: start) }
   }
 
-  private func piece(at start: Int) throws(StorageError) -> [UInt8] {
-    let piece = try self.read(start..<min(start + Self.pieceSize, self.size))
-    do { try ChecksumVFS.verify(piece, at: start, of: self.path) } catch {
-      self.onCorruption(error)
-      throw error
+  private func piece(at start: Int) async throws(StorageError) -> [UInt8] {
+    let range = start..<min(start + Self.pieceSize, self.size)
+    var piece = try self.read(range)
+    guard let first = ChecksumVFS.firstCorruptPage(in: piece, at: start) else { return piece }
+    let isRepaired = await PageRepair.onThread { self.repair.repair(pageAt: first) }
+    piece = try self.read(range)
+    guard let offset = ChecksumVFS.firstCorruptPage(in: piece, at: start) else { return piece }
+    if isRepaired == true {
+      self.repair.noteFailure(
+        of: "the page at byte \(offset)", because: "it has changed since the copy began")
     }
-    return piece
+    let error = StorageError.corruption(
+      self.path, self.repair.finding ?? "a page has a wrong checksum")
+    self.onCorruption(error)
+    throw error
   }
 
   private func read(_ range: Range<Int>) throws(StorageError) -> [UInt8] {
@@ -126,15 +135,19 @@ final class FrozenFile: FrozenState {
 extension ChecksumVFS {
   /// Checks whole pages of a file.
   static func verify(_ pages: [UInt8], at offset: Int, of name: String) throws(StorageError) {
+    guard let wrong = Self.firstCorruptPage(in: pages, at: offset) else { return }
+    throw .corruption(name, "the page at byte \(wrong) has a wrong checksum")
+  }
+
+  /// The offset in the file of the first page that is not intact.
+  fileprivate static func firstCorruptPage(in pages: [UInt8], at offset: Int) -> Int? {
     let wrong = pages.withUnsafeBytes { bytes in
       stride(from: 0, to: bytes.count, by: Self.pageSize).first {
         $0 + Self.pageSize > bytes.count
           || !Self.isIntact(.init(rebasing: bytes[$0..<$0 + Self.pageSize]), at: offset + $0)
       }
     }
-    if let wrong {
-      throw .corruption(name, "the page at byte \(offset + wrong) has a wrong checksum")
-    }
+    return wrong.map { offset + $0 }
   }
 }
 

@@ -225,7 +225,8 @@ final class Readers: Sendable {
     if exchange(&reader.schemaChanges, with: changes) != changes { reader.connection = nil }
     let connection =
       if let open = reader.connection { open } else {
-        try Connection(self.path, vfs: self.layer.names.reader, isReadOnly: true)
+        try Connection(
+          self.path, vfs: self.layer.names.reader, isReadOnly: true, repair: self.layer.repair)
       }
     if reader.connection == nil { try self.extensions.add(to: connection.handle) }
     reader.connection = connection

@@ -1,6 +1,7 @@
 #if SQLite
 import CSQLite
 import Raft
+import RaftConcurrency
 
 /// The open database file with its only writing connection, and a transaction for each batch.
 ///
@@ -46,7 +47,7 @@ final class Writer {
   /// Opens the database, or creates it.
   init(_ path: String, _ layer: ChecksumVFS, _ readers: Readers) throws(StorageError) {
     (self.path, self.layer, self.readers) = (path, layer, readers)
-    self.connection = try Connection(path, vfs: layer.names.writer)
+    self.connection = try Connection(path, vfs: layer.names.writer, repair: layer.repair)
     // This skips what it cannot parse: a schema in format 2 may be that of a newer SQLite.
     _ = raft_sqlite_configure(self.connection.handle, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1)
     var reserved = Int32(ChecksumVFS.reservedSize)
@@ -321,8 +322,12 @@ final class Writer {
   /// Returns whether all of the log is in the file; with `TRUNCATE`, it is then empty.
   func copyLog(_ mode: Int32 = SQLITE_CHECKPOINT_PASSIVE) throws(StorageError) -> Bool {
     var (pages, copied) = (Int32(0), Int32(0))
-    let code = sqlite3_wal_checkpoint_v2(
-      self.connection.handle, "main", mode, &pages, &copied)
+    let code = try self.layer.repair.excluded { () throws(StorageError) in
+      let code = sqlite3_wal_checkpoint_v2(self.connection.handle, "main", mode, &pages, &copied)
+      let frames = try self.log.uncopiedFrames()
+      self.layer.repair.files.committed.withLock { $0?.frames = frames }
+      return code
+    }
     guard code != SQLITE_BUSY else { return false }
     try self.connection.check(code)
     // Beside an older reader, it succeeds without being complete.

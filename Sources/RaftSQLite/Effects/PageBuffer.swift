@@ -143,7 +143,7 @@ final class PageBuffer: PageSource, @unchecked Sendable {
     guard let (statePage, state) = self.pending.take()?.commit else { return }
     let (log, pages) = (self.overlay.log, exchange(&self.overlay.pages, with: [:]))
     for (number, page) in pages.sorted(by: { $0.key < $1.key }) { try log.write(page, as: number) }
-    self.logPages = try log.commit(statePage, as: state.statePage, pageCount: state.pageCount)
+    self.logPages = try log.commit(statePage, of: state)
   }
 
   /// An error is final, since it may leave the pages in no whole state.

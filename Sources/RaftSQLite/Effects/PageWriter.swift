@@ -72,8 +72,7 @@ final class PageWriter {
     if (1...StatePage.notesMax).contains(notes.count) { self.notes = notes }
     let commit = self.commit(at: position)
     guard try !self.buffer.hold(commit, below: logPages) else { return nil }
-    return try self.log.commit(
-      commit.statePage, as: self.state.statePage, pageCount: self.state.pageCount)
+    return try self.log.commit(commit.statePage, of: self.state)
   }
 
   private func commit(at position: LogID) -> PageBuffer.Commit {

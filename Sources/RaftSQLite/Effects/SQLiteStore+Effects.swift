@@ -280,7 +280,8 @@ extension SQLiteStore {
   /// Lets queries see a new schema, and notes whether this version of SQLite can read it.
   func checkSchema() throws(StorageError) {
     self.readers.noteSchemaChange()
-    let connection = try Connection(self.path, vfs: self.layer.names.reader, isReadOnly: true)
+    let connection = try Connection(
+      self.path, vfs: self.layer.names.reader, isReadOnly: true, repair: self.layer.repair)
     // A function that SQLite does not accept is thus found at the start, and not by the first leader.
     try self.extensions.add(to: connection.handle)
     let code = sqlite3_exec(connection.handle, "SELECT 1 FROM _raft_state", nil, nil, nil)

@@ -1,6 +1,7 @@
 #if SQLite
 import CSQLite
 import Raft
+import RaftConcurrency
 
 /// Reads and writes the pages of a database in its write-ahead log, as a connection of SQLite would.
 ///
@@ -80,13 +81,16 @@ final class WriteAheadLog: PageTarget {
       self.log.pointee.pMethods.pointee.xRead(self.log, page.start, size, offset))
   }
 
+  /// The committed frames that no checkpoint has copied.
+  func uncopiedFrames() throws(StorageError) -> Range<Int> {
+    let last = Int(try self.readHeader().frameCount)
+    return min(Int(try self.region(0)[Self.copiedWord]), last) + 1..<last + 1
+  }
+
   /// The pages whose committed content is not in the database file yet.
   func uncopiedPages() throws(StorageError) -> Set<Int> {
     var pages = Set<Int>()
-    let (copied, last) = try (
-      Int(self.region(0)[Self.copiedWord]), Int(self.readHeader().frameCount)
-    )
-    for frame in stride(from: copied + 1, through: last, by: 1) {
+    for frame in try self.uncopiedFrames() {
       let table = try self.table(withFrame: frame)
       pages.insert(Int(table.pages[frame - table.base - 1]))
     }
@@ -119,15 +123,18 @@ final class WriteAheadLog: PageTarget {
     if self.buffer.count >= Self.bufferedFramesMax * Self.frameSize { try self.flush() }
   }
 
-  /// Adds a last page, and commits the transaction without a sync; returns the frames in the log.
-  func commit(_ page: Page, as number: Int, pageCount: Int) throws(StorageError) -> Int {
-    try self.append(page, as: number, pageCount: pageCount)
+  /// Adds the state page, and commits the transaction without a sync; returns the frames in the log.
+  func commit(_ page: Page, of state: PageState) throws(StorageError) -> Int {
+    try self.append(page, as: state.statePage, pageCount: state.pageCount)
     try self.flush()
     guard var header = self.open else { return 0 }
-    header.pageCount = UInt32(pageCount)
+    header.pageCount = UInt32(state.pageCount)
     try self.publish(&header)
     self.open = nil
     _ = self.lock(Self.writeLock..<Self.writeLock + 1, SQLITE_SHM_UNLOCK)
+    let committed = PageFiles.Committed(state: state, frames: try self.uncopiedFrames())
+    // The timer of the buffer can commit while the database is being closed.
+    self.layer.repair.files.committed.withLock { if $0 != nil { $0 = committed } }
     return Int(header.frameCount)
   }
 
@@ -207,7 +214,7 @@ final class WriteAheadLog: PageTarget {
     }
   }
 
-  private static func offset(ofFrame frame: Int) -> Int {
+  static func offset(ofFrame frame: Int) -> Int {
     Self.headerSize + (frame - 1) * Self.frameSize
   }
 

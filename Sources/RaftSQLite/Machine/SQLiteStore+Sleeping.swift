@@ -63,6 +63,8 @@ extension SQLiteStore: SleepingStore {
       guard try self.files.status(of: self.path) != nil else {
         throw StorageError.corruption(self.path, "it was removed while it was closed")
       }
+      // From here on, no repair may open and close a descriptor of its own.
+      try self.openFile()
       let writer = try self.openFiles()
       guard writer.position == summary.position, writer.digest == summary.digest else {
         throw StorageError.corruption(self.path, "it was replaced while it was closed")
@@ -73,7 +75,7 @@ extension SQLiteStore: SleepingStore {
 
   /// Closes the last descriptor of a sleeping database, unless a frozen state reads through it.
   func closeFileIfUnused() {
-    if self.asleep != nil, !self.layer.hasFrozenFiles { self.file.take()?.close() }
+    if self.asleep != nil, !self.layer.hasFrozenFiles { self.closeFile() }
   }
 }
 #endif

@@ -15,7 +15,7 @@ extension SQLiteStore {
       try writer.log.read(1, into: page)
       let frozen = FrozenFile(
         file, pageCount: page[header: .pageCount], followedBy: self.effects.parts?.content,
-        at: self.path
+        at: self.path, repair: self.layer.repair
       ) { [weak self] in
         self?.fail($0)
       } onEnd: { [weak self, account = self.account] in

@@ -22,15 +22,14 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// The path of the database file.
   public let path: String
   let files = SystemFileSystem()
-  let layer = ChecksumVFS()
+  let layer: ChecksumVFS
   let readers: Readers
   let extensions: SQLExtensions
   let logger: NodeLogger
   let effects = EffectState()
   private let health = Guarded(Health())
-  /// Only whoever has the node's machine uses these three; all are `nil` while the database is closed.
+  /// Only whoever has the node's machine uses these two; both are `nil` while the database is closed.
   var writer: Writer?
-  var file: (any File)?
   var asleep: Summary?
   /// `nil` unless the database is on a host; set before it is opened.
   var account: DatabaseAccount?
@@ -44,6 +43,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     // SQLite would take a relative path that begins with "file:" for a URI.
     let path = FilePath.joining(directory, Self.fileName)
     self.path = path.hasPrefix("file:") ? "./" + path : path
+    self.layer = ChecksumVFS(for: self.path)
     self.readers = Readers(of: self.path, self.layer, extensions)
     self.readers.reject(with: .storeClosed)
   }
@@ -131,18 +131,33 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     writer.pages?.buffer.onFailure = { [weak self] in self?.fail($0) }
     writer.pages?.buffer.budget = self.account?.budget
     self.readers.buffer.withLock { $0 = writer.pages?.buffer }
-    if self.file == nil { self.file = try self.files.open(self.path, .readOnly) }
+    try self.openFile()
+    let committed = PageFiles.Committed(
+      state: writer.pages?.state, frames: try writer.log.uncopiedFrames())
+    self.layer.repair.files.committed.withLock { $0 = committed }
     self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
     return writer
   }
 
+  /// The descriptor through which frozen states and repairs use the database file.
+  var file: (any File)? { self.layer.repair.files.descriptor.withLock { $0 } }
+
+  func openFile() throws {
+    try self.layer.repair.files.descriptor.withLock {
+      $0 = try $0 ?? self.files.open(self.path, .readWrite)
+    }
+  }
+
+  func closeFile() { self.layer.repair.files.descriptor.withLock { $0.take()?.close() } }
+
   private func disconnect() {
     self.readers.disconnect()
     self.layer.closeFrozenFiles()
+    self.layer.repair.close()
     (self.writer, self.effects.parts, self.effects.image, self.asleep) = (nil, nil, nil, nil)
     self.discardPending()
     // Closing any descriptor of the file releases the locks of all connections.
-    self.file.take()?.close()
+    self.closeFile()
   }
 
   /// Removes the database before its log, which must never meet another file.
@@ -170,8 +185,9 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
     self.disconnect()
     self.account?.close()
-    // The handler holds the node, which holds this store.
+    // The handler and the peers hold the node, which holds this store.
     self.health.withLock { $0.handler = nil }
+    self.layer.repair.peers.withLock { $0 = nil }
   }
 
   // MARK: Failures

@@ -1,0 +1,212 @@
+#if SQLite
+import RaftConcurrency
+import RaftFiles
+import TestPace
+import Testing
+
+@testable import RaftSQLite
+
+@Suite("The repair of pages", .realTime, .timeLimit(.minutes(5)))
+struct PageRepairTests {
+  enum Finder: CaseIterable { case query, evaluation, apply, copy, waking }
+
+  private static let select: SQL = "SELECT n, hex(x) FROM t"
+  private static let update: SQL = "UPDATE t SET n = n + 1"
+  /// A leaf of the table, which has one row in each.
+  private static let leaf = 10
+
+  private let repairs = Guarded<[Int]>([])
+
+  /// Runs the body on a thread that may block, with replicas that are each other's peers.
+  private func run(rows: Int = 10, _ body: @escaping @Sendable (EffectLog) async throws -> Void)
+    async throws
+  {
+    try await Task(executorPreference: ThreadPool(named: "test", threadsMax: 1)) {
+      let log = try EffectLog()
+      try log.execute("CREATE TABLE t (n, x); CREATE TABLE other (x)")
+      try log.execute("\(numbers(rows)) INSERT INTO t SELECT 2, randomblob(3000) FROM n")
+      for (replica, peer) in [(log.leader, log.follower), (log.follower, log.leader)] {
+        try replica.reopen()
+        self.connect(replica) { [weak peer] in await peer?.machine.store.respond(toRepair: $0) }
+      }
+      try await body(log)
+    }.value
+  }
+
+  private func connect(_ replica: Replica, to peer: @escaping @Sendable ([UInt8]) async -> [UInt8]?)
+  {
+    replica.machine.store.layer.repair.timeout.withLock { $0 = .zero }
+    let peers = RepairPeers(
+      ask: { await peer($0).map { [(NodeID(2), $0)] } ?? [] },
+      didRepair: { _, _, byteCount in self.repairs.withLock { $0.append(byteCount / Page.size) } })
+    replica.machine.store.allowRepairs(with: peers)
+  }
+
+  private func expectStop(of replica: Replica, because reason: String) async throws {
+    let before = try replica.machine.store.page(Self.leaf)
+    let error = await #expect(throws: StorageError.self) {
+      try replica.machine.store.wakeUp()
+      _ = try await replica.machine.store.query { try $0.execute(Self.select) }
+    }
+    #expect(error?.kind == .corrupted && error?.message.contains(reason) == true, "\(error as Any)")
+    #expect(try replica.machine.store.page(Self.leaf) == before)
+    #expect(#expect(throws: StorageError.self) { try replica.reopen() } == error)
+  }
+
+  @Test("Whatever finds a corrupt page goes on with that of a peer", arguments: Finder.allCases)
+  func finders(finder: Finder) async throws {
+    try await self.run { log in
+      try log.execute("INSERT INTO other VALUES (1)")
+      let store = (finder == .evaluation ? log.leader : log.follower).machine.store
+      let frozen = finder == .copy ? try store.freeze() : nil
+      if finder == .waking || finder == .copy { store.fallAsleep() }
+      try store.corrupt(page: finder == .waking ? 1 : Self.leaf)
+      switch finder {
+      case .query: _ = try await store.query { try $0.execute(Self.select) }
+      case .evaluation, .apply: try log.execute(Self.update)
+      case .copy: _ = try await Replica.content(of: #require(frozen))
+      case .waking: try store.wakeUp()
+      }
+      #expect(self.repairs.withLock { $0 } == [1])
+      try await log.rows()
+    }
+  }
+
+  @Test("Replicas repair several pages from each other at once, also zeroed ones")
+  func mutual() async throws {
+    try await self.run { log in
+      let (first, second) = (log.leader.machine.store, log.follower.machine.store)
+      for number in 9...11 { try first.write([UInt8](repeating: 0, count: Page.size), as: number) }
+      for number in 12...13 { try second.corrupt(page: number, at: Page.size - 7) }
+      let queries = [first, second, first, second].map { store in
+        Task { try await store.query(within: .seconds(100)) { try $0.execute(Self.select).rows } }
+      }
+      for query in queries { #expect(try await query.value == queries[0].value) }
+      #expect(self.repairs.withLock { $0.sorted() } == [2, 3])
+      try await log.rows()
+    }
+  }
+
+  @Test("A peer that is ahead has the page until it drops its log", arguments: [false, true])
+  func peerAhead(hasDroppedLog: Bool) async throws {
+    try await self.run { log in
+      try log.execute(Self.update)
+      _ = try log.follower.machine.freeze()
+      try log.leader.machine.store.sync(discardingNotesThrough: nil)
+      try log.run([Self.update])
+      for part in try log.takeParts() { try log.leader.apply(part: part) }
+      try log.leader.commit()
+      try log.leader.machine.store.sync(discardingNotesThrough: nil)
+      try log.follower.machine.store.corrupt(page: Self.leaf)
+      guard hasDroppedLog else {
+        let rows = try await log.follower.query("SELECT DISTINCT n FROM t", as: Int.self)
+        return #expect(rows == [3] && self.repairs.withLock { $0 } == [1])
+      }
+      log.leader.machine.store.fallAsleep()
+      try await self.expectStop(of: log.follower, because: "changed since")
+      #expect(!log.leader.machine.store.isAwake)
+    }
+  }
+
+  @Test("An earlier version is not taken, even if the corrupt page has its trailer")
+  func staleVersion() async throws {
+    try await self.run { log in
+      let store = log.follower.machine.store
+      let old = try store.page(Self.leaf)
+      try log.execute(Self.update)
+      store.fallAsleep()
+      try store.write(Array(store.page(Self.leaf)[..<2048] + old[2048...]), as: Self.leaf)
+      self.connect(log.follower) { _ in Array(old[..<Page.contentSize]) }
+      try await self.expectStop(of: log.follower, because: "a version that fits")
+    }
+  }
+
+  @Test(
+    "A replica that cannot be repaired stops, and says why",
+    arguments: ["older release", "more than 64", "own position", "runs the commands", "turned off"])
+  func obstacles(reason: String) async throws {
+    try await self.run(rows: reason == "more than 64" ? 70 : 10) { log in
+      var (replica, pages) = (log.follower, [Self.leaf])
+      switch reason {
+      case "older release": self.connect(replica) { _ in nil }
+      case "more than 64": pages = Array(Self.leaf...Self.leaf + 64)
+      case "own position": pages = [2]
+      case "turned off": try replica.reopen()
+      default:
+        replica = try Replica()
+        try replica.run("CREATE TABLE t (n, x); INSERT INTO t VALUES (1, randomblob(50000))")
+        try replica.commit()
+        self.connect(replica) { _ in [] }
+      }
+      replica.machine.store.fallAsleep()
+      for number in pages { try replica.machine.store.corrupt(page: number) }
+      try await self.expectStop(of: replica, because: reason)
+    }
+  }
+
+  @Test("A malformed request gets no page")
+  func malformed() async throws {
+    try await self.run { log in
+      let store = log.leader.machine.store
+      #expect(await store.respond(toRepair: [0xFF]) == nil)
+      for pages: [UInt32] in [[], [0], [.max], [3, 3], Array(1...65)] {
+        var writer = PayloadWriter()
+        writer.encode(PageRequest(pages: pages, checksum: 1))
+        #expect(await store.respond(toRepair: writer.bytes) == [])
+      }
+    }
+  }
+
+  @Test("Whichever sector a power cut loses, a zeroed page is whole or still corrupt")
+  func powerCut() throws {
+    let (file, page) = (SyncedStates(), Page())
+    page.start.initializeMemory(as: UInt8.self, repeating: 7, count: Page.contentSize)
+    try PageFiles.replace([(1, page)], in: file)
+    #expect(file.states.last == Array(page.bytes))
+    for (old, new) in zip(file.states, file.states.dropFirst()) {
+      for start in stride(from: 0, to: Page.size, by: 512) {
+        var torn = new
+        torn[start..<start + 512] = old[start..<start + 512]
+        #expect(torn.withUnsafeBytes { !ChecksumVFS.isIntact($0, at: 0) })
+      }
+    }
+  }
+
+  /// A file of one page that records its content at each sync.
+  private final class SyncedStates: File, @unchecked Sendable {
+    let path = ""
+    private(set) var states = [[UInt8](repeating: 0, count: Page.size)]
+    private lazy var content = self.states[0]
+
+    func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) {
+      self.content.replaceSubrange(offset..<offset + bytes.count, with: bytes)
+    }
+
+    func sync() { self.states.append(self.content) }
+    func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) -> Int { 0 }
+    func size() -> Int { Page.size }
+    func truncate(to size: Int) {}
+    func preallocate(to size: Int, _ allocation: FileAllocation) {}
+    func close() {}
+  }
+}
+
+// These use the store's descriptor, since closing another would release SQLite's locks.
+extension SQLiteStore {
+  func page(_ number: Int) throws -> [UInt8] {
+    try self.layer.repair.files.withFile {
+      try $0.read(exactly: Page.size, at: (number - 1) * Page.size)
+    }
+  }
+
+  func write(_ page: [UInt8], as number: Int) throws {
+    try self.layer.repair.files.withFile { try $0.write(page, at: (number - 1) * Page.size) }
+  }
+
+  func corrupt(page number: Int, at offset: Int = 3000) throws {
+    var page = try self.page(number)
+    page[offset] ^= 4
+    try self.write(page, as: number)
+  }
+}
+#endif
