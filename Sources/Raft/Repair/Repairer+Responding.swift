@@ -25,6 +25,12 @@ extension Repairer {
     switch request.subject {
     case .entries(let gap):
       content = await self.entries(of: gap, for: request.isWitness ? .witness : .replica)
+      // A leader may send its entries before its store has them.
+      if content == nil, metrics.state == .leader, metrics.vote.leader == gap.leader,
+        metrics.purged.nextIndex <= gap.first
+      {
+        break
+      }
       // An old copy of a member's data proves nothing by what it lacks.
       if content == nil, !metrics.isRolledBack, !metrics.isHeld {
         content = try? await self.absence(

@@ -46,6 +46,7 @@ extension Repairer {
     while self.state.withLock({ state in
       state.isActive = exchange(&state.hasNews, with: false)
       state.completions += 1
+      (state.rounds, state.roundsWithLeader) = (0, 0)
       return state.isActive
     }) {
       do throws(StorageError) {
@@ -63,19 +64,37 @@ extension Repairer {
     }
   }
 
-  private func repair(_ gap: LogGap, in store: any RepairableLogStore) async throws(StorageError) {
-    let peers = self.peers(in: self.runningMemberships)
-    guard let survey = try await self.fetch(gap, into: store, from: peers) else { return }
-    guard self.core.board.latest.applied.nextIndex > gap.last else {
-      return try await self.wait(for: "\(gap)", after: survey)
+  private func repair(_ whole: LogGap, in store: any RepairableLogStore) async throws(StorageError)
+  {
+    guard let applied = self.core.board.latest.applied?.index, applied >= whole.first else {
+      return try await self.fetchUnapplied()
     }
+    let peers = self.peers(in: self.runningMemberships)
+    guard try await self.fetch(whole, into: store, from: peers) != nil,
+      store.gap(at: whole.first) != nil
+    else { return }
+    let gap = LogGap(leader: whole.leader, first: whole.first, last: min(whole.last, applied))
     _ = try await self.intactSnapshot()
     try await self.buildSnapshot(including: gap.last)
     while store.gap(at: gap.first) != nil {
       self.core.post(.input(.purgeRequested(through: gap.last)))
-      try await self.sleep()
+      try await self.fetchUnapplied()
     }
     self.didRepair("\(gap)", by: "dropped, since a snapshot includes it")
+  }
+
+  /// Fetches the first corrupt entries that are not applied yet, or else waits for one round.
+  ///
+  /// A machine that waits for them builds no snapshot, so every wait for a snapshot calls this.
+  private func fetchUnapplied() async throws(StorageError) {
+    let next = self.core.board.latest.applied.nextIndex
+    guard let store, var gap = store.gaps.first(where: { $0.last >= next }) else {
+      return try await self.sleep()
+    }
+    gap.first = max(gap.first, next)
+    let peers = self.peers(in: self.runningMemberships)
+    guard let survey = try await self.fetch(gap, into: store, from: peers) else { return }
+    try await self.wait(for: "\(gap)", after: survey)
   }
 
   private func rebuildSnapshot() async throws(StorageError) {
@@ -96,13 +115,16 @@ extension Repairer {
   private func buildSnapshot(including index: LogIndex) async throws(StorageError) {
     let before = self.core.snapshotFailures.withLock { $0.count }
     var requestedAfter: Int?
-    while (try await self.latestSnapshot()?.meta.lastLogID).nextIndex <= index {
+    // The engine does not purge for a leader's snapshot that it has stored but not installed.
+    while (try await self.latestSnapshot()?.meta.lastLogID).nextIndex <= index
+      || self.core.board.latest.snapshot.nextIndex <= index
+    {
       let failures = self.core.snapshotFailures.withLock { $0.count }
       guard failures < before + 3, self.core.board.latest.pause == nil else {
         throw self.failure(toRepair: "it, and no snapshot can be built")
       }
       if exchange(&requestedAfter, with: failures) != failures { self.core.send(RebuildRequest()) }
-      try await self.sleep()
+      try await self.fetchUnapplied()
     }
   }
 }

@@ -19,6 +19,9 @@ extension Repairer {
     for _ in 0..<16 {
       guard let snapshot = try await self.latestSnapshot() else { return nil }
       guard try await self.core.isCorrupt(snapshot) else { return snapshot }
+      self.state.withLock {
+        $0.setAsideMembership = $0.setAsideMembership ?? snapshot.meta.membership.membership
+      }
       await self.core.snapshotStore.setAside(snapshot)
     }
     throw self.failure(toRepair: "a snapshot")
@@ -48,7 +51,9 @@ extension Repairer {
         guard error.kind == .corrupted || error.kind == .missing else { throw error }
         return false
       }
-      self.state.withLock { $0.corruptSnapshot = nil }
+      self.state.withLock {
+        if $0.corruptSnapshot.nextIndex <= meta.lastLogID.index.next { $0.corruptSnapshot = nil }
+      }
       self.didRepair(
         "the snapshot through entry \(meta.lastLogID)", by: "fetched from node \(response.node)",
         byteCount: Int(clamping: meta.byteCount))

@@ -94,7 +94,9 @@ extension Repairer {
     var (outline, isOutdated) = (scanned, false)
     var uncommitted: LogGap?
     while await !self.isIntact(store) {
-      let peers = self.peers(in: outline.memberships.compactMap(\.membership))
+      let setAside = self.state.withLock { $0.setAsideMembership }
+      let peers = self.peers(
+        in: ([setAside] + outline.memberships.map(\.membership)).compactMap(\.self))
       let wasUncommitted = uncommitted.take()
       if let needed = try await self.missingSnapshot(store) {
         if let survey = try await self.fetchSnapshot(including: needed.index, from: peers) {
@@ -121,6 +123,8 @@ extension Repairer {
         continue
       }
       try await self.truncate(from: gap, in: store)
+      let proof = survey.isSuperseded ? " and a later leader has replaced it" : ""
+      self.didRepair("\(gap)", by: "dropped, since it was never committed\(proof)")
     }
   }
 
@@ -144,7 +148,6 @@ extension Repairer {
     else { throw self.failure(toRepair: "\(gap)") }
     store.truncate(after: previous)
     try await store.repair(with: [])
-    self.didRepair("\(gap)", by: "dropped, since it was never committed")
   }
 
   /// Purges the beginning of a gap if the node's snapshot or that of a peer includes it.

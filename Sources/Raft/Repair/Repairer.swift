@@ -16,6 +16,8 @@ final class Repairer: Sendable {
     var lastFinding: StorageError?
     /// The newest snapshot that was found corrupt, until another one reaches as far.
     var corruptSnapshot: LogID?
+    /// That of the newest snapshot that was set aside; the log may name no peer.
+    var setAsideMembership: Membership?
     var obstacle: String?
     /// The rounds since the last progress, and the last consecutive ones that had a leader.
     var (rounds, roundsWithLeader) = (0, 0)
@@ -202,7 +204,7 @@ final class Repairer: Sendable {
       let slices = response.entries
       guard let last = slices.last?.last else { return false }
       try await store.repair(with: slices)
-      guard !store.gaps.contains(gap) else { return false }
+      guard store.gap(at: gap.first) == nil else { return false }
       self.didRepair(
         "\(LogGap(leader: gap.leader, first: gap.first, last: last))",
         by: "fetched from node \(response.node)", byteCount: slices.reduce(0) { $0 + $1.byteCount })
