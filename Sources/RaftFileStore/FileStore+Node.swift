@@ -1,4 +1,5 @@
 package import Raft
+internal import RaftCodec
 package import RaftFiles
 
 extension FileStore {
@@ -6,6 +7,9 @@ extension FileStore {
   package static func node(in directory: String, of files: any FileSystem = SystemFileSystem())
     -> NodeID?
   {
-    try? DirectoryIdentity.read(in: DirectoryLayout(root: directory), files)?.node
+    guard let bytes = try? files.readFile(at: DirectoryLayout(root: directory).identity),
+      let identity = try? DirectoryIdentity(decoding: ChangedByte.undone(in: bytes))
+    else { return nil }
+    return identity.isShared ? nil : identity.node
   }
 }

@@ -193,8 +193,9 @@ public final class FileLogStore: LogStore {
       if let gap = repairs.gaps.first(where: { $0.first <= first && first <= $0.last }) {
         throw gap.error(repairs.segments[number]?.error)
       }
-      let read = LogRead(
-        first: first, last: last, byteLimit: byteLimit, skipsHoles: repairs.report != nil)
+      // An unknown hole fails the read, so that it is examined even if it held no wanted entry.
+      let isKnown = repairs.segments[number] != nil || repairs.unrepairable[number] != nil
+      let read = LogRead(first: first, last: last, byteLimit: byteLimit, skipsHoles: isKnown)
       do throws(StorageError) {
         return try await self.reading.run { () throws(StorageError) in try repairs.read(read, spans)
         }
@@ -209,7 +210,7 @@ public final class FileLogStore: LogStore {
           || self.shared.withLock {
             $0.spans(from: first, through: first).first?.segment !== spans[0].segment
           }
-        guard read.skipsHoles, error.kind == .corrupted || isReplaced,
+        guard repairs.report != nil, error.kind == .corrupted || isReplaced,
           repairs.unrepairable[number] == nil, exchange(&examined, with: number) != number
         else { throw error }
         _ = await self.mend(error.kind == .corrupted ? [number] : []).wait()

@@ -273,6 +273,8 @@ struct LogWriter: Sendable {
     guard let last = self.voteOffset, self.encoder.position.offset - last >= interval,
       let vote = self.state.vote
     else { return }
+    // Without its purge, the segments that were removed would seem to be missing.
+    if let purged = self.state.purged { try self.write(LogRecord.purge(through: purged)) }
     try self.write(LogRecord.vote(vote))
     self.voteOffset = self.encoder.position.offset
   }

@@ -128,6 +128,10 @@ struct LogRepairTests {
         let copy = disk.copy()
         try copy.change(start..<min(limit, start + 2 << Int(random.next(below: 9))), in: path)
         guard let run = try? await RepairRun(copy) else { continue }
+        // The last purge may be lost, as in a crash.
+        if let purged = model.purged, run.loaded.purged != purged {
+          _ = try await run.take([.purge(through: purged)], after: model)
+        }
         try await run.repair(model)
         try await RepairRun.expectIntact(copy, model)
         repairedCount += run.findings.count
@@ -136,6 +140,28 @@ struct LogRepairTests {
     }
     #expect(repairedCount > 0)
     CrashScale.report(repairedCount, of: "repairs of wide corruption")
+  }
+
+  @Test("A purge in a hole is known from its repetition")
+  func lostPurge() async throws {
+    let purge = Step.purge(through: LogID(term: 1, node: 1, index: 27))
+    let (disk, model) = try await RepairRun.disk(
+      after: Self.steps(15) + [purge] + Self.steps(6), segmentSize: 3000)
+    #expect(try disk.segments().count == 1)
+    try disk.change(200..<210, ofEntry: 28)
+    let run = try await RepairRun(disk)
+    #expect(try await run.check(model) == [] && run.findings == ["corrected"])
+    await run.close()
+  }
+
+  @Test("A read that meets a hole without entries repairs it")
+  func withoutEntries() async throws {
+    let (disk, model) = try await RepairRun.disk(after: Self.steps(1) + Self.steps(1, term: 2))
+    let run = try await RepairRun(disk)
+    try disk.change(200..<210, ofEntry: 0)
+    #expect(try await run.check(model) == [] && run.findings == ["corrected"])
+    try await RepairRun.expectIntact(disk, model)
+    await run.close()
   }
 
   @Test("A corrupt index is written again from the records")
@@ -319,7 +345,7 @@ struct LogRepairTests {
     // It loads only groups that are not corrupt, and allows no repairs.
     let error = await #expect(throws: StorageError.self) { try await SharedRun(on: disk.copy()) }
     #expect(error?.kind == .corrupted)
-    for (number, copy) in copies.all where number % CrashScale.count(part: 3, whole: 1) == 0 {
+    for (number, copy) in copies.all {
       copy.crash(number % 2 == 0 ? .keepAll : .sectors(seed: UInt64(number)))
       let run = try await RepairRun(copy, isShared: true)
       #expect(try await run.check(model).map(\.logID.index) == [2, 3])
