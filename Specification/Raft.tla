@@ -35,6 +35,7 @@ EmptyNode(n, incarnation) ==
    log |-> NoEntries,       \* includes the purged entries, which are neither sent nor compared
    purged |-> 0, commit |-> 0, applied |-> 0,
    leaderCommit |-> 0,      \* the highest commit index received, while the log is shorter
+   firstLeader |-> 0,       \* the first leader since the start, if some voter was unnamed then
    role |-> "follower", granted |-> {}, preVote |-> 0, preGranted |-> {},
    lead |-> NotLeading,
    outbox |-> {}]           \* messages that may have to wait for the disk
@@ -144,9 +145,19 @@ CountVote(s, m) ==
   When(Arrives(m, {"grant"}) /\ s.role = "candidate" /\ m.leader = s.vote.leader /\ IsFromVoter(s, m),
        [s EXCEPT !.granted = @ \cup {m.from}])
 
+(* Founders that the bootstrap does not name may have lost their disks and received its entry again. They
+   elect only a node that has seen, since its start, that this membership was still in force. *)
+Named(c) == {n \in Voters(c) : c.named[n] # 0}
+IsOriginalFounder(s) == s.firstLeader \in 1..Last(s.log).leader /\ s.leaderCommit <= Length(s.log)
+CanTrust(s, quorum) == quorum \cap Named(Effective(s)) # {} \/ IsOriginalFounder(s)
+
+NoteLeader(s) ==
+  IF s.firstLeader = 0 /\ (Length(s.log) = 0 \/ Named(Effective(s)) # Voters(Effective(s)))
+  THEN [s EXCEPT !.firstLeader = s.vote.leader] ELSE s
+
 BecomeLeader(s) ==
   When(/\ s.role = "candidate" /\ IsVoteDurable(s, s.vote)
-       /\ IsQuorum(s.granted \cup {s.id}, Effective(s)),
+       /\ IsQuorum(s.granted \cup {s.id}, Effective(s)) /\ CanTrust(s, s.granted \cup {s.id}),
        [Extend(SaveVote(s, Vote(s.vote.leader, TRUE)), Entries(<<s.vote.leader>>, <<>>))
           EXCEPT !.role = "leader", !.lead.first = Length(s.log) + 1,
                  !.lead.peers = [n \in Nodes |-> NoProgress]])
@@ -207,7 +218,7 @@ NoteCommit(s, m) ==
 
 (* The response to a conflict acknowledges the leader, but no entries. *)
 ReceiveAppend(s, m) ==
-  LET t == Adopt(s, Vote(m.leader, TRUE)) IN
+  LET t == NoteLeader(Adopt(s, Vote(m.leader, TRUE))) IN
   When(Arrives(m, {"append"}) /\ m.toWitness = IsWitness(s.id) /\ MayFollow(s, m),
        IF Matches(s, m.previous)
        THEN Post([NoteCommit(Merge(t, m), m) EXCEPT !.commit = Max(@, Min(m.commit, Proven(s, m)))],
@@ -235,7 +246,7 @@ IsOwnEntry(s, i) == i >= s.lead.first
 Commit(s, i) ==
   When(/\ IsLeader(s) /\ i \in s.commit + 1..Length(s.log) /\ IsOwnEntry(s, i)
        /\ IsQuorum(Holders(s, i), Effective(s)),
-       [s EXCEPT !.commit = i])
+       [NoteLeader(s) EXCEPT !.commit = i])
 
 MayApply(s, i) == IsLeader(s) \/ (IsDurable(s, i) /\ IsVoteDurable(s, s.vote))
 Apply(s, i) == When(i \in s.applied + 1..s.commit /\ MayApply(s, i), [s EXCEPT !.applied = i])
@@ -367,7 +378,7 @@ Restart(s, commit, purged) ==
                  !.commit = commit, !.applied = covered, !.purged = purged])
 
 (* An assumption about the world: a voter loses its disk only after every voter is named, and has stored
-   a membership that names it. It is enough for one loss; the page Verification has the limit for more. *)
+   a membership that names it. The page Verification has the whole assumption. *)
 MayLoseDisk(n) ==
   \A p \in Nodes : \A c \in {Effective(node[p]), MembershipBack(Recovered(node[p]), 0)} :
     (p # n /\ n \in Voters(c)) =>

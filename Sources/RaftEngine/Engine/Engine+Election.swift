@@ -186,7 +186,8 @@ extension Engine {
 
   private mutating func becomeLeaderIfElected() {
     guard case .campaigning(let campaign) = self.role, let membership = self.effective,
-      membership.isQuorum(where: { campaign.granted.contains($0) })
+      membership.isQuorum(where: { campaign.granted.contains($0) }),
+      self.canTrust(campaign.granted, in: membership)
     else { return }
     self.becomeLeader(contact: campaign.askedAt)
   }

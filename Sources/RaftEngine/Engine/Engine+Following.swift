@@ -30,7 +30,11 @@ extension Engine {
     }
     if self.quiescence.isQuiescent { self.endQuiescence(for: runs) }
     self.grantPromise(for: header.promise, to: sender.node)
-    if let received = header.committed { self.recordLeaderCommit(received) }
+    if let received = header.committed {
+      self.recordLeaderCommit(received)
+    } else {
+      self.recordFirstLeader()
+    }
     if let previous = header.previous {
       switch self.compare(previous) {
       case .same: break
@@ -62,8 +66,12 @@ extension Engine {
   /// Records the highest commit position seen from any leader, which may be beyond this log.
   @inline(__always)
   mutating func recordLeaderCommit(_ committed: LogID) {
-    // Compares without `next`: a message may name the highest possible index.
-    if let received = self.leaderCommit, received.index >= committed.index { return }
+    if let received = self.leaderCommit {
+      // Compares without `next`: a message may name the highest possible index.
+      if received.index >= committed.index { return }
+    } else {
+      self.recordFirstLeader()
+    }
     self.leaderCommit = committed
   }
 

@@ -45,16 +45,51 @@ extension Engine {
   /// Whether the membership makes this incarnation of this node a voter.
   ///
   /// A node that lost its data and rejoins as a learner may receive the bootstrap membership again,
-  /// which may list it as a voter without an incarnation. Such nodes must not elect each other.
-  /// Unlike an original voter, such a node has a log that ends before a commit index that it
-  /// received from a leader. Every later membership names the incarnations of a majority of the
-  /// voters that committed it, so such nodes cannot form a quorum there.
+  /// which may list it as a voter without an incarnation. It does not campaign while it knows that
+  /// it lacks committed entries.
   @inline(__always)
   func isVoterIncarnation(_ logged: LoggedMembership) -> Bool {
     guard let membership = logged.membership, membership.isVoter(self.id) else { return false }
     if let named = membership.incarnation(of: self.id) { return named == self.incarnation }
-    guard logged.logID?.index == 0, let received = self.leaderCommit else { return true }
+    return logged.logID?.index != 0 || self.reachesLeaderCommit
+  }
+
+  @inline(__always)
+  private var reachesLeaderCommit: Bool {
+    guard let received = self.leaderCommit else { return true }
     return self.log.last.map { $0.index >= received.index } ?? false
+  }
+
+  /// Whether this quorum may elect this node: it cannot consist only of nodes that lost their data.
+  ///
+  /// Only a cluster's first membership has quorums without a named incarnation, since every later
+  /// one names a majority of the voters that decided on it. A membership that names no voter comes
+  /// from a runtime without incarnations (transcript `wiped-founders-elect-nobody`).
+  func canTrust(_ quorum: [NodeID], in membership: Membership) -> Bool {
+    let named = membership.voters.filter { membership.incarnation(of: $0) != nil }
+    return named.isEmpty || named.contains(where: quorum.contains) || self.isOriginalFounder
+  }
+
+  /// Whether this node has seen, since its start, that the first membership was still in force.
+  ///
+  /// A leader that adds a founder again has a later membership. If it inherited that one, its own
+  /// entries and those of its successors come after it. If it wrote it, its commit index covers it.
+  /// A stored log proves nothing, because a rejoining node can hold the same one.
+  private var isOriginalFounder: Bool {
+    guard let first = self.firstLeader, let last = self.log.last else { return false }
+    return last.leader >= first && self.reachesLeaderCommit
+  }
+
+  /// Notes the current leader if it is the first whose commit index this node learns.
+  @inline(never)
+  mutating func recordFirstLeader() {
+    guard self.firstLeader == nil else { return }
+    if let membership = self.effective,
+      membership.voters.allSatisfy({ membership.incarnation(of: $0) != nil })
+    {
+      return
+    }
+    self.firstLeader = self.vote.leader
   }
 
   // MARK: Removal

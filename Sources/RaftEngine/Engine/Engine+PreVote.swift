@@ -67,7 +67,8 @@ extension Engine {
   private mutating func campaignIfPreVoteWon() {
     guard let preVote = self.preVote, self.canCampaign, !self.isPromised(to: nil),
       let membership = self.effective,
-      membership.isQuorum(where: { preVote.granted.contains($0) })
+      membership.isQuorum(where: { preVote.granted.contains($0) }),
+      self.canTrust(preVote.granted, in: membership)
     else { return }
     self.campaign(transferredFrom: nil)
   }

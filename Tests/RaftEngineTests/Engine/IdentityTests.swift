@@ -198,6 +198,24 @@ struct IdentityTests {
     #expect(latecomer.step(.electionRequested) == [])
   }
 
+  @Test(
+    "Unnamed founders alone elect only a node with an entry of a leader that it has met",
+    arguments: [(nil, false), (1, true), (2, false)] as [(Term?, Bool)])
+  func unnamedQuorum(term: Term?, isElected: Bool) {
+    var node = Fixture.living(2, of: .voters(1, 2, 3).naming(1))
+    if let term {
+      _ = node.append(
+        [Self.own.run(1...1)], after: LeaderID.led(0, by: 1).at(0),
+        under: LeaderID(term: term, node: 1))
+    }
+    _ = node.step(.electionRequested)
+    _ = node.flush()
+    _ = node.grant(3, as: Self.other)
+    #expect(node.engine.isLeader == isElected)
+    _ = node.grant(1, as: .usual(of: 1))
+    #expect(node.engine.isLeader)
+  }
+
   @Test("A message for another incarnation is rejected, with what to do; a stranger's is not")
   func contacts() {
     let node = Fixture.living(2, of: Self.three, incarnation: Self.other).engine
