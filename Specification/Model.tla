@@ -11,6 +11,8 @@ VARIABLE left    \* how often each limited action may still be taken
 Defaults ==
   [size |-> 3, founders |-> 1..3, witnesses |-> {}, rules |-> {"manyPerTerm"}, fromStart |-> FALSE,
    named |-> TRUE,         \* whether the bootstrap entry names all founders, or only its writer
+   changed |-> FALSE,      \* whether forming ends with a change to `voters` that removes all others
+   wiped |-> {},           \* the nodes that lose their disks right after that
    base |-> 2,             \* appends start after this index; 0 where a node can be empty
    campaigns |-> 21..23,   \* the leaderships that nodes may campaign for: here, any node in term 2
    followers |-> 1..9,     \* the nodes that appends reach
@@ -37,6 +39,10 @@ LostDisk == [faulty |-> {2}, base |-> 0, campaigns |-> {22, 23},
              limits |-> [Campaign |-> 1, Propose |-> 1, LoseDisk |-> 1]]
 Rejoining == [size |-> 2, founders |-> 1..2, named |-> FALSE, base |-> 0, faulty |-> {2},
               voters |-> {{1}, {1, 2}}, limits |-> [Campaign |-> 1, ChangeMembership |-> 2, LoseDisk |-> 1]]
+Wiped == [named |-> FALSE, changed |-> TRUE, voters |-> {{1}}, wiped |-> {2, 3}, base |-> 0]
+WipedFounders == [faulty |-> {2, 3}, campaigns |-> {22}, limits |-> [Campaign |-> 1, Restart |-> 2]] @@ Wiped
+LateFounders == [faulty |-> {1}, followers |-> {2}, campaigns |-> {21, 32},
+                 limits |-> [Campaign |-> 2, Restart |-> 1]] @@ Wiped
 Witnesses == [witnesses |-> {3}, voters |-> {{2, 3}, {3}},
               limits |-> [Campaign |-> 1, ChangeMembership |-> 1]]
 Snapshots == [slow |-> {3}, faulty |-> {3}, campaigns |-> {22},
@@ -57,8 +63,9 @@ Everything ==
 -----------------------------------------------------------------------------
 B == Bounds @@ Defaults
 Forming == [Bootstrap |-> 1, Campaign |-> 1]
+             @@ [action \in IF B.changed THEN {"ChangeMembership", "LeaveJoint"} ELSE {} |-> 1]
 IsForming == ~B.fromStart /\ "Bootstrap" \in DOMAIN left
-IsFormed == \A n \in B.founders : node[n].commit = 2 /\ node[n].writes = <<>>
+IsFormed == \A n \in B.founders : node[n].commit = (IF B.changed THEN 4 ELSE 2) /\ node[n].writes = <<>>
 IsReduced == B.reduced \/ IsForming
 Base == IF IsForming THEN 0 ELSE B.base
 With(limited, actions) == IF limited \in DOMAIN B.limits THEN actions ELSE {}
@@ -109,11 +116,13 @@ Arguments(action, s) ==
          ELSE [commit : {Length(s.snapshot), Noted(s)}, purged : {0, Length(s.snapshot)}]
     [] action = "LoseDisk" -> When(s.id \in B.faulty, s.incarnation + B.size)
     [] action = "Bootstrap" -> When(Terms(s) # {}, NextMembership(s, <<B.founders>>, B.founders))
-    [] action = "ChangeMembership" -> IF IsLeader(s) THEN {Changed(s, v) : v \in B.voters} ELSE {}
+    [] action = "ChangeMembership" ->
+         IF ~IsLeader(s) \/ (IsForming /\ \E n \in B.founders : node[n].commit < 2) THEN {}
+         ELSE {Changed(s, v) : v \in B.voters}
     [] action = "LeaveJoint" ->
          IF ~IsLeader(s) \/ ~IsJoint(Effective(s)) THEN {}
          ELSE {NextMembership(s, Tail(Effective(s).configs), members) :
-                 members \in {Effective(s).members, Effective(s).configs[2]}}
+                 members \in {Effective(s).configs[2]} \cup When(~IsForming, Effective(s).members)}
     [] action = "ObserveVote" -> {node[n].vote.leader : n \in Nodes}
     [] action = "BeginTransfer" -> Nodes
     [] action = "TakeOver" -> [request : net, term : Terms(s)]
@@ -162,14 +171,20 @@ ModelInit ==
        Init([size |-> B.size, rule |-> rule, founders |-> B.founders, witnesses |-> B.witnesses])
   /\ left = IF B.fromStart THEN B.limits ELSE Forming
 
+Unwiped == IF IsForming THEN {} ELSE {n \in B.wiped : node[n].incarnation = n}
+Running == Nodes
+UrgentResults == UNION {Results(action, node[n]) : action \in Urgent, n \in Running}
+
 ModelNext ==
-  \E urgent \in {UNION {Results(action, node[n]) : action \in Urgent, n \in Nodes}} :
+  \E urgent \in {UrgentResults} :
     IF urgent # {} /\ IsReduced THEN Move(CHOOSE t \in urgent : TRUE) /\ UNCHANGED left
     ELSE IF IsForming /\ IsFormed
     THEN Become(node[1], {}, LAMBDA m : m.type = "append" /\ m.previous.index < B.base) /\ left' = B.limits
-    ELSE \/ \E t \in urgent \cup UNION {Results(action, node[n]) : action \in Unlimited, n \in Nodes} :
+    ELSE IF Unwiped # {}
+    THEN \E t \in LoseDisk(node[Least(Unwiped)], Least(Unwiped) + B.size) : Move(t) /\ UNCHANGED left
+    ELSE \/ \E t \in urgent \cup UNION {Results(action, node[n]) : action \in Unlimited, n \in Running} :
               Move(t) /\ UNCHANGED left
-         \/ \E action \in {a \in DOMAIN left : left[a] > 0}, n \in Nodes :
+         \/ \E action \in {a \in DOMAIN left : left[a] > 0}, n \in Running :
               \E t \in Results(action, node[n]) : Move(t) /\ left' = [left EXCEPT ![action] = @ - 1]
 
 -----------------------------------------------------------------------------
@@ -180,6 +195,7 @@ Always2(a, b) == TRUE
 ByNewVoters(nodes, c) == IsMajority(nodes, c.configs[Len(c.configs)])
 WholeLog(s, m) == Max(End(m), Length(s.log))
 WithoutVote(s, i) == IsLeader(s) \/ IsDurable(s, i)
+AfterAnyLeader(s) == s.firstLeader # 0 /\ s.leaderCommit <= Length(s.log)
 CommitIndex(s) == s.commit
 ByEarlierRound(s, read) ==
   IsQuorum({n \in Nodes : n = s.id \/ s.lead.peers[n].round + 1 >= read.round}, Effective(s))
