@@ -96,7 +96,7 @@ help:
 	@echo "make fix       lay out the Swift sources anew"
 	@echo "make demo      a cluster that loses its leader and no data: swift run raft-kv demo"
 	@echo "make rehearse  a sharded store under 20 runs of faults: swift run sensor-fleet verify"
-	@echo "make chaos     100 rounds of real servers under faults, 60 flipped bits, and 40 rounds of an orchestrator"
+	@echo "make chaos     100 rounds of real servers under faults, 300 flipped bits, and 40 rounds of an orchestrator"
 	@echo "make clean     remove everything that was built"
 
 # Nothing runs beside the tests, many of which need real time. Nothing builds again: SwiftPM passes the traits
@@ -266,7 +266,7 @@ chaos:
 	.build/release/raft-chaos run --rounds 50
 	.build/release/raft-chaos run --self-healing --rounds 30
 	.build/release/raft-chaos run --application --rounds 20
-	.build/release/raft-chaos flips --count 60
+	.build/release/raft-chaos flips --count 100
 	$(SWIFT) build -c release --product raftctl
 	.build/release/raft-chaos orchestrate
 	.build/release/raft-chaos orchestrate --groups 50

@@ -199,6 +199,24 @@ tests:
             exp_annotations: {summary: "The state machine of a is more than 10,000 entries behind."}
   - interval: 15s
     input_series:
+      - {series: "raft_repairs_waiting{job='kv',instance='a'}", values: 1x20 0x400}
+      - {series: "raft_repairs_total{job='kv',instance='a'}", values: 0x20 1x400}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RaftRepairWaiting
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a}
+            exp_annotations: {summary: "a has corrupt data that no peer supplies; see its log."}
+      - {eval_time: 3m, alertname: RaftDataRepaired}
+      - {eval_time: 10m, alertname: RaftRepairWaiting}
+      - eval_time: 10m
+        alertname: RaftDataRepaired
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "a has repaired corrupt data; check its disk."}
+      - {eval_time: 70m, alertname: RaftDataRepaired}
+  - interval: 15s
+    input_series:
       - {series: "raft_idempotency_keys_used_percent{job='kv',instance='a'}", values: 50x20 90x40}
     alert_rule_test:
       - {eval_time: 5m, alertname: RaftKeysNearlyFull}

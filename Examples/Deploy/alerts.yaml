@@ -94,6 +94,16 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations: {summary: "The state machine of {{ $labels.instance }} is more than 10,000 entries behind."}
+      - alert: RaftRepairWaiting
+        expr: raft_repairs_waiting > 0
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.instance }} has corrupt data that no peer supplies; see its log."}
+      # Most repairs precede the first scrape, so the rule also takes counters that are new.
+      - alert: RaftDataRepaired
+        expr: raft_repairs_total > 0 unless raft_repairs_total == raft_repairs_total offset 1h
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} has repaired corrupt data; check its disk."}
       - alert: RaftKeysNearlyFull
         expr: raft_idempotency_keys_used_percent > 80
         for: 5m

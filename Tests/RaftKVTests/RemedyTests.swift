@@ -36,16 +36,18 @@ struct RemedyTests {
     }
   }
 
-  @Test("A corrupt server waits with its data, and heals when the others are started")
-  func waiting() async throws {
+  @Test(
+    "A corrupt server waits with its data, and heals when the others are started",
+    arguments: [true, false])
+  func waiting(repairs: Bool) async throws {
     try await Trio.withKeys { trio in
       try await trio.stop()
       let first = trio.servers[0]
       try trio.corrupt("middle", at: first)
       for _ in 1...2 {
         if first.isRunning { try await first.stop(within: .seconds(30).scaled) }
-        try await first.start()
-        try await trio.wait(for: "start them", at: first)
+        try await first.start(with: repairs ? [] : ["--repair", "off"])
+        try await trio.wait(for: repairs ? "Start the other servers" : "start them", at: first)
       }
       #expect(await trio.ask(first, "/livez") == "ok\n")
       #expect(access(first.data + ".damaged-1", F_OK) != 0)
@@ -53,7 +55,7 @@ struct RemedyTests {
       #expect(locked.contains("stop the server first"))
       for server in trio.servers.dropFirst() { try await server.start() }
       try await trio.expect(["early", "middle", "late"], at: first)
-      #expect(first.failures.isEmpty && access(first.data + ".damaged-1", F_OK) == 0)
+      #expect(first.failures.isEmpty && (access(first.data + ".damaged-1", F_OK) != 0) == repairs)
     }
   }
 

@@ -175,7 +175,9 @@ struct GroupRecoveryTests {
   @Test(
     "Corrupt replicas stay without a majority, and both remedies work", arguments: [true, false])
   func corruptMajority(recovers: Bool) async throws {
-    try await Hosts.with { hosts in
+    try await Hosts.with(3) {
+      $0.server.repairsCorruption = false
+    } body: { hosts in
       let path = try "\(hosts.directory)/backup"
       try await hosts[1].createGroup("a")
       try await hosts.write(1, to: "a", at: 1, key: "to be corrupted")

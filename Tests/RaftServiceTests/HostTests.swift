@@ -247,9 +247,11 @@ struct HostTests {
     }
   }
 
-  @Test("A corrupt replica stops alone, and is rebuilt")
+  @Test("Without repairs, a corrupt replica stops alone, and is rebuilt")
   func corruption() async throws {
-    try await Hosts.with { hosts in
+    try await Hosts.with(3) {
+      $0.server.repairsCorruption = false
+    } body: { hosts in
       for name in ["a", "b"] { try await hosts[1].createGroup(name) }
       try await hosts.write(1, to: "a", at: 3, key: "to be corrupted")
       try await hosts.write(2, to: "b", at: 3)

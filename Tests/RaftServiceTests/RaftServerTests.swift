@@ -100,7 +100,7 @@ struct RaftServerTests {
       ) {
         let logged = Promise<String>()
         var options = ServerOptions(address: "127.0.0.1:0")
-        options.stopsOnCorruption = true
+        (options.stopsOnCorruption, options.repairsCorruption) = (true, false)
         options.logger = NodeLogger(level: .error) { logged.fulfill($0.message) }
         let store = try await FileStore.open(directory: "\(directory)/\(id)", node: id)
         let server = try await RaftServer(

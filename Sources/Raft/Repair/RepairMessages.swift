@@ -1,12 +1,12 @@
 import RaftCodec
 
 /// Asks a peer for something that is corrupt at the sender.
-package struct RepairRequest: Sendable, Codable {
+package struct RepairRequest: Equatable, Sendable, Codable {
   package static let call = "repair"
   /// About how many bytes of entries or of a snapshot a response has.
   static let pieceSize = 1 << 19
 
-  enum Subject: Sendable, Codable {
+  enum Subject: Equatable, Sendable, Codable {
     case entries(LogGap)
     /// A piece of a snapshot that includes this index; offset 0 begins a transfer.
     case snapshot(including: LogIndex, offset: UInt64)
@@ -21,7 +21,7 @@ package struct RepairRequest: Sendable, Codable {
 }
 
 /// The response to a ``RepairRequest``.
-package struct RepairResponse: Sendable, Codable {
+package struct RepairResponse: Equatable, Sendable, Codable {
   enum Content: Equatable, Sendable, Codable {
     /// Entry blocks, from the first entry of the gap on.
     case entries([UInt8])

@@ -59,7 +59,12 @@ extension RaftNode {
       if let failure = self.metrics.failure { throw failure }
       return nil
     }
-    return [UInt8](message: try await repairer.respond(to: body.decoded()))
+    let request: RepairRequest = try body.decoded()
+    // An unsafe recovery has left the sender behind. It gives up, so that it can be rebuilt.
+    if let own = repairer.cluster, own != request.cluster, request.cluster.admits(own) {
+      return nil
+    }
+    return [UInt8](message: try await repairer.respond(to: request))
   }
 }
 

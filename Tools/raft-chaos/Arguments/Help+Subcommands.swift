@@ -112,13 +112,13 @@ extension Help {
     ])
 
   static let flips = Help(
-    summary: "Repeatedly flips single bits in one server's sealed data.",
-    options: [Option("count", "N", "How many bits, one at a time. Default: 60.")] + Self.shared,
+    summary: "Repeatedly flips a bit in the sealed data of all three servers at once.",
+    options: [Option("count", "N", "How often. Default: 60.")] + Self.shared,
     text: """
-      Sealed log segments are changed while the server runs, and those and the newest snapshot while
-      it does not. Each time the server must name the corrupt file, and be rebuilt from its peers
-      without an operator, while the cluster stays available. In the end every acknowledged write
-      must be on every member.
+      Sealed log segments, and the newest snapshot of one server, are changed while servers run or
+      are killed. Each time the servers must repair or purge the changed bytes without an operator,
+      keep their directories, and take writes again. In the end every acknowledged write must be on
+      every member.
       """,
     examples: ["raft-chaos flips --count 60"])
 

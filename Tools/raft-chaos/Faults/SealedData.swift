@@ -16,6 +16,8 @@ struct SealedData {
     let path: String
     let offset: Int
     let bit: Int
+    /// The byte before the change.
+    let original: UInt8
 
     var description: String { "\(self.path), byte \(self.offset), bit \(self.bit)" }
   }
@@ -72,7 +74,7 @@ struct SealedData {
         defer { file.close() }
         let byte = try file.read(exactly: 1, at: index)[0]
         try file.write([byte ^ (1 << bit)], at: index)
-        return Flip(path: stretch.path, offset: index, bit: bit)
+        return Flip(path: stretch.path, offset: index, bit: bit, original: byte)
       }
       index -= stretch.length
     }

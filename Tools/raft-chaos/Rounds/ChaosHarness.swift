@@ -10,7 +10,7 @@ struct ChaosHarness: Sendable {
   /// sealed.
   private static let serverArguments = [
     "--heartbeat-interval", "100", "--election-timeout-min", "500",
-    "--election-timeout-max", "900", "--snapshot-after", "400", "--entries-kept", "200",
+    "--election-timeout-max", "900",
     "--purge-batch", "50", "--segment-size", "16384", "--scrub-rate", "2m",
     "--flight-records", "8192", "--invariant-checks", "always",
   ]
@@ -21,10 +21,16 @@ struct ChaosHarness: Sendable {
   private let directory: TemporaryDirectory
 
   /// Finds the programs, and makes the directory.
-  init(_ options: ChaosOptions) throws(Failure) {
+  ///
+  /// - Parameter logArguments: How `raft-kv` treats its log.
+  init(
+    _ options: ChaosOptions,
+    logArguments: [String] = ["--snapshot-after", "400", "--entries-kept", "200"]
+  ) throws(Failure) {
     self.options = options
     self.timeline = Self.timeline(options)
     var launch = try Self.launch(options)
+    if options.runsKV { launch.arguments += logArguments }
     self.directory = try Self.directory(options)
     if options.isEncrypted {
       launch.certificates = IssuedCertificates(in: "\(self.directory.path)/tls", cluster: "chaos")

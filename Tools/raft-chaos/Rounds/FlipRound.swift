@@ -5,12 +5,12 @@ import RaftFiles
 import RaftHTTPTransport
 import RaftServing
 
-/// Flips bits in one server's files, one at a time, and checks that the server is rebuilt.
+/// Flips bits in the files of all servers at once, and checks that they repair each other.
 struct FlipRound: Sendable {
   /// How many voters the cluster has.
   private static let voters: Int = 3
-  /// How long a server may take to say that its data is corrupt.
-  private static let noticeLimit: Duration = .seconds(30)
+  /// How long a server may take to find and repair a flip.
+  private static let repairLimit: Duration = .seconds(30)
   /// How many complete files of its log a server has before a bit is flipped.
   private static let segmentsMin = 2
 
@@ -31,13 +31,11 @@ struct FlipRound: Sendable {
     var findings: [String] = []
     do throws(Failure) {
       var random = SeededGenerator(seed: self.seed)
-      let server = self.cluster.servers[Int.random(in: 0..<Self.voters, using: &random)]
-      for number in 1...self.count where findings.isEmpty {
+      for number in 1...self.count {
+        try await self.corruptAll(number, tally, &random)
         let before = ledger.acknowledged.count
-        if let finding = try await self.corrupt(server, number, tally, &random) {
-          findings.append(finding)
-        } else if ledger.acknowledged.count == before {
-          findings.append("no write was acknowledged while server \(server.id) was rebuilt")
+        try await self.cluster.wait(for: "a write after the repairs") {
+          ledger.acknowledged.count > before
         }
       }
     } catch {
@@ -46,6 +44,10 @@ struct FlipRound: Sendable {
         throw error
       }
       findings.append(error.message)
+    }
+    for line in self.cluster.servers.flatMap(\.process.logLines) where line.contains(" repaired ") {
+      let kind = line.contains("fetched from") ? "repairs from a peer" : "repairs without a peer"
+      tally.withLock { $0.count(kind) }
     }
     let check = FinalCheck(
       cluster: self.cluster, history: history, ledger: ledger, timeline: self.timeline)
@@ -60,58 +62,53 @@ struct FlipRound: Sendable {
       in: self.directory)
   }
 
-  /// Flips one bit and waits until the server is whole again; returns what is wrong.
-  private func corrupt(
-    _ server: ChaosServer, _ number: Int, _ tally: Guarded<Tally>, _ random: inout SeededGenerator
-  ) async throws(Failure) -> String? {
-    try await self.cluster.wait(for: "server \(server.id) to seal files of its log") {
-      ((try? SealedData(in: server.data).segments().count) ?? 0) >= Self.segmentsMin
-    }
-    let rebuilt = server.rebuildCount
-    let wordCount = server.wordsOnCorruption.count
-    let isStopped = Bool.random(using: &random)
-    if isStopped { await server.process.kill() }
-    guard let flip = try FaultInjector.flip(server, withSnapshot: isStopped, &random) else {
-      try await self.cluster.start(server)
-      return try await self.corrupt(server, number, tally, &random)
-    }
-    let state = isStopped ? "is down" : "runs"
-    self.timeline.report("\(number): server \(server.id) \(state), flipped: \(flip)")
-    try await self.cluster.start(server)
-    let start = ContinuousClock.now
-    do throws(Failure) {
-      try await self.cluster.wait(for: "the corruption to be reported", within: Self.noticeLimit) {
-        server.wordsOnCorruption.count > wordCount && server.rebuildCount > rebuilt
-          || !flip.isThere
+  /// Flips one bit on each server, running or killed, and waits until all are intact again.
+  private func corruptAll(_ number: Int, _ tally: Guarded<Tally>, _ random: inout SeededGenerator)
+    async throws(Failure)
+  {
+    let servers = self.cluster.servers
+    try await self.cluster.wait(for: "all servers to seal files of their logs") {
+      servers.allSatisfy {
+        ((try? SealedData(in: $0.data).segments().count) ?? 0) >= Self.segmentsMin
       }
-    } catch {
-      return "server \(server.id) says nothing of \(flip): \(error)"
     }
-    guard server.rebuildCount > rebuilt else {
-      self.timeline.report("   the file was purged before it was read again")
-      tally.withLock { $0.count("flips in files that were purged before they were read again") }
-      return nil
+    let killsAll = Int.random(in: 0..<3, using: &random) == 0
+    for server in servers where killsAll || Bool.random(using: &random) {
+      await server.process.kill()
     }
-    let noticed = start.duration(to: .now)
-    guard server.wordsOnCorruption[wordCount...].contains(where: { $0.contains(flip.path) }) else {
-      return
-        "server \(server.id) names another file than \(flip): \(server.wordsOnCorruption[wordCount])"
+    var flips: [(server: ChaosServer, flip: SealedData.Flip)] = []
+    for server in servers.shuffled(using: &random) {
+      // Only one snapshot is hit, since the others may be the only copies of purged entries.
+      guard let flip = try FaultInjector.flip(server, withSnapshot: flips.isEmpty, &random) else {
+        continue
+      }
+      flips.append((server, flip))
+      self.timeline.report(
+        "\(number): server \(server.id) \(server.isRunning ? "runs" : "is down"), flipped: \(flip)")
     }
-    tally.withLock { $0.count(.bytesFlipped) }
-    try await self.cluster.wait(for: "server \(server.id) to be rebuilt after \(flip)") {
-      guard server.isRunning, !server.isBeingRebuilt, let leader = await self.cluster.leader(),
-        let report = await self.cluster.client.metrics(of: leader.location.api)
-      else { return false }
-      return report.committedMembership.membership?.isVoter(server.id) == true
+    for server in servers { try await self.cluster.start(server) }
+    for (server, flip) in flips {
+      try await self.cluster.wait(
+        for: "server \(server.id) to repair \(flip)", within: Self.repairLimit
+      ) {
+        !flip.isInUse(in: server.data)
+      }
+      guard server.rebuildCount == 0 else {
+        throw Failure(.unusable, "server \(server.id) gave up its data after \(flip)")
+      }
+      tally.withLock { $0.count(.bytesFlipped) }
     }
-    let whole = start.duration(to: .now)
-    self.timeline.report(
-      "   told after \(noticed.forPeople), rebuilt and a voter again after \(whole.forPeople)")
-    return nil
   }
 }
 
 extension SealedData.Flip {
-  /// Whether the file still has its name.
-  var isThere: Bool { FileIdentity.of(self.path) != 0 }
+  /// Whether the changed byte is still part of the log or of the newest snapshot.
+  fileprivate func isInUse(in data: String) -> Bool {
+    guard !self.path.hasSuffix(".snapshot") else {
+      return (try? SealedData(in: data).newestSnapshot())?.path ?? self.path == self.path
+    }
+    guard let file = try? SystemFileSystem().open(self.path, .readOnly) else { return false }
+    defer { file.close() }
+    return (try? file.read(exactly: 1, at: self.offset)) != [self.original]
+  }
 }

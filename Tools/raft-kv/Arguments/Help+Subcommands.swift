@@ -54,10 +54,13 @@ extension Help {
       "scrub-rate", "BYTES",
       "How many bytes a second of older log segments are checked for corruption; 0: none. "
         + "Default: 1 MiB."),
-    Option("no-repair", nil, "Do not replace corrupt entries and snapshots with those of peers."),
+    Option(
+      "repair", "on|off",
+      "Replace corrupt entries and snapshots with the copies of other members. Default: on, but "
+        + "off with --rebuild-from."),
     Option(
       "rebuild-from", "ADDRS",
-      "If a repair fails: move the data aside, start empty, and ask these servers (API "
+      "Without a repair: move the data aside, start empty, and ask these servers (API "
         + "addresses) to add this one again. Default: log it, and stop if the data is needed."),
     Option(
       "role", "replica|witness",

@@ -190,8 +190,9 @@ struct ServeOptions: Equatable, HostOptions {
     if let rate = try arguments.magnitude("scrub-rate", in: 0...(1 << 40)) {
       self.files.scrubRate = rate > 0 ? rate : nil
     }
-    self.repairsCorruption = !arguments.has("no-repair")
     self.rebuildFrom = try arguments.addresses("rebuild-from") ?? []
+    self.repairsCorruption =
+      try arguments.choice("repair", of: OnOrOff.self).map { $0 == .on } ?? self.rebuildFrom.isEmpty
   }
 
   /// By default the recording lies in the data directory, so that it outlives the process.

@@ -1,0 +1,192 @@
+import RaftFiles
+import RaftStoreTesting
+import Testing
+
+@testable import Raft
+@testable import RaftService
+
+@Suite("Servers repair corrupt data from their peers", .timeLimit(.minutes(5)))
+struct RepairTests {
+  fileprivate struct Lines: SynchronousStateMachine, Codable {
+    var all: [String] = []
+
+    mutating func apply(_ line: String, in context: ApplyContext) { self.all.append(line) }
+  }
+
+  private typealias Cluster = TestCluster<RaftServer<Lines>>
+  private static let lines: [String] = ["first line", "second line", "third line"]
+
+  /// Runs a test on three servers that have applied the lines; server 1 leads.
+  private static func run(_ body: @Sendable (Cluster) async throws -> Void) async throws {
+    try await TestCluster.run(Lines()) { cluster in
+      try await cluster[1].transferLeadership(to: 1)
+      for line in Self.lines { try await cluster[1].write(line) }
+      try await cluster.expect(Self.lines)
+      try await body(cluster)
+    }
+  }
+
+  @Test("One intact copy of each entry is enough, and the repair is durable")
+  func oneCopy() async throws {
+    try await Self.run { cluster in
+      for id in 1...3 { try await cluster.stop(id) }
+      for id in 1...3 {
+        for line in Self.lines where line != Self.lines[id - 1] {
+          try cluster.corrupt(line, at: id)
+        }
+      }
+      for id in 1...3 { try await cluster.start(id) }
+      try await cluster.expect(Self.lines)
+      #expect(try await cluster[2].status.warnings.first?.contains("fetched from node 3") == true)
+      #expect(try await cluster[2].prometheusText.contains("\nraft_repairs_total 2\n"))
+      try await cluster.crash(2)
+      try await cluster.restart(2)
+      #expect(try await cluster[2].status.warnings.isEmpty)
+    }
+  }
+
+  @Test("Without an intact copy, the servers name the entry and elect no leader")
+  func noCopy() async throws {
+    try await Self.run { cluster in
+      let entry = try #require(cluster[1].node.metrics.lastLogID)
+      for id in 1...3 { try await cluster.stop(id) }
+      for id in 1...3 { try cluster.corrupt(Self.lines[2], at: id) }
+      for id in 1...3 { try await cluster.start(id) }
+      try await cluster.expect(1, waitsFor: "node 2 has no intact copy, node 3 has no intact copy")
+      for id in 1...3 {
+        try await cluster.expect(id, waitsFor: "entry \(entry)")
+        #expect(try await cluster[id].prometheusText.contains("\nraft_repairs_waiting 1\n"))
+        #expect(try cluster[id].liveness.passes)
+      }
+      for id in 1...3 { try await cluster.stop(id) }
+    }
+  }
+
+  @Test(
+    "A server with a gap waits for the peer that decides whether the entry was committed",
+    arguments: [true, false])
+  func undecided(isCommitted: Bool) async throws {
+    try await Self.run { cluster in
+      try await cluster.stop(3)
+      if !isCommitted { try await cluster.stop(2) }
+      _ = try? await cluster[1].write("last line", within: .milliseconds(300))
+      if isCommitted { try await cluster.stop(2) }
+      try await cluster.stop(1)
+      try cluster.corrupt("last line", at: 1)
+      for id in [1, 3] { try await cluster.start(id) }
+      try await cluster.expect(1, waitsFor: "node 3 does not have it")
+      await #expect(throws: ClusterError.self) { try await cluster[3].read { _ in } }
+      try await cluster.start(2)
+      try await cluster.expect(Self.lines + (isCommitted ? ["last line"] : []))
+    }
+  }
+
+  @Test(
+    "A peer's snapshot replaces a snapshot or an entry, without a leader",
+    arguments: ["snapshots", "log"])
+  func peerSnapshot(directory: String) async throws {
+    try await Self.run { cluster in
+      for id in directory == "log" ? 3...3 : 1...3 {
+        try await cluster.snapshot(at: id, purging: true)
+      }
+      for id in 1...3 { try await cluster.stop(id) }
+      for id in 1...2 { try cluster.corrupt(Self.lines[1], at: id, in: directory) }
+      for id in 1...3 { try await cluster.start(id) }
+      try await cluster.expect(Self.lines)
+    }
+  }
+
+  @Test(
+    "Log and snapshot replace each other if all copies of one are corrupt",
+    arguments: ["snapshots", "log"])
+  func ownCopy(directory: String) async throws {
+    try await Self.run { cluster in
+      for id in 1...3 { try await cluster.snapshot(at: id, purging: false) }
+      for id in 1...3 { try await cluster.stop(id) }
+      for id in 1...3 { try cluster.corrupt(Self.lines[1], at: id, in: directory) }
+      for id in 1...3 { try await cluster.start(id) }
+      try await cluster.expect(Self.lines)
+      try await cluster.wait { cluster.count(ofMessage: "repaired") == 3 }
+    }
+  }
+
+  @Test("A leader repairs what it reads for a new member", arguments: ["snapshots", "log"])
+  func whileRunning(directory: String) async throws {
+    try await Self.run { cluster in
+      // After a restart, no entry is in memory.
+      try await cluster.stop(1)
+      try await cluster.restart(1)
+      try await cluster[1].transferLeadership(to: 1)
+      if directory == "snapshots" { try await cluster.snapshot(at: 1, purging: true) }
+      try cluster.corrupt(Self.lines[1], at: 1, in: directory)
+      try await cluster.empty(3)
+      try await cluster.expect(Self.lines)
+      try await cluster.wait { cluster.count(ofMessage: "repaired") == 1 }
+      #expect(try cluster[1].node.isLeader)
+    }
+  }
+
+  @Test("A host repairs one group, and serves the others while it waits")
+  func groups() async throws {
+    try await Hosts.with { hosts in
+      for name in ["a", "b"] { try await hosts[1].createGroup(name) }
+      try await hosts.write(1, to: "a", at: 1, key: "to be corrupted")
+      for id in 1...3 { _ = try await hosts.read("a", at: id) }
+      for id in 1...3 { try await hosts.stop(id) }
+      for id in 2...3 { try hosts.corrupt("to be corrupted", at: id) }
+      for id in 2...3 { try await hosts.start(id) }
+      try await hosts.write(2, to: "b", at: 3)
+      try await hosts.until { $0[0].groups.first?.problem?.contains("intact copy") == true }
+      try await hosts.start(1)
+      for id in 1...3 { #expect(try await hosts.read("a", at: id) == [1]) }
+      try await hosts.untilWellAndQuiescent()
+      #expect(hosts.count(ofMessage: "repaired") == 2)
+      #expect(hosts.count(ofMessage: "rebuilding after corruption") == 0)
+    }
+  }
+
+  @Test("The messages keep their bytes")
+  func format() throws {
+    let gap = LogGap(leader: LeaderID(term: 2, node: 1), first: 5, last: 6)
+    let request = RepairRequest(
+      cluster: ClusterID(high: 1, low: 2), sender: 3, isWitness: false, subject: .entries(gap))
+    let response = RepairResponse(
+      node: 1, incarnation: Incarnation(4), vote: .initial, isLeader: true,
+      content: .snapshot(meta: [1], piece: [200, 201]))
+    let bytes = [UInt8](encoding: request) + [UInt8](encoding: response)
+    #expect(bytes.map { String(256 + Int($0), radix: 16).dropFirst() }.joined() == "GOLD")
+  }
+}
+
+extension TestCluster where Server == RaftServer<RepairTests.Lines> {
+  /// Changes a byte of this text in place.
+  fileprivate func corrupt(_ text: String, at id: Int, in directory: String = "log") throws {
+    let disk = try self.disk(id)
+    for path in try disk.names(in: "/data/\(directory)").map({ "/data/\(directory)/\($0)" }) {
+      guard let range = try disk.readFile(at: path).firstRange(of: text.utf8) else { continue }
+      let file = try disk.open(path, .readWrite)
+      defer { file.close() }
+      try file.write([0], at: range.lowerBound)
+      return try file.sync()
+    }
+    Issue.record("no file has '\(text)'")
+  }
+
+  fileprivate func snapshot(at id: Int, purging: Bool) async throws {
+    let node = try self[id].node
+    let last = try await node.currentSnapshot().meta.lastLogID
+    try await self.wait { node.metrics.snapshot == last }
+    guard purging else { return }
+    node.triggers.purgeLog(through: last.index)
+    try await self.wait { node.metrics.purged == last }
+  }
+
+  fileprivate func expect(_ lines: [String]) async throws {
+    try await self.waitUntilReady()
+    for id in 1...3 { #expect(try await self[id].read { $0.all } == lines) }
+  }
+
+  fileprivate func expect(_ id: Int, waitsFor reason: String) async throws {
+    try await self.wait { try await self[id].readiness.description.contains(reason) }
+  }
+}
