@@ -15,6 +15,14 @@ import RaftFiles
 /// The copy has the newest intact snapshot, and the entries after it up to the first that cannot be
 /// read; corruption in entries that the snapshot covers loses nothing. The copy may lack entries that
 /// the server has acknowledged: never install it without a recovery.
+///
+/// - A single corrupt record without entries, such as a vote, is skipped. Two with no intact entry
+///   between them end the copy, because they may have replaced entries.
+/// - A log file with a corrupt header is lost as a whole.
+/// - If a truncation and all entries after it are corrupt, the truncated entries can return. They were
+///   never committed.
+/// - A corrupt SQLite database is built again if the log still begins with its first entry. An intact
+///   one is kept, even if it is ahead of the recovered entries.
 public struct Salvage: Sendable, CustomStringConvertible {
   /// The directory of the copy, within the server's.
   public var directory: String { self.target.path + "/salvage.new" }
