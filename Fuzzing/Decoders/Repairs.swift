@@ -1,4 +1,5 @@
 @testable import Raft
+@testable import RaftCodec
 
 extension Decoder {
   /// What the nodes of a cluster send each other to repair corrupt data.
@@ -17,8 +18,27 @@ extension Decoder {
               _ = (response.entries.map(\.lastLogID), response.snapshot)
               return response
             }),
+          Decoder(
+            "correction", [[UInt8](repeating: 1, count: 64)], write: { $0 }, read: Self.corrected),
         ])
     ]
+  }
+
+  /// Corrects a record whose kind, checksum and body are these bytes.
+  private static func corrected(_ input: [UInt8]) throws -> [UInt8] {
+    var reader = ByteReader(input)
+    let kind = try reader.readCase(of: LogRecord.Kind.self, "it")
+    let checksum = try reader.readUInt32("it")
+    let start = SegmentPosition(offset: 128, nextSequence: 0, checksum: 0)
+    let header = RecordHeader(
+      kind: kind, group: 0, position: start, synced: start, bodyLength: reader.remaining,
+      bodyChecksum: checksum)
+    var bytes = [UInt8](repeating: 0, count: header.recordLength)
+    bytes.replaceSubrange(
+      RecordHeader.size..<RecordHeader.size + reader.remaining, with: input.suffix(reader.remaining)
+    )
+    _ = (header.correct(&bytes), ChangedByte.undone(in: input))
+    return input
   }
 
   private static let gap = LogGap(leader: LeaderID(term: 2, node: 1), first: 5, last: 6)

@@ -35,7 +35,7 @@ extension RaftServer {
     configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
     logger: Logger
   ) async throws {
-    let store = try await FileStore.open(directory: directory, node: id)
+    let store = try await FileStore.open(directory, of: id, repairs: true)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
       options: ServerOptions(
@@ -52,7 +52,7 @@ extension RaftServer {
     configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
     logger: Logger
   ) async throws where Machine: SynchronousStateMachine {
-    let store = try await FileStore.open(directory: directory, node: id)
+    let store = try await FileStore.open(directory, of: id, repairs: true)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
       options: ServerOptions(

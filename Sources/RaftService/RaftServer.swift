@@ -57,7 +57,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   ) async throws {
     let options = try ServerOptions(address, directory, peers: peers, configure)
     let id = try id ?? options.nodeID(in: directory)
-    let store = try await FileStore.open(directory: directory, node: id)
+    let store = try await FileStore.open(directory, of: id, repairs: options.repairsCorruption)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
       options: options)
@@ -72,7 +72,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   ) async throws where Machine: SynchronousStateMachine {
     let options = try ServerOptions(address, directory, peers: peers, configure)
     let id = try id ?? options.nodeID(in: directory)
-    let store = try await FileStore.open(directory: directory, node: id)
+    let store = try await FileStore.open(directory, of: id, repairs: options.repairsCorruption)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
       options: options)
@@ -105,7 +105,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
     log: (@Sendable (String) -> Void)? = nil
   ) async throws {
-    let store = try await FileStore.open(directory: directory, node: id)
+    let store = try await FileStore.open(directory, of: id, repairs: true)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
       options: ServerOptions(
@@ -122,7 +122,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
     log: (@Sendable (String) -> Void)? = nil
   ) async throws where Machine: SynchronousStateMachine {
-    let store = try await FileStore.open(directory: directory, node: id)
+    let store = try await FileStore.open(directory, of: id, repairs: true)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
       options: ServerOptions(

@@ -27,18 +27,22 @@ extension Repairer {
     self.core.worker.durability?.store as? any RepairableState
   }
 
-  var machinePeers: RepairPeers {
-    RepairPeers { [weak self] request in
-      guard let self else { return [] }
-      var responses: [(peer: NodeID, response: [UInt8])] = []
+  private func askAll(_ request: [UInt8]) async -> [(peer: NodeID, response: [UInt8])] {
+    await withTaskGroup(of: RepairResponse?.self) { group in
       for peer in self.peers(in: self.runningMemberships) {
-        if let response = try? await self.ask(peer, for: .state(request)),
-          case .state(let bytes) = response.content
-        {
-          responses.append((response.node, bytes))
-        }
+        group.addTask { try? await self.ask(peer, for: .state(request), within: .seconds(4)) }
+      }
+      var responses: [(peer: NodeID, response: [UInt8])] = []
+      for await case let response? in group {
+        if case .state(let bytes) = response.content { responses.append((response.node, bytes)) }
       }
       return responses
+    }
+  }
+
+  var machinePeers: RepairPeers {
+    RepairPeers { [weak self] request in
+      await self?.askAll(request) ?? []
     } didRepair: { [weak self] what, peer, byteCount in
       self?.didRepair(what, by: "fetched from node \(peer)", byteCount: byteCount)
     }

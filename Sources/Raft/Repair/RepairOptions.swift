@@ -64,6 +64,8 @@ extension RaftNode {
     if let own = repairer.cluster, own != request.cluster, request.cluster.admits(own) {
       return nil
     }
+    // The metrics must show a leadership that has begun in the current turn.
+    if self.identity != nil { try await self.withState { _ in } }
     return [UInt8](message: try await repairer.respond(to: request))
   }
 }

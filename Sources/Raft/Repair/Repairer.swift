@@ -55,7 +55,7 @@ final class Repairer: Sendable {
 
   // MARK: Reporting
 
-  func note(_ finding: StoreFinding) {
+  func note(_ finding: CorruptionFinding) {
     switch finding {
     case .corrected(let error):
       self.log(error)

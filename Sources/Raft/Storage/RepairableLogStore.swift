@@ -22,7 +22,7 @@ extension LogGap: CustomStringConvertible {
 /// Corruption that a store has found at its start, in a read or by scrubbing.
 ///
 /// Each error names the file and the offset.
-package enum StoreFinding: Sendable {
+package enum CorruptionFinding: Sendable {
   /// ``RepairableLogStore/gaps`` has grown.
   case gap(StorageError)
   /// The store has repaired it without a peer.
@@ -41,7 +41,7 @@ package protocol RepairableLogStore: LogStore {
   /// Lets ``LogStore/load()`` succeed with gaps; call it first. Without it, nothing is repaired.
   ///
   /// The closure is called on any thread, once for each finding, and must not block.
-  func allowRepairs(reportingTo report: @escaping @Sendable (StoreFinding) -> Void)
+  func allowRepairs(reportingTo report: @escaping @Sendable (CorruptionFinding) -> Void)
 
   /// The known gaps in ascending order, without purged and truncated entries.
   ///

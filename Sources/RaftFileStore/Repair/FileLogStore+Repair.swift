@@ -3,7 +3,7 @@ internal import RaftCodec
 internal import RaftConcurrency
 
 extension FileLogStore: RepairableLogStore {
-  package func allowRepairs(reportingTo report: @escaping @Sendable (StoreFinding) -> Void) {
+  package func allowRepairs(reportingTo report: @escaping @Sendable (CorruptionFinding) -> Void) {
     self.shared.withLock { $0.repairs.report = report }
     self.scrubber?.allowRepairs { [weak self] subject, error, isNew in
       guard let self else { return }
@@ -58,7 +58,7 @@ extension FileLogStore: RepairableLogStore {
 
   var repairs: LogRepairs { self.shared.withLock { $0.repairs } }
 
-  func report(_ finding: StoreFinding) { self.repairs.report?(finding) }
+  func report(_ finding: CorruptionFinding) { self.repairs.report?(finding) }
 
   var reportCorrection: SegmentSurvey.Report { { self.report(.corrected($1)) } }
 

@@ -14,7 +14,7 @@ struct LogRepairs: Sendable {
   }
 
   /// `nil` unless repairs are allowed.
-  var report: (@Sendable (StoreFinding) -> Void)?
+  var report: (@Sendable (CorruptionFinding) -> Void)?
   var segments: [UInt64: Segment] = [:]
   var unrepairable: [UInt64: StorageError] = [:]
   private(set) var gaps: [LogGap] = []

@@ -68,7 +68,7 @@ extension SharedLog {
     for hole in holes where hole.header?.group ?? 0 == 0 {
       self.note(.corrupt(file.path, "the record at byte \(hole.range.lowerBound) cannot be read"))
     }
-    var (batch, findings) = (Batch(), [(GroupLog, StoreFinding)]())
+    var (batch, findings) = (Batch(), [(GroupLog, CorruptionFinding)]())
     for log in self.state.withLock({ Array($0.groups.values) }) where log.index.corruption == nil {
       var needsRestating = false
       for hole in holes where hole.header?.group ?? log.group == log.group {

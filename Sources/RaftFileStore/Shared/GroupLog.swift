@@ -16,9 +16,9 @@ package final class GroupLog: RepairableLogStore, @unchecked Sendable {
   /// Whether the next batch, or the next one with commit marks, takes this queue.
   var listing = QueueRegistration.none
   /// `nil` unless repairs are allowed.
-  var report: (@Sendable (StoreFinding) -> Void)?
+  var report: (@Sendable (CorruptionFinding) -> Void)?
   /// The newest findings from before that.
-  var findings: [StoreFinding] = []
+  var findings: [CorruptionFinding] = []
 
   // Only on the writer's thread.
   /// `nil` after a change of the index.
@@ -162,8 +162,8 @@ package final class GroupLog: RepairableLogStore, @unchecked Sendable {
     return response.slices
   }
 
-  package func allowRepairs(reportingTo report: @escaping @Sendable (StoreFinding) -> Void) {
-    let earlier: [StoreFinding] = self.log.state.withLock { _ in
+  package func allowRepairs(reportingTo report: @escaping @Sendable (CorruptionFinding) -> Void) {
+    let earlier: [CorruptionFinding] = self.log.state.withLock { _ in
       self.report = report
       return exchange(&self.findings, with: [])
     }
@@ -189,7 +189,7 @@ package final class GroupLog: RepairableLogStore, @unchecked Sendable {
   }
 
   /// Reports a finding, or keeps it until repairs are allowed; ``load()`` reports the gaps.
-  func note(_ finding: StoreFinding) {
+  func note(_ finding: CorruptionFinding) {
     let report = self.log.state.withLock { _ in
       if case .gap = finding { return self.report }
       if self.report == nil { self.findings = self.findings.suffix(15) + [finding] }

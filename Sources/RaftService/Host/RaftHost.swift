@@ -95,9 +95,11 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
         .foreign, "\(root) holds the data of a single group: correct the directory")
     }
     let id = try id ?? FileStore.node(in: path, of: options.fileSystem) ?? options.server.nodeID()
+    var files = options.registryStore
+    files.correctsIdentity = options.server.repairsCorruption
     let own = try await FileStore.open(
       directory: path, node: id, fileSystem: options.fileSystem,
-      configuration: options.registryStore)
+      configuration: files)
     let registry = try await RaftServer(
       id: id, machine: GroupRegistry(), logStore: own.log, snapshotStore: own.snapshots,
       options: options.server)

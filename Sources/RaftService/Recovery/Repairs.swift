@@ -1,7 +1,19 @@
-import Raft
+public import Raft
 import RaftCluster
 import RaftConcurrency
-import RaftFileStore
+public import RaftFileStore
+
+extension FileStore {
+  /// Opens the directory of a server; its identity file is read before the node can allow repairs.
+  @usableFromInline
+  static func open(_ directory: String, of node: NodeID, repairs: Bool) async throws(StorageError)
+    -> FileStore
+  {
+    var configuration = FileStoreConfiguration()
+    configuration.correctsIdentity = repairs
+    return try await self.open(directory: directory, node: node, configuration: configuration)
+  }
+}
 
 extension RaftServer {
   /// Lets the node of a standalone server repair its data from members and configured peers.

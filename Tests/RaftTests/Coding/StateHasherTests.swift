@@ -35,7 +35,7 @@ struct StateHasherTests {
       var container = encoder.container(keyedBy: CodingKeys.self)
       try container.encode(Array(self.members), forKey: .members)
       try container.encode(Stored(members: Array(self.members)), forKey: .stored)
-      try container.encode(self.groups.mapValues(Array.init), forKey: .groups)
+      try container.encode(self.groups.mapValues { Array($0) }, forKey: .groups)
       try self.groups.encode(to: container.superEncoder(forKey: .direct))
       var list = container.nestedUnkeyedContainer(forKey: .list)
       for member in self.members { try list.encode(member) }

@@ -192,7 +192,9 @@ struct ServeOptions: Equatable, HostOptions {
     }
     self.rebuildFrom = try arguments.addresses("rebuild-from") ?? []
     self.repairsCorruption =
-      try arguments.choice("repair", of: OnOrOff.self).map { $0 == .on } ?? self.rebuildFrom.isEmpty
+      try arguments.choice("repair", of: Setting.OnOrOff.self).map { $0 == .on }
+      ?? self.rebuildFrom.isEmpty
+    self.files.correctsIdentity = self.repairsCorruption
   }
 
   /// By default the recording lies in the data directory, so that it outlives the process.

@@ -102,7 +102,7 @@ extension Setting {
     }
   }
 
-  private enum OnOrOff: String, CaseIterable {
+  enum OnOrOff: String, CaseIterable {
     case on
     case off
   }
