@@ -25,6 +25,8 @@ public struct Scenario: Hashable, Sendable {
     case hosted
     /// The servers of ``cluster``, whose commands run only on the leader, which logs their effects.
     case effects
+    /// Nodes whose entries and snapshots become corrupt, and are repaired from their peers.
+    case repairs
   }
 
   /// What a run can be made of in part: each has a number, from 1 on in the order in which they
@@ -115,6 +117,7 @@ extension Scenario.Kind {
     case .cluster: "cluster"
     case .hosted: "hosted"
     case .effects: "effects"
+    case .repairs: "repairs"
     }
   }
 

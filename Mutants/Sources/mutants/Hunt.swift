@@ -10,7 +10,7 @@ struct Hunt {
     let seedCount: Int
     /// Whether the engine's own preconditions hold a run up.
     let preconditions: String
-    /// What is simulated: `engines`, `nodes`, `coordination`, `cluster`, `effects`, `hosted` or `shared-log`.
+    /// What is simulated: a kind of scenario, such as `engines`, or `shared-log`.
     var subject = "engines"
   }
 

@@ -14,7 +14,9 @@ extension Coverage {
       self.name = name
       self.path = path
       if let ofNodes {
-        self.minimums = [.nodes: ofNodes, .coordination: 0, .cluster: 0, .hosted: 0, .effects: 0]
+        self.minimums = [
+          .nodes: ofNodes, .coordination: 0, .cluster: 0, .hosted: 0, .effects: 0, .repairs: 0,
+        ]
       }
       self.minimums[.engines] = minimum
     }
@@ -35,6 +37,12 @@ extension Coverage {
     init(_ name: String, _ path: any WritableKeyPath<Coverage, Int> & Sendable, ofEffects: Int) {
       (self.name, self.path) = (name, path)
       self.minimums[.effects] = ofEffects
+    }
+
+    /// A line that only runs with corruption have.
+    init(_ name: String, _ path: any WritableKeyPath<Coverage, Int> & Sendable, ofRepairs: Int) {
+      (self.name, self.path) = (name, path)
+      self.minimums[.repairs] = ofRepairs
     }
   }
 
@@ -104,6 +112,19 @@ extension Coverage {
     Row("effects behind others in flight", \.effectsOverlapped, ofEffects: 1000),
     Row("pending effects discarded", \.effectsDiscarded, ofEffects: 200),
     Row("restores between parts", \.restoresBetweenParts, ofEffects: 20),
+    Row("entries corrupted", \.entriesCorrupted, ofRepairs: 5000),
+    Row("last copies kept", \.lastCopiesKept, ofRepairs: 1000),
+    Row("gaps fetched at a start", \.gapsFetchedAtStart, ofRepairs: 500),
+    Row("gaps fetched while running", \.gapsFetched, ofRepairs: 500),
+    Row("gaps purged at a start", \.gapsPurgedAtStart, ofRepairs: 50),
+    Row("gaps purged while running", \.gapsPurged, ofRepairs: 50),
+    Row("gaps truncated as superseded", \.gapsSuperseded, ofRepairs: 5),
+    Row("gaps truncated as uncommitted", \.gapsUncommitted, ofRepairs: 5),
+    Row("snapshots fetched", \.snapshotsFetched, ofRepairs: 50),
+    Row("snapshots built again", \.snapshotsRebuilt, ofRepairs: 50),
+    Row("crashes during repairs", \.crashesInRepairs, ofRepairs: 100),
+    Row("stops for corruption", \.repairsGivenUp, ofRepairs: 0),
+    Row("waits without a copy", \.stopsWithoutCopy, ofRepairs: 5),
     Row("histories undecided", \.undecidedHistories),
   ]
 

@@ -128,6 +128,32 @@ public struct Coverage: Hashable, Sendable {
   var subscribersResumed = 0
   /// Times at which a subscriber was told that its next event is no longer kept.
   var eventGaps = 0
+  /// Copies of entries that became corrupt.
+  var entriesCorrupted = 0
+  /// Copies that were spared, because no other one was intact.
+  var lastCopiesKept = 0
+  /// Gaps that a starting node filled from a peer.
+  var gapsFetchedAtStart = 0
+  /// Gaps that a running node filled from a peer.
+  var gapsFetched = 0
+  /// Gaps that a starting node replaced with a snapshot.
+  var gapsPurgedAtStart = 0
+  /// Gaps that a running node replaced with a snapshot.
+  var gapsPurged = 0
+  /// Gaps that conflicted with a committed entry.
+  var gapsSuperseded = 0
+  /// Gaps that enough voters lacked.
+  var gapsUncommitted = 0
+  /// Snapshots that a starting node took from a peer.
+  var snapshotsFetched = 0
+  /// Corrupt snapshots that a running node built again.
+  var snapshotsRebuilt = 0
+  /// Losses of power while a node waited for a repair.
+  var crashesInRepairs = 0
+  /// Nodes that stopped for corruption, and were repaired at a later start.
+  var repairsGivenUp = 0
+  /// Clusters that waited for an entry without an intact copy, and named it.
+  var stopsWithoutCopy = 0
   /// How often each kind of fault came.
   var faults: [String: Int] = [:]
   /// Nanoseconds of the simulated world.

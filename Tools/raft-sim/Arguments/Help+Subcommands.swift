@@ -35,6 +35,7 @@ extension Help {
       Option("cluster", nil, "Run servers that form a cluster, lose disks and forward writes."),
       Option("effects", nil, "Run such servers whose leader runs commands and logs their effects."),
       Option("hosted", nil, "Run a group on hosts, with traps while it is silent."),
+      Option("repairs", nil, "Run nodes that repair corrupt entries and snapshots from peers."),
       Option("profile", "NAME", "Which faults are injected. Default: chaos.\n\(profiles)"),
       Option("nodes", "N", "How many nodes, 1 to 9. Default: the seed decides."),
       steps,

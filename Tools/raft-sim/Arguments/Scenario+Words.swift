@@ -13,9 +13,8 @@ extension Scenario {
   }
 
   init(seed: UInt64, _ words: Arguments) throws(UsageError) {
-    let flags = ["engine", "node", "coordination", "cluster", "hosted", "effects"].filter {
-      words.has($0)
-    }
+    let flags = ["engine", "node", "coordination", "cluster", "hosted", "effects", "repairs"]
+      .filter { words.has($0) }
     guard flags.count <= 1 else {
       throw UsageError("a run is of one kind, not both --\(flags[0]) and --\(flags[1])")
     }
@@ -26,6 +25,7 @@ extension Scenario {
       case "cluster": .cluster
       case "hosted": .hosted
       case "effects": .effects
+      case "repairs": .repairs
       default: .engines
       }
     self.init(seed: seed, kind: kind)

@@ -73,7 +73,11 @@ extension SimulatedTransport: ServiceCaller {
     // Only transcripts look at the kind.
     let response: Response = try await connection.exchange(
       .init(.read, "\(name) call", "\(body.count) bytes"), within: limit
-    ) { _, reply in
+    ) { node, reply in
+      if name == RepairRequest.call {
+        Task { reply(.success(Response(bytes: try? await node.respond(toRepair: body)))) }
+        return
+      }
       guard let server = host.process?.server else { return }
       Task { reply(.success(await Self.deliver(request, to: server, world))) }
     }

@@ -19,6 +19,8 @@ final class NodeCluster: @unchecked Sendable {
   var onEnd: ((NodeServer, NodeFailure?) -> Void)?
   /// Called for every new state of a node.
   var onChange: ((NodeServer, Metrics) -> Void)?
+  /// `nil` unless disks become corrupt.
+  weak var repairs: RepairRun?
 
   init(world: NodeWorld, interposer: (any NodeInterposer)?) {
     self.world = world
@@ -39,6 +41,7 @@ final class NodeCluster: @unchecked Sendable {
     precondition(server.process == nil, "node \(server.id) runs already")
     let reference = NodeProcessReference()
     let log = SimulatedLogStore(server)
+    let store = self.repairs?.logStore(over: log, of: server) ?? log
     let snapshots = SimulatedSnapshotStore(server)
     let transport = SimulatedTransport(network: self.network, process: reference)
     let node: RaftNode<SimulatedMachine>
@@ -54,7 +57,7 @@ final class NodeCluster: @unchecked Sendable {
     do {
       node = try RaftNode(
         id: server.id, machine: SimulatedMachine(server: server, supporting: version),
-        logStore: self.interposer?.logStore(log, of: server.id) ?? log,
+        logStore: self.interposer?.logStore(store, of: server.id) ?? store,
         snapshotStore: snapshots,
         transport: self.interposer?.transport(transport, of: server.id) ?? transport,
         configuration: configuration, clock: server.clock,
@@ -65,6 +68,7 @@ final class NodeCluster: @unchecked Sendable {
     server.processes += 1
     let process = NodeProcess(server: server, number: server.processes, node: node)
     reference.process = process
+    self.repairs?.allowRepairs(of: process, by: transport)
     if self.world.scenario.kind.formsCluster {
       process.server = SimulatedServer(node, transport: transport)
       server.effects?.forwarding = process.server?.replica.forwarding
@@ -110,6 +114,7 @@ final class NodeCluster: @unchecked Sendable {
     guard let process = server.process, !process.isDead else { return }
     self.world.note(.fault, server.id, "loses power", mark: .wentDown)
     self.world.coverage.crashes += 1
+    if process.node.repairObstacle != nil { self.world.coverage.crashesInRepairs += 1 }
     process.isDead = true
     server.process = nil
     if let (log, snapshots) = self.stores[ObjectIdentifier(process)] {
@@ -169,6 +174,7 @@ final class NodeCluster: @unchecked Sendable {
   /// A node may only fail for what was done to it.
   private func checkFailure(_ failure: NodeFailure, of server: NodeServer) {
     switch failure {
+    case .storage(let error) where self.repairs?.restarts(server, after: error) == true: break
     case .storage(let error) where error.message.hasPrefix("injected"): break
     case .stateMachine(let reason) where reason.contains("Failure"): break
     case .protocolViolated where self.world.profile.script != nil: break

@@ -77,7 +77,8 @@ final class NodeRun: @unchecked Sendable {
   /// The nodes in words.
   var state: String {
     let nodes = self.cluster.servers.map { server in
-      server.process.map { "\($0.node.metrics)" } ?? "node \(server.id) is down"
+      server.process.map { "\($0.node.metrics)" + ($0.node.repairObstacle.map { ", \($0)" } ?? "") }
+        ?? "node \(server.id) is down"
     }
     return "phase \(self.phase); \(nodes.joined(separator: "; "))"
   }
@@ -116,7 +117,7 @@ final class NodeRun: @unchecked Sendable {
   }
 
   /// After the last fault writes succeed again, and every call gets a response.
-  private func recover() async -> Bool {
+  func recover() async -> Bool {
     let before = self.succeeded
     let works = await self.wait(for: "a successful call after the last fault") {
       self.reviveAll()

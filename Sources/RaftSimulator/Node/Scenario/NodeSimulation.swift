@@ -100,6 +100,7 @@ public struct NodeSimulation {
         switch world.scenario.kind {
         case .cluster, .effects: await ClusterRun(simulation).run()
         case .hosted: await HostedRun(simulation).run()
+        case .repairs: await RepairRun(simulation).run()
         default: await simulation.run()
         }
       })

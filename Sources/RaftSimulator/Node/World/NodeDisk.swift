@@ -22,6 +22,8 @@ final class NodeDisk: @unchecked Sendable {
   private(set) var incarnation: Incarnation
   /// The greatest position that has become durable; a truncation does not lower it.
   private(set) var newest: LogID?
+  /// `nil` unless disks become corrupt.
+  private(set) var damage: DiskDamage?
   /// How long a flush takes, in nanoseconds.
   var latency: ClosedRange<Int64>
   /// Whether the next flush fails, and whether the next snapshot does.
@@ -41,6 +43,7 @@ final class NodeDisk: @unchecked Sendable {
       ? Incarnation(world.next()) : TranscriptSettings.incarnation(of: id)
     self.durable = MemoryLogStore(incarnation: self.incarnation)
     self.latency = world.profile.diskLatency
+    if world.scenario.kind == .repairs { self.damage = DiskDamage() }
   }
 
   /// From now on no write becomes durable.
@@ -62,6 +65,7 @@ final class NodeDisk: @unchecked Sendable {
   /// Another, empty device takes the place of this one.
   func replace() {
     self.resume()
+    if self.damage != nil { self.damage = DiskDamage() }
     self.incarnation = Incarnation(self.world.next())
     (self.durable, self.newest) = (MemoryLogStore(incarnation: self.incarnation), nil)
   }
@@ -74,6 +78,7 @@ final class NodeDisk: @unchecked Sendable {
   /// Makes a write durable.
   func keep(_ operation: Operation) {
     Self.apply(operation, to: self.durable)
+    self.damage?.keep(operation)
     switch operation {
     case .append(let slice): self.newest = max(self.newest ?? slice.lastLogID, slice.lastLogID)
     case .purge(let logID): self.newest = max(self.newest ?? logID, logID)

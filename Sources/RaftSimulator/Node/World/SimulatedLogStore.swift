@@ -20,6 +20,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
   /// Covered by the flush under way.
   private var flushing: [Write] = []
   private var isFlushing = false
+  private var flushCount = 0
   /// Set by a crash, a failure or the end: nothing is accepted any more.
   private var isClosed = false
   /// Why, if the device failed.
@@ -115,6 +116,15 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
 
   // MARK: Flushing
 
+  /// Returns when all earlier writes are durable.
+  func sync() async throws(StorageError) {
+    let count = self.flushCount + 2
+    repeat {
+      await self.world.sleep(for: 1_000_000 + self.world.draw(self.disk.latency))
+      guard !self.isClosed else { throw Self.closed }
+    } while self.isFlushing && self.flushCount < count
+  }
+
   private func write(
     _ operation: NodeDisk.Operation, _ completion: IOCompletion?
   ) -> Durability {
@@ -156,6 +166,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
     var done: [Write] = []
     swap(&done, &self.flushing)
     self.isFlushing = false
+    self.flushCount += 1
     for write in done { self.disk.keep(write.operation) }
     let reports = done.compactMap(\.completion)
     if let newest = reports.last {

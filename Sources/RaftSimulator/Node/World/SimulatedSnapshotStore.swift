@@ -12,6 +12,7 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
   init(_ server: NodeServer) {
     self.server = server
     self.base = server.snapshots
+    for snapshot in server.disk.damage?.snapshots ?? [] { snapshot.isSetAside = false }
   }
 
   /// The power is gone.
@@ -21,6 +22,11 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
 
   func latest() async throws(StorageError) -> (any StoredSnapshot)? {
     try await self.work()
+    if let damage = self.server.disk.damage {
+      return damage.snapshotInUse.map {
+        Stored(meta: $0.stored.meta, base: $0.stored, store: self, file: $0)
+      }
+    }
     guard let newest = try await self.base.latest() else { return nil }
     return Stored(meta: newest.meta, base: newest, store: self)
   }
@@ -28,6 +34,10 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
   func begin(_ meta: SnapshotMeta) async throws(StorageError) -> any SnapshotWriter {
     try await self.work()
     return Writer(base: try await self.base.begin(meta), store: self)
+  }
+
+  func setAside(_ snapshot: any StoredSnapshot) async {
+    if !self.isClosed { (snapshot as? Stored)?.file?.isSetAside = true }
   }
 
   /// Takes the time of a call, and rejects it if the power is gone.
@@ -43,24 +53,28 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
     let meta: SnapshotMeta
     let base: any StoredSnapshot
     let store: SimulatedSnapshotStore
+    var file: DiskDamage.Snapshot?
 
     func read() async throws(StorageError) -> any SnapshotReader {
       try await self.store.work()
-      return Reader(base: try await self.base.read(), store: self.store)
+      return Reader(base: try await self.base.read(), store: self.store, file: self.file)
     }
   }
 
   private final class Reader: SnapshotReader {
     let base: any SnapshotReader
     let store: SimulatedSnapshotStore
+    let file: DiskDamage.Snapshot?
 
-    init(base: any SnapshotReader, store: SimulatedSnapshotStore) {
+    init(base: any SnapshotReader, store: SimulatedSnapshotStore, file: DiskDamage.Snapshot?) {
+      self.file = file
       self.base = base
       self.store = store
     }
 
     func next() async throws(StorageError) -> [UInt8]? {
       try await self.store.work()
+      if self.file?.isCorrupt == true { throw DiskDamage.error }
       return try await self.base.next()
     }
   }
@@ -90,7 +104,8 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
       server.world.coverage.snapshotsBuilt += 1
       server.world.note(
         .input, server.id, "snapshot stored (through \(stored.meta.lastLogID))")
-      return Stored(meta: stored.meta, base: stored, store: self.store)
+      return Stored(
+        meta: stored.meta, base: stored, store: self.store, file: server.disk.damage?.keep(stored))
     }
 
     func abandon() async {
