@@ -77,6 +77,8 @@ extension RaftCore {
   /// Asks the node to stop, also while it waits for a repair.
   func requestStop(_ failure: NodeFailure) {
     self.post(.stop(failure))
-    self.repairer?.stopping.fulfill(failure)
+    // A running node may first transfer its leadership, and read entries for that.
+    guard let repairer, !repairer.state.withLock({ $0.isRunning }) else { return }
+    repairer.stopping.fulfill(failure)
   }
 }

@@ -20,6 +20,12 @@ extension Repairer {
     guard request.cluster == self.cluster else {
       throw StorageError(.foreign, "it has no data of this cluster")
     }
+    // The metrics show a new leader only after the turn in which it sends its first entries.
+    if case .entries = request.subject, self.state.withLock({ $0.isRunning }) {
+      let turn = TurnRequest()
+      self.core.send(turn)
+      guard await turn.hasEnded.value() == true else { throw .storeClosed }
+    }
     let metrics = self.core.board.latest
     var content: RepairResponse.Content?
     switch request.subject {
@@ -131,4 +137,19 @@ extension Repairer {
     guard snapshot.meta.form != .withheld else { return nil }
     return SnapshotTransfer(meta: snapshot.meta, reader: try await self.core.read(snapshot))
   }
+}
+
+/// Waits until the engine's next turn has published its metrics.
+private struct TurnRequest: Request {
+  let hasEnded = Promise<Bool>()
+
+  func begin(in driver: inout EngineDriver) {
+    driver.deferredResponses.append { self.hasEnded.fulfill(true) }
+  }
+
+  func respond(_ response: Response, in driver: inout EngineDriver) {
+    preconditionFailure("\(response) matches no request")
+  }
+
+  func stop(_ failure: NodeFailure, isBegun: Bool) { self.hasEnded.fulfill(false) }
 }

@@ -40,8 +40,11 @@ extension Repairer {
     guard let store else { return false }
     guard store.gaps.isEmpty else { return true }
     do {
-      let used = try await self.latestSnapshot()?.meta
-      return try await self.intactSnapshot()?.meta != used
+      guard let used = try await self.latestSnapshot(), try await self.core.isCorrupt(used) else {
+        return false
+      }
+      _ = try await self.intactSnapshot()
+      return true
     } catch {
       return false
     }
