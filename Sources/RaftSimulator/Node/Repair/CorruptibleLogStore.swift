@@ -3,7 +3,7 @@ import Raft
 /// A simulated log store whose corrupt entries are found at its start, by a read or by scrubbing.
 final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
   private let base: SimulatedLogStore
-  private let damage: DiskDamage
+  private let content: CorruptibleDisk
   private let world: NodeWorld
   private let id: NodeID
   /// How many commands the cluster had committed when the node started.
@@ -14,8 +14,8 @@ final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
   private var replaced: Set<LogID> = []
   private var report: @Sendable (StoreFinding) -> Void = { _ in }
 
-  init(_ base: SimulatedLogStore, _ damage: DiskDamage, of server: NodeServer) {
-    (self.base, self.damage, self.world, self.id) = (base, damage, server.world, server.id)
+  init(_ base: SimulatedLogStore, _ content: CorruptibleDisk, of server: NodeServer) {
+    (self.base, self.content, self.world, self.id) = (base, content, server.world, server.id)
     self.commitsAtStart = server.world.coverage.commits
   }
 
@@ -32,7 +32,7 @@ final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
   }
 
   private var unreadable: Set<LogID> {
-    self.damage.corruptEntries.subtracting(self.replaced).filter(self.log.contains)
+    self.content.corruptEntries.subtracting(self.replaced).filter(self.log.contains)
       .union(self.found)
   }
 
@@ -42,14 +42,14 @@ final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
 
   func scrub() {
     self.find(self.unreadable)
-    guard let snapshot = self.damage.snapshotInUse, snapshot.isCorrupt else { return }
-    self.report(.snapshot(snapshot.last, DiskDamage.error))
+    guard let snapshot = self.content.snapshotInUse, snapshot.isCorrupt else { return }
+    self.report(.snapshot(snapshot.last, CorruptibleDisk.error))
   }
 
   private func find(_ entries: Set<LogID>) {
     guard !entries.isSubset(of: self.found) else { return }
     self.found.formUnion(entries)
-    self.report(.gap(DiskDamage.error))
+    self.report(.gap(CorruptibleDisk.error))
   }
 
   func repair(with entries: [EntrySlice]) async throws(StorageError) {
@@ -61,12 +61,12 @@ final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
     self.replaced.formUnion(supplied)
     guard self.found.isEmpty else { return }
     try await self.base.sync()
-    self.damage.corruptEntries.subtract(exchange(&self.replaced, with: []))
+    self.content.corruptEntries.subtract(exchange(&self.replaced, with: []))
   }
 
   func load() async throws(StorageError) -> StoredLog {
     let stored = try await self.base.load()
-    self.log = self.damage.log
+    self.log = self.content.log
     if self.world.happens(500) { self.find(self.unreadable) }
     return stored
   }
@@ -82,7 +82,7 @@ final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
       return slices.compactMap { $0.clamped(from: first, through: end) }
     }
     self.find([corrupt])
-    throw DiskDamage.error
+    throw CorruptibleDisk.error
   }
 
   func append(_ entries: EntrySlice, completion: IOCompletion) -> Durability {
@@ -91,7 +91,7 @@ final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
   }
 
   func truncate(after last: LogID?) {
-    let first = max(last.nextIndex, self.damage.snapshotEnd)
+    let first = max(last.nextIndex, self.content.snapshotEnd)
     for command in self.world.appliedCommands.prefix(self.commitsAtStart)
     where command.logID.index >= first && self.log.contains(command.logID) {
       self.world.fail(.committedNeverLost, "node \(self.id) truncates \(command)")

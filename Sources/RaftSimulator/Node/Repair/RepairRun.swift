@@ -8,7 +8,7 @@ final class RepairRun: @unchecked Sendable {
 
   private var world: NodeWorld { self.simulation.world }
   private var cluster: NodeCluster { self.simulation.cluster }
-  private var disks: [DiskDamage] { self.cluster.servers.compactMap(\.disk.damage) }
+  private var disks: [CorruptibleDisk] { self.cluster.servers.compactMap(\.disk.content) }
 
   init(_ simulation: NodeRun) { self.simulation = simulation }
 
@@ -53,7 +53,7 @@ final class RepairRun: @unchecked Sendable {
   // MARK: Nodes
 
   func logStore(over base: SimulatedLogStore, of server: NodeServer) -> (any LogStore)? {
-    self.stores[server.id] = server.disk.damage.map { CorruptibleLogStore(base, $0, of: server) }
+    self.stores[server.id] = server.disk.content.map { CorruptibleLogStore(base, $0, of: server) }
     return self.stores[server.id]
   }
 
@@ -93,7 +93,7 @@ final class RepairRun: @unchecked Sendable {
 
   /// Restarts a node that has stopped for corruption; returns whether it has.
   func restarts(_ server: NodeServer, after error: StorageError) -> Bool {
-    guard error == DiskDamage.error || error.message.contains("No peer supplies") else {
+    guard error == CorruptibleDisk.error || error.message.contains("No peer supplies") else {
       return false
     }
     self.world.coverage.repairsGivenUp += 1
@@ -144,8 +144,11 @@ final class RepairRun: @unchecked Sendable {
       }
     }
     for server in self.cluster.servers {
-      guard let disk = server.disk.damage else { continue }
-      if let snapshot = disk.snapshots.last, !snapshot.isCorrupt, self.world.happens(300) {
+      guard let disk = server.disk.content else { continue }
+      // A node gives up after 16 corrupt snapshots in a row.
+      if let snapshot = disk.snapshots.last, !snapshot.isCorrupt, disk.snapshots.count < 8,
+        self.world.happens(300)
+      {
         snapshot.isCorrupt = true
         snapshot.isCorrupt = self.canRepairAll
       }
@@ -156,9 +159,9 @@ final class RepairRun: @unchecked Sendable {
     }
   }
 
-  private var replicaDisks: [DiskDamage] {
+  private var replicaDisks: [CorruptibleDisk] {
     self.cluster.servers.filter { self.world.profile.role(of: $0.id) == .replica }
-      .compactMap(\.disk.damage)
+      .compactMap(\.disk.content)
   }
 
   /// A snapshot needs a replica that has one as new, or can build it without a leader.
@@ -172,7 +175,7 @@ final class RepairRun: @unchecked Sendable {
   }
 
   /// Whether a replica has an intact copy, or enough voters can show that it is not committed.
-  private func canRepair(_ entry: LogID, of disk: DiskDamage) -> Bool {
+  private func canRepair(_ entry: LogID, of disk: CorruptibleDisk) -> Bool {
     let hasCopy = self.replicaDisks.contains {
       // An entry in a snapshot may be purged at any time.
       entry.index < $0.snapshotEnd
@@ -183,7 +186,7 @@ final class RepairRun: @unchecked Sendable {
     let lacking = membership.members.filter { member in
       let other = self.cluster.network.server(of: member.id).disk
       return !membership.isWitness(member.id) && member.incarnation == other.incarnation
-        && other.damage.map { entry.index >= $0.snapshotEnd && !$0.log.contains(entry) } == true
+        && other.content.map { entry.index >= $0.snapshotEnd && !$0.log.contains(entry) } == true
     }
     return membership.configurations.allSatisfy { voters in
       2 * lacking.count { voters.contains($0.id) } >= voters.count
@@ -198,8 +201,8 @@ final class RepairRun: @unchecked Sendable {
     else { return true }
     self.simulation.enter("loss of entry \(entry)")
     for server in self.cluster.servers { self.cluster.crash(server) }
-    let holders = self.cluster.servers.filter { $0.disk.damage?.log.contains(entry) == true }
-    for server in holders { server.disk.damage?.corruptEntries = [entry] }
+    let holders = self.cluster.servers.filter { $0.disk.content?.log.contains(entry) == true }
+    for server in holders { server.disk.content?.corruptEntries = [entry] }
     self.simulation.reviveAll()
     let nodes = holders.compactMap(\.process?.node)
     // Longer than a node waits in a working cluster.
@@ -213,7 +216,7 @@ final class RepairRun: @unchecked Sendable {
     }
     self.world.coverage.stopsWithoutCopy += 1
     self.cluster.crash(lucky)
-    lucky.disk.damage?.corruptEntries = []
+    lucky.disk.content?.corruptEntries = []
     return await self.converge()
   }
 }

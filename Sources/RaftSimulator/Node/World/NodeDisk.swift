@@ -23,7 +23,7 @@ final class NodeDisk: @unchecked Sendable {
   /// The greatest position that has become durable; a truncation does not lower it.
   private(set) var newest: LogID?
   /// `nil` unless disks become corrupt.
-  private(set) var damage: DiskDamage?
+  private(set) var content: CorruptibleDisk?
   /// How long a flush takes, in nanoseconds.
   var latency: ClosedRange<Int64>
   /// Whether the next flush fails, and whether the next snapshot does.
@@ -43,7 +43,7 @@ final class NodeDisk: @unchecked Sendable {
       ? Incarnation(world.next()) : TranscriptSettings.incarnation(of: id)
     self.durable = MemoryLogStore(incarnation: self.incarnation)
     self.latency = world.profile.diskLatency
-    if world.scenario.kind == .repairs { self.damage = DiskDamage() }
+    if world.scenario.kind == .repairs { self.content = CorruptibleDisk() }
   }
 
   /// From now on no write becomes durable.
@@ -65,7 +65,7 @@ final class NodeDisk: @unchecked Sendable {
   /// Another, empty device takes the place of this one.
   func replace() {
     self.resume()
-    if self.damage != nil { self.damage = DiskDamage() }
+    if self.content != nil { self.content = CorruptibleDisk() }
     self.incarnation = Incarnation(self.world.next())
     (self.durable, self.newest) = (MemoryLogStore(incarnation: self.incarnation), nil)
   }
@@ -78,7 +78,7 @@ final class NodeDisk: @unchecked Sendable {
   /// Makes a write durable.
   func keep(_ operation: Operation) {
     Self.apply(operation, to: self.durable)
-    self.damage?.keep(operation)
+    self.content?.keep(operation)
     switch operation {
     case .append(let slice): self.newest = max(self.newest ?? slice.lastLogID, slice.lastLogID)
     case .purge(let logID): self.newest = max(self.newest ?? logID, logID)

@@ -12,7 +12,7 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
   init(_ server: NodeServer) {
     self.server = server
     self.base = server.snapshots
-    for snapshot in server.disk.damage?.snapshots ?? [] { snapshot.isSetAside = false }
+    for snapshot in server.disk.content?.snapshots ?? [] { snapshot.isSetAside = false }
   }
 
   /// The power is gone.
@@ -22,8 +22,8 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
 
   func latest() async throws(StorageError) -> (any StoredSnapshot)? {
     try await self.work()
-    if let damage = self.server.disk.damage {
-      return damage.snapshotInUse.map {
+    if let content = self.server.disk.content {
+      return content.snapshotInUse.map {
         Stored(meta: $0.stored.meta, base: $0.stored, store: self, file: $0)
       }
     }
@@ -53,7 +53,7 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
     let meta: SnapshotMeta
     let base: any StoredSnapshot
     let store: SimulatedSnapshotStore
-    var file: DiskDamage.Snapshot?
+    var file: CorruptibleDisk.Snapshot?
 
     func read() async throws(StorageError) -> any SnapshotReader {
       try await self.store.work()
@@ -64,9 +64,9 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
   private final class Reader: SnapshotReader {
     let base: any SnapshotReader
     let store: SimulatedSnapshotStore
-    let file: DiskDamage.Snapshot?
+    let file: CorruptibleDisk.Snapshot?
 
-    init(base: any SnapshotReader, store: SimulatedSnapshotStore, file: DiskDamage.Snapshot?) {
+    init(base: any SnapshotReader, store: SimulatedSnapshotStore, file: CorruptibleDisk.Snapshot?) {
       self.file = file
       self.base = base
       self.store = store
@@ -74,7 +74,7 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
 
     func next() async throws(StorageError) -> [UInt8]? {
       try await self.store.work()
-      if self.file?.isCorrupt == true { throw DiskDamage.error }
+      if self.file?.isCorrupt == true { throw CorruptibleDisk.error }
       return try await self.base.next()
     }
   }
@@ -105,7 +105,7 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
       server.world.note(
         .input, server.id, "snapshot stored (through \(stored.meta.lastLogID))")
       return Stored(
-        meta: stored.meta, base: stored, store: self.store, file: server.disk.damage?.keep(stored))
+        meta: stored.meta, base: stored, store: self.store, file: server.disk.content?.keep(stored))
     }
 
     func abandon() async {

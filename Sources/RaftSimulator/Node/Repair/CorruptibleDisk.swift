@@ -1,7 +1,7 @@
 import Raft
 
 /// What is durable on one disk, and which of it is corrupt.
-final class DiskDamage: @unchecked Sendable {
+final class CorruptibleDisk: @unchecked Sendable {
   final class Snapshot: @unchecked Sendable {
     let stored: any StoredSnapshot
     var isCorrupt = false
@@ -21,7 +21,10 @@ final class DiskDamage: @unchecked Sendable {
   private(set) var snapshots: [Snapshot] = []
   var corruptEntries: Set<LogID> = []
 
-  var hasCorruptSnapshot: Bool { self.snapshots.last?.isCorrupt ?? false }
+  /// Whether no intact snapshot reaches as far as the newest one.
+  var hasCorruptSnapshot: Bool {
+    self.snapshots.last { !$0.isCorrupt }?.last != self.snapshots.last?.last
+  }
   var isIntact: Bool { self.corruptEntries.isEmpty && !self.hasCorruptSnapshot }
   /// The index after the newest snapshot.
   var snapshotEnd: LogIndex { (self.snapshots.last?.last).nextIndex }
