@@ -29,7 +29,7 @@ extension RaftNode {
     while true {
       let isWaiting = consistency == .local && !self.hasClusterState && self.canReceiveState
       do throws(ReadError) {
-        guard !isWaiting else { throw .notLeader(nil) }
+        guard !isWaiting, await !self.mustRepairFirst else { throw .notLeader(nil) }
         return try await self.read(consistency, body)
       } catch {
         switch error {
@@ -46,6 +46,21 @@ extension RaftNode {
           : "no leader confirmed that this server is current"
         throw ClusterError(.unavailable, "timeout: \(reason)")
       }
+    }
+  }
+
+  /// Waits until the node has started; throws if it has stopped, or needs a repair first.
+  package func waitForStart() async throws(ClusterError) {
+    if await self.mustRepairFirst, let obstacle = self.repairObstacle {
+      throw ClusterError(.unavailable, obstacle)
+    }
+    do { _ = try await self.isInitialized } catch { throw ClusterError(.unavailable, "\(error)") }
+  }
+
+  /// The metrics after all earlier requests, if the node runs.
+  package var settledMetrics: Metrics {
+    get async {
+      await self.mustRepairFirst ? self.metrics : (try? self.withState { $0 }) ?? self.metrics
     }
   }
 

@@ -58,7 +58,8 @@ extension StorageError {
   private static func isCorrupt(_ path: String) -> String { "\(path) is corrupt: " }
 
   private static let advice =
-    ". Keep the directory as evidence, and rebuild this node from the cluster under a new incarnation"
+    ". Unless this node repairs it, keep the directory as evidence, and rebuild the node from the "
+    + "cluster under a new incarnation"
 
   /// The error for a file that only a newer version can read.
   static func newerFormat(_ path: String, _ what: String) -> StorageError {

@@ -18,7 +18,9 @@ struct RepairTests {
 
   /// Runs a test on three servers that have applied the lines; server 1 leads.
   private static func run(_ body: @Sendable (Cluster) async throws -> Void) async throws {
-    try await TestCluster.run(Lines()) { cluster in
+    try await TestCluster.stage(Lines()) { cluster in
+      for id in 1...3 { try await cluster.start(id) }
+      try await cluster.waitUntilReady()
       try await cluster[1].transferLeadership(to: 1)
       for line in Self.lines { try await cluster[1].write(line) }
       try await cluster.expect(Self.lines)
@@ -37,7 +39,9 @@ struct RepairTests {
       }
       for id in 1...3 { try await cluster.start(id) }
       try await cluster.expect(Self.lines)
-      #expect(try await cluster[2].status.warnings.first?.contains("fetched from node 3") == true)
+      #expect(
+        try await cluster[2].status.warnings.first?.contains("its start: 2, the last of entry")
+          == true)
       #expect(try await cluster[2].prometheusText.contains("\nraft_repairs_total 2\n"))
       try await cluster.crash(2)
       try await cluster.restart(2)
@@ -57,6 +61,13 @@ struct RepairTests {
         try await cluster.expect(id, waitsFor: "entry \(entry)")
         #expect(try await cluster[id].prometheusText.contains("\nraft_repairs_waiting 1\n"))
         #expect(try cluster[id].liveness.passes)
+      }
+      let error = await #expect(throws: ClusterError.self) {
+        try await cluster[1].read(within: .seconds(1)) { _ in }
+      }
+      #expect(error?.message.contains("entry \(entry)") == true)
+      await #expect(throws: ClusterError.self) {
+        try await cluster[1].write("", within: .seconds(1))
       }
       for id in 1...3 { try await cluster.stop(id) }
     }
@@ -137,6 +148,7 @@ struct RepairTests {
       for id in 2...3 { try await hosts.start(id) }
       try await hosts.write(2, to: "b", at: 3)
       try await hosts.until { $0[0].groups.first?.problem?.contains("intact copy") == true }
+      #expect(try await hosts[2].status.groups.map(\.isUnavailable) == [true, false])
       try await hosts.start(1)
       for id in 1...3 { #expect(try await hosts.read("a", at: id) == [1]) }
       try await hosts.untilWellAndQuiescent()
@@ -154,7 +166,15 @@ struct RepairTests {
       node: 1, incarnation: Incarnation(4), vote: .initial, isLeader: true,
       content: .snapshot(meta: [1], piece: [200, 201]))
     let bytes = [UInt8](encoding: request) + [UInt8](encoding: response)
-    #expect(bytes.map { String(256 + Int($0), radix: 16).dropFirst() }.joined() == "GOLD")
+    let expected = """
+      01bf67636c757374657278203030303030303030303030303030303130303030303030303030303030303032\
+      6673656e646572036969735769746e657373f4677375626a656374bf67656e7472696573bf625f30bf666c65\
+      61646572bf647465726d02646e6f646501ff65666972737405646c61737406ffffffff01bf646e6f6465016b\
+      696e6361726e6174696f6e703030303030303030303030303030303464766f7465bf666c6561646572bf6474\
+      65726d00646e6f646500ff6b6973436f6d6d6974746564f4ff6869734c6561646572f567636f6e74656e74bf\
+      68736e617073686f74bf646d657461410165706965636542c8c9ffffff
+      """
+    #expect(bytes.map { String(256 + Int($0), radix: 16).dropFirst() }.joined() == expected)
   }
 }
 

@@ -112,7 +112,7 @@ package struct ServerRunner: Sendable {
         to: self.options.api.listening, on: loop, self.portSettings(on: loop, for: started)
       ) { request in
         guard !Self.isProbe(request) else { return await Self.probe(server, request) }
-        if server.node.isRepairingAtStart, request.path != "/metrics" {
+        if server.node.isRepairingAtStart, !request.path.hasPrefix("/metrics") {
           return await Self.probe(server, request)
         }
         return await started.current?.respond(request) ?? .text("not ready\n", .serviceUnavailable)

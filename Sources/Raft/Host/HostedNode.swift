@@ -91,10 +91,7 @@ package final class HostedNode: Sendable {
   package func start(then ended: @escaping @Sendable (NodeFailure) -> Void) async {
     guard let core = self.core else { return ended(.shutdown) }
     guard let settled = core.repairer?.startSettled else { return await self.launch(core, ended) }
-    Task(executorPreference: core.clock.taskExecutor) {
-      await self.launch(core, ended)
-      settled.fulfill(())
-    }
+    Task(executorPreference: core.clock.taskExecutor) { await self.launch(core, ended) }
     await settled.wait()
   }
 

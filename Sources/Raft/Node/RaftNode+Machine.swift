@@ -6,7 +6,7 @@ extension RaftNode {
   /// ``linearizableRead(_:)`` first if it must not be.
   ///
   /// - Throws: ``ReadError/stopped(_:)`` if the node does not run, ``ReadError/witness`` if it is a
-  ///   witness and has no state.
+  ///   witness and has no state, ``ReadError/noQuorum(heard:)`` if peers must repair it first.
   public func read<Value: Sendable>(
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ReadError) -> Value {
@@ -15,6 +15,7 @@ extension RaftNode {
       defer { self.core.worker.queue.leave() }
       return body(box.machine)
     }
+    guard !self.isRepairingAtStart else { throw .noQuorum(heard: []) }
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
       MachineWorker.MachineAccess(lend: { resume(body(box.machine)) }, reject: { resume(nil) })
     }

@@ -53,6 +53,22 @@ extension RaftNode {
   /// Whether the node cannot start before it is repaired.
   package var isRepairingAtStart: Bool { self.identity == nil && self.repairObstacle != nil }
 
+  /// The same, as soon as the node has read its stores.
+  ///
+  /// Requests wait until the node has started, so a call with a time limit asks this first.
+  package var mustRepairFirst: Bool {
+    get async {
+      guard self.identity == nil else { return false }
+      await self.core.repairer?.startSettled.wait()
+      return self.isRepairingAtStart
+    }
+  }
+
+  /// Whether the node waits for a repair, and has found no leader.
+  package var isRepairingWithoutLeader: Bool {
+    self.core.repairer?.state.withLock { $0.rounds > 0 && $0.roundsWithLeader == 0 } ?? false
+  }
+
   /// Handles the service call ``RepairRequest/call``, also while the node itself waits for a repair.
   package func respond(toRepair body: [UInt8]) async throws -> [UInt8]? {
     guard let repairer = self.core.repairer else {
@@ -64,8 +80,6 @@ extension RaftNode {
     if let own = repairer.cluster, own != request.cluster, request.cluster.admits(own) {
       return nil
     }
-    // The metrics must show a leadership that has begun in the current turn.
-    if self.identity != nil { try await self.withState { _ in } }
     return [UInt8](message: try await repairer.respond(to: request))
   }
 }

@@ -8,6 +8,7 @@ extension Repairer {
       state.isRunning = true
       return state.corruptSnapshot != nil
     }
+    self.startSettled.fulfill(())
     if hasWork || self.store?.gaps.isEmpty == false { self.activate() }
   }
 

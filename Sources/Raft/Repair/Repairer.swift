@@ -51,6 +51,7 @@ final class Repairer: Sendable {
   func close(_ failure: NodeFailure) {
     self.stopping.fulfill(failure)
     self.setObstacle(nil)
+    self.startSettled.fulfill(())
   }
 
   // MARK: Reporting
@@ -114,7 +115,8 @@ final class Repairer: Sendable {
       return state.roundsWithLeader
     }
     guard !survey.isHopeless, rounds <= Self.roundsWithLeaderMax else {
-      throw self.failure(toRepair: what)
+      let isAlone = survey.responses.isEmpty && survey.failures.isEmpty
+      throw self.failure(toRepair: isAlone ? "\(what): the intact data names none" : what)
     }
     let obstacle = "the server waits for an intact copy of \(what), corrupt here: \(survey)"
     if self.setObstacle(obstacle) {

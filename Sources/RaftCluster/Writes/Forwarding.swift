@@ -161,9 +161,11 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   /// Waits until the node has started, and throws if it can never hold a lock.
   func requireLocks() async throws(ClusterError) {
-    do { _ = try await self.node.isInitialized } catch {
-      throw ClusterError(.unavailable, "\(error)")
+    // Unlike a request to the node, this wait ends when the task is cancelled.
+    while await self.node.mustRepairFirst, !Task.isCancelled {
+      await self.node.clock.sleep(for: .milliseconds(100))
     }
+    try await self.node.waitForStart()
     guard self.node.configuration.role == .replica else {
       throw ClusterError(.unsupported, "a witness holds no locks")
     }

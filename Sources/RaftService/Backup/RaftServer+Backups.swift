@@ -38,7 +38,7 @@ extension RaftServer {
   }
 
   private func logEnd() async -> LogIndex {
-    ((try? await self.node.withState { $0 }) ?? self.node.metrics).lastLogID.nextIndex
+    await self.node.settledMetrics.lastLogID.nextIndex
   }
 
   /// Handles a call of `Backup.download`; the caller has checked the client's rights.

@@ -143,9 +143,7 @@ extension RaftServer: ClientService {
       throw ClusterError(.unsupported, "a witness serves no clients")
     }
     // Only a node that has started knows whether its machine can have keys.
-    do { _ = try await self.node.isInitialized } catch {
-      throw ClusterError(.unavailable, "\(error)")
-    }
+    try await self.node.waitForStart()
     let members = self.node.metrics.effectiveMembership.membership?.members ?? []
     return ClientGreeting(
       cluster: cluster, servers: members.filter { $0.role == .replica }.map(\.address),

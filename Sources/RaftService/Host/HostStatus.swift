@@ -158,7 +158,7 @@ extension HostStatus.Group {
       self.isUnavailable = (absent.count + 1) * 2 >= self.servers.count && !isMoving
       self.problem = "its replica has stopped: \(failure)"
     } else if let obstacle = node?.repairObstacle {
-      self.problem = obstacle
+      (self.isUnavailable, self.problem) = (node?.isRepairingWithoutLeader == true, obstacle)
     } else if let metrics, metrics.lastLogID == nil, self.leader == nil, group.founders.isEmpty,
       !isMoving
     {

@@ -119,7 +119,7 @@ extension RaftServer {
     guard let id = change.node else { throw ClusterError(.invalid, "no member is named") }
     let deadline = self.node.clock.now() + change.limit
     try await self.confirmMembership(within: change.limit)
-    let metrics = (try? await self.node.withState { $0 }) ?? self.node.metrics
+    let metrics = await self.node.settledMetrics
     let memberships = [metrics.effectiveMembership, metrics.committedMembership]
     let isDead = memberships[0].membership?.deadVoters.contains { $0.id == id } == true
     guard isDead || memberships.contains(where: { $0.membership?.isMember(id) ?? true }) else {
