@@ -137,7 +137,8 @@ struct ProcessTests {
 
       let identity = try #require(fopen("\(data)/IDENTITY", "r+"))
       fseek(identity, 4, SEEK_SET)
-      fputc(99, identity)
+      // A single changed byte would be corrected.
+      for _ in 1...2 { fputc(99, identity) }
       fclose(identity)
       let newer = try await Program.run(Program.serve(1, "--data", data))
       #expect(newer.ending == .exited(2))

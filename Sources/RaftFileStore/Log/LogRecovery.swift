@@ -145,8 +145,10 @@ struct LogRecovery {
   ) throws(StorageError) -> (tail: LastSegmentReplay, SegmentVerdict) {
     var tail = LastSegmentReplay(segment.header)
     let verdict: SegmentVerdict
+    let note = SyncedEnd(in: self.directory)
+    let synced = try note.read(salt: segment.header.salt)
     if let report {
-      let survey = SegmentSurvey(segment: segment, end: nil, report: report)
+      let survey = SegmentSurvey(segment: segment, end: nil, syncedEnd: synced, report: report)
       let (replay, end) = try GapReplay.last(survey, isShared: self.identity.isShared)
       (tail, verdict) = (replay.tail, end)
       if replay.hasHoles { suspects.append(segment.header.number) }
@@ -155,7 +157,9 @@ struct LogRecovery {
         (scanned) throws(CodecError) in try tail.take(scanned)
       }
     }
-    _ = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
+    let end = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
+    // Only without repairs, as in an unsafe recovery.
+    if end.offset < synced { try note.remove() }
     // The prelude was synced before the file got the name of a segment.
     guard tail.preludeEnd != nil else {
       throw .corrupt(segment.path, LastSegmentReplay.stateIsLost(verdict))

@@ -65,6 +65,8 @@ struct LogWriter: Sendable {
   var isIndexPartial: Bool
   /// Where the vote was last repeated, so that it is known after a hole; `nil` if it never is.
   private var voteOffset: Int?
+  /// `nil` unless the log allows repairs.
+  private var syncedEnd: SyncedEnd?
   /// The marks that the entry index has.
   private var knownMarks: SegmentMarks
   /// Where the prelude of the last segment ends.
@@ -96,6 +98,7 @@ struct LogWriter: Sendable {
       $0 == recovered.segments.last?.file.header.number
     }
     self.voteOffset = repeatsVote ? recovered.preludeEnd : nil
+    if repeatsVote || self.identity.isShared { self.syncedEnd = SyncedEnd(in: self.directory) }
     self.knownMarks = recovered.lastIndex.marks
     self.preludeEnd = recovered.preludeEnd
     self.preparedEnd = recovered.encoder.position.offset
@@ -135,7 +138,7 @@ struct LogWriter: Sendable {
       try self.write(next)
     }
     try self.sync()
-    try self.recordIdentity()
+    try self.recordEnd()
     if self.knownMarks != self.index.marks {
       self.knownMarks = self.index.marks
       written.marks = self.knownMarks
@@ -158,7 +161,7 @@ struct LogWriter: Sendable {
       ranges.append(start..<self.encoder.position.offset)
     }
     try self.sync()
-    try self.recordIdentity()
+    try self.recordEnd()
     return (self.current, ranges)
   }
 
@@ -187,6 +190,7 @@ struct LogWriter: Sendable {
   /// Appends a seal, syncs it, and closes the files.
   mutating func close() throws(StorageError) {
     defer { for segment in self.segments { segment.file.release() } }
+    self.syncedEnd.take()?.close()
     try self.removeSurplus { true }
     guard !self.isSealed else { return }
     try self.seal()
@@ -365,8 +369,9 @@ struct LogWriter: Sendable {
     try self.updateFreeSpace()
   }
 
-  /// Writes the cluster and the newest segment's number to the identity file, if they have changed.
-  private mutating func recordIdentity() throws(StorageError) {
+  /// Notes the synced end, and writes a new cluster or segment number to the identity file.
+  private mutating func recordEnd() throws(StorageError) {
+    try self.syncedEnd?.write(self.encoder.synced.offset, salt: self.encoder.salt)
     let newest = self.current.header.number
     guard self.identity.cluster != self.state.cluster || self.identity.newestSegment != newest
     else { return }

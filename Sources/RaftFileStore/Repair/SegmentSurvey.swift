@@ -28,6 +28,8 @@ struct SegmentSurvey {
   let segment: SegmentFile
   /// Where the records end, if that is known.
   let end: SegmentPosition?
+  /// All records before this offset were synced, even if no later record says so.
+  var syncedEnd = 0
   let report: Report
 
   /// Passes each record and hole to the body, and returns how the records end.
@@ -41,18 +43,24 @@ struct SegmentSurvey {
         (scanned) throws(CodecError) in
         try body(.record(scanned))
       }
-      guard case .damaged(let position, _, _) = verdict else {
-        _ = try SegmentScan.end(of: self.segment, verdict, after: nil)
-        return verdict
+      let position: SegmentPosition
+      var reason = verdict.description
+      if case .damaged(let failure, _, _) = verdict {
+        position = failure
+      } else {
+        position = try SegmentScan.end(of: self.segment, verdict, after: nil)
+        guard position.offset < self.syncedEnd else { return verdict }
+        reason =
+          "its records end at byte \(position.offset), but were synced up to \(self.syncedEnd)"
       }
       guard position != repeated, let (hole, next) = try self.examine(position) else {
-        throw .corrupt(self.segment.path, verdict.description)
+        throw .corrupt(self.segment.path, reason)
       }
       (start, repeated) = (next, position)
       do throws(CodecError) {
         if let hole { try body(.hole(hole)) }
       } catch {
-        throw .corrupt(self.segment.path, verdict.description)
+        throw .corrupt(self.segment.path, reason)
       }
     }
   }

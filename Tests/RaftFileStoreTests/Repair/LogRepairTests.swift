@@ -68,9 +68,12 @@ struct LogRepairTests {
   func torn(isShared: Bool) async throws {
     let (disk, model) = try await RepairRun.disk(after: Self.steps(3), isShared: isShared)
     let first = try await RepairRun(disk, isShared: isShared)
+    let note = try disk.readFile(at: OpenStore.directory + "/SYNCED")
     _ = try await first.take([.append(term: 1, sizes: [50])], after: model)
     for offset in [10, 70, 125] {
       let copy = disk.copy()
+      // The sync of a torn write has not returned.
+      try copy.replaceFile(at: OpenStore.directory + "/SYNCED", with: note)
       try copy.change(offset..<(offset + 1), ofEntry: 6)
       try copy.change(ofEntry: 2)
       let run = try await RepairRun(copy, isShared: isShared)
@@ -79,6 +82,34 @@ struct LogRepairTests {
       await run.close()
     }
     await first.close()
+  }
+
+  @Test("A last write that was synced is never taken for a torn one", arguments: [false, true])
+  func syncedEnd(isShared: Bool) async throws {
+    let (disk, before) = try await RepairRun.disk(after: Self.steps(3), isShared: isShared)
+    let first = try await RepairRun(disk, isShared: isShared)
+    let model = try await first.take([.append(term: 1, sizes: [50])], after: before)
+    let (changed, lost) = (disk.copy(), disk.copy())
+    await first.close()
+    try changed.change(ofEntry: 6)
+    let run = try await RepairRun(changed, isShared: isShared)
+    try await run.repair(model)
+    #expect(run.findings == ["gap"])
+    await run.close()
+    try lost.change(0..<100, ofEntry: 6)
+    let error = await #expect(throws: StorageError.self) {
+      try await RepairRun(lost, isShared: isShared)
+    }
+    #expect(error?.kind == .corrupted && error?.message.contains("were synced up to") == true)
+
+    let logs = OpenStore.directory + "/log"
+    let segment = try lost.readFile(at: "\(logs)/\(lost.names(in: logs).max() ?? "")")
+    let note = try lost.readFile(at: OpenStore.directory + "/SYNCED")
+    let fields: [UInt8] =
+      withUnsafeBytes(of: segment.count.littleEndian) { [UInt8]($0) } + segment[24..<32]
+    #expect(
+      note == fields + withUnsafeBytes(of: CRC32C.checksum(of: fields).littleEndian) { [UInt8]($0) }
+    )
   }
 
   // etcd-io/etcd#6515
