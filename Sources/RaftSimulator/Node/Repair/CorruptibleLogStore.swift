@@ -2,7 +2,7 @@ import Raft
 
 /// A simulated log store whose corrupt entries are found at its start, by a read or by scrubbing.
 final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
-  private let base: SimulatedLogStore
+  let base: SimulatedLogStore
   private let content: CorruptibleDisk
   private let world: NodeWorld
   private let id: NodeID
@@ -12,7 +12,7 @@ final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
   private var found: Set<LogID> = []
   /// Corrupt entries that were repaired, which a crash would undo.
   private var replaced: Set<LogID> = []
-  private var report: @Sendable (StoreFinding) -> Void = { _ in }
+  private var report: @Sendable (CorruptionFinding) -> Void = { _ in }
 
   init(_ base: SimulatedLogStore, _ content: CorruptibleDisk, of server: NodeServer) {
     (self.base, self.content, self.world, self.id) = (base, content, server.world, server.id)
@@ -36,7 +36,7 @@ final class CorruptibleLogStore: RepairableLogStore, @unchecked Sendable {
       .union(self.found)
   }
 
-  func allowRepairs(reportingTo report: @escaping @Sendable (StoreFinding) -> Void) {
+  func allowRepairs(reportingTo report: @escaping @Sendable (CorruptionFinding) -> Void) {
     self.report = report
   }
 

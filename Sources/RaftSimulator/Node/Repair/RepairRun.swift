@@ -43,6 +43,10 @@ final class RepairRun: @unchecked Sendable {
   private func converge() async -> Bool {
     self.simulation.enter("convergence")
     let isRepaired = await self.simulation.wait(for: "the repair of all disks") {
+      // A node notices a failed purge only at its next write, and a removed one writes nothing.
+      for server in self.cluster.running where self.stores[server.id]?.base.failure != nil {
+        self.cluster.crash(server)
+      }
       self.simulation.reviveAll()
       return self.disks.allSatisfy(\.isIntact)
         && self.cluster.servers.allSatisfy { $0.process?.node.repairObstacle == nil }

@@ -24,7 +24,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
   /// Set by a crash, a failure or the end: nothing is accepted any more.
   private var isClosed = false
   /// Why, if the device failed.
-  private var failure: StorageError?
+  private(set) var failure: StorageError?
   private var closers: [UnsafeContinuation<Void, Never>] = []
 
   private var world: NodeWorld { self.disk.world }
