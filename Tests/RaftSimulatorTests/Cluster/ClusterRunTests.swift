@@ -94,7 +94,7 @@ struct ClusterRunTests {
   @Test("Nodes repair corruption in every way, and wait if no copy is intact", .exitsProcess)
   func repairs() async {
     await #expect(processExitsWith: .success) {
-      let reports = [7, 14, 18, 20].map { Self.run($0, .chaos, steps: 10_000, kind: .repairs) }
+      let reports = [7, 9, 14, 20, 36].map { Self.run($0, .chaos, steps: 10_000, kind: .repairs) }
       let met = reports.reduce(into: Coverage()) { $0.add($1.coverage) }
       for row in Coverage.rows where row.minimums[.repairs, default: 0] > 0 {
         #expect(met[keyPath: row.path] > 0, "\(row.name)")
