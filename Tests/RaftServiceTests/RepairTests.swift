@@ -54,6 +54,7 @@ struct RepairTests {
     try await Self.run { cluster in
       let entry = try #require(cluster[1].node.metrics.lastLogID)
       for id in 1...3 { try await cluster.stop(id) }
+      let intact = try cluster.disk(3).copy()
       for id in 1...3 { try cluster.corrupt(Self.lines[2], at: id) }
       for id in 1...3 { try await cluster.start(id) }
       try await cluster.expect(1, waitsFor: "node 2 has no intact copy, node 3 has no intact copy")
@@ -69,7 +70,10 @@ struct RepairTests {
       await #expect(throws: ClusterError.self) {
         try await cluster[1].write("", within: .seconds(1))
       }
-      for id in 1...3 { try await cluster.stop(id) }
+      try await cluster.stop(3)
+      cluster.install(intact, at: 3)
+      try await cluster.start(3)
+      try await cluster.expect(Self.lines)
     }
   }
 
