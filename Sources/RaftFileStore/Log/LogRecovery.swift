@@ -145,7 +145,7 @@ struct LogRecovery {
   ) throws(StorageError) -> (tail: LastSegmentReplay, SegmentVerdict) {
     var tail = LastSegmentReplay(segment.header)
     let verdict: SegmentVerdict
-    let note = SyncedEnd(in: self.directory)
+    let note = SyncedEnd(in: self.directory.layout, self.directory.fileSystem)
     let synced = try note.read(salt: segment.header.salt)
     if let report {
       let survey = SegmentSurvey(segment: segment, end: nil, syncedEnd: synced, report: report)
@@ -158,8 +158,9 @@ struct LogRecovery {
       }
     }
     let end = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
-    // Only without repairs, as in an unsafe recovery.
-    if end.offset < synced { try note.remove() }
+    guard end.offset >= synced else {
+      throw .corrupt(segment.path, SyncedEnd.shortfall(end.offset, synced: synced))
+    }
     // The prelude was synced before the file got the name of a segment.
     guard tail.preludeEnd != nil else {
       throw .corrupt(segment.path, LastSegmentReplay.stateIsLost(verdict))

@@ -98,7 +98,9 @@ struct LogWriter: Sendable {
       $0 == recovered.segments.last?.file.header.number
     }
     self.voteOffset = repeatsVote ? recovered.preludeEnd : nil
-    if repeatsVote || self.identity.isShared { self.syncedEnd = SyncedEnd(in: self.directory) }
+    if repeatsVote || self.identity.isShared {
+      self.syncedEnd = SyncedEnd(in: self.directory.layout, self.directory.fileSystem)
+    }
     self.knownMarks = recovered.lastIndex.marks
     self.preludeEnd = recovered.preludeEnd
     self.preparedEnd = recovered.encoder.position.offset

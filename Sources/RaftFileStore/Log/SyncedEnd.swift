@@ -11,9 +11,13 @@ struct SyncedEnd: Sendable {
   private let fileSystem: any FileSystem
   private var file: (any File)?
 
-  init(in directory: SegmentDirectory) {
-    self.path = FilePath.joining(directory.layout.root, "SYNCED")
-    self.fileSystem = directory.fileSystem
+  init(in layout: DirectoryLayout, _ fileSystem: any FileSystem) {
+    (self.path, self.fileSystem) = (FilePath.joining(layout.root, "SYNCED"), fileSystem)
+  }
+
+  /// The corruption of a segment whose records end too early.
+  static func shortfall(_ end: Int, synced: Int) -> String {
+    "its records end at byte \(end), but were synced up to \(synced)"
   }
 
   /// The offset for the segment with this salt; 0 if the file does not state one.
@@ -23,7 +27,7 @@ struct SyncedEnd: Sendable {
         ? [] : self.fileSystem.readFile(at: self.path)
     }
     let offset = bytes.prefix(8).reversed().reduce(0) { $0 &<< 8 | Int($1) }
-    return bytes == Self.encoded(offset, salt: salt) ? offset : 0
+    return bytes.starts(with: Self.encoded(offset, salt: salt)) ? offset : 0
   }
 
   /// Notes a sync that has returned; a full disk keeps the earlier note.
@@ -37,14 +41,6 @@ struct SyncedEnd: Sendable {
   }
 
   func close() { self.file?.close() }
-
-  /// Removes the file, because the log now ends before the offset that it states.
-  func remove() throws(StorageError) {
-    try onDisk { () throws(FileError) in
-      try self.fileSystem.remove(self.path)
-      try self.fileSystem.syncDirectory(FilePath.parent(of: self.path))
-    }
-  }
 
   private static func encoded(_ offset: Int, salt: UInt64) -> [UInt8] {
     var writer = ByteWriter(reserving: 20)

@@ -50,8 +50,7 @@ struct SegmentSurvey {
       } else {
         position = try SegmentScan.end(of: self.segment, verdict, after: nil)
         guard position.offset < self.syncedEnd else { return verdict }
-        reason =
-          "its records end at byte \(position.offset), but were synced up to \(self.syncedEnd)"
+        reason = SyncedEnd.shortfall(position.offset, synced: self.syncedEnd)
       }
       guard position != repeated, let (hole, next) = try self.examine(position) else {
         throw .corrupt(self.segment.path, reason)

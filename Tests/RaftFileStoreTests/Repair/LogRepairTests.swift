@@ -101,6 +101,16 @@ struct LogRepairTests {
       try await RepairRun(lost, isShared: isShared)
     }
     #expect(error?.kind == .corrupted && error?.message.contains("were synced up to") == true)
+    if !isShared {
+      // An examination for a recovery must neither miss the loss nor hide it.
+      let view = try FileStoreView.open(directory: OpenStore.directory, fileSystem: lost)
+      #expect(view.log.damage.count == 1)
+      view.close()
+      let store = try await FileStore.open(
+        directory: OpenStore.directory, node: 7, fileSystem: lost)
+      await #expect(throws: StorageError.self) { try await store.log.load() }
+      await store.close()
+    }
 
     let logs = OpenStore.directory + "/log"
     let segment = try lost.readFile(at: "\(logs)/\(lost.names(in: logs).max() ?? "")")
