@@ -66,8 +66,11 @@ extension Engine {
   /// one names a majority of the voters that decided on it. A membership that names no voter comes
   /// from a runtime without incarnations (transcript `wiped-founders-elect-nobody`).
   func canTrust(_ quorum: [NodeID], in membership: Membership) -> Bool {
-    let named = membership.voters.filter { membership.incarnation(of: $0) != nil }
-    return named.isEmpty || named.contains(where: quorum.contains) || self.isOriginalFounder
+    for index in quorum.indices
+    where membership.incarnation(of: quorum[index]) != nil && membership.isVoter(quorum[index]) {
+      return true
+    }
+    return !membership.hasVoter(isNamed: true) || self.isOriginalFounder
   }
 
   /// Whether this node has seen, since its start, that the first membership was still in force.
@@ -83,12 +86,7 @@ extension Engine {
   /// Notes the current leader if it is the first whose commit index this node learns.
   @inline(never)
   mutating func recordFirstLeader() {
-    guard self.firstLeader == nil else { return }
-    if let membership = self.effective,
-      membership.voters.allSatisfy({ membership.incarnation(of: $0) != nil })
-    {
-      return
-    }
+    guard self.firstLeader == nil, self.effective?.hasVoter(isNamed: false) ?? true else { return }
     self.firstLeader = self.vote.leader
   }
 
@@ -136,5 +134,12 @@ extension Engine {
     if wasMember, !(self.membership.committed.membership?.isMember(self.id) ?? false) {
       self.removal = self.membership.committed.logID
     }
+  }
+}
+
+extension Membership {
+  /// Whether it names the incarnation of some voter, or leaves that of some voter unnamed.
+  fileprivate func hasVoter(isNamed: Bool) -> Bool {
+    self.voters.contains { (self.incarnation(of: $0) != nil) == isNamed }
   }
 }
