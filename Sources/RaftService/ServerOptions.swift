@@ -109,9 +109,10 @@ public struct ServerOptions: Sendable {
   /// Receives the node's events, corruption that was found, and failed connections.
   public var logger = NodeLogger.standardError()
   /// Whether the server replaces corrupt entries and snapshots of its file store with the copies of
-  /// other members. At its start it waits for them, and ``RaftServer/readiness`` says why.
+  /// other members.
   ///
-  /// It supplies the other members in either case.
+  /// At its start it waits for them, and ``RaftServer/readiness`` says why. It supplies the other
+  /// members in either case.
   public var repairsCorruption = true
   /// Whether the server stops with `NodeFailure.storage` as soon as it finds corruption that it does
   /// not repair, so that a ``Rebuilder`` can replace the data; otherwise it only logs an error.
