@@ -72,6 +72,46 @@ struct PageRepairTests {
     }
   }
 
+  @Test(
+    "A page that has lost its last sector, and with it the checksum, is fetched",
+    arguments: [Finder.query, .apply, .copy])
+  func lostSector(finder: Finder) async throws {
+    try await self.run { log in
+      let store = log.follower.machine.store
+      let intact = try store.page(Self.leaf)
+      try store.write(intact.dropLast(512) + [UInt8](repeating: 0, count: 512), as: Self.leaf)
+      switch finder {
+      case .query: _ = try await store.query { try $0.execute(Self.select) }
+      case .copy: _ = try await Replica.content(of: store.freeze())
+      default: try log.execute(Self.update)
+      }
+      #expect(self.repairs.withLock { $0 } == [1])
+      try await log.rows()
+    }
+  }
+
+  @Test(
+    "Pages of zeros without checksums, as sqlite3 leaves them, neither need nor prevent a repair",
+    arguments: [false, true])
+  func missingTrailers(hasCorruptPage: Bool) async throws {
+    try await self.run { log in
+      try log.execute("INSERT INTO other VALUES (zeroblob(300000))")
+      let store = log.follower.machine.store
+      store.fallAsleep()
+      for number in try
+        3...#require(store.layer.repair.files.committed.withLock { $0?.state }).pageCount
+      {
+        try store.write(
+          store.page(number).dropLast(8) + [UInt8](repeating: 0, count: 8), as: number)
+      }
+      if hasCorruptPage { try store.corrupt(page: Self.leaf, at: Page.size - 1) }
+      try store.wakeUp()
+      #expect(try await log.rows("SELECT x = zeroblob(300000) FROM other") == [[1.sqlValue]])
+      // The page that is being read is fetched too.
+      #expect(self.repairs.withLock { $0 } == (hasCorruptPage ? [2] : []))
+    }
+  }
+
   @Test("Replicas repair several pages from each other at once, also zeroed ones")
   func mutual() async throws {
     try await self.run { log in

@@ -121,6 +121,11 @@ final class ChecksumVFS: @unchecked Sendable {
     return offset == 1 << 30 || page.contains { $0 != 0 }
   }
 
+  /// Whether the last sector of a page is all zeros: it was lost, or `sqlite3` has written the page.
+  static func hasBlankEnd(_ page: UnsafeRawBufferPointer) -> Bool {
+    page.suffix(512).reversed().allSatisfy { $0 == 0 }
+  }
+
   // MARK: Frozen states
 
   /// Notifies a frozen file of each page before it changes, as long as the object exists.
@@ -202,9 +207,14 @@ final class ChecksumVFS: @unchecked Sendable {
       let code = methods.system.pointee.xRead(file, bytes, count, offset)
       return code == SQLITE_OK ? check : code
     }
-    let code = methods.system.pointee.xRead(file, bytes, count, offset)
-    guard code == SQLITE_OK else { return code }
+    var code = methods.system.pointee.xRead(file, bytes, count, offset)
     let page = UnsafeMutableRawBufferPointer(start: bytes, count: Self.pageSize)
+    if code == SQLITE_OK, Self.hasBlankEnd(UnsafeRawBufferPointer(page)) {
+      let repair = (unretained(methods.owner) as ChecksumVFS).repair
+      guard (try? repair.checkBlankEnd(ofPageAt: Int(offset))) != nil else { return SQLITE_IOERR }
+      code = methods.system.pointee.xRead(file, bytes, count, offset)
+    }
+    guard code == SQLITE_OK else { return code }
     if !Self.isIntact(UnsafeRawBufferPointer(page), at: Int(offset)) {
       guard (unretained(methods.owner) as ChecksumVFS).repair.repair(pageAt: Int(offset)),
         methods.system.pointee.xRead(file, bytes, count, offset) == SQLITE_OK,

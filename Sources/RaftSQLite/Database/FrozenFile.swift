@@ -97,6 +97,12 @@ final class FrozenFile: FrozenState {
   private func piece(at start: Int) async throws(StorageError) -> [UInt8] {
     let range = start..<min(start + Self.pieceSize, self.size)
     var piece = try self.read(range)
+    let blank = ChecksumVFS.pagesWithBlankEnd(in: piece, at: start)
+    if !blank.isEmpty {
+      guard await PageRepair.onThread({ try blank.forEach(self.repair.checkBlankEnd) }) != nil
+      else { throw StorageError(.io, "the pages of \(self.path) could not be checked") }
+      piece = try self.read(range)
+    }
     guard let first = ChecksumVFS.firstCorruptPage(in: piece, at: start) else { return piece }
     let isRepaired = await PageRepair.onThread { self.repair.repair(pageAt: first) }
     piece = try self.read(range)
@@ -137,6 +143,15 @@ extension ChecksumVFS {
   static func verify(_ pages: [UInt8], at offset: Int, of name: String) throws(StorageError) {
     guard let wrong = Self.firstCorruptPage(in: pages, at: offset) else { return }
     throw .corruption(name, "the page at byte \(wrong) has a wrong checksum")
+  }
+
+  /// The offsets in the file of the pages with a blank end.
+  fileprivate static func pagesWithBlankEnd(in pages: [UInt8], at offset: Int) -> [Int] {
+    pages.withUnsafeBytes { bytes in
+      stride(from: offset, to: offset + bytes.count, by: Self.pageSize).filter {
+        Self.hasBlankEnd(.init(rebasing: bytes[($0 - offset)...].prefix(Self.pageSize)))
+      }
+    }
   }
 
   /// The offset in the file of the first page that is not intact.

@@ -15,6 +15,9 @@ final class PageFiles: Sendable {
     var frames: Range<Int>
   }
 
+  /// What the trailer of a page says about it; with a blank end it says nothing.
+  enum Condition { case intact, corrupt, blankEnd }
+
   /// `nil` while the database is closed, but not while it sleeps.
   let committed = Guarded<Committed?>(nil)
   /// The only descriptor of the file beside SQLite's: closing any releases the locks of all connections.
@@ -33,11 +36,12 @@ final class PageFiles: Sendable {
     }
   }
 
-  /// Reads a page of the database file; returns whether it is intact.
-  func read(_ number: Int, into page: Page) throws -> Bool {
+  /// Reads a page of the database file.
+  func read(_ number: Int, into page: Page) throws -> Condition {
     let offset = (number - 1) * Page.size
-    return try self.withFile { try page.fill(from: $0, at: offset) }
-      && ChecksumVFS.isIntact(page.bytes, at: offset)
+    guard try self.withFile({ try page.fill(from: $0, at: offset) }) else { return .corrupt }
+    if ChecksumVFS.hasBlankEnd(page.bytes) { return .blankEnd }
+    return ChecksumVFS.isIntact(page.bytes, at: offset) ? .intact : .corrupt
   }
 
   /// Passes the number and content of each frame's page to the body, until that returns `false`.
@@ -49,6 +53,25 @@ final class PageFiles: Sendable {
         try body(log.read(upTo: 4, at: offset).reduce(0) { $0 << 8 | Int($1) }, page)
       else { return }
     }
+  }
+
+  /// The hash of the last version of each page in these frames.
+  func hashes(ofFrames frames: Range<Int>) throws -> [Int: UInt64] {
+    var hashes: [Int: UInt64] = [:]
+    try self.forEachFrame(in: frames) { number, page in
+      hashes[number] = page.hash(as: number)
+      return true
+    }
+    return hashes
+  }
+
+  /// Writes the trailer of a page's content, or one that fits no content.
+  func writeTrailer(of number: Int, isRight: Bool) throws {
+    let (page, offset) = (Page(), (number - 1) * Page.size)
+    _ = try self.read(number, into: page)
+    ChecksumVFS.addTrailer(to: page.start, at: offset)
+    let trailer = page.bytes[Page.contentSize...].map { isRight ? $0 : 0xFF }
+    try self.withFile { try $0.write(trailer, at: offset + Page.contentSize) }
   }
 
   /// Overwrites corrupt pages; after a crash, each is whole or still has a wrong checksum.

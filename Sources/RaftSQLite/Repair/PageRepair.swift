@@ -64,11 +64,20 @@ final class PageRepair: Sendable {
     guard let state = committed.state else {
       throw Obstacle("the replicas' files differ as long as each runs the commands itself")
     }
-    guard try !self.files.read(number, into: Page()) else { return }
+    guard try self.files.read(number, into: Page()) != .intact else { return }
     guard number != state.statePage else { throw Obstacle("it holds this replica's own position") }
     // The peers could not run while this thread waits.
     guard TestThread.time == nil else { throw Obstacle("the cluster runs in virtual time") }
-    let request = try self.request(for: state, frames: committed.frames)
+    var (request, blank) = try self.scan(
+      state, logged: self.files.hashes(ofFrames: committed.frames))
+    guard request.pages.count <= PageRequest.pagesMax else {
+      throw Obstacle("more than \(PageRequest.pagesMax) pages are corrupt")
+    }
+    // If there are too many of these, a response fits only if all of them are intact.
+    if request.pages.count + blank.pages.count <= PageRequest.pagesMax {
+      request.pages += blank.pages
+      request.checksum &+= blank.checksum
+    }
     guard request.pages.contains(UInt32(number)) else {
       throw Obstacle("it has changed since the read began")
     }
@@ -78,27 +87,46 @@ final class PageRepair: Sendable {
     peers.didRepair("\(what) of \(self.files.path)", peer, pages.count * Page.size)
   }
 
-  /// Reads all pages of a state, and returns the request for those that are corrupt.
-  private func request(for state: PageState, frames: Range<Int>) throws -> PageRequest {
-    var logged: [Int: UInt64] = [:]
-    try self.files.forEachFrame(in: frames) { number, page in
-      logged[number] = page.hash(as: number)
-      return true
+  /// Gives all pages with a blank end their trailers if the state is intact, and else makes this one corrupt.
+  ///
+  /// It blocks, and does nothing unless the checksum of the state covers the page in the database file.
+  func checkBlankEnd(ofPageAt offset: Int) throws {
+    let number = offset / Page.size + 1
+    try self.lock.withLock { _ in
+      guard let committed = self.files.committed.withLock({ $0 }), let state = committed.state,
+        state.has(number), try self.files.read(number, into: Page()) == .blankEnd,
+        case let logged = try self.files.hashes(ofFrames: committed.frames), logged[number] == nil
+      else { return }
+      let (corrupt, blank) = try self.scan(state, logged: logged)
+      guard corrupt.pages.isEmpty, corrupt.checksum == 0 else {
+        return try self.files.writeTrailer(of: number, isRight: false)
+      }
+      for number in blank.pages { try self.files.writeTrailer(of: Int(number), isRight: true) }
     }
-    var request = PageRequest(pages: [], checksum: state.checksum)
+  }
+
+  /// Reads all pages of a state; the checksum of the corrupt ones assumes that all others are intact.
+  private func scan(_ state: PageState, logged: [Int: UInt64]) throws
+    -> (corrupt: PageRequest, blank: PageRequest)
+  {
+    var corrupt = PageRequest(pages: [], checksum: state.checksum)
+    var blank = PageRequest(pages: [], checksum: 0)
     let page = Page()
     for number in 1...state.pageCount where state.has(number) {
       if let hash = logged[number] {
-        request.checksum &-= hash
-      } else if try self.files.read(number, into: page) {
-        request.checksum &-= page.hash(as: number)
-      } else if request.pages.count < PageRequest.pagesMax {
-        request.pages.append(UInt32(number))
-      } else {
-        throw Obstacle("more than \(PageRequest.pagesMax) pages are corrupt")
+        corrupt.checksum &-= hash
+        continue
+      }
+      switch try self.files.read(number, into: page) {
+      case .intact: corrupt.checksum &-= page.hash(as: number)
+      case .corrupt: corrupt.pages.append(UInt32(number))
+      case .blankEnd:
+        blank.pages.append(UInt32(number))
+        blank.checksum &+= page.hash(as: number)
       }
     }
-    return request
+    corrupt.checksum &-= blank.checksum
+    return (corrupt, blank)
   }
 
   private func fetch(_ request: PageRequest, from peers: RepairPeers) throws
@@ -122,7 +150,8 @@ final class PageRepair: Sendable {
         throw Obstacle(
           responses.isEmpty
             ? "none responded (they may be down, or of an older release)"
-            : "none that responded has a version that fits this database (it may have changed since)"
+            : "none that responded has a version that fits this database (it may have changed since, "
+              + "or many pages may be zeroed)"
         )
       }
       sqlite3_sleep(500)

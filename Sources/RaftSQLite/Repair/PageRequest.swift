@@ -4,7 +4,7 @@ import Raft
 /// Asks a peer for those versions of some pages whose hashes have a given sum.
 ///
 /// The response is their contents without trailers, in order; it is empty if the peer lacks them.
-struct PageRequest: Codable {
+struct PageRequest: Codable, Equatable {
   static let pagesMax = 64
 
   var pages: [UInt32]
