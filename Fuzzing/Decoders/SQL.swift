@@ -1,5 +1,6 @@
 #if SQLite
 import Raft
+import RaftConcurrency
 @testable import RaftSQLite
 
 /// A value with each kind of JSON.
@@ -28,7 +29,26 @@ extension Decoder {
         write: { try? SQLValue(encoding: $0).text },
         read: { try? RowDecoder(columns: ["c"], values: [.text($0)]).decode(Column.self) }),
     ]
-    return [Decoder("sql-columns", oneOf: choices), Self.effects, Self.commands]
+    return [Decoder("sql-columns", oneOf: choices), Self.effects, Self.commands, Self.pageRequests]
+  }
+
+  /// A replica looks for the requested pages in an empty database, and its response is checked.
+  private static var pageRequests: Decoder {
+    let files = PageFiles(at: "/dev/null")
+    files.committed.withLock { $0 = PageFiles.Committed(state: nil, frames: 0..<0) }
+    return Decoder(
+      "sql-page-requests", [PageRequest(pages: [3], checksum: Page().hash(as: 3))],
+      write: { request in
+        var writer = PayloadWriter()
+        writer.encode(request)
+        return writer.bytes
+      },
+      read: { bytes in
+        var reader = PayloadReader(bytes)
+        let request = try reader.decode(PageRequest.self)
+        _ = request.pages(in: try request.response(from: files))
+        return request
+      })
   }
 
   /// Whatever is read without `Codable` must be what that reads.
