@@ -42,6 +42,9 @@ struct HelpTests {
     #else
     #expect(!lines[1].contains("TLS"))
     #endif
+    #if SQLite
+    #expect(lines[1].contains("SQLite"))
+    #endif
     #expect(lines.contains("  protocol: 1") && lines.contains("  flight recording: 2"))
     #expect(lines.contains("  log segment: 2") == (program != "raft-sim"))
   }

@@ -22,9 +22,12 @@ extension Command {
   private static var traits: [String] {
     var traits: [String] = []
     // Also keeps the variable mutated in a build without traits.
-    traits.reserveCapacity(5)
+    traits.reserveCapacity(6)
     #if RocksDB
     traits.append("RocksDB")
+    #endif
+    #if SQLite
+    traits.append("SQLite")
     #endif
     #if TLS
     traits.append("TLS")
