@@ -9,6 +9,10 @@ import Testing
 
 @testable import raft_kv
 
+#if TLS
+import RaftHTTPTransport
+#endif
+
 @Suite("The remedies that servers name", .realTime, .timeLimit(.minutes(10)), .serialized)
 struct RemedyTests {
   #if SQLite
@@ -50,6 +54,9 @@ struct RemedyTests {
         try await trio.wait(for: repairs ? "Start the other servers" : "start them", at: first)
       }
       #expect(await trio.ask(first, "/livez") == "ok\n")
+      if repairs {
+        #expect(try await trio.run("status", ending: 1).contains("waits for an intact copy"))
+      }
       #expect(access(first.data + ".damaged-1", F_OK) != 0)
       let locked = try await trio.run("recover", "--id", "1", "--data", first.data, ending: 2)
       #expect(locked.contains("stop the server first"))
@@ -58,6 +65,31 @@ struct RemedyTests {
       #expect(first.failures.isEmpty && (access(first.data + ".damaged-1", F_OK) != 0) == repairs)
     }
   }
+
+  #if TLS
+  @Test("Servers repair each other under TLS")
+  func encrypted() async throws {
+    try await Trio.withKeys { trio in
+      try await trio.stop()
+      let certificates = IssuedCertificates(in: "\(trio.directory)/tls", cluster: "test")
+      let keys = ["early", "middle", "late"]
+      for (server, key) in zip(trio.servers, keys) {
+        try trio.corrupt(key, at: server)
+        try certificates.issue(member: UInt64(server.id))
+        try await server.start(with: ["--tls", certificates.directory(ofMember: UInt64(server.id))])
+      }
+      var configuration = HTTPClient.Configuration()
+      configuration.security = try certificates.issue(client: "admin")
+      try await HTTPClient.with(configuration) { http in
+        let secure = Trio(servers: trio.servers, http: http, directory: trio.directory)
+        for server in trio.servers {
+          try await secure.expect(keys, at: server)
+          #expect(server.logLines.contains { $0.contains("fetched from node") })
+        }
+      }
+    }
+  }
+  #endif
 
   @Test(
     "Corrupt data is recovered as far as it is intact", arguments: Self.stores,

@@ -70,6 +70,9 @@ struct RepairTests {
       await #expect(throws: ClusterError.self) {
         try await cluster[1].write("", within: .seconds(1))
       }
+      await #expect(throws: ReadError.noQuorum(heard: [])) {
+        try await cluster[1].node.withStateMachine { _ in }
+      }
       try await cluster.stop(3)
       cluster.install(intact, at: 3)
       try await cluster.start(3)

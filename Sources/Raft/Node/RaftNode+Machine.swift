@@ -15,7 +15,6 @@ extension RaftNode {
       defer { self.core.worker.queue.leave() }
       return body(box.machine)
     }
-    guard !self.isRepairingAtStart else { throw .noQuorum(heard: []) }
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
       MachineWorker.MachineAccess(lend: { resume(body(box.machine)) }, reject: { resume(nil) })
     }
@@ -30,7 +29,8 @@ extension RaftNode {
   /// state that commands change must not be changed here, or the replicas would differ forever.
   ///
   /// - Throws: ``ReadError/stopped(_:)`` if the node does not run, ``ReadError/witness`` if it is a
-  ///   witness and has no state; the body did not run then.
+  ///   witness and has no state, ``ReadError/noQuorum(heard:)`` if peers must repair it first. The
+  ///   body did not run then.
   public func withStateMachine<Value: Sendable>(
     _ body: @escaping @Sendable (inout Machine) async -> Value
   ) async throws(ReadError) -> Value {
@@ -45,6 +45,7 @@ extension RaftNode {
     _ loan: (@escaping @Sendable (Value?) -> Void) -> MachineWorker.MachineAccess
   ) async throws(ReadError) -> Value {
     guard self.configuration.role == .replica else { throw .witness }
+    guard !self.isRepairingAtStart else { throw .noQuorum(heard: []) }
     let value = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Value?, Never>) in
       let loan = loan { continuation.resume(returning: $0) }

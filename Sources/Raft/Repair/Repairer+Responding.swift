@@ -140,6 +140,8 @@ extension Repairer {
 }
 
 /// Waits until the engine's next turn has published its metrics.
+///
+/// Unlike the wait for a ``StateRequest``, this one ends when the peer's call is cancelled.
 private struct TurnRequest: Request {
   let hasEnded = Promise<Bool>()
 

@@ -71,7 +71,7 @@ public struct MetricsReport: Hashable, Sendable {
   public var vote: Vote
   /// The index of the last entry in the log.
   public var lastLogIndex: LogIndex?
-  /// Why the node cannot lead with its storage, as a text; `nil` if it can.
+  /// What is wrong with the node's storage, as a text; `nil` if nothing is.
   public var storageTrouble: String?
   /// The last position known to be committed in the node's own log; in JSON both `local_committed`
   /// and `committed`.

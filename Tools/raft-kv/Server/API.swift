@@ -118,6 +118,7 @@ struct API: Sendable {
     let standing = await self.node.standing
     var report = MetricsReport(standing.metrics, at: standing.now)
     if !standing.hasLeaderContact, report.state != .leader { report.leader = nil }
+    report.storageTrouble = report.storageTrouble ?? self.node.repairObstacle
     return report
   }
 
