@@ -95,6 +95,7 @@ public final class TCPTransport: Transport {
     self.shared = LoopConfined(PeerContext.SharedState(self.log), to: self.loop)
     var client = HTTPClient.Configuration()
     client.security = configuration.security
+    client.limits.bodyBytes = max(client.limits.bodyBytes, configuration.messageBytesMax)
     self.http = HTTPClient(on: self.loop, client)
     self.json = HTTPTransport(
       over: self.http, for: machine,
@@ -128,6 +129,9 @@ public final class TCPTransport: Transport {
       member.id, at: address, on: self.loop, self.shared,
       offersFrames: self.configuration.usesFrames, self.configuration.security)
     peer.isShared = isShared
+    if isShared {
+      peer.responseBytesMax = max(peer.responseBytesMax, self.configuration.messageBytesMax)
+    }
     return FramePeerConnection(
       LoopConfined(PeerLanes(to: peer, or: json), to: self.loop), json: json, pace: self.pace)
   }

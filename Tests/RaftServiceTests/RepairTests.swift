@@ -1,5 +1,6 @@
 import RaftFiles
 import RaftStoreTesting
+import TestPace
 import Testing
 
 @testable import Raft
@@ -161,6 +162,41 @@ struct RepairTests {
       try await hosts.untilWellAndQuiescent()
       #expect(hosts.count(ofMessage: "repaired") == 2)
       #expect(hosts.count(ofMessage: "rebuilding after corruption") == 0)
+    }
+  }
+
+  @Test("A response fits into any transport, however many entries are asked for")
+  func responseSize() async throws {
+    try await Self.run { cluster in
+      let node = try cluster[1].node
+      let before = try #require(node.metrics.lastLogID)
+      for _ in 1...3 { try await cluster[1].write(String(repeating: "x", count: 174_700)) }
+      let request = RepairRequest(
+        cluster: try #require(node.metrics.cluster), sender: 2, isWitness: false,
+        subject: .entries(LogGap(leader: before.leader, first: before.index, last: 1000)))
+      let response = try #require(try await node.respond(toRepair: [UInt8](message: request)))
+      #expect((174_700...512 << 10).contains(response.count))
+    }
+  }
+
+  @Test("Hosts fetch long entries over TCP", .realTime)
+  func longEntry() async throws {
+    try await LoopbackCluster<RaftHost<Lines>>.run(addresses: 2) { site in
+      let (limit, files) = (LoopbackSite.limit, SystemFileSystem())
+      let line = "to be corrupted" + String(repeating: "x", count: 1 << 20)
+      let first = try await site.startHosts { _ in Lines() }[0]
+      try await first.createGroup("a", on: [1, 2], within: limit)
+      try await first.group("a", within: limit).write(line, within: limit)
+      await site.stopAll()
+      let logs = "\(site.directory)/0/groups/log"
+      let path = "\(logs)/\(try #require(files.names(in: logs).min()))"
+      let file = try files.open(path, .readWrite)
+      let text = try #require(file.read(upTo: 1 << 16, at: 0).firstRange(of: line.utf8.prefix(15)))
+      try file.write([0, 0], at: text.lowerBound)
+      file.close()
+      let group = try await site.startHosts { _ in Lines() }[0].group("a", within: limit)
+      #expect(try await group.read(within: limit) { $0.all == [line] })
+      #expect(site.count(ofMessage: "repaired") == 1)
     }
   }
 

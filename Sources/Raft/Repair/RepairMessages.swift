@@ -3,8 +3,10 @@ import RaftCodec
 /// Asks a peer for something that is corrupt at the sender.
 package struct RepairRequest: Equatable, Sendable, Codable {
   package static let call = "repair"
-  /// About how many bytes of entries or of a snapshot a response has.
-  static let pieceSize = 1 << 19
+  /// The most bytes of entries or of a snapshot in a response, unless a single entry is longer.
+  static let pieceSize = 384 << 10
+  /// With the headers of so many entries, a response stays within the 512 KiB that all transports carry.
+  static let entriesMax: UInt64 = 2048
 
   enum Subject: Equatable, Sendable, Codable {
     case entries(LogGap)

@@ -57,8 +57,9 @@ extension Repairer {
 
   private func entries(of gap: LogGap, for role: Member.Role) async -> RepairResponse.Content? {
     guard gap.first <= gap.last, gap.last.rawValue < 1 << 62 else { return .unavailable }
+    let last = min(gap.last, LogIndex(gap.first.rawValue + RepairRequest.entriesMax - 1))
     let found = try? await self.core.logStore.entries(
-      from: gap.first, through: gap.last, byteLimit: RepairRequest.pieceSize)
+      from: gap.first, through: last, byteLimit: RepairRequest.pieceSize)
     let slices = (found ?? []).prefix {
       $0.run.leader == gap.leader && ($0.run.kind != .withheld || role == .witness)
     }

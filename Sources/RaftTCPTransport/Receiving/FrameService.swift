@@ -44,6 +44,10 @@ final class FrameService: UpgradedConnection {
     self.network = message.group == port.group ? nil : port.groups.withLock { $0 }
     self.reader = FrameReader(bodyBytesMax: port.frameBytesMax)
     connection.timeouts = ConnectionTimeouts(write: .seconds(10))
+    // Many groups may fetch entries or snapshots at once.
+    if self.network != nil {
+      connection.writeLimit = max(Self.inFlightMax.bytes, port.frameBytesMax)
+    }
     connection.watchForDeadPeer()
     self.idleDeadline = ResettableDeadline(on: connection.loop) { [weak self] in
       self?.idleTimedOut()

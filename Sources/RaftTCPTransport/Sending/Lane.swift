@@ -54,11 +54,8 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   init(to peer: PeerContext, quiescenceMax: Duration? = Lane.quiescenceMax) {
     self.peer = peer
     self.quiescenceMax = quiescenceMax
-    self.reader = FrameReader(bodyBytesMax: Self.responseBytesMax)
+    self.reader = FrameReader(bodyBytesMax: peer.responseBytesMax)
   }
-
-  /// The longest body of a response.
-  private static let responseBytesMax = 1 << 20
 
   private var loop: EventLoop { self.peer.loop }
 
@@ -153,7 +150,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     connection.writeLimit = self.peer.isShared ? 1 << 40 : 64 << 20
     connection.timeouts = ConnectionTimeouts(write: Self.quiescenceMax)
     connection.watchForDeadPeer()
-    self.reader = FrameReader(bodyBytesMax: Self.responseBytesMax)
+    self.reader = FrameReader(bodyBytesMax: self.peer.responseBytesMax)
     self.stage = .asking(connection, FrameUpgrade.Reply())
     let quiescence = ResettableDeadline(on: self.loop) { [weak self] in self?.idleTimedOut() }
     self.idleDeadline = quiescence

@@ -8,6 +8,8 @@ final class PeerContext {
   let loop: EventLoop
   /// Whether the groups of a host share the lanes.
   var isShared = false
+  /// The longest body of a response; that to a call of a group may hold an entry.
+  var responseBytesMax = 1 << 20
   let connectTimeout = Duration.seconds(3)
   /// The longest body of a frame that the peer accepts.
   private(set) var frameBytesMax = 1 << 20
