@@ -11,7 +11,8 @@ public import RaftFiles
 ///
 /// The directory belongs to one node and one process at a time. Writes that the log has reported as
 /// durable survive a power cut at any time. An unfinished write at the end is cut off at the next
-/// start; any other corruption is an error with kind `StorageError.Kind.corrupted`.
+/// start; any other corruption is an error with kind `StorageError.Kind.corrupted`, unless a server
+/// repairs it.
 public final class FileStore: Sendable {
   /// The path of the directory.
   public let directory: String
