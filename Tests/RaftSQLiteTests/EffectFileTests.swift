@@ -171,11 +171,13 @@ struct EffectFileTests {
     let replica = try log.follower.crashed()
     let store = replica.machine.store
     let file = try self.files.readFile(at: store.path + "-notes")
-    #expect(file == [UInt8(replica.index), 0, 0, 0, 0, 0, 0, 0, 1, 2, 3])
+    #expect(file.dropLast(4) == [UInt8(replica.index), 0, 0, 0, 0, 0, 0, 0, 1, 2, 3])
     try store.sync(discardingNotesThrough: 1)
     #expect(try replica.effects.takesEffects && store.notes() == [[1, 2, 3]])
     try store.sync(discardingNotesThrough: replica.position.index)
     #expect(try store.notes().isEmpty)
+    try self.files.replaceFile(at: store.path + "-notes", with: [file[0] ^ 1] + file[1...])
+    #expect(#expect(throws: StorageError.self) { try store.notes() }?.kind == .corrupted)
   }
 
   @Test("A base is dropped if a command follows its seal, also on a replica that restarts")

@@ -1,5 +1,6 @@
 #if SQLite
 import Raft
+import RaftCodec
 import RaftFiles
 
 // Keeps the responses of keys from before the first base, which are neither in the log nor in the new
@@ -30,15 +31,22 @@ extension SQLiteStore {
     var writer = PayloadWriter()
     writer.write(position.index.rawValue)
     writer.write(notes)
+    writer.write(CRC32C.checksum(of: writer.bytes))
     try self.guarded {
       try self.files.replaceFile(at: self.path + Self.notesSuffix, with: writer.bytes)
     }
   }
 
-  /// The content of the file; `nil` if there is none.
+  /// The content of the file, without its checksum; `nil` if there is none.
   func formerNotes() throws -> [UInt8]? {
     guard try self.files.status(of: self.path + Self.notesSuffix) != nil else { return nil }
-    return try self.files.readFile(at: self.path + Self.notesSuffix)
+    let bytes = try self.files.readFile(at: self.path + Self.notesSuffix)
+    let content = Array(bytes.dropLast(4))
+    var trailer = PayloadReader(bytes.suffix(4))
+    guard bytes.isEmpty || (try? trailer.read(UInt32.self)) == CRC32C.checksum(of: content) else {
+      throw StorageError.corruption(self.path + Self.notesSuffix, "its checksum is wrong")
+    }
+    return content
   }
 
   /// Forgets the notes that a snapshot or mark has made needless.
