@@ -147,6 +147,9 @@ public final class FileStoreView: Sendable {
     case .success(nil) where !hasLog:
       throw StorageError(
         .missing, "there is no file store in \(layout.root): correct the directory")
+    case .failure
+    where !hasLog && (try? fileSystem.status(of: FilePath.joining(layout.root, "CURRENT"))) != nil:
+      throw StorageError(.foreign, "\(layout.root) holds a database of RocksDB, not a file store")
     case .success(let found?) where found.stage == .making:
       throw StorageError(
         .missing,
