@@ -37,6 +37,11 @@ groups:
         expr: raft_states_diverging > 0
         labels: {severity: page}
         annotations: {summary: "The leader {{ $labels.instance }} has found replicas whose states differ."}
+      - alert: RaftRepairWaiting
+        expr: raft_repairs_waiting > 0
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.instance }} has corrupt data that no peer supplies; see its log."}
   - name: raft-ticket
     rules:
       - alert: RaftServerDown
@@ -94,11 +99,6 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations: {summary: "The state machine of {{ $labels.instance }} is more than 10,000 entries behind."}
-      - alert: RaftRepairWaiting
-        expr: raft_repairs_waiting > 0
-        for: 1m
-        labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }} has corrupt data that no peer supplies; see its log."}
       # Most repairs precede the first scrape, so the rule also takes counters that are new.
       - alert: RaftDataRepaired
         expr: raft_repairs_total > 0 unless raft_repairs_total == raft_repairs_total offset 1h

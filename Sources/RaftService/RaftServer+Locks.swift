@@ -12,7 +12,7 @@ public struct HeldLock<Machine: StateMachine>: Sendable {
   public let token: UInt64
   let forwarding: Forwarding<Machine>
 
-  /// Writes as ``RaftServer/write(_:key:within:)`` does, but only while the lock is held.
+  /// Writes as ``RaftServer/write(_:key:within:)->Machine.Response`` does, but only while the lock is held.
   ///
   /// - Throws: `ClusterError`, of the kind `lockLost` if the lease had ended at the command's index
   ///   in the log.

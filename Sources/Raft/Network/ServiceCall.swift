@@ -21,7 +21,7 @@ package struct ServiceRequest: Sendable {
   /// Returns the body of the response, or `nil` if the name is unknown.
   package typealias Handler = @Sendable (ServiceRequest) async throws -> [UInt8]?
 
-  /// Names with this prefix are for operators, all others for members.
+  /// Names with this prefix are for operators.
   package static let operatorPrefix = "admin/"
   /// The only name that is for a `RaftClient`.
   package static let clientCall = "client"

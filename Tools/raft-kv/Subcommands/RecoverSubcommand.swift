@@ -116,7 +116,7 @@ struct RecoverSubcommand {
     return """
       \(record)
       Start the server with --data \(self.options.data), and the others with empty directories. Unless
-      they have --peers, add them by 'raft-kv join'. If its own addresses have changed, join it first.
+      they have --peers, add them by 'raft-kv join'.
 
       """
   }

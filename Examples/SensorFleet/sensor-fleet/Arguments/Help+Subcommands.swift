@@ -50,9 +50,10 @@ extension Help {
       GET /livez and /readyz return 200, or 503 with the reason, and need no credentials.
       """,
     examples: [
-      "sensor-fleet serve --id 1 --api-addr localhost:2301 --raft-addr localhost:2401 --data f1 --found",
-      "sensor-fleet serve --id 2 --api-addr localhost:2302 --raft-addr localhost:2402 --data f2 \\",
-      "                   --join localhost:2301",
+      "sensor-fleet serve --id 1 --api-addr localhost:23001 --raft-addr localhost:24001 --data f1 \\",
+      "                   --found",
+      "sensor-fleet serve --id 2 --api-addr localhost:23002 --raft-addr localhost:24002 --data f2 \\",
+      "                   --join localhost:23001",
     ])
 
   static let clientOptions = Option.client(port: 23001, seconds: 20) + Option.clientSecurity
