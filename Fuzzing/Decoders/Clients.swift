@@ -4,6 +4,16 @@ import RaftJSON
 @testable import RaftCluster
 @testable import RaftService
 
+private struct Total: ReplicatedState {
+  static let operations: Operations<Total> = ["add": Add.self]
+}
+
+private struct Add: ReplicatedOperation, Equatable {
+  var step: Int
+
+  func apply(to _: inout Total, in _: Step<Total>) -> Int { self.step }
+}
+
 extension Decoder {
   /// What a `RaftClient` and a server send each other, and the states that `raftctl state` prints.
   static var clients: [Decoder] {
@@ -27,6 +37,12 @@ extension Decoder {
             write: { EventBatch.bytes(of: $0) }, read: { try EventBatch.events(in: $0) },
             isSame: { $0.elementsEqual($1, by: ==) }),
         ]),
+      Decoder(
+        "operations", [AnyOperation<Total>(Add(step: 2))], write: { [UInt8](encoding: $0) },
+        read: { bytes in
+          _ = try? OperationResult(encoded: bytes).get(as: Add.self)
+          return try bytes.decoded()
+        }, isSame: { $0.operation as? Add == $1.operation as? Add }),
       // Nothing reads the JSON back, so the bytes stay as they are.
       Decoder("states-as-json", Self.printedStates, write: { $0 }, read: Self.printed),
     ]

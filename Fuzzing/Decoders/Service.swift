@@ -252,7 +252,9 @@ extension Decoder {
           member: member, peers: ["a:1"], cluster: ClusterID(high: 5, low: 6), backup: 7,
           leader: member, lostMajority: [1, 3], name: "a", addresses: ["a:1"], recipient: member),
       ]),
-      body([member]),
+      body([member]), body([ReachQuery(cluster: nil, receiver: 1, target: member)]),
+      body([HostHeartbeats.Heartbeat(cluster: nil, isWorking: true, takesLeaders: true)]),
+      body([Administration<GroupRegistry>.Request.remove(1), .transfer(to: 2, from: nil)]),
       Decoder(
         "name", [GroupCall(group: 7, sender: 2, name: "admin/status")],
         write: { Array($0.text.utf8) },

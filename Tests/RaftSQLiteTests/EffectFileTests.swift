@@ -2,9 +2,10 @@
 import RaftCommandLine
 import RaftFiles
 import RaftPlatform
-import RaftSQLite
 import TestPace
 import Testing
+
+@testable import RaftSQLite
 
 @Suite("The files of replicas that apply effects", .longRun)
 struct EffectFileTests {
@@ -161,6 +162,19 @@ struct EffectFileTests {
     try log.execute("CREATE VIRTUAL TABLE f USING fts5(body)")
     try await log.rows()
     #expect(try log.follower.error("DELETE FROM t")?.kind == .rejected)
+  }
+
+  @Test("A record of the file of parts has the bytes of version 1")
+  func partsFormat() throws {
+    let directory = try TemporaryDirectory(prefix: "raft-parts-")
+    defer { directory.remove() }
+    let parts = try PartsFile(beside: "\(directory.path)/state", at: nil)
+    try parts.append([7, 8], flags: .base, at: LogID(term: 3, node: 1, index: 9))
+    let golden: [UInt8] = [
+      2, 0, 0, 0, 88, 230, 213, 1, 2, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 9, 0,
+      0, 0, 0, 0, 0, 0, 18, 138, 214, 26, 7, 8,
+    ]
+    #expect(try self.files.readFile(at: "\(directory.path)/state-parts") == golden)
   }
 
   @Test("The responses from before the base survive a crash, until a mark has them")

@@ -32,6 +32,33 @@ struct ServiceFormatTests {
     }
   }
 
+  @Test("An entry with an effect has the bytes of version 1")
+  func effectEntry() throws {
+    let envelope = "f69d454e564c50c1 00 0100000000000000 0200000000000000"
+    let golden = [UInt8](
+      hex: """
+        f69d454e564c50c1 10 0900000000000000 0700000000000000 0500000000000000 01000000 aa
+        05000000 b1b2b3b4b5 00 01000000 \(envelope) 01 01000000 \(envelope) 02 01000000 \(envelope)
+        80 01000000 01000000 \(envelope)
+        03 2a000000 f69d454e564c50c1 40 0000000000000000 0000000000000000
+        0300000000000000 0400000000000000 00
+        """)
+    var reader = PayloadReader(golden)
+    let entry = try #require(try EffectEntry(from: &reader))
+    #expect(entry.bytes == golden && EffectEntry.placeholder == Array(golden[..<9]))
+    #expect(entry.number == 9 && entry.previous == 7 && entry.time.nanoseconds == 5)
+    #expect(entry.part == [0xAA] && entry.responses.count == 5)
+    #expect(entry.writes.map(\.kind) == [.ran, .repeated, .failed, .ran, .coordination])
+    #expect(entry.writes.map(\.actionsLength) == [0, 0, 0, 1, 0])
+  }
+
+  @Test("The keys of the metadata in stored memberships keep their names")
+  func metadataKeys() {
+    #expect([Member.zoneKey, Member.learnerKey] == ["raft.zone", "raft.learner"])
+    #expect(Member.preferredLeaderKey == "raft.preferred-leader")
+    #expect(Member.clusterNameKey == "raft.cluster-name")
+  }
+
   @Test("A snapshot of version 1 has its locks and keys before the machine's bytes")
   func snapshot() async throws {
     let golden = [UInt8](

@@ -1,7 +1,7 @@
 package import Raft
 
 /// Asks a member whether it reaches a server.
-struct ReachQuery: Codable {
+struct ReachQuery: Codable, Equatable {
   static let call = "reach"
 
   let cluster: ClusterID?
