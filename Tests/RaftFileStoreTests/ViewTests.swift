@@ -132,6 +132,17 @@ struct ViewTests {
     #expect(try disk.status(of: "/data") == nil)
   }
 
+  @Test("A directory of RocksDB is foreign, not corrupt")
+  func rejectsRocksDB() throws {
+    let disk = SimulatedFileSystem(journal: .nothing)
+    try disk.createDirectory("/data")
+    for name in ["CURRENT", "IDENTITY"] { try disk.replaceFile(at: "/data/\(name)", with: [0x31]) }
+    let error = #expect(throws: StorageError.self) {
+      try FileStoreView.open(directory: "/data", fileSystem: disk)
+    }
+    #expect(error?.kind == .foreign && error?.message.contains("RocksDB") == true)
+  }
+
   @Test("The newest membership is shown that is still part of the log")
   func showsMembership() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
