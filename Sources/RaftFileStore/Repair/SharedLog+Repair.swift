@@ -52,11 +52,14 @@ extension SharedLog {
   /// Reads a whole segment, and states at the end of the log what its holes held.
   ///
   /// - Parameter movesGaps: Whether known gaps are stated again too, so that the segment can go.
+  /// - Returns: Whether a start can read past the holes.
+  @discardableResult
   func examine(_ number: UInt64, _ writer: inout LogWriter, movesGaps: Bool = false)
-    throws(StorageError)
+    throws(StorageError) -> Bool
   {
-    guard let (file, _, end) = writer.segment(number) else { return }
+    guard let (file, _, end) = writer.segment(number) else { return true }
     var holes: [Hole] = []
+    var isReadable = true
     do throws(StorageError) {
       try SegmentSurvey(segment: file, end: end) { self.noteCorrection($0, $1) }.run {
         if case .hole(let hole) = $0 { holes.append(hole) }
@@ -64,9 +67,11 @@ extension SharedLog {
     } catch {
       guard error.kind == .corrupted else { throw error }
       self.note(error)
+      isReadable = false
     }
     for hole in holes where hole.header?.group ?? 0 == 0 {
       self.note(.corrupt(file.path, "the record at byte \(hole.range.lowerBound) cannot be read"))
+      isReadable = false
     }
     var (batch, findings) = (Batch(), [(GroupLog, CorruptionFinding)]())
     for log in self.state.withLock({ Array($0.groups.values) }) where log.index.corruption == nil {
@@ -91,11 +96,12 @@ extension SharedLog {
       self.state.withLock { _ in log.index.pruneLost() }
       batch.add(log.index.checkpointRecord, of: log)
     }
-    guard !batch.records.isEmpty else { return }
+    guard !batch.records.isEmpty else { return isReadable }
     // Records that share a sync with a gap would be cut off with it, as a torn write.
     try writer.sync()
     try self.commit(batch, with: &writer)
     for (log, finding) in findings { log.note(finding) }
+    return isReadable
   }
 }
 

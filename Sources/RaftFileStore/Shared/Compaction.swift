@@ -103,6 +103,14 @@ struct Compaction: Sendable {
     try writer.removeSpares()
   }
 
+  /// Begins to empty the segments through one that would make the next start fail.
+  mutating func noteUnreadable(_ segment: UInt64, in shared: SharedLog, _ writer: inout LogWriter)
+    throws(StorageError)
+  {
+    self.erasure.beginPass(through: segment)
+    if !self.isUnderWay { try self.review(shared, &writer) }
+  }
+
   /// After the batch is durable: removes an emptied segment, and decides on the next one.
   mutating func finishStep(in shared: SharedLog, _ writer: inout LogWriter, isProbe: Bool)
     throws(StorageError)

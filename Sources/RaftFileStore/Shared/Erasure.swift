@@ -32,6 +32,12 @@ struct Erasure: Sendable {
     return self.passEnd != nil
   }
 
+  /// Begins or extends a pass without waiting for the end of the pause.
+  mutating func beginPass(through segment: UInt64) {
+    if self.passEnd == nil { self.copied = 0 }
+    (self.newest, self.passEnd) = (max(self.newest, segment), max(self.passEnd ?? 0, segment))
+  }
+
   mutating func noteCopied(_ byteCount: Int) {
     if self.passEnd != nil { self.copied += byteCount }
   }

@@ -161,7 +161,9 @@ final class SharedLog: Sendable {
         for (_, completion) in exchange(&batch.queues, with: []) { completion?.flushed() }
         if batch.hasRemoval { try compaction.noteRemoval(&log) }
         for (request, _) in batch.requests {
-          if case .examine(let number) = request { try self.examine(number, &log) }
+          if case .examine(let number) = request, try !self.examine(number, &log) {
+            try compaction.noteUnreadable(number, in: self, &log)
+          }
           if case .repair(let group, let entries) = request { try self.fill(group, entries, &log) }
         }
         for (_, result) in exchange(&batch.requests, with: []) { result.fulfill(nil) }
