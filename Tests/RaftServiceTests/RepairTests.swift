@@ -6,7 +6,7 @@ import Testing
 @testable import Raft
 @testable import RaftService
 
-@Suite("Servers repair corrupt data from their peers", .timeLimit(.minutes(5)))
+@Suite("Servers repair corrupt data from their peers", .realTime, .timeLimit(.minutes(5)))
 struct RepairTests {
   fileprivate struct Lines: SynchronousStateMachine, Codable {
     var all: [String] = []
@@ -145,6 +145,21 @@ struct RepairTests {
     }
   }
 
+  @Test("A snapshot is built again when a full disk has space again")
+  func fullDisk() async throws {
+    try await Self.run { cluster in
+      try await cluster.snapshot(at: 2, purging: true)
+      try cluster.corrupt(Self.lines[1], at: 2, in: "snapshots")
+      let (disk, node) = try (cluster.disk(2), cluster[2].node)
+      disk.capacity = 0
+      #expect(try await node.core.isCorrupt(#require(await node.latestSnapshot())))
+      try await cluster.wait { cluster.count(ofMessage: "snapshot failed") > 3 }
+      #expect(try await cluster[2].status.warnings.contains { $0.contains("free some space") })
+      disk.capacity = nil
+      try await cluster.wait { cluster.count(ofMessage: "repaired") == 1 }
+    }
+  }
+
   @Test("A host repairs one group, and serves the others while it waits")
   func groups() async throws {
     try await Hosts.with { hosts in
@@ -179,7 +194,7 @@ struct RepairTests {
     }
   }
 
-  @Test("Hosts fetch long entries over TCP", .realTime)
+  @Test("Hosts fetch long entries over TCP")
   func longEntry() async throws {
     try await LoopbackCluster<RaftHost<Lines>>.run(addresses: 2) { site in
       let (limit, files) = (LoopbackSite.limit, SystemFileSystem())

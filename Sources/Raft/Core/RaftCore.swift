@@ -28,8 +28,8 @@ final class RaftCore: Sendable {
   let isMachineUnfit = Atomic(false)
   /// The logger for messages to the operator; `nil` for standard error.
   let warnings = Guarded<NodeLogger?>(nil)
-  /// How many snapshots could not be built, and the last error.
-  let snapshotFailures = Guarded((count: 0, reason: ""))
+  /// How many snapshots could not be built, how many of them for lack of space, and the last error.
+  let snapshotFailures = Guarded((count: 0, fullCount: 0, reason: ""))
   let machine: any UntypedMachine
   let worker: MachineWorker
   let notices: CallbackQueue
@@ -144,7 +144,8 @@ final class RaftCore: Sendable {
   /// machine may throw to postpone a snapshot.
   func logSnapshotFailure(_ error: any Error) {
     let reason = "\(error)"
-    self.snapshotFailures.withLock { $0 = ($0.count + 1, reason) }
+    let isFull = (error as? StorageError)?.kind == .full
+    self.snapshotFailures.withLock { $0 = ($0.count + 1, $0.fullCount + (isFull ? 1 : 0), reason) }
     if case EncodingError.invalidValue(_, let context) = error {
       self.log(.error, "snapshot failed", ["reason": context.debugDescription])
     } else if self.warnings.withLock({ $0 != nil }) {

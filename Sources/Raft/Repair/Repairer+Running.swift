@@ -109,22 +109,33 @@ extension Repairer {
     }
     try await self.buildSnapshot(including: corrupt.index)
     self.state.withLock { if $0.corruptSnapshot == corrupt { $0.corruptSnapshot = nil } }
-    self.didRepair("the snapshot through entry \(corrupt)", by: "built again")
+    let extent = corrupt.index == 0 ? "" : " through entry \(corrupt)"
+    self.didRepair("the snapshot\(extent)", by: "built again")
   }
 
   /// Returns when the newest snapshot includes this applied index.
+  ///
+  /// A full disk is no reason to give up: the machine may hold the only intact copy of the state.
   private func buildSnapshot(including index: LogIndex) async throws(StorageError) {
-    let before = self.core.snapshotFailures.withLock { $0.count }
+    let before = self.core.snapshotFailures.withLock { $0 }
     var requestedAfter: Int?
     // The engine does not purge for a leader's snapshot that it has stored but not installed.
     while (try await self.latestSnapshot()?.meta.lastLogID).nextIndex <= index
       || self.core.board.latest.snapshot.nextIndex <= index
     {
-      let failures = self.core.snapshotFailures.withLock { $0.count }
-      guard failures < before + 3, self.core.board.latest.pause == nil else {
+      let failures = self.core.snapshotFailures.withLock { $0 }
+      let fullCount = failures.fullCount - before.fullCount
+      guard failures.count - fullCount < before.count + 3, self.core.board.latest.pause == nil
+      else {
         throw self.failure(toRepair: "it, and no snapshot can be built")
       }
-      if exchange(&requestedAfter, with: failures) != failures { self.core.send(RebuildRequest()) }
+      if exchange(&requestedAfter, with: failures.count) != failures.count {
+        if fullCount > 0 {
+          self.report("a snapshot must replace corrupt data: free some space before a restart")
+          for _ in 0..<(1 << min(fullCount, 6)) { try await self.fetchUnapplied() }
+        }
+        self.core.send(RebuildRequest())
+      }
       try await self.fetchUnapplied()
     }
   }

@@ -118,11 +118,14 @@ final class Repairer: Sendable {
       let isAlone = survey.responses.isEmpty && survey.failures.isEmpty
       throw self.failure(toRepair: isAlone ? "\(what): the intact data names none" : what)
     }
-    let obstacle = "the server waits for an intact copy of \(what), corrupt here: \(survey)"
-    if self.setObstacle(obstacle) {
-      self.core.log(.error, "waiting for a repair", ["reason": obstacle])
-    }
+    self.report("the server waits for an intact copy of \(what), corrupt here: \(survey)")
     try await self.sleep()
+  }
+
+  /// Sets the obstacle, and logs it if it is new.
+  func report(_ obstacle: String) {
+    guard self.setObstacle(obstacle) else { return }
+    self.core.log(.error, "waiting for a repair", ["reason": obstacle])
   }
 
   func failure(toRepair what: String) -> StorageError {
