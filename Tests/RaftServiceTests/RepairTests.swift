@@ -180,6 +180,21 @@ struct RepairTests {
     }
   }
 
+  @Test("A replica asks the servers to which its group has moved while it was down")
+  func movedGroup() async throws {
+    try await Hosts.with(5) { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 3])
+      try await hosts.write(1, to: "a", at: 3, key: "to be corrupted")
+      try await hosts.stop(3)
+      try hosts.corrupt("to be corrupted", at: 3)
+      try await hosts[1].moveGroup("a", to: [3, 4, 5])
+      try await hosts.until { $0.map(\.replicaCount) == [0, 0, 1, 1] }
+      try await hosts.start(3)
+      try await hosts.waitUntilReady()
+      #expect(try await hosts.read("a", at: 3) == [1] && hosts.count(ofMessage: "repaired") > 0)
+    }
+  }
+
   @Test("A response fits into any transport, however many entries are asked for")
   func responseSize() async throws {
     try await Self.run { cluster in

@@ -29,7 +29,7 @@ extension Repairer {
 
   private func askAll(_ request: [UInt8]) async -> [(peer: NodeID, response: [UInt8])] {
     await withTaskGroup(of: RepairResponse?.self) { group in
-      for peer in self.peers(in: self.runningMemberships) {
+      for peer in await self.peers(in: self.runningMemberships) {
         group.addTask { try? await self.ask(peer, for: .state(request), within: .seconds(4)) }
       }
       var responses: [(peer: NodeID, response: [UInt8])] = []

@@ -10,7 +10,7 @@ package struct RepairOptions: Sendable {
   /// If it is off, the node still supplies its peers.
   package var isEnabled = true
   /// The servers to ask, from the other members that the stored data names.
-  package var peers: @Sendable ([Member]) -> [Peer] = { $0.map { ($0.address, $0.id) } }
+  package var peers: @Sendable ([Member]) async -> [Peer] = { $0.map { ($0.address, $0.id) } }
   /// Called when a starting node begins to wait for a repair, and when that is done.
   package var onWaiting: @Sendable (Bool) -> Void = { _ in }
   /// Called if a running node has corruption that it cannot repair.

@@ -70,7 +70,7 @@ extension Repairer {
     guard let applied = self.core.board.latest.applied?.index, applied >= whole.first else {
       return try await self.fetchUnapplied()
     }
-    let peers = self.peers(in: self.runningMemberships)
+    let peers = await self.peers(in: self.runningMemberships)
     guard try await self.fetch(whole, into: store, from: peers) != nil,
       store.gap(at: whole.first) != nil
     else { return }
@@ -93,7 +93,7 @@ extension Repairer {
       return try await self.sleep()
     }
     gap.first = max(gap.first, next)
-    let peers = self.peers(in: self.runningMemberships)
+    let peers = await self.peers(in: self.runningMemberships)
     guard let survey = try await self.fetch(gap, into: store, from: peers) else { return }
     try await self.wait(for: "\(gap)", after: survey)
   }

@@ -98,7 +98,7 @@ extension Repairer {
     var uncommitted: LogGap?
     while await !self.isIntact(store) {
       let setAside = self.state.withLock { $0.setAsideMembership }
-      let peers = self.peers(
+      let peers = await self.peers(
         in: ([setAside] + outline.memberships.map(\.membership)).compactMap(\.self))
       let wasUncommitted = uncommitted.take()
       if let needed = try await self.missingSnapshot(store) {

@@ -150,9 +150,9 @@ final class Repairer: Sendable {
   }
 
   /// The other members of these memberships, at their newest addresses.
-  func peers(in memberships: [Membership]) -> [RepairOptions.Peer] {
+  func peers(in memberships: [Membership]) async -> [RepairOptions.Peer] {
     var seen: Set<NodeID> = [self.core.id]
-    let peers = self.options.peers(
+    let peers = await self.options.peers(
       memberships.reversed().flatMap(\.members).filter { seen.insert($0.id).inserted })
     guard let supplier = self.state.withLock({ $0.supplier }) else { return peers }
     return peers.filter { $0.id == supplier } + peers.filter { $0.id != supplier }

@@ -99,7 +99,7 @@ extension RaftHost {
       _ = node.join(self.nodes, as: group)
       replica = Replica(
         log: log, server: RaftServer(node, beside: self.registry, caller: view, logger: logger))
-      self.allowRepairs(of: node, in: group, by: view)
+      self.allowRepairs(of: node, on: log, by: view)
       replica.server?.forwarding.application?.name = name
     } catch {
       replica = Replica(log: log, server: nil)
