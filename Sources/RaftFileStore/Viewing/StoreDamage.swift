@@ -4,8 +4,9 @@ public import Raft
 public struct StoreDamage: Hashable, Sendable {
   /// What to do about corruption of the log, or of all snapshots.
   public static let advice =
-    "Do not start the node with this data or cut anything off: other nodes may rely on what is "
-    + "lost. Keep the directory as evidence, and rebuild the node from the cluster in an empty one"
+    "Do not cut anything off: other nodes may rely on what is lost. Start the server, so that it "
+    + "repairs itself. If it cannot, keep the directory as evidence, and rebuild the node in an empty "
+    + "one while the others are a working majority"
 
   /// The path of the corrupt file, or of the directory in which a file is missing.
   public let path: String

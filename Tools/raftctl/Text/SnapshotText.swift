@@ -57,7 +57,8 @@ enum SnapshotText {
 
   private static let advice = """
     A start uses the newest readable snapshot, if the log contains the entries after it. If there is
-    none, keep the directory as evidence, start the server with an empty one, and join it again.
+    none, the server fetches one from a peer. If it cannot, keep the directory as evidence, start the
+    server with an empty one, and join it again.
     """
 }
 
