@@ -98,11 +98,10 @@ struct PageRepairTests {
       try log.execute("INSERT INTO other VALUES (zeroblob(300000))")
       let store = log.follower.machine.store
       store.fallAsleep()
-      for number in try
-        3...#require(store.layer.repair.files.committed.withLock { $0?.state }).pageCount
-      {
-        try store.write(
-          store.page(number).dropLast(8) + [UInt8](repeating: 0, count: 8), as: number)
+      let state = try #require(store.layer.repair.files.committed.withLock { $0?.state })
+      for number in 3...state.pageCount {
+        let page = Array(try store.page(number).dropLast(8)) + [UInt8](repeating: 0, count: 8)
+        if page.withUnsafeBytes(ChecksumVFS.hasBlankEnd) { try store.write(page, as: number) }
       }
       if hasCorruptPage { try store.corrupt(page: Self.leaf, at: Page.size - 1) }
       try store.wakeUp()

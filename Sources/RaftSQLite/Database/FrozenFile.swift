@@ -99,7 +99,7 @@ final class FrozenFile: FrozenState {
     var piece = try self.read(range)
     let blank = ChecksumVFS.pagesWithBlankEnd(in: piece, at: start)
     if !blank.isEmpty {
-      guard await PageRepair.onThread({ try blank.forEach(self.repair.checkBlankEnd) }) != nil
+      guard await PageRepair.onThread({ try blank.allSatisfy(self.repair.checkBlankEnd) }) != nil
       else { throw StorageError(.io, "the pages of \(self.path) could not be checked") }
       piece = try self.read(range)
     }

@@ -75,7 +75,7 @@ final class PageRepair: Sendable {
     }
     // If there are too many of these, a response fits only if all of them are intact.
     if request.pages.count + blank.pages.count <= PageRequest.pagesMax {
-      request.pages += blank.pages
+      request.pages += exchange(&blank.pages, with: [])
       request.checksum &+= blank.checksum
     }
     guard request.pages.contains(UInt32(number)) else {
@@ -83,6 +83,7 @@ final class PageRepair: Sendable {
     }
     let (peer, pages) = try self.fetch(request, from: peers)
     try self.files.withFile { try PageFiles.replace(pages, in: $0) }
+    for number in blank.pages { try self.files.writeTrailer(of: Int(number), isRight: true) }
     let what = pages.count == 1 ? "page \(number)" : "\(pages.count) pages"
     peers.didRepair("\(what) of \(self.files.path)", peer, pages.count * Page.size)
   }
@@ -90,18 +91,22 @@ final class PageRepair: Sendable {
   /// Gives all pages with a blank end their trailers if the state is intact, and else makes this one corrupt.
   ///
   /// It blocks, and does nothing unless the checksum of the state covers the page in the database file.
-  func checkBlankEnd(ofPageAt offset: Int) throws {
+  ///
+  /// - Returns: `false` if the page needs a repair now.
+  func checkBlankEnd(ofPageAt offset: Int) throws -> Bool {
     let number = offset / Page.size + 1
-    try self.lock.withLock { _ in
+    return try self.lock.withLock { _ in
       guard let committed = self.files.committed.withLock({ $0 }), let state = committed.state,
         state.has(number), try self.files.read(number, into: Page()) == .blankEnd,
         case let logged = try self.files.hashes(ofFrames: committed.frames), logged[number] == nil
-      else { return }
+      else { return true }
       let (corrupt, blank) = try self.scan(state, logged: logged)
       guard corrupt.pages.isEmpty, corrupt.checksum == 0 else {
-        return try self.files.writeTrailer(of: number, isRight: false)
+        try self.files.writeTrailer(of: number, isRight: false)
+        return false
       }
       for number in blank.pages { try self.files.writeTrailer(of: Int(number), isRight: true) }
+      return true
     }
   }
 
