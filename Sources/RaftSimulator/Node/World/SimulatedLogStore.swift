@@ -25,6 +25,8 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
   private var isClosed = false
   /// Why, if the device failed.
   private(set) var failure: StorageError?
+  /// A store that repairs stands for the file store, which can still be read after a failed write.
+  private var isReadOnly = false
   private var closers: [UnsafeContinuation<Void, Never>] = []
 
   private var world: NodeWorld { self.disk.world }
@@ -48,6 +50,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
 
   /// The power is gone.
   func crash(_ survivors: Survivors = .someWrites) {
+    self.isReadOnly = false
     guard !self.isClosed else { return }
     self.isClosed = true
     let lost = self.flushing + self.waiting
@@ -103,7 +106,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
     from first: LogIndex, through last: LogIndex, byteLimit: Int
   ) async throws(StorageError) -> [EntrySlice] {
     await self.pause()
-    guard !self.isClosed else { throw Self.closed }
+    guard !self.isClosed || self.isReadOnly else { throw Self.closed }
     return try await self.visible.entries(from: first, through: last, byteLimit: byteLimit)
   }
 
@@ -111,7 +114,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
     while !self.isClosed, self.isFlushing || !self.waiting.isEmpty {
       await withUnsafeContinuation { self.closers.append($0) }
     }
-    self.isClosed = true
+    (self.isClosed, self.isReadOnly) = (true, false)
   }
 
   // MARK: Flushing
@@ -183,7 +186,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
   }
 
   private func failFlush() {
-    self.isClosed = true
+    (self.isClosed, self.isReadOnly) = (true, self.disk.content != nil)
     self.world.note(.fault, self.disk.id, "its disk fails")
     let lost = self.flushing
     let isScripted = self.world.profile.script != nil
