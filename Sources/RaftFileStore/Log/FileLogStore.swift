@@ -77,7 +77,8 @@ public final class FileLogStore: LogStore {
     self.reading = try WorkerThread(name: "raft-log-reads")
     if let rate = configuration.scrubRate {
       self.scrubber = try Scrubber(
-        rate: rate, next: { number in writer.withLock { $0?.completeSegment(after: number) } },
+        rate: rate, segmentSize: configuration.segmentSize,
+        next: { number in writer.withLock { $0?.syncedSegment(after: number) } },
         catalogs: { [Scrubber.Catalog(catalog: catalog)] })
     } else {
       self.scrubber = nil
@@ -256,12 +257,13 @@ public final class FileLogStore: LogStore {
     while true {
       let after = number
       let (next, result) = try await self.reading.run { () throws(StorageError) in
-        let complete = writer.withLock { $0?.completeSegment(after: after) }
+        let segment = writer.withLock { $0?.syncedSegment(after: after) }
+        let complete = segment?.isComplete == true ? segment : nil
         return (
-          complete?.segment.header.number,
+          complete?.file.header.number,
           Result { () throws(StorageError) in
             try complete.map { (complete) throws(StorageError) in
-              try Scrubber.read(complete.segment, through: complete.end)
+              try Scrubber.read(complete)
             } ?? 0
           }
         )

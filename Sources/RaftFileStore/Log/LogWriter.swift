@@ -202,15 +202,6 @@ struct LogWriter: Sendable {
   /// The segment that is being written, with the index of its records.
   var currentIndex: (segment: SegmentFile, index: SegmentIndex) { (self.current, self.index) }
 
-  /// The first segment after this number that has a successor, and where it ends.
-  func completeSegment(after number: UInt64?) -> (segment: SegmentFile, end: SegmentPosition)? {
-    for (segment, next) in zip(self.segments, self.segments.dropFirst()) {
-      guard number.map({ segment.file.header.number > $0 }) ?? true else { continue }
-      return next.file.header.previousEnd.map { (segment.file, $0) }
-    }
-    return nil
-  }
-
   /// Removes the oldest segments from the log while all their entries are durably purged.
   mutating func reclaim() throws(StorageError) {
     var gone: [SegmentFile] = []

@@ -3,8 +3,12 @@ internal import RaftCodec
 internal import RaftConcurrency
 internal import RaftFiles
 
-/// Reads the complete segments and the newest snapshot again and again, slowly, to find corruption
-/// while other nodes still have the data.
+/// Reads the segments and the newest snapshot again and again, slowly, to find corruption while
+/// other nodes still have the data.
+///
+/// The segment that is being written is read only if repairs are allowed. Reading drops it from the
+/// system's cache, which slows the next writes. So each read waits as long as a full segment takes
+/// to scrub, and a busy log completes the segment before that.
 ///
 /// Has its own thread, which ends with ``stop()`` or with the last reference.
 final class Scrubber: Sendable {
@@ -32,8 +36,24 @@ final class Scrubber: Sendable {
     /// What `repair` has been given, and whether the current round has met it.
     var passed: [StorageError: Bool] = [:]
     var reports: [@Sendable (StorageError) -> Void] = []
+    /// The seconds between two reads of the segment that is being written.
+    let interval: Double
+    /// That segment, and the seconds of pauses since it was first seen or last read.
+    var current: (number: UInt64, waited: Double) = (0, 0)
 
     var corruption: [StorageError] { self.found.map(\.error) }
+
+    /// Whether to read the segment that is being written now.
+    mutating func beginRead(ofCurrent number: UInt64) -> Bool {
+      if self.current.number != number { self.current = (number, 0) }
+      // A round that does not meet an error drops it.
+      let isCorrupt = self.found.contains { $0.subject == .segment(number) }
+      guard self.repair != nil, isCorrupt || self.current.waited >= self.interval else {
+        return false
+      }
+      self.current.waited = 0
+      return true
+    }
   }
 
   /// How many bytes are read at once.
@@ -44,22 +64,20 @@ final class Scrubber: Sendable {
   private let state: Monitor<State>
   private let thread: WorkerThread
 
-  /// A complete segment, and where it ends.
-  typealias Complete = (segment: SegmentFile, end: SegmentPosition)
-
   /// Starts reading.
   ///
   /// - Parameters:
   ///   - rate: How many bytes are read a second.
-  ///   - next: Returns the first complete segment after this number.
+  ///   - segmentSize: The size of a full segment.
+  ///   - next: Returns the first segment after this number.
   ///   - catalogs: Returns the catalogs whose newest snapshots are read.
   ///   - isKnown: Whether the corrupt body of this record, in this segment, needs no report.
   init(
-    rate: Int, next: @escaping @Sendable (_ number: UInt64?) -> Complete?,
+    rate: Int, segmentSize: Int, next: @escaping @Sendable (_ number: UInt64?) -> SyncedSegment?,
     catalogs: @escaping @Sendable () -> [Catalog],
     isKnown: @escaping @Sendable (RecordHeader, UInt64) -> Bool = { _, _ in false }
   ) throws(StorageError) {
-    let state = Monitor(State())
+    let state = Monitor(State(interval: Double(segmentSize) / Double(rate)))
     self.state = state
     self.thread = try WorkerThread(name: "raft-log-scrub")
     _ = self.thread.submit {
@@ -104,7 +122,7 @@ final class Scrubber: Sendable {
 
   /// Reads everything once; `false` if the scrubber must stop.
   private static func round(
-    _ next: (UInt64?) -> Complete?, _ catalogs: () -> [Catalog],
+    _ next: (UInt64?) -> SyncedSegment?, _ catalogs: () -> [Catalog],
     _ isKnown: (RecordHeader, UInt64) -> Bool, rate: Int,
     _ state: Monitor<State>
   ) -> Bool {
@@ -112,13 +130,13 @@ final class Scrubber: Sendable {
       let time = Int64(Double(count) / Double(rate) * 1e9)
       if Self.mustStop(within: time, state) { throw .storeClosed }
     }
-    var number: UInt64?
-    while let (segment, end) = next(number) {
-      number = segment.header.number
-      let isGoingOn = Self.attempt(.segment(segment.header.number), state) {
-        () throws(StorageError) in
-        _ = try Self.read(
-          segment, through: end, skipping: { isKnown($0, segment.header.number) }, before: pause)
+    var previous: UInt64?
+    while let segment = next(previous) {
+      let number = segment.file.header.number
+      previous = number
+      guard segment.isComplete || state.withLock({ $0.beginRead(ofCurrent: number) }) else { break }
+      let isGoingOn = Self.attempt(.segment(number), state) { () throws(StorageError) in
+        _ = try Self.read(segment, skipping: { isKnown($0, number) }, before: pause)
       }
       guard isGoingOn else { return false }
     }
@@ -153,26 +171,31 @@ final class Scrubber: Sendable {
     return true
   }
 
-  /// Reads one complete segment from the device; returns its size, or 0 if it was purged meanwhile.
+  /// Reads one segment from the device; returns its size, or 0 if it was purged meanwhile.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is corrupt.
   static func read(
-    _ segment: SegmentFile, through end: SegmentPosition,
+    _ synced: SyncedSegment,
     skipping: (RecordHeader) -> Bool = { _ in false },
     before read: (Int) throws(StorageError) -> Void = { (_) throws(StorageError) in }
   ) throws(StorageError) -> Int {
+    let (segment, end) = (synced.file, synced.end)
     do throws(FileError) {
       try segment.file().dropCache()
     } catch {
       if error.code == .notFound { return 0 }
       throw StorageError(error)
     }
-    defer { segment.release() }
+    // The writer needs the file that it has opened for writing.
+    defer { if synced.isComplete { segment.release() } }
     var last = segment.header.previousLogID
     let verdict = try SegmentScan.run(
       segment, through: end, stretch: Self.chunkSize, skipping: skipping, before: read
     ) { (scanned) throws(CodecError) in
       if scanned.kind == .entries { last = try scanned.entryRun().lastLogID }
+    }
+    if !synced.isComplete, case .damaged(let position, let reason, _) = verdict {
+      throw .corrupt(segment.path, "the synced records are corrupt from \(position) on (\(reason))")
     }
     _ = try SegmentScan.end(of: segment, verdict, after: last)
     return end.offset
@@ -195,6 +218,7 @@ final class Scrubber: Sendable {
 
   /// Waits up to `nanoseconds` for the request to stop; returns whether there was one.
   private static func mustStop(within nanoseconds: Int64, _ state: Monitor<State>) -> Bool {
-    state.wait(atMost: nanoseconds) { $0.isStopping ? true : nil } ?? false
+    state.withLock { $0.current.waited += Double(nanoseconds) / 1e9 }
+    return state.wait(atMost: nanoseconds) { $0.isStopping ? true : nil } ?? false
   }
 }

@@ -23,7 +23,8 @@ package final class SharedStore: Sendable {
     let (log, writer) = (self.log, self.log.writer)
     self.scrubber = try configuration.scrubRate.map { (rate) throws(StorageError) in
       try Scrubber(
-        rate: rate, next: { number in writer.withLock { $0?.log.completeSegment(after: number) } },
+        rate: rate, segmentSize: configuration.segmentSize,
+        next: { number in writer.withLock { $0?.log.syncedSegment(after: number) } },
         catalogs: {
           log.state.withLock { Array($0.groups.values) }.map {
             Scrubber.Catalog(group: $0.group, catalog: $0.catalog, directory: directory)

@@ -8,6 +8,9 @@ import Testing
 
 @Suite("Faults of a log that is open", .longRun)
 struct OpenLogRepairTests {
+  private static let steps: [Step] =
+    [.vote(1)] + Array(repeating: .append(term: 1, sizes: [50, 30]), count: 12)
+
   @Test("After a failed purge, the entries can still be read for a peer")
   func failedPurge() async throws {
     let (disk, model) = try await RepairRun.disk(after: [
@@ -24,8 +27,7 @@ struct OpenLogRepairTests {
   @Test(
     "A shared log removes a segment with a corrupt header", arguments: [2, 14, 22] as [LogIndex])
   func headers(index: LogIndex) async throws {
-    let steps: [Step] = [.vote(1)] + Array(repeating: .append(term: 1, sizes: [50, 30]), count: 12)
-    let (disk, model) = try await RepairRun.disk(after: steps, isShared: true)
+    let (disk, model) = try await RepairRun.disk(after: Self.steps, isShared: true)
     let run = try await RepairRun(disk, isShared: true)
     let path = try #require(try disk.records().last { (try? $1.entryRun().first) == index }).path
     try disk.change(0..<150, ofEntry: index)
@@ -34,6 +36,41 @@ struct OpenLogRepairTests {
     for _ in 0..<20 { try await run.log.repair(with: []) }
     #expect(try run.findings == ["gap"] && !disk.segments().contains(path))
     try await RepairRun.expectIntact(disk, model, isShared: true)
+    await run.close()
+  }
+
+  @Test(
+    "Scrubbing finds a lost sector in the segment that is being written",
+    arguments: [false, true], [0, 12, 22] as [LogIndex])
+  func currentSegment(isShared: Bool, index: LogIndex) async throws {
+    let (disk, model) = try await RepairRun.disk(
+      after: Self.steps, isShared: isShared, segmentSize: 1 << 16)
+    let run = try await RepairRun(disk, isShared: isShared, segmentSize: 1 << 16, scrubs: true)
+    let (path, record) = try #require(
+      try disk.records().last { (try? $1.entryRun().first) == index })
+    #expect(try disk.segments() == [path])
+    let start = record.header.offset / 512 * 512
+    try disk.change(start..<(start + 512), in: path, to: 0)
+    #expect(await run.nextFinding() == "gap")
+    try await run.repair(model)
+    let later = try await run.take(Array(Self.steps.dropFirst()), after: model)
+    try await RepairRun.expectIntact(disk, later, isShared: isShared)
+    await run.close()
+  }
+
+  @Test("A segment is still written after scrubbing has read it", arguments: [false, true])
+  func writesAfterScrubbing(isShared: Bool) async throws {
+    var (disk, model) = try await RepairRun.disk(
+      after: Self.steps, isShared: isShared, segmentSize: 1 << 16)
+    let run = try await RepairRun(disk, isShared: isShared, segmentSize: 1 << 16, scrubs: true)
+    for index: LogIndex in [22, 2] {
+      try disk.change(ofEntry: index)
+      #expect(await run.nextFinding() == "gap")
+      try await run.repair(model)
+      model = try await run.take(Array(Self.steps.dropFirst()), after: model)
+    }
+    #expect(try run.findings == ["gap", "gap"] && disk.segments().count == 1)
+    try await RepairRun.expectIntact(disk, model, isShared: isShared)
     await run.close()
   }
 }

@@ -52,7 +52,7 @@ extension Help {
     Option("reserve-size", "BYTES", "Space reserved for a full disk; 0: none. Default: 8 MiB."),
     Option(
       "scrub-rate", "BYTES",
-      "How many bytes a second of older log segments are checked for corruption; 0: none. "
+      "How many bytes a second of the log are checked for corruption; 0: none. "
         + "Default: 1 MiB."),
     Option(
       "repair", "on|off",
