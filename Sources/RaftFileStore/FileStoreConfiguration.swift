@@ -29,8 +29,9 @@ public struct FileStoreConfiguration: Hashable, Sendable {
   /// At how many bytes a second complete segments and the newest snapshot are read again to find
   /// corruption; 1 MiB unless set, `nil` to switch it off.
   ///
-  /// A server that repairs itself also reads the segment that is being written, after pauses of at
-  /// least ``segmentSize`` / `scrubRate` seconds. See ``FileLogStore/reportDamage(to:)``.
+  /// A host, or a server that repairs itself, also reads the segment that is being written; while
+  /// that is intact, at most once in ``segmentSize`` / `scrubRate` seconds. See
+  /// ``FileLogStore/reportDamage(to:)``.
   public var scrubRate: Int?
   /// The incarnation of a new directory; random if `nil`.
   ///

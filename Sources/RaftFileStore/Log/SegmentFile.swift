@@ -79,6 +79,13 @@ final class SegmentFile: Sendable {
     return index
   }
 
+  /// Whether the file still begins with the header.
+  func hasIntactHeader() throws(StorageError) -> Bool {
+    try onDisk { () throws(FileError) in
+      try self.file().read(upTo: SegmentHeader.size, at: 0) == self.header.encoded
+    }
+  }
+
   /// Writes the original bytes over corrupt ones, durably; an interruption makes nothing worse.
   func overwrite(_ bytes: [UInt8], at offset: Int) throws(StorageError) {
     do throws(FileError) {

@@ -88,6 +88,7 @@ extension FileLogStore: RepairableLogStore {
       }
       let survey = SegmentSurvey(segment: file, end: end, report: self.reportCorrection)
       let (holes, lost) = try survey.losses(of: index)
+      try survey.restoreHeader(holes: holes)
       let error = StorageError.unreadable(file.path, at: holes.map(\.range.lowerBound))
       let new: [LogGap] = self.shared.withLock { shared in
         let live = shared.disk.setSource(source, of: file)

@@ -64,6 +64,16 @@ struct SegmentSurvey {
     }
   }
 
+  /// Writes a corrupt header of the segment again, given the holes that a run has found.
+  func restoreHeader(holes: [Hole]) throws(StorageError) {
+    // Only an intact first record shows that the file is still this segment.
+    guard holes.first?.range.lowerBound != SegmentHeader.size, try !self.segment.hasIntactHeader()
+    else { return }
+    try self.segment.overwrite(self.segment.header.encoded, at: 0)
+    self.report(
+      0, StorageError(.corrupted, "\(self.segment.path) had a corrupt header, now restored"))
+  }
+
   /// Corrects the record at a position, or measures the hole there; returns where to continue.
   private func examine(_ position: SegmentPosition) throws(StorageError)
     -> (Hole?, SegmentPosition)?

@@ -61,16 +61,19 @@ extension SharedLog {
     var holes: [Hole] = []
     var isReadable = true
     do throws(StorageError) {
-      try SegmentSurvey(segment: file, end: end) { self.noteCorrection($0, $1) }.run {
-        if case .hole(let hole) = $0 { holes.append(hole) }
-      }
+      let survey = SegmentSurvey(segment: file, end: end) { self.noteCorrection($0, $1) }
+      try survey.run { if case .hole(let hole) = $0 { holes.append(hole) } }
+      try survey.restoreHeader(holes: holes)
     } catch {
       guard error.kind == .corrupted else { throw error }
       self.note(error)
       isReadable = false
     }
     for hole in holes where hole.header?.group ?? 0 == 0 {
-      self.note(.corrupt(file.path, "the record at byte \(hole.range.lowerBound) cannot be read"))
+      let found = StorageError.unreadable(file.path, at: [hole.range.lowerBound]).message
+      self.note(
+        StorageError(
+          .corrupted, "\(found); do not restart this server until it has removed that file"))
       isReadable = false
     }
     var (batch, findings) = (Batch(), [(GroupLog, CorruptionFinding)]())

@@ -7,8 +7,8 @@ internal import RaftFiles
 /// other nodes still have the data.
 ///
 /// The segment that is being written is read only if repairs are allowed. Reading drops it from the
-/// system's cache, which slows the next writes. So each read waits as long as a full segment takes
-/// to scrub, and a busy log completes the segment before that.
+/// system's cache, which slows the next writes. So while it is intact, each read waits as long as a
+/// full segment takes to scrub. A log that grows faster completes the segment before that.
 ///
 /// Has its own thread, which ends with ``stop()`` or with the last reference.
 final class Scrubber: Sendable {
@@ -198,6 +198,9 @@ final class Scrubber: Sendable {
       throw .corrupt(segment.path, "the synced records are corrupt from \(position) on (\(reason))")
     }
     _ = try SegmentScan.end(of: segment, verdict, after: last)
+    guard try segment.hasIntactHeader() else {
+      throw .corrupt(segment.path, "its header has changed")
+    }
     return end.offset
   }
 

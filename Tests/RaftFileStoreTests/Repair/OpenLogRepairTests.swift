@@ -11,12 +11,13 @@ struct OpenLogRepairTests {
   private static let steps: [Step] =
     [.vote(1)] + Array(repeating: .append(term: 1, sizes: [50, 30]), count: 12)
 
-  @Test("After a failed purge, the entries can still be read for a peer")
-  func failedPurge() async throws {
-    let (disk, model) = try await RepairRun.disk(after: [
-      .vote(1), .append(term: 1, sizes: [5, 3]),
-    ])
-    let run = try await RepairRun(disk)
+  @Test("After a failed purge, the entries can still be read for a peer", arguments: [false, true])
+  func failedPurge(isShared: Bool) async throws {
+    let (disk, model) = try await RepairRun.disk(
+      after: [
+        .vote(1), .append(term: 1, sizes: [5, 3]),
+      ], isShared: isShared)
+    let run = try await RepairRun(disk, isShared: isShared)
     let purge = Step.purge(through: model.entries[0].logID)
     disk.failNext(.write, with: .ioError)
     await #expect(throws: StorageError.self) { try await run.take([purge], after: model) }
@@ -71,6 +72,25 @@ struct OpenLogRepairTests {
     }
     #expect(try run.findings == ["gap", "gap"] && disk.segments().count == 1)
     try await RepairRun.expectIntact(disk, model, isShared: isShared)
+    await run.close()
+  }
+
+  @Test("Scrubbing restores the header of each segment", arguments: [false, true])
+  func segmentHeaders(isShared: Bool) async throws {
+    let (disk, model) = try await RepairRun.disk(after: Self.steps, isShared: isShared)
+    let run = try await RepairRun(disk, isShared: isShared, scrubs: true)
+    let (messages, continuation) = AsyncStream.makeStream(of: String.self)
+    run.shared?.observe(requests: { _, _ in }, corruption: { continuation.yield($0.message) })
+    #expect(try disk.segments().count > 1)
+    for path in try disk.segments() {
+      try disk.change(20..<28, in: path)
+      if isShared {
+        #expect(await messages.first { $0.hasSuffix("restored") }?.hasPrefix(path) == true)
+      } else {
+        #expect(await run.nextFinding() == "corrected")
+      }
+      try await RepairRun.expectIntact(disk, model, isShared: isShared)
+    }
     await run.close()
   }
 }
