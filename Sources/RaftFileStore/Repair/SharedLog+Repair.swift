@@ -61,7 +61,10 @@ extension SharedLog {
     var holes: [Hole] = []
     var isReadable = true
     do throws(StorageError) {
-      let survey = SegmentSurvey(segment: file, end: end) { self.noteCorrection($0, $1) }
+      let survey = SegmentSurvey(segment: file, end: end) { group, error in
+        self.state.withLock { $0.scrubber }?.forget(number)
+        self.noteCorrection(group, error)
+      }
       try survey.run { if case .hole(let hole) = $0 { holes.append(hole) } }
       try survey.restoreHeader(holes: holes)
     } catch {

@@ -28,6 +28,8 @@ final class SharedLog: Sendable {
     /// Takes the corruption that belongs to no group; until it is set, the newest is kept.
     var report: (@Sendable (StorageError) -> Void)?
     var findings: [StorageError] = []
+    /// It is told of corrections, so that the same corruption counts as new if it returns.
+    weak var scrubber: Scrubber?
     fileprivate var withWrites: [GroupLog] = []
     fileprivate var withMarks: [GroupLog] = []
     fileprivate var requests: [Waiting] = []

@@ -32,6 +32,7 @@ package final class SharedStore: Sendable {
         },
         isKnown: { log.isKnown($0, in: $1) })
     }
+    log.state.withLock { [scrubber] in $0.scrubber = scrubber }
     self.scrubber?.allowRepairs { subject, error, isNew in
       guard isNew else { return }
       switch subject {

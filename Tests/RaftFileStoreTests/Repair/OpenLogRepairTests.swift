@@ -75,14 +75,15 @@ struct OpenLogRepairTests {
     await run.close()
   }
 
-  @Test("Scrubbing restores the header of each segment", arguments: [false, true])
+  @Test(
+    "Scrubbing restores the header of each segment, also twice in a row", arguments: [false, true])
   func segmentHeaders(isShared: Bool) async throws {
     let (disk, model) = try await RepairRun.disk(after: Self.steps, isShared: isShared)
     let run = try await RepairRun(disk, isShared: isShared, scrubs: true)
     let (messages, continuation) = AsyncStream.makeStream(of: String.self)
     run.shared?.observe(requests: { _, _ in }, corruption: { continuation.yield($0.message) })
     #expect(try disk.segments().count > 1)
-    for path in try disk.segments() {
+    for path in try disk.segments().flatMap({ [$0, $0] }) {
       try disk.change(20..<28, in: path)
       if isShared {
         #expect(await messages.first { $0.hasSuffix("restored") }?.hasPrefix(path) == true)
