@@ -200,7 +200,8 @@ struct WitnessTests {
       configuration.role = .witness
       let witness = try RaftNode(
         id: 3, machine: Ledger(), logStore: store.log, snapshotStore: store.snapshots,
-        transport: cluster.network.transport(for: 3), configuration: configuration)
+        transport: cluster.network.transport(for: 3), configuration: configuration,
+        clock: cluster.clock)
       cluster.network.attach(witness)
       let run = Task { try await witness.run() }
       let last = try await leader.write(secret)
