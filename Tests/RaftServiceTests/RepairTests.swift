@@ -209,6 +209,23 @@ struct RepairTests {
     }
   }
 
+  @Test("A response has at most 2,048 entries, however short they are")
+  func responseCount() async throws {
+    try await Self.run { cluster in
+      let node = try cluster[1].node
+      let before = try #require(node.metrics.lastLogID)
+      for _ in 1...2048 { try await cluster[1].write("") }
+      let last = try #require(node.metrics.lastLogID)
+      let gap = LogGap(leader: before.leader, first: before.index, last: last.index)
+      let request = RepairRequest(
+        cluster: try #require(node.metrics.cluster), sender: 2, isWitness: false,
+        subject: .entries(gap))
+      let bytes = try #require(try await node.respond(toRepair: [UInt8](message: request)))
+      let response: RepairResponse = try bytes.decoded()
+      #expect(response.entries.map(\.count).reduce(0, +) == 2048)
+    }
+  }
+
   @Test("Hosts fetch long entries over TCP")
   func longEntry() async throws {
     try await LoopbackCluster<RaftHost<Lines>>.run(addresses: 2) { site in

@@ -151,6 +151,47 @@ struct PortTests {
     }
   }
 
+  /// Responds to each call with 512 KiB, and records its name.
+  private final class LongResponder: GroupResponder {
+    let calls = Lines()
+
+    func respond(to request: ServiceRequest, in group: UInt64) -> [UInt8]? {
+      self.calls.add(request.name)
+      return [UInt8](repeating: 1, count: 512 << 10)
+    }
+
+    func connectionEnded(with server: NodeID) {}
+  }
+
+  @Test("A host keeps the long responses of many groups for a peer that reads them late")
+  func lateReader() async throws {
+    try await withServers(1) { servers in
+      let (server, responder, count) = (servers[0], LongResponder(), 48)
+      let endpoint = ServerEndpoint(of: server.node) { _ in nil }
+      await server.port.close()
+      _ = try await server.transport.serve(endpoint, at: server.port.address)
+      let host = try NodeHost(
+        id: 1, on: nil, clock: SystemClock(), memoryBytesMax: 1 << 26, flightRecords: 0)
+      let network = GroupNetwork(over: server.transport, at: endpoint, as: server.member, for: host)
+      defer { network.close() }
+      network.serve(responder)
+      let peer = try await RawPeer(to: server)
+      var contact = Contact(group: 1, cluster: nil, sender: 2, receiver: 1)
+      try await peer.askForFrames(from: contact)
+      for group in 1...count {
+        contact.group = UInt64(group)
+        try await peer.connection.write(RawFrame.bytes(.call("fetch", []), contact))
+        await responder.calls.next(with: "fetch")
+      }
+      var (reader, received) = (FrameReader(bodyBytesMax: 1 << 20), 0)
+      while received < count, let bytes = try await peer.connection.read() {
+        received += try reader.frames(in: bytes).count { $0.message.kind == .callReply }
+      }
+      #expect(received == count && server.transport.troubleCount == 0)
+      await peer.connection.close()
+    }
+  }
+
   @Test("A peer that says nothing is let go, and so is one that asks for frames wrongly")
   func silent() async throws {
     // Without a cluster, whose own connections would time out and use up the lines of a second.

@@ -24,8 +24,8 @@ struct RawPeer {
   }
 
   /// Asks for frames, and reads the server's consent.
-  func askForFrames(withStatus: Bool = true) async throws {
-    var request = FrameUpgrade.request(to: self.connection.peer, from: Sample.contact)
+  func askForFrames(withStatus: Bool = true, from contact: Contact = Sample.contact) async throws {
+    var request = FrameUpgrade.request(to: self.connection.peer, from: contact)
     if !withStatus { request.replace("Raft-Accept-Status: 1\r\n".utf8, with: []) }
     try await self.connection.write(request)
     var reply = FrameUpgrade.Reply()
