@@ -15,7 +15,7 @@ VERSION ?=
 JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
 SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzing $(wildcard .ci/*.swift)
 # The releases before the newest one, which .ci/build-released names.
-OLDER_RELEASES := 7dc0d24 971217d
+OLDER_RELEASES := 9d37ca0 7dc0d24 971217d
 # Options of `make build`; .ci/run sets them.
 BUILD_FLAGS ?=
 MUTANTS = $(SWIFT) run --package-path Mutants --scratch-path .build/mutants-tool mutants
@@ -43,7 +43,7 @@ $(WITH_TRAITS): export SWIFT_RAFT_TRAITS ?= $(shell .ci/installed-traits)
 fuzz fuzz-smoke: export SWIFT_RAFT_TRAITS ?= $(findstring SQLite,$(shell .ci/installed-traits))
 
 # Commands for .ci/together. The upgrades use different ports; the other two use the same.
-UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade, \
+UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade application-upgrade, \
   "BIN=.build/debug .ci/timed $(name) .ci/check-$(name)")
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
@@ -63,7 +63,7 @@ help:
 	@echo "  make test      all tests: swift test"
 	@echo "  make examples  the programs in the documents compile, and the first one runs"
 	@echo "  make interface  programs written for the newest release, or RELEASED, still compile"
-	@echo "  make upgrade   rolling upgrades under load: from that release, and of a state machine"
+	@echo "  make upgrade   rolling upgrades under load: of programs and an application from that release, and of a machine"
 	@echo "  make mutants-check  every known bug has its place in the sources, and its row"
 	@echo "make verify-all  the above, and the long checks:"
 	@echo "  make plain-test  swift test, without traits"

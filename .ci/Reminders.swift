@@ -1,0 +1,101 @@
+// The application of check-application-upgrade. It rejects nothing, so it shows what is applied twice.
+import Glibc
+import RaftHTTP
+import RaftService
+
+struct Reminders: ReplicatedState {
+  typealias Event = String
+  typealias Effect = String
+
+  static let operations: Operations<Reminders> = [
+    "add": Add.self, "fire": Fire.self, "list": List.self,
+  ]
+  var fired: [String] = []
+}
+
+struct Add: ReplicatedOperation {
+  var name: String
+
+  func apply(to reminders: inout Reminders, in step: Step<Reminders>) {
+    let due = step.now + .seconds(2)
+    step.schedule(Fire(name: self.name, due: due), at: due)
+  }
+}
+
+struct Fire: ReplicatedOperation {
+  var name: String
+  var due: Timestamp
+
+  func apply(to reminders: inout Reminders, in step: Step<Reminders>) {
+    reminders.fired.append(step.now < self.due ? "\(self.name) is early" : self.name)
+    step.publish(self.name)
+    step.perform(self.name)
+  }
+}
+
+struct List: ReplicatedQuery {
+  func run(on reminders: Reminders) -> [String] { reminders.fired }
+}
+
+@main struct Program {
+  /// Usage: `PROGRAM PEERS DIRECTORY serve ID ADDRESS API`, or `… write|subscribe|list NAME`.
+  static func main() async throws {
+    let words = CommandLine.arguments
+    let (peers, work, name) = (words[1].split(separator: ",").map(String.init), words[2], words[4])
+    guard words[3] != "serve" else {
+      return try await Self.serve(name, at: words[5], api: words[6], in: work, peers: peers)
+    }
+    let client = try RaftClient<Reminders>(peers)
+    switch words[3] {
+    case "write":
+      for number in 1... {
+        guard access("\(work)/enough", F_OK) != 0 else { break }
+        try await client.write(Add(name: "\(name)-\(number)"), within: .seconds(60))
+        Self.append("\(name)-\(number)", to: "\(work)/acknowledged")
+        try await Task.sleep(for: .milliseconds(30))
+      }
+    case "subscribe":
+      for try await (event, _) in client.events(after: .start) {
+        Self.append(event, to: "\(work)/events-\(name)")
+      }
+    default:
+      for line in try await client.read(List(), within: .seconds(60)) { print(line) }
+    }
+    await client.close()
+  }
+
+  static func serve(_ id: String, at address: String, api: String, in work: String, peers: [String])
+    async throws
+  {
+    let server = try await RaftServer(
+      Reminders(), at: address, in: "\(work)/data-\(id)", peers: peers
+    ) {
+      $0.allowsClients = true
+      ($0.configuration.snapshotAfter, $0.configuration.entriesKept) = (40, 5)
+      $0.configuration.entriesKeptForPeers = 5
+    }
+    let port = try await HTTPServer.bind(to: api) { request in
+      do {
+        try await server.waitUntilReady(within: .seconds(1))
+        if request.path == "/lead" { try await server.transferLeadership(to: server.node.id) }
+        return .text(try await server.read { $0.fired.map { "\($0)\n" }.joined() })
+      } catch {
+        return .text("\(error)\n", .serviceUnavailable)
+      }
+    }
+    try await server.runUntilTerminated {
+      try await server.performEffects { name, id in
+        // Some effects are under way whenever a leader stops.
+        try await Task.sleep(for: .milliseconds(100))
+        Self.append("\(name) \(id)", to: "\(work)/effects")
+      }
+    }
+    withExtendedLifetime(port) {}
+  }
+
+  static func append(_ line: String, to path: String) {
+    guard let file = fopen(path, "a") else { fatalError("cannot open \(path)") }
+    fputs("\(line)\n", file)
+    fclose(file)
+  }
+}
