@@ -67,6 +67,9 @@ extension TestCluster {
     get throws { try self.site.directory() }
   }
 
+  /// Sets the wall clocks of all servers.
+  package func setClocks(offBy error: Duration) { self.site.clock.setWallClock(offBy: error) }
+
   private func change(_ number: Int, _ body: (inout Site.Server) -> Void) {
     self.site.servers.withLock {
       body(&$0[NodeID(UInt64(number)), default: Site.Server(program: self.program)])

@@ -23,6 +23,7 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
 
   private struct State {
     var now: Int64 = 0
+    var wallClockError = Duration.zero
     var jobs = Deque<UnownedJob>()
     var sleepers = TimerQueue<UInt64>()
     var sleeps: [UInt64: (key: TimerKey, sleeper: Sleeper)] = [:]
@@ -181,7 +182,10 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
 
   func timestamp() -> Timestamp {
     Timestamp(nanoseconds: Self.start + UInt64(self.now().nanoseconds))
+      + self.state.withLock { $0.wallClockError }
   }
+
+  func setWallClock(offBy error: Duration) { self.state.withLock { $0.wallClockError = error } }
 
   func pause(for duration: Duration) async { await self.sleep(for: duration) }
 

@@ -17,7 +17,7 @@ struct ClusterClock: Sendable {
   static let tolerance: Int64 = 100_000_000
   private static let second: Int64 = 1_000_000_000
   /// How far a correct clock may appear to lag behind the log's newest timestamp.
-  private static let lagMax: Int64 = 5_000_000_000
+  static let lagMax: Int64 = 5_000_000_000
   /// How long a reading stays valid after its member stops responding.
   private static let lifetime: Int64 = 10_000_000_000
 
@@ -38,6 +38,8 @@ struct ClusterClock: Sendable {
   private(set) var offset: Int64?
   /// The members whose clocks are wrong, sorted by ID.
   private(set) var skews: [ClockSkew] = []
+  /// The time for entries, which is valid while there is an ``offset``.
+  var log = LogClock()
   /// When the clocks are compared again.
   var reviewDue = Instant.distantFuture
 
@@ -123,9 +125,9 @@ struct ClusterClock: Sendable {
       let guess = self.offset == nil ? max(self.expected, slowest) : self.expected
       offset = min(max(guess, earliest), latest)
     }
-    self.offset = offset
+    (self.offset, self.log.offset) = (offset, offset)
     self.isConfirmed = count(near: offset, within: Self.second) >= max(majority, 2)
-    self.isLogAhead = offset < floor
+    self.isLogAhead = self.log.time(aheadBy: Self.lagMax, at: now) != nil
     // A single clock may be wrong, so it must not outweigh those of members that join later.
     if clocks.count > 1 { self.expected = offset }
     self.skews = self.readings.compactMap { self.skew(of: $0, from: offset) }.sorted {

@@ -4,13 +4,15 @@ import RaftConcurrency
 extension EngineDriver {
   /// The timestamp for a new entry; `nil` unless this node leads and has read enough clocks.
   mutating func clusterTime(of core: RaftCore) -> Timestamp? {
-    self.followClocks()
+    self.updateClocks()
     guard let offset = self.clocks.offset else { return nil }
     let own = core.clock.timestamp()
-    if ClusterClock.time(offset: offset, own: own, at: self.now) == own { return own }
+    if ClusterClock.time(offset: offset, own: own, at: self.now) == own {
+      return self.clocks.log.time(aheadBy: ClusterClock.tolerance, at: self.now) ?? own
+    }
     // This node's clock is wrong or was just set, or this turn has taken long, so compare again.
     self.compareClocks()
-    return ClusterClock.time(offset: self.clocks.offset ?? offset, own: own, at: core.clock.now())
+    return self.clocks.log.time(own: own, at: core.clock.now())
   }
 
   /// The timestamp for an entry without a command; the epoch unless a majority confirms the time.
@@ -27,12 +29,34 @@ extension EngineDriver {
     self.now < self.clocks.since + self.core.configuration.electionTimeoutMin
   }
 
-  /// Updates the cluster's time: from the log on a follower, from the members' clocks on a leader.
+  /// Updates the cluster's time at the end of a turn.
+  ///
+  /// While the log is ahead of the wall clocks, only its entries tell a restarted server how much time
+  /// has passed. So an idle leader then appends blank ones, seldom enough for a group to become quiescent.
   mutating func followClocks() {
+    self.updateClocks()
+    guard self.clocks.isLogAhead, self.failure == nil, self.shortage == nil,
+      !self.engine.isQuiescent, !self.engine.isPaused, self.acceptsWrites(),
+      let time = self.clocks.log.time(aheadBy: 0, at: self.now),
+      time - self.engine.lastTimestamp
+        > max(.seconds(2), self.core.configuration.heartbeatInterval * 8)
+    else { return }
+    self.step(.barrierProposed(timestamp: time))
+    self.execute()
+  }
+
+  /// Updates the cluster's time: from the log on a follower, from the members' clocks on a leader.
+  private mutating func updateClocks() {
     let leadership = self.engine.leadershipNow()
+    if case let end = self.engine.log.last, end != self.clocks.log.end {
+      // The turn began before the timestamp was taken, so its instant would gain time.
+      let now = self.core.clock.now()
+      self.clocks.log.note(
+        end, stamped: self.engine.lastTimestamp, at: now, isLeader: leadership != nil)
+    }
     if self.clocks.leadership != leadership {
       self.clocks.begin(leadership, at: self.now)
-      self.core.clusterOffset.withLock { $0 = nil }
+      self.core.logClock.withLock { $0 = nil }
     }
     if self.clocks.offset == nil {
       self.clocks.note(logged: self.engine.lastTimestamp, at: self.now)
@@ -52,12 +76,12 @@ extension EngineDriver {
     self.clocks.note(time, of: core.id, readBetween: start, and: end)
     self.clocks.review(in: membership, at: self.now, canWait: self.expectsFirstResponses())
     self.clocks.reviewDue = self.now.advanced(byNanoseconds: core.tickInterval)
-    let (offset, skews) = (self.clocks.offset, self.clocks.skews)
-    core.clusterOffset.withLock { $0 = offset }
+    let (clock, skews) = (self.clocks.offset == nil ? nil : self.clocks.log, self.clocks.skews)
+    core.logClock.withLock { $0 = clock }
     if self.clocks.isLogAhead, !wasLogAhead {
       core.log(
-        .warning, "log time is in the future, which delays expiry",
-        ["until": self.engine.lastTimestamp])
+        .warning, "log time is in the future, and runs 1% slower until the clocks reach it",
+        ["log_time": self.engine.lastTimestamp])
     }
     guard skews != before else { return }
     for skew in skews

@@ -22,8 +22,8 @@ final class RaftCore: Sendable {
   let machineVersion: UInt16
   /// Whether writers encode their commands before they take the mailbox's lock.
   private let encodesAhead: Bool
-  /// On a leader: the cluster's time minus the node's monotonic clock, in nanoseconds.
-  let clusterOffset = Guarded<Int64?>(nil)
+  /// On a leader: the clock for new entries.
+  let logClock = Guarded<LogClock?>(nil)
   /// Whether the machine applies entries, but could not run a leader's commands.
   let isMachineUnfit = Atomic(false)
   /// The logger for messages to the operator; `nil` for standard error.
@@ -332,7 +332,7 @@ final class RaftCore: Sendable {
     metrics.replication = []
     metrics.divergences = []
     metrics.clockSkews = []
-    self.clusterOffset.withLock { $0 = nil }
+    self.logClock.withLock { $0 = nil }
     self.board.publish(metrics)
     self.worker.repairer.withLock { $0.take() }?.close(failure)
     self.instruments.end()

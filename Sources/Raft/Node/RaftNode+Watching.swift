@@ -41,15 +41,29 @@ extension RaftNode {
       until: condition.name, within: limit, condition.isMet)
   }
 
-  /// On a leader: the time that a new entry would get from the clocks of a majority; `nil` on other
-  /// nodes, and until a quorum has responded to a new leader.
+  /// On a leader: the time that a new entry would get; `nil` on other nodes, and until a quorum has
+  /// responded to a new leader.
   ///
   /// Use it instead of this server's clock to decide when to write a command that expires
-  /// something.
+  /// something. It is the ``majorityTime``, unless the clocks were set back behind the log's time.
   public var clusterTime: Timestamp? {
-    self.core.clusterOffset.withLock { $0 }.map {
+    self.core.logClock.withLock { $0 }?
+      .time(own: self.core.clock.timestamp(), at: self.core.clock.now())
+  }
+
+  /// On a leader: the time by the clocks of a majority; `nil` when ``clusterTime`` is.
+  ///
+  /// It goes back when these clocks do. Compare it with dates that come from outside the cluster.
+  public var majorityTime: Timestamp? {
+    self.core.logClock.withLock { $0?.offset }.map {
       ClusterClock.time(offset: $0, own: self.core.clock.timestamp(), at: self.core.clock.now())
     }
+  }
+
+  /// Whether this node leads a log whose time is far ahead of the majority's clocks.
+  package var isLogAhead: Bool {
+    self.core.logClock.withLock { $0 }?
+      .time(aheadBy: ClusterClock.lagMax, at: self.core.clock.now()) != nil
   }
 
   /// Passes what an operator must know to this logger instead of standard error: that the node has

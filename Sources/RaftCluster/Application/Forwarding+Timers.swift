@@ -25,8 +25,9 @@ extension Forwarding {
   func wait(for signal: Promise<Void>, until time: Timestamp?) async {
     guard let time else { return await signal.value() ?? () }
     let clock = self.node.clock
-    // A quiescent leader learns only from its peers that all clocks were set forward.
-    if time + .seconds(1) < clock.timestamp() { self.node.hosting?.wake() }
+    // A quiescent leader learns only from its peers that all clocks were set forward, and it does not
+    // record the time of a log that is ahead of them.
+    if time + .seconds(1) < clock.timestamp() || self.node.isLogAhead { self.node.hosting?.wake() }
     let isGuess = self.node.clusterTime == nil
     let deadline = clock.now() + min(time - self.now, .seconds(60))
     _ = await signal.race {

@@ -71,12 +71,12 @@ extension Forwarding {
       // Keys with a shorter lifetime may come meanwhile.
       await clock.sleep(for: min(wait, .seconds(600)) + pause)
       guard var release = await self.removeExpiredKeys() else { return }
-      if release <= clock.timestamp(), self.node.isLeader {
+      if release <= max(self.now, clock.timestamp()), self.node.isLeader {
         try? await self.writeNothing(version: 1, within: pause)
         guard let next = await self.removeExpiredKeys() else { return }
         release = next
       }
-      let now = clock.timestamp()
+      let now = max(self.now, clock.timestamp())
       wait = .nanoseconds(max(release, now).nanoseconds - now.nanoseconds)
     }
   }

@@ -44,7 +44,7 @@ extension FleetNode {
   /// The log needs a time also while clocks are in dispute, or older servers report none. Removing
   /// readings can wait.
   var clusterTime: Int64? {
-    let time = self.node.clusterTime
+    let time = self.node.majorityTime
     let metrics = self.node.metrics
     let received = self.lastContact.withLock { $0.filter { SteadyClock.now - $1 < Self.lostAfter } }
     guard let time, let membership = metrics.effectiveMembership.membership,
