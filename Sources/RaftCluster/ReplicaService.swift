@@ -32,7 +32,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     switch request.name {
     case ForwardedBatch.call: try await self.forwarding.respond(to: request)
     case RepairRequest.call: try await self.node.respond(toRepair: request.body)
-    case KeyService.call: [ServiceState.version]
+    case PeerVersions.call: self.forwarding.versions.response
     case Administration<Machine>.call, Administration<Machine>.memberCall:
       try await self.administration.respond(to: request)
     default: try await self.formation?.respond(to: request)

@@ -143,7 +143,7 @@ struct KeyTests {
       $1.keyCountMax = 1
     } body: { cluster in
       let keys = try #require(try cluster[1].forwarding.keys)
-      try await cluster.wait { keys.hasConfirmed(3) }
+      try await cluster.wait { keys.versions[3] == ServiceState.version }
       try await cluster.stop(3)
       try await cluster[1].write(0, key: "0")
       await expectError(.overloaded) { try await cluster[1].write(1, key: "1") }

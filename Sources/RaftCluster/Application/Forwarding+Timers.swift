@@ -57,7 +57,8 @@ extension Forwarding {
 
   /// The error for members that are known to have a library without timers, events and effects.
   func olderReleaseError() async -> ClusterError? {
-    guard let members = await self.keys?.olderMembers(), !members.isEmpty else { return nil }
+    let members = await self.versions.members(lacking: .actions)
+    guard !members.isEmpty else { return nil }
     return ClusterError(
       .unsupported,
       "a RaftApplication needs this release of the library on all members: upgrade or remove "

@@ -78,8 +78,9 @@ extension Forwarding {
       return self.node.metrics.machineVersion >= version
     }
     guard status.takesCommands else { return true }
-    return await self.keys?.haveAllMembersUpgraded(
-      or: "SQL commands run on every replica") ?? true
+    let members = await self.versions.members(unconfirmedFor: .effectEntries)
+    self.keys?.warn("SQL commands run on every replica", until: members)
+    return members == []
   }
 
   /// Why this replica can neither lead nor serve reads; `nil` if its machine has no such obstacle.

@@ -11,6 +11,8 @@ import Synchronization
 package final class Forwarding<Machine: StateMachine>: Sendable {
   /// `nil` in the simulator, whose keys have the limit of a million and expire only by writes.
   package let keys: KeyService?
+  /// The groups of a host share those of its registry.
+  package let versions: PeerVersions
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
   let keyLifetime: UInt64
@@ -43,6 +45,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     limits: ApplicationLimits = ApplicationLimits()
   ) {
     (self.node, self.caller, self.keys) = (node, caller, keys)
+    self.versions = keys?.versions ?? PeerVersions(node, caller: caller)
     self.keyLifetime = UInt64(clamping: keyLifetime.nanoseconds)
     let sender = Sender()
     self.outbox = Outbox(
@@ -113,7 +116,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       group.addTask {
         for await case let pause? in self.node.watch(\.pause) { self.close("\(pause)") }
       }
-      if let keys { group.addTask { await keys.run(beside: self.node) } }
+      group.addTask { await self.versions.run(beside: self.node) }
       for await vote in self.node.watch(\.vote) { self.follow(vote) }
       self.close()
       group.cancelAll()

@@ -31,6 +31,8 @@ final class SimulatedServer: Sendable {
     performingIn process: NodeProcess? = nil
   ) {
     let forwarding = Forwarding(node, caller: formation.memberCaller, seed: seed, limits: limits)
+    // Some servers are builds with a newer format, which must change nothing for any feature.
+    if seed % 3 == 0 { forwarding.versions[node.id] += 1 }
     (self.replica, self.formation) = (ReplicaService(forwarding, formation: formation), formation)
     self.task = Task {
       await withDiscardingTaskGroup { group in

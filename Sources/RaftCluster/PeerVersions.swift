@@ -1,0 +1,123 @@
+package import Raft
+import RaftConcurrency
+
+/// Records which version of the ``ServiceState`` each member reads, for a server or a whole host.
+///
+/// A member is compared with the version that a ``Feature`` needs, and never with that of this build. So
+/// a new format takes no feature away from a cluster during its rolling upgrade.
+package final class PeerVersions: Sendable {
+  /// What may enter the log only if all replicas can apply it; the raw value is the version that it needs.
+  enum Feature: UInt8 {
+    /// Envelopes with a limit of idempotency keys.
+    case keyLimit = 2
+    /// Entries with the results of commands that ran only on the leader.
+    case effectEntries = 3
+    /// The timers, side effects and events of a ``RaftApplication``.
+    case actions = 4
+  }
+
+  private struct State {
+    /// The last response of each member, and this server's own version.
+    var versions: [NodeID: UInt8]
+    /// The lowest of them; 0 before the first survey ends.
+    var lowestKnown: UInt8 = 0
+    /// The lowest version after the last survey of all members, or 0 if one has never responded.
+    var lowestConfirmed = UInt8.max
+    /// The last survey of all members, and when it began.
+    var survey: (task: Task<Void, Never>, at: Instant)?
+  }
+
+  /// The name of the service call; releases that do not know it count as version 1.
+  static let call = "keys"
+
+  private let id: NodeID
+  private let members: @Sendable () -> [Member]?
+  private let caller: any ServiceCaller
+  private let clock: any NodeClock
+  private let state: Guarded<State>
+
+  init(_ node: RaftNode<some StateMachine>, caller: any ServiceCaller) {
+    (self.id, self.caller, self.clock) = (node.id, caller, node.clock)
+    self.members = { node.metrics.effectiveMembership.membership?.members }
+    self.state = Guarded(State(versions: [node.id: ServiceState.version]))
+  }
+
+  /// The version of a member or of this server; 0 if it has never responded.
+  package subscript(member: NodeID) -> UInt8 {
+    get { self.state.withLock { $0.versions[member] ?? 0 } }
+    set { self.state.withLock { $0.versions[member] = newValue } }
+  }
+
+  /// The response to the call; release 0.4.0 reads only the first byte, and accepts 4 or more.
+  var response: [UInt8] { [self[self.id]] }
+
+  /// The replicas that have responded without the feature; those that are down are not waited for.
+  func members(lacking feature: Feature) async -> [NodeID] {
+    guard self.state.withLock({ $0.lowestKnown < feature.rawValue }) else { return [] }
+    await self.recentSurvey().value
+    return self.peers?.map(\.id).filter { (1..<feature.rawValue).contains(self[$0]) } ?? []
+  }
+
+  /// The replicas that lack the feature or have never responded; `nil` without a membership.
+  func members(unconfirmedFor feature: Feature) async -> [NodeID]? {
+    let survey = self.recentSurvey()
+    // After a failure, writes do not wait for members that may be down.
+    if self.state.withLock({ $0.lowestConfirmed >= feature.rawValue }) { await survey.value }
+    return self.peers?.map(\.id).filter { self[$0] < feature.rawValue }
+  }
+
+  /// Asks each member until it has all features, so that it blocks none if it is down later.
+  func run(beside node: RaftNode<some StateMachine>) async {
+    for await _ in node.watch(\.effectiveMembership) {
+      var pause = Duration.seconds(1)
+      while await self.survey(below: self[self.id]) < self[self.id], !Task.isCancelled {
+        await self.clock.sleep(for: pause)
+        pause = min(pause * 2, .seconds(60))
+      }
+    }
+  }
+
+  private var peers: [Member]? {
+    self.members()?.filter { $0.id != self.id && $0.role == .replica }
+  }
+
+  private func recentSurvey() -> Task<Void, Never> {
+    let now = self.clock.now()
+    return self.state.withLock { state in
+      if let survey = state.survey, now < survey.at + .seconds(2) { return survey.task }
+      let task = Task(executorPreference: self.clock.taskExecutor) {
+        let lowest = await self.survey(below: .max)
+        self.state.withLock { $0.lowestConfirmed = lowest }
+      }
+      state.survey = (task, now)
+      return task
+    }
+  }
+
+  /// Asks the replicas that are not known to have this version, and returns the lowest of all.
+  private func survey(below version: UInt8) async -> UInt8 {
+    guard let peers else { return .max }
+    await withDiscardingTaskGroup { group in
+      for peer in peers where self[peer.id] < version { group.addTask { await self.ask(peer) } }
+    }
+    let ids = (self.peers ?? peers).map(\.id) + [self.id]
+    return self.state.withLock { state in
+      // The ID of a removed member may return with another release.
+      state.versions = state.versions.filter { ids.contains($0.key) }
+      state.lowestKnown = state.versions.values.min() ?? 0
+      return state.versions.count == ids.count ? state.lowestKnown : 0
+    }
+  }
+
+  private func ask(_ member: Member) async {
+    // Writes may wait for this, and a member that has announced a version is asked only for changes.
+    let limit = Duration.milliseconds(self[member.id] > 1 ? 300 : 1500)
+    do {
+      let response = try await self.caller.call(
+        Self.call, [], at: member.address, member: member.id, within: limit)
+      self[member.id] = max(response.first ?? 1, 1)
+    } catch {
+      if case .unsupported = error { self[member.id] = 1 }
+    }
+  }
+}
