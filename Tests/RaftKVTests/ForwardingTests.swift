@@ -49,6 +49,55 @@ struct ForwardingTests {
     }
   }
 
+  @Test(
+    "Without forwarding, the leader honours a key, and errors keep their shapes",
+    arguments: [nil, 1 << 20] as [Int?])
+  func keysAtLeader(quota: Int?) async throws {
+    try await ServerUnderTest.withCluster([1, 2]) { options in
+      options.quota = quota
+      options.configuration.writeBytesMax = 4096
+    } _: { servers in
+      var firsts: [String] = []
+      let commands = [Self.set("a"), #"{"Delete":{"key":"a"}}"#]
+      func write(_ body: String, at index: Int, key: String? = nil) async throws -> String {
+        try await servers[index].ask("/write", body, headers: ["idempotency-key": key ?? body]).text
+      }
+      for command in commands {
+        firsts.append(try await write(command, at: 0))
+        #expect(try await write(command, at: 0) == firsts.last)
+        #expect(try await write(command, at: 1) == servers[1].text("/write", command))
+      }
+      #expect(firsts.allSatisfy { $0.hasPrefix(#"{"Ok":"#) })
+      let long = Self.set("a", 5000)
+      #expect(try await write(long, at: 0, key: "long") == servers[0].text("/write", long))
+      #expect(try await write(Self.set("b"), at: 0, key: commands[0]).contains(#""Invalid""#))
+      #expect(try await servers[0].text("/transfer-leader", #"{"to":2}"#) == #"{"Ok":2}"#)
+      _ = try await servers[1].await(#""state":"Leader""#, in: "/metrics")
+      #expect(try await write(commands[0], at: 1) == firsts[0])
+      #expect(try await servers[1].text("/read", #""a""#).contains(#""value":null"#))
+    }
+  }
+
+  @Test("A key or a condition that cannot be honoured is rejected")
+  func ignoredOptions() async throws {
+    try await ServerUnderTest.withCluster([1, 2], outdated: [2]) { _ in
+    } _: { servers in
+      let (one, many) = (Self.set("a"), "[\(Self.set("a"))]")
+      let requests: [(String, String, HTTPHeaders)] = [
+        ("/write_many", many, ["Idempotency-Key": "k"]), ("/write", one, ["Idempotency-Key": ""]),
+        ("/write", one, ["If-Match": "1"]), ("/write_many", many, ["if-none-match": "*"]),
+        ("/write?idempotency-key=k", one, [:]),
+        ("/write", #"{"Set":{"key":"a","value":"v","idempotencyKey":"k"}}"#, [:]),
+      ]
+      for (path, body, headers) in requests {
+        #expect(try await servers[0].ask(path, body, headers: headers).status == .badRequest)
+      }
+      let keyed = try await servers[0].ask("/write", one, headers: ["Idempotency-Key": "k"])
+      #expect(keyed.text.hasPrefix(#"{"Err":{"NotEncodable":"#))
+      #expect(try await servers[0].text("/linearizable_read", #""a""#).contains(#""value":null"#))
+    }
+  }
+
   @Test("Beside a member of version 1, keys are rejected, and plain writes are forwarded")
   func outdated() async throws {
     try await ServerUnderTest.withCluster([1, 2, 3], outdated: [3]) { options in

@@ -11,7 +11,7 @@ extension API {
   /// Whether the request writes one key, so that its response is about as short as it is.
   static func isBatched(_ request: HTTPRequest) -> Bool {
     guard request.method == .post, request.target == "/write",
-      request.body.count <= Self.batchedBytesMax
+      request.body.count <= Self.batchedBytesMax, !Self.hasOptions(request)
     else { return false }
     return request.body.starts(with: "{\"Set\":".utf8)
       || request.body.starts(with: "{\"CompareAndSet\":".utf8)

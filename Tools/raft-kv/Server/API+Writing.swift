@@ -5,20 +5,41 @@ import RaftJSON
 import RaftService
 import RaftSessions
 
-/// Writes at a server that forwards them, or has a quota.
+/// Writes with an idempotency key, and at a server that forwards them or has a quota.
 extension API {
   private static let keyField = "Idempotency-Key"
+  private static let conditionFields = ["If-Match", "If-None-Match", "If-Unmodified-Since"]
+
+  /// Longer than an election, and by default shorter than an attempt of the client.
+  static func retryTimeout(_ configuration: Configuration) -> Duration {
+    max(.seconds(3), configuration.electionTimeoutMax) + .seconds(1)
+  }
+
+  /// Whether a write may have one of these headers, which the fast paths do not read.
+  static func hasOptions(_ request: HTTPRequest) -> Bool {
+    request.headers.contains { ($0.name.utf8.first ?? 0) | 0x20 == UInt8(ascii: "i") }
+  }
+
+  private static func rejection(ofConditionIn request: HTTPRequest) -> HTTPResponse? {
+    Self.conditionFields.first { request.headers[$0] != nil }.map {
+      .text("a write takes no \($0): use CompareAndSet or Transaction\n", .badRequest)
+    }
+  }
 
   func respondToWrite(_ request: HTTPRequest) async -> HTTPResponse {
-    let key = self.forwardTimeout == nil ? nil : request.headers[Self.keyField]
+    if let rejection = Self.rejection(ofConditionIn: request) { return rejection }
+    let key = request.headers[Self.keyField]
     guard (1...256).contains(key?.utf8.count ?? 1) else {
       return .text("\(Self.keyField) must have 1 to 256 bytes\n", .badRequest)
     }
     return await Self.reply(to: request) { (write: WriteRequest) throws(WriteFailure) in
       try await self.checkQuota(
         CollectionOfOne(write), key: key, isForwarded: self.forwardTimeout != nil)
-      guard let limit = self.forwardTimeout else { return try await self.writeHere(write) }
-      return try await self.forward(write, key: key, within: limit)
+      if let limit = self.forwardTimeout {
+        return try await self.forward(write, key: key, within: limit)
+      }
+      guard let key else { return try await self.writeHere(write) }
+      return try await self.writeHere(write, key: key)
     } size: {
       $0.data.textBytes
     }
@@ -26,7 +47,8 @@ extension API {
 
   /// Only the leader can keep commands together, so these are never forwarded.
   func respondToWriteMany(_ request: HTTPRequest) async -> HTTPResponse {
-    guard self.forwardTimeout == nil || request.headers[Self.keyField] == nil else {
+    if let rejection = Self.rejection(ofConditionIn: request) { return rejection }
+    guard request.headers[Self.keyField] == nil else {
       return .text("only /write takes an \(Self.keyField)\n", .badRequest)
     }
     return await Self.reply(to: request) { (writes: [WriteRequest]) throws(WriteFailure) in
@@ -45,6 +67,27 @@ extension API {
     do { return try await self.write(request) } catch { throw WriteFailure(error) }
   }
 
+  /// Writes with a key on the leader, and fails as a write without one would.
+  private func writeHere(_ request: WriteRequest, key: String) async throws(WriteFailure)
+    -> ClientWriteResponse<KVResponse>
+  {
+    let limit = Self.retryTimeout(self.node.configuration)
+    if !self.node.isLeader { try await self.requireLeadership() }
+    do {
+      return try await self.forward(request, key: key, within: limit)
+    } catch {
+      if case .notLeader = error.error { try await self.requireLeadership() }
+      throw error
+    }
+  }
+
+  /// Throws the node's own reason if it appends no entries.
+  private func requireLeadership() async throws(WriteFailure) {
+    do { _ = try await self.node.writeBarrier() } catch {
+      throw WriteFailure(error == .outcomeUnknown ? .notLeader(nil) : error)
+    }
+  }
+
   private func forward(_ request: WriteRequest, key: String?, within limit: Duration)
     async throws(WriteFailure) -> ClientWriteResponse<KVResponse>
   {
@@ -55,6 +98,12 @@ extension API {
       return self.response(
         to: try await self.server.write(request.command, key: key, within: limit))
     } catch {
+      if self.forwardTimeout == nil, error.kind == .tooLarge {
+        var writer = PayloadWriter()
+        KVReplica.encode(request.command, into: &writer)
+        let limit = self.node.configuration.writeBytesMax
+        throw WriteFailure(.tooLarge(bytes: max(writer.bytes.count, limit + 1), limit: limit))
+      }
       // The node describes these in the released shapes, or takes what only its envelope made too long.
       guard key == nil, error.kind == .tooLarge || error.kind == .invalid else {
         throw self.failure(error, hasKey: key != nil)

@@ -52,7 +52,7 @@ struct API: Sendable {
     switch (request.method, String(request.path)) {
     // The routes are compared in this order: the frequent ones come first.
     case (.post, "/write"):
-      if self.forwardTimeout == nil, self.quota == nil {
+      if self.forwardTimeout == nil, self.quota == nil, !Self.hasOptions(request) {
         await Self.reply(to: request, self.write) { $0.data.textBytes }
       } else {
         await self.respondToWrite(request)
@@ -359,7 +359,8 @@ struct API: Sendable {
     size: (Value) -> Int = { _ in 0 }
   ) async -> HTTPResponse {
     if let name = request.query.flatMap(RequestNames.parameter(inQuery:)) {
-      return .text("\"\(name)\" belongs in the body, not in the query\n", .badRequest)
+      let part = name.lowercased().hasPrefix("idem") ? "a header" : "the body"
+      return .text("\"\(name)\" belongs in \(part), not in the query\n", .badRequest)
     }
     let input: Request
     do throws(JSONError) {

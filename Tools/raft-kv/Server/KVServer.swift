@@ -81,8 +81,7 @@ struct KVServer: Sendable {
     host.settings.repairsCorruption = self.options.repairsCorruption
     self.rebuilder?.prepare(&host.settings)
     if self.options.forwardsWrites {
-      // Longer than an election, and by default shorter than an attempt of the client.
-      let limit = max(.seconds(3), self.options.configuration.electionTimeoutMax) + .seconds(1)
+      let limit = API.retryTimeout(self.options.configuration)
       host.forwardTimeout = limit
       host.settings.drainTimeout += limit
     }

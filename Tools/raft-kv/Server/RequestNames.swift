@@ -10,7 +10,8 @@ struct RequestNames {
     Set CompareAndSet Delete Get Transaction Expire Once OpenSession CloseSession key value version \
     expected_version ttl_ms expires_ms if then else session serial settled command lifetime_ms \
     keys prefix revision expected expected_value if_version condition conditions compare success \
-    failure ttl ttl_s ttl_seconds expires expiry lifetime lease iff mod_revision create_revision
+    failure ttl ttl_s ttl_seconds expires expiry lifetime lease iff mod_revision create_revision \
+    idempotency_key
     """, guardsWrites: true)
   static let range = RequestNames(
     "prefix after limit local since wait_ms key keys revision version from wait timeout_ms")
