@@ -119,9 +119,9 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
   package private(set) var machineVersion: Int?
   private(set) var servers = SortedMap<UInt64, Server>()
   private var profiles: SortedMap<UInt64, Profile>?
-  private var lastNumber: UInt64 = 0
+  private(set) var lastNumber: UInt64 = 0
   /// The last changes, so that hosts need not compare all groups.
-  private var changes: [Change] = []
+  private(set) var changes: [Change] = []
 
   package init() {}
 
@@ -140,7 +140,7 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
 
   /// The groups that have changed after a revision; `nil` if that is too long ago.
   package func changes(after revision: UInt64) -> [Change]? {
-    self.revision - revision <= self.changes.count
+    revision <= self.revision && self.revision - revision <= self.changes.count
       ? self.changes.suffix(Int(self.revision - revision)) : nil
   }
 
@@ -346,8 +346,13 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
 
   /// The incarnation differs from all earlier ones, since each ``put`` raises the revision.
   private func newAssignment(on server: NodeID) -> ReplicaAssignment {
-    let words = [self.servers[server.rawValue]?.store ?? 0, self.revision].map(\.littleEndian)
-    return ReplicaAssignment(server: server, number: words.withUnsafeBytes(Fingerprint.of))
+    let store = self.servers[server.rawValue]?.store ?? 0
+    return ReplicaAssignment(
+      server: server, number: Self.assignmentNumber(in: store, at: self.revision))
+  }
+
+  static func assignmentNumber(in store: UInt64, at revision: UInt64) -> UInt64 {
+    [store, revision].map(\.littleEndian).withUnsafeBytes(Fingerprint.of)
   }
 
   private mutating func put(_ group: Group, named name: String, isSettled: Bool) {

@@ -71,6 +71,9 @@ package final class SharedStore: Sendable {
   /// The incarnation of the directory.
   package var incarnation: Incarnation { self.directory.identity.incarnation }
 
+  /// The path of the directory.
+  package var path: String { self.directory.layout.root }
+
   /// The logs of all groups.
   package var groups: [GroupLog] {
     self.log.state.withLock { Array($0.groups.values) }.sorted { $0.group < $1.group }

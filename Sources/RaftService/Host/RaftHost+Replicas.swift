@@ -11,6 +11,8 @@ struct ReplicaDirective: Sendable {
   var record: (name: String, group: GroupRegistry.Group)?
   /// Whether it is no order of the directory, but only restarts a replica that has failed.
   var isRetry = false
+  /// Whether the registry may never have known the replica, which is then set aside.
+  var isUnknown = false
 }
 
 /// The replicas of one host.
@@ -152,8 +154,14 @@ extension RaftHost {
     guard await self.register() else { return }
     let id = self.member.id
     var revision: UInt64?
+    let (signals, comparison) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    async let _: Void = self.backUpSetAsideReplicas(at: signals)
     for await _ in self.registry.node.watch(\.applied) {
       guard let registry = try? await self.registry.node.read({ $0 }) else { continue }
+      if revision.flatMap(registry.changes(after:)) == nil {
+        guard await self.setAsideReplicas(unknownTo: registry) else { return }
+        comparison.yield()
+      }
       let orders = self.directives(in: registry, after: revision)
       let (next, version) = (registry.revision, registry.machineVersion ?? 1)
       let isDraining = registry.isDraining(id) || registry.profile(of: id).isExcluded
@@ -273,7 +281,7 @@ extension RaftHost {
       let incarnation = assignment.map { assignment in
         self.replicas.withLock { $0.incarnation(of: replica, at: assignment) }
       }
-      if !isWanted || incarnation != assignment?.incarnation { await self.delete(replica) }
+      if !isWanted || incarnation != assignment?.incarnation { await self.delete(replica, order) }
     }
     guard let (name, group) = order.record, let assignment else { return }
     guard isWanted else {
@@ -347,7 +355,7 @@ extension RaftHost {
     }
   }
 
-  private func delete(_ replica: Replica) async {
+  private func delete(_ replica: Replica, _ order: Directive) async {
     self.replicas.withLock { table in
       guard let name = replica.log.identity?.name, table.running[name] === replica.server else {
         return
@@ -355,9 +363,10 @@ extension RaftHost {
       table.running[name] = nil
     }
     await replica.stop()
+    if order.isUnknown, await !self.setAside(replica) { return }
     let name = replica.log.identity?.name ?? ""
     guard (try? await self.store.remove(replica.log)) != nil else { return }
-    self.logger.log(.notice, "replica deleted", ["group": name])
+    if !order.isUnknown { self.logger.log(.notice, "replica deleted", ["group": name]) }
     self.heartbeats.note(replica.log.group, hasFailed: false)
     self.replicas.withLock { table in
       table.all[replica.log.group] = nil

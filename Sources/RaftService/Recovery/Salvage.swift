@@ -303,7 +303,7 @@ extension FileStoreView {
 
 extension FileSystem {
   /// Copies a file or a directory, durably.
-  fileprivate func copy(_ path: String, to copy: String) throws(FileError) {
+  func copy(_ path: String, to copy: String) throws(FileError) {
     switch try self.status(of: path)?.kind {
     case .directory:
       try self.createDirectoryDurably(copy)

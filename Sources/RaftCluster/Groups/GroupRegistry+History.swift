@@ -1,0 +1,54 @@
+package import Raft
+import RaftCollections
+
+extension GroupRegistry {
+  /// A replica on a server's disk; corruption may have destroyed its identity.
+  package typealias StoredReplica = (
+    number: UInt64, identity: (name: String, incarnation: Incarnation)?
+  )
+
+  /// The numbers of the replicas that this registry neither assigns, nor is known to have given up.
+  ///
+  /// - Parameters:
+  ///   - stored: The replicas of one server.
+  ///   - server: That server.
+  ///   - store: The incarnation of its store.
+  ///   - isContinuous: Whether the server's copy of the registry is the one that it has last followed, in
+  ///     the same generation. It may still have been rolled back.
+  package func unknownReplicas(
+    among stored: [StoredReplica], of server: NodeID, in store: Incarnation, isContinuous: Bool
+  ) -> [UInt64] {
+    var names = Dictionary(self.changes.map { ($0.number, $0.name) }) { $1 }
+    for (name, group) in self.groups { names[group.number] = name }
+    var unknown: [UInt64] = []
+    // These were given up if the registry had assigned them before that revision.
+    var unproven: [Incarnation: (number: UInt64, revision: UInt64)] = [:]
+    for (number, identity) in stored {
+      guard number <= self.lastNumber,
+        identity == nil || names[number] ?? identity?.name == identity?.name
+      else {
+        unknown.append(number)
+        continue
+      }
+      let group = names[number].flatMap { try? self.group($0) }.flatMap {
+        $0.number == number ? $0 : nil
+      }
+      let isRemoved = names[number] != nil && group == nil
+      let isAssigned = (group.map { $0.assignments + $0.leaving } ?? []).contains {
+        $0.server == server && $0.incarnation == identity?.incarnation ?? $0.incarnation
+      }
+      guard !isRemoved, !isAssigned else { continue }
+      if !isContinuous {
+        unknown.append(number)
+      } else if let identity {
+        unproven[identity.incarnation] = (number, group?.revision ?? self.revision)
+      }
+    }
+    for revision in (0..<self.revision).reversed() {
+      guard !unproven.isEmpty else { break }
+      let assigned = Incarnation(Self.assignmentNumber(in: store.rawValue, at: revision))
+      if revision < unproven[assigned]?.revision ?? 0 { unproven[assigned] = nil }
+    }
+    return (unknown + unproven.values.map(\.number)).sorted()
+  }
+}

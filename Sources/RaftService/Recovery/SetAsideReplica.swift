@@ -1,0 +1,142 @@
+import Raft
+import RaftConcurrency
+import RaftFileStore
+import RaftFiles
+
+/// The copy of a host's replica, as the directory of a single server; FORMATS.md has the layout.
+struct SetAsideReplica: Sendable {
+  let path: String
+  let node: NodeID
+  let options: RaftHostOptions
+
+  var backup: String { self.path + "/backup" }
+  var machine: String { self.path + "/snapshots/machine" }
+  var nameFile: String { self.path + "/GROUP" }
+
+  func open(as incarnation: Incarnation? = nil) async throws -> FileStore {
+    var configuration = self.options.store
+    (configuration.scrubRate, configuration.newIncarnation) = (nil, incarnation)
+    configuration.reserveSize = 0
+    return try await FileStore.open(
+      directory: self.path, node: self.node, fileSystem: self.options.fileSystem,
+      configuration: configuration)
+  }
+
+  /// Copies a stopped replica durably, without its machine's help, so that a failed one is kept too.
+  ///
+  /// - Returns: The corruption at which the copy of the log ends, if there is any.
+  func copy(_ log: GroupLog) async throws -> StorageError? {
+    let draft = Self(path: self.path + ".new", node: self.node, options: self.options)
+    do {
+      try await self.options.withFiles { files in
+        try files.removeAll(draft.path)
+        try files.createDirectoryDurably(draft.path)
+        try draft.requireSpace(for: files.size(ofAll: log.directory))
+        try files.copy(log.directory, to: draft.path + "/snapshots")
+      }
+      let store = try await draft.open(as: log.identity?.incarnation)
+      var failure: (any Error)?
+      do { try await draft.copyEntries(of: log, to: store.log) } catch { failure = error }
+      await store.close()
+      await log.close()
+      if let failure, (failure as? StorageError)?.kind != .corrupted { throw failure }
+      try await self.options.withFiles { files in
+        let name = log.identity?.name ?? "group \(log.group)"
+        try files.replaceFile(at: draft.nameFile, with: Array(name.utf8))
+        try files.renameDirectory(draft.path, to: self.path)
+        try files.syncDirectory(FilePath.parent(of: self.path))
+      }
+      return failure as? StorageError
+    } catch {
+      try? await self.options.withFiles { try $0.removeAll(draft.path) }
+      throw error
+    }
+  }
+
+  /// Throws unless so many bytes leave room for the shared log, whose failure would stop all groups.
+  func requireSpace(for size: Int) throws {
+    let needed = size + 2 * self.options.store.reserveSize + 4 << 20
+    guard try self.options.fileSystem.availableBytes(at: self.path) < needed else { return }
+    throw StorageError(.full, "\(self.path) needs \(needed) free bytes")
+  }
+
+  private func copyEntries(of log: GroupLog, to copy: FileLogStore) async throws {
+    log.reopen()
+    // Otherwise a log with a gap does not load.
+    log.allowRepairs { _ in }
+    let stored = try await log.load()
+    _ = try await copy.load()
+    var (last, sequence) = (stored.purged, UInt64(0))
+    if !log.gaps.isEmpty { last = try await log.snapshots.latest()?.meta.lastLogID ?? last }
+    var ends: [Promise<StorageError?>] = []
+    func write(_ operation: (IOCompletion) -> Durability) {
+      sequence += 1
+      let (io, end) = (
+        IOID(sequence: sequence, vote: .initial, logID: last), Promise<StorageError?>()
+      )
+      if operation(IOCompletion(io: io) { end.fulfill($1) }) == .pending { ends.append(end) }
+    }
+    if let cluster = stored.cluster { write { copy.adopt(cluster, completion: $0) } }
+    if let vote = stored.vote { write { copy.save(vote, completion: $0) } }
+    if let last { copy.purge(through: last) }
+    while true {
+      if let error = await exchange(&ends, with: []).last?.wait() { throw error }
+      // As in a recovery, all entries count: the leader may have acknowledged any of them.
+      if let last { copy.note(committed: last) }
+      guard let end = stored.last?.index, last.nextIndex <= end else { return }
+      let slices = try await log.entries(from: last.nextIndex, through: end, byteLimit: 1 << 20)
+      let size = slices.reduce(0) { $0 + $1.run.byteCount }
+      try await self.options.withFiles { _ in try self.requireSpace(for: size) }
+      for slice in slices {
+        last = slice.lastLogID
+        write { copy.append(slice, completion: $0) }
+      }
+    }
+  }
+}
+
+/// The network of a node that must reach nobody.
+struct Unconnected: Transport, PeerConnection, ServiceCaller {
+  private static let error = TransportError.unreachable("the replica is set aside")
+
+  func connection(to member: Member) -> any PeerConnection { self }
+
+  func append(_: AppendRequest, within: Duration) throws(TransportError) -> AppendResponse {
+    throw Self.error
+  }
+
+  func vote(_: VoteRequest, contact: Contact, within: Duration) throws(TransportError)
+    -> VoteResponse
+  { throw Self.error }
+
+  func installSnapshot(_: SnapshotRequest, within: Duration) throws(TransportError)
+    -> SnapshotResponse
+  { throw Self.error }
+
+  func transferLeadership(_: TransferRequest, contact: Contact, within: Duration)
+    throws(TransportError) -> TransferResponse
+  { throw Self.error }
+
+  func call(_: String, _: [UInt8], at: String, member: NodeID?, within: Duration)
+    throws(TransportError) -> [UInt8]
+  { throw Self.error }
+
+  func close() {}
+}
+
+extension RaftHostOptions {
+  /// Runs operations on the host's files, on a thread that may block.
+  func withFiles<Value: Sendable>(_ body: @escaping @Sendable (any FileSystem) throws -> Value)
+    async throws -> Value
+  {
+    try await Backup.withFiles { _ in try body(self.fileSystem) }
+  }
+}
+
+extension FileSystem {
+  fileprivate func size(ofAll path: String) throws -> Int {
+    let status = try self.status(of: path)
+    guard status?.kind == .directory else { return status?.size ?? 0 }
+    return try self.names(in: path).reduce(0) { try $0 + self.size(ofAll: "\(path)/\($1)") }
+  }
+}
