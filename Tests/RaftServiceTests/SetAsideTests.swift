@@ -1,4 +1,5 @@
 import RaftCluster
+import RaftConcurrency
 import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
@@ -31,9 +32,12 @@ struct SetAsideTests {
     "A group is restored with its keys and its whole log, also if its number has passed on",
     arguments: [false, true])
   func created(isNumberReused: Bool) async throws {
+    let started = Guarded<[String]>([])
     try await Hosts.with {
       ($0.configuration.snapshotAfter, $0.configuration.entriesKept) = (6, 0)
       $0.balancesLeaders = false
+    } prepare: { host in
+      host.runOnEachReplica { name, _ in started.withLock { $0.append(name) } }
     } body: { hosts in
       try await Self.lose(in: hosts) {
         try await hosts[2].createGroup("a", on: [2, 3])
@@ -45,12 +49,14 @@ struct SetAsideTests {
         await expectError(.outcomeUnknown) { try await server.write(10) }
       }
       if isNumberReused { try await hosts[1].createGroup("b", on: [2]) }
+      started.withLock { $0 = [] }
       try await hosts.start(2)
       try await hosts.wait { hosts.count(ofMessage: Self.offer) == 1 }
       if isNumberReused { #expect(try await hosts.read("b", at: 2) == []) }
       try await hosts.crash(2)
       try await hosts.restart(2)
       try await hosts.wait { hosts.count(ofMessage: Self.offer) == 2 }
+      #expect(!started.withLock { $0 }.contains("a"))
       let copy = try #require(try Self.copies(hosts, at: 2).first)
       // The files that FORMATS.md describes.
       let node = try hosts[2].registry.node
@@ -63,7 +69,7 @@ struct SetAsideTests {
       #expect(try await hosts.write(8, to: "a", at: 1, key: "8") == 8)
 
       try hosts.disk(2).removeAll(copy)
-      try await hosts.crash(2)
+      try await hosts.stop(2)
       try await hosts.restart(2)
       #expect(try await hosts.read("a", at: 2) == Array(1...10))
       #expect(

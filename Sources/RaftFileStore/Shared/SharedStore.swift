@@ -12,7 +12,7 @@ package final class SharedStore: Sendable {
   private let scrubber: Scrubber?
   private let isClosed = Guarded(false)
   /// The directories of former replicas that could not be removed yet.
-  private let leftovers = Guarded<[String]>([])
+  private let leftovers = Guarded<Set<String>>([])
 
   private var directory: LockedDirectory { self.log.directory }
 
@@ -123,18 +123,20 @@ package final class SharedStore: Sendable {
     await self.removeFiles(at: log.directory)
   }
 
+  /// Whether files of former replicas could not be removed yet.
+  package var hasLeftovers: Bool { self.leftovers.withLock { !$0.isEmpty } }
+
   /// Tries again to remove the files of former replicas; so does the next start.
   package func removeLeftovers() async {
-    for path in self.leftovers.withLock({ exchange(&$0, with: []) }) {
-      await self.removeFiles(at: path)
-    }
+    for path in self.leftovers.withLock({ $0 }) { await self.removeFiles(at: path) }
   }
 
   private func removeFiles(at path: String) async {
     do {
       try await self.directory.thread.run { () throws(StorageError) in try self.removeAll(path) }
+      self.leftovers.withLock { _ = $0.remove(path) }
     } catch {
-      self.leftovers.withLock { $0.append(path) }
+      self.leftovers.withLock { _ = $0.insert(path) }
     }
   }
 
@@ -256,6 +258,12 @@ package final class SharedStore: Sendable {
   }
 
   private func removeAll(_ path: String) throws(StorageError) {
-    try onDisk { () throws(FileError) in try self.directory.fileSystem.removeAll(path) }
+    let files = self.directory.fileSystem
+    try onDisk { () throws(FileError) in
+      guard try files.status(of: path) != nil else { return }
+      try files.removeAll(path)
+      // A registry that has lost history may give another replica the same directory.
+      try files.syncDirectory(FilePath.parent(of: path))
+    }
   }
 }

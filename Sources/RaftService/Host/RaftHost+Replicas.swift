@@ -77,7 +77,7 @@ extension RaftHost {
   /// Starts the stored replicas, which work even while the directory has no majority.
   func openReplicas() async {
     self.hooks.withLock { $0.isClosed = true }
-    await self.store.groups.forEach(atOnce: 64) { if !Task.isCancelled { await self.start($0) } }
+    await self.logsToStart().forEach(atOnce: 64) { if !Task.isCancelled { await self.start($0) } }
     self.health.state.withLock { ($0.isOpen, $0.openedAt) = (true, self.clock.now()) }
     self.opened.fulfill(())
   }

@@ -11,22 +11,57 @@ extension RaftHost {
     FilePath.joining(FilePath.parent(of: self.store.path), "set-aside")
   }
 
+  private var registryFile: String { FilePath.joining(self.store.path, "REGISTRY") }
+
+  /// Whether this copy of the registry was followed last, and the file's content if that must change.
+  private func compareRegistry() async -> (isContinuous: Bool, update: [UInt8]?) {
+    let metrics = await self.registry.node.settledMetrics
+    let incarnation = self.registry.node.identity?.incarnation ?? Incarnation(0)
+    let content = Array("\(metrics.cluster?.description ?? "") \(incarnation)\n".utf8)
+    let followed = try? await self.options.withFiles { try $0.readFile(at: self.registryFile) }
+    guard followed != content else { return (true, nil) }
+    // Release 0.4.0 has no such file, but the indexes show whether the registry ever began anew.
+    let isOriginal =
+      metrics.cluster?.generation == 0
+      && metrics.lastLogID.nextIndex.rawValue < UnsafeRecovery.indexMin
+    return (followed == nil && isOriginal, content)
+  }
+
+  private func groups(unknownTo registry: GroupRegistry, isContinuous: Bool) -> [UInt64] {
+    registry.unknownReplicas(
+      among: self.store.groups.map { ($0.group, $0.identity) }, of: self.member.id,
+      in: self.store.incarnation, isContinuous: isContinuous)
+  }
+
+  /// The stored replicas that may run; beside a replaced registry, it waits to learn which it knows.
+  ///
+  /// The others stay stopped, since they could pass for members of new groups with their numbers.
+  func logsToStart() async -> [GroupLog] {
+    let logs = self.store.groups
+    guard !logs.isEmpty, await !self.registry.node.mustRepairFirst,
+      await !self.compareRegistry().isContinuous
+    else { return logs }
+    while !Task.isCancelled {
+      if let registry = try? await self.registry.read({ $0 }) {
+        let unknown = Set(self.groups(unknownTo: registry, isContinuous: false))
+        for log in logs where unknown.contains(log.group) {
+          let replica = ReplicaTable<Machine>.Replica(log: log, server: nil)
+          replica.ended.fulfill(.shutdown)
+          self.replicas.withLock { $0.all[log.group] = replica }
+        }
+        return logs.filter { !unknown.contains($0.group) }
+      }
+      await self.clock.sleep(for: .milliseconds(20))
+    }
+    return []
+  }
+
   /// Sets the replicas aside that the registry may never have known; `false` if the task is cancelled.
   ///
   /// The host must not follow the registry before that, since it may use their numbers again.
   func setAsideReplicas(unknownTo registry: GroupRegistry) async -> Bool {
-    let (node, file) = (self.registry.node, FilePath.joining(self.store.path, "REGISTRY"))
-    let source = Array(
-      "\(node.metrics.cluster?.description ?? "") \(node.identity?.incarnation ?? Incarnation(0))\n"
-        .utf8)
-    let followed = try? await self.options.withFiles { try $0.readFile(at: file) }
-    // Release 0.4.0 has no such file, but the indexes show whether the registry ever began anew.
-    let isOriginal =
-      node.metrics.cluster?.generation == 0
-      && node.metrics.applied.nextIndex.rawValue < UnsafeRecovery.indexMin
-    var unknown = registry.unknownReplicas(
-      among: self.store.groups.map { ($0.group, $0.identity) }, of: self.member.id,
-      in: self.store.incarnation, isContinuous: followed.map { $0 == source } ?? isOriginal)
+    let (isContinuous, update) = await self.compareRegistry()
+    var unknown = self.groups(unknownTo: registry, isContinuous: isContinuous)
     while !unknown.isEmpty, !Task.isCancelled {
       for number in unknown where !Task.isCancelled {
         await self.submit(ReplicaDirective(number: number, isUnknown: true))
@@ -34,12 +69,14 @@ extension RaftHost {
           await self.clock.sleep(for: .milliseconds(20))
         }
       }
-      unknown.removeAll { number in self.replicas.withLock { $0.all[number] == nil } }
+      if !self.store.hasLeftovers {
+        unknown.removeAll { number in self.replicas.withLock { $0.all[number] == nil } }
+      }
       if !unknown.isEmpty { await self.clock.sleep(for: .seconds(10)) }
     }
     guard unknown.isEmpty else { return false }
-    if followed != source {
-      try? await self.options.withFiles { try $0.replaceFile(at: file, with: source) }
+    if let update {
+      try? await self.options.withFiles { try $0.replaceFile(at: self.registryFile, with: update) }
     }
     return true
   }
