@@ -236,6 +236,16 @@ extension Decoder {
     return bytes
   }
 
+  private static let problems = ProblemRecord(
+    incarnation: Incarnation(4), cluster: nil,
+    problems: [
+      .init(.diverged, "differs", evidence: .differs(after: 7)),
+      .init(
+        .rivalCluster, "rival",
+        evidence: .rival(cluster: .init(high: 5, low: 6), addresses: ["a:1"])),
+      .init(.rolledBack, "old", evidence: .lost(through: LogID(leader: serviceLeader, index: 9))),
+    ])
+
   // MARK: Calls
 
   private static var serviceCalls: [Decoder] {
@@ -264,6 +274,11 @@ extension Decoder {
           }
           return call
         }, isSame: { $0.text == $1.text }),
+      body([StateAudit(cluster: nil, suspects: [2])]),
+      body([StateAudit.Report(node: 2, digests: [256: 7], isDiverged: true)]),
+      body([Self.problems]),
+      Decoder(
+        "problems", [Self.problems], write: { $0.bytes }, read: { try ProblemRecord($0) }),
       body([Survey(cluster: nil, receiver: 2, groups: [0, 7], available: [1, 3])]),
       body([Survey.Response(isReady: true, present: [1], led: [7], applied: [9], atRisk: [7])]),
       body([OperatorCall.Outcome.checked(ProbeResult(failure: "no majority"))]),

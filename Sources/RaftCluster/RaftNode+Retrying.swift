@@ -27,6 +27,9 @@ extension RaftNode {
   ) async throws(ClusterError) -> Value {
     let deadline = self.clock.now() + limit
     while true {
+      if let problem = self.problem(withholding: consistency == .local ? .state : .requests) {
+        throw ClusterError(.unavailable, problem.description)
+      }
       let isWaiting = consistency == .local && !self.hasClusterState && self.canReceiveState
       do throws(ReadError) {
         guard !isWaiting, await !self.mustRepairFirst else { throw .notLeader(nil) }

@@ -9,10 +9,6 @@ extension Metrics {
       let member = membership.member(self.id),
       membership.acceptsIncarnation(incarnation, as: self.id)
     else { return "is not a member of a cluster" }
-    if self.isRolledBack {
-      return "runs on an old copy of its data, and waits to be refilled; without peers, empty its "
-        + "directory and join it again"
-    }
     // Until its promotion is committed, the former voters alone must form a majority.
     let committed = self.committedMembership.membership
     let votes =
@@ -61,8 +57,8 @@ package struct Redundancy: Sendable {
       let age = peer.acknowledgedAt.map { max(now, $0).nanoseconds - $0.nanoseconds }
       return metrics.isCurrent(peer) && (hosting != nil || age ?? .max < limit)
     }
-    let isStalled = if case .stalled? = metrics.storageTrouble { true } else { false }
-    self.current = peers.map(\.id) + (isStalled ? [] : [metrics.id])
+    let isFit = metrics.problems.withholding(.readiness) == nil
+    self.current = peers.map(\.id) + (isFit ? [metrics.id] : [])
   }
 
   /// How many more voters may fail before the group stops.
@@ -92,16 +88,17 @@ extension RaftNode {
   {
     let standing = await self.standing
     let metrics = standing.metrics
-    if let failure = metrics.failure { return "\(failure)" }
-    if let pause = metrics.pause { return "\(pause)" }
+    if let problem = metrics.problems.withholding(.readiness) {
+      // The formation may know why the server is neither added nor refilled.
+      let isWaiting = problem.kind == .removed || problem.kind == .rolledBack
+      return (isWaiting ? formation?.waitReason : nil) ?? problem.description
+    }
     guard let identity = self.identity else {
       return self.repairObstacle ?? "the server is starting"
     }
-    if let conflict = formation?.conflict { return conflict }
-    if case .stalled? = metrics.storageTrouble { return "the server's disk has stalled" }
     let membership = metrics.effectiveMembership.membership
     let isMember = membership?.isMember(metrics.id) == true && metrics.removedAt == nil
-    if isMember, needsLeader, !standing.hasLeaderContact, !metrics.isRolledBack {
+    if isMember, needsLeader, !standing.hasLeaderContact {
       return formation?.waitReason ?? "the server has no contact with a leader"
     }
     if let shortfall = metrics.notCurrentReason(as: identity.incarnation) {

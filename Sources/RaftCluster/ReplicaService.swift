@@ -25,12 +25,18 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   package init(_ forwarding: Forwarding<Machine>, formation: Formation<Machine>? = nil) {
     (self.node, self.forwarding, self.formation) = (forwarding.node, forwarding, formation)
     self.administration = Administration(forwarding.node, caller: forwarding.caller)
+    self.node.observeProblems {
+      [outbox = forwarding.outbox, weak application = forwarding.application] in
+      outbox.suspend($0.withholding(.requests)?.description)
+      application?.suspendSubscribers($0.withholding(.subscribers)?.description)
+    }
   }
 
   /// Handles a service call of another server; returns `nil` if the call is unknown.
   package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     switch request.name {
     case ForwardedBatch.call: try await self.forwarding.respond(to: request)
+    case StateAudit.call: try await self.node.respond(toAudit: request.body)
     case RepairRequest.call: try await self.node.respond(toRepair: request.body)
     case PeerVersions.call: self.forwarding.versions.response
     case Administration<Machine>.call, Administration<Machine>.memberCall:
@@ -41,9 +47,11 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
 
   /// Names the lasting cause of a timeout, if the replica knows one.
   package func explained(_ error: ClusterError) -> ClusterError {
+    // A node that has stopped says so in the error itself.
+    let problems = self.node.problems.filter { $0.kind != .failed }
     guard error.kind == .unavailable || error.kind == .outcomeUnknown,
-      let cause = self.node.metrics.pause?.description ?? self.forwarding.obstacle
-        ?? self.node.repairObstacle ?? self.formation?.waitReason
+      let cause = problems.withholding(.requests)?.description ?? self.formation?.waitReason
+        ?? problems.first?.description
     else { return error }
     return ClusterError(error.kind, cause)
   }
@@ -53,7 +61,6 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     if self.stopping.current != nil, self.node.metrics.failure == nil {
       return "the server is shutting down"
     }
-    if let obstacle = self.forwarding.obstacle { return obstacle }
     return await self.node.notReadyReason(self.formation, needsLeader: needsLeader)
   }
 

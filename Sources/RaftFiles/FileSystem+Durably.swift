@@ -62,6 +62,26 @@ extension FileSystem {
     try self.removeDirectory(path)
   }
 
+  /// Whether the path is known not to exist.
+  package func lacks(_ path: String) -> Bool {
+    do { return try self.status(of: path) == nil } catch { return false }
+  }
+
+  /// The record of a replica's problems in this directory; empty if there is none.
+  package func readProblems(in directory: String) throws(FileError) -> [UInt8] {
+    let path = FilePath.joining(directory, "PROBLEMS")
+    return try self.status(of: path) == nil ? [] : self.readFile(at: path)
+  }
+
+  /// Replaces that record durably; an empty one has no file.
+  package func writeProblems(_ bytes: [UInt8], in directory: String) throws(FileError) {
+    let path = FilePath.joining(directory, "PROBLEMS")
+    try self.createDirectoryDurably(directory)
+    guard bytes.isEmpty else { return try self.replaceFile(at: path, with: bytes) }
+    if !self.lacks(path) { try self.remove(path) }
+    try self.syncDirectory(directory)
+  }
+
   /// Reads a whole file.
   public func readFile(at path: String) throws(FileError) -> [UInt8] {
     let file = try self.open(path, .readOnly)

@@ -87,6 +87,16 @@ final class SystemFile: File {
     self.descriptor.close()
   }
 
+  fileprivate func isOther(than path: String) -> Bool {
+    var (own, named) = (stat(), stat())
+    guard
+      (try? self.descriptor.use(.size, path) { (number) throws(FileError) in fstat(number, &own) })
+        == 0
+    else { return false }
+    guard stat(path, &named) == 0 else { return errno == ENOENT || errno == ENOTDIR }
+    return (own.st_dev, own.st_ino) != (named.st_dev, named.st_ino)
+  }
+
   private func size(for operation: FileOperation) throws(FileError) -> Int {
     try self.descriptor.use(operation, self.path) { (number) throws(FileError) in
       try status(operation, self.path) { fstat(number, $0) }.size
@@ -115,6 +125,13 @@ final class SystemFile: File {
     } catch {
       throw FileError(.preallocate, self.path, error.code)
     }
+  }
+}
+
+extension File {
+  /// Whether the path is known to lead to another file than this open one, or to none.
+  package func isGone(from path: String) -> Bool {
+    (self as? SystemFile)?.isOther(than: path) ?? false
   }
 }
 

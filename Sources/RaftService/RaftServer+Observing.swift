@@ -32,8 +32,8 @@ extension RaftServer {
 /// when it is asked for, so a slow reader skips values, gets the newest one, and uses no memory.
 /// While writes continue, evaluations are spaced so that they take a fortieth of the time.
 ///
-/// The sequence ends only by an error: `CancellationError`, a `ClusterError` if the replica stops or
-/// pauses, or what the observed closure throws. Each iteration begins anew.
+/// The sequence ends only by an error: `CancellationError`, a `ClusterError` if the replica stops, is
+/// removed or goes out of service, or what the observed closure throws. Each iteration begins anew.
 public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendable {
   private let evaluate: @Sendable (ReadConsistency, EvaluationMeter) async throws -> Value
   private let applied: @Sendable () -> LogID?
@@ -135,14 +135,10 @@ extension ReplicaService {
       _ = await self.stopped.value(within: pause)
     }
     guard let applied else { return }
-    let next = LogID(leader: applied.leader, index: applied.index.next)
-    if let failure = await self.failure(before: next) { throw self.explained(failure) }
-  }
-
-  private func failure(before entry: LogID) async -> ClusterError? {
-    do { try await self.node.waitUntilApplied(through: entry) } catch {
-      return ClusterError(.unavailable, "\(error)")
+    for await progress in self.node.watch(\.subscriberProgress) {
+      do { if try progress.get().nextIndex > applied.index.next { return } } catch {
+        throw ClusterError(.unavailable, error.description)
+      }
     }
-    return nil
   }
 }

@@ -116,7 +116,9 @@ extension RaftServer {
 
   /// Makes sure that the membership is not out of date; only a server that applies its log can.
   func confirmMembership(within limit: Duration) async throws(ClusterError) {
-    guard self.member.role == .replica, self.node.metrics.pause == nil else { return }
+    guard self.member.role == .replica, self.node.metrics.pause == nil,
+      self.node.problems[.diverged] == nil
+    else { return }
     try await self.read(within: limit) { _ in }
   }
 

@@ -182,6 +182,12 @@ extension RaftServer: ServiceResponder {
         }
       }
       group.addTask { await self.settleRelocation() }
+      group.addTask {
+        while !Task.isCancelled {
+          await self.node.checkFiles()
+          await self.node.clock.sleep(for: .seconds(1))
+        }
+      }
       if let policy = self.options.deadVoters {
         group.addTask {
           await self.formation?.removeDeadVoters(by: policy) { id in

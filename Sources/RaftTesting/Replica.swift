@@ -103,6 +103,12 @@ struct ReplicaGroup {
     return self.replicas.filter { membership?.isMember($0.metrics.id) == true }
   }
 
+  /// How the state of a replica differs, if the leader or that replica knows it.
+  var divergence: String? {
+    self.leader?.metrics.divergences.first?.description
+      ?? self.members.lazy.compactMap { $0.metrics.problems[.diverged]?.description }.first
+  }
+
   /// What has yet to happen until there is a leader, and all members have applied its whole log.
   var backlog: String? {
     guard let leader = self.leader?.metrics else { return "\(self.prefix)there is no leader" }

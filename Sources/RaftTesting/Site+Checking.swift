@@ -40,7 +40,10 @@ extension Site {
     var states: [(group: ReplicaGroup, states: [(id: NodeID, state: ReplicaState)])] = []
     let obstacle = try await self.wait {
       if let failure { throw failure }
-      if let reason = await self.unreadiness() { return reason }
+      // A replica that differs never becomes ready, and the comparison says how it differs.
+      if self.groups.allSatisfy({ $0.divergence == nil }), let reason = await self.unreadiness() {
+        return reason
+      }
       let groups = self.groups
       if let backlog = groups.lazy.compactMap(\.backlog).first { return backlog }
       states = []
@@ -77,7 +80,7 @@ extension Site {
       }
     }
     // A difference that a later command or snapshot has covered.
-    if let divergence = group.leader?.metrics.divergences.first {
+    if let divergence = group.divergence {
       throw TestClusterError("\(group.prefix)\(divergence)")
     }
   }

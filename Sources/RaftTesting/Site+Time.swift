@@ -51,6 +51,7 @@ extension Site {
     for (id, running, isIsolated) in self.running where !isIsolated {
       let (main, leader) = (running.process.main, self.groups[0].leader?.metrics)
       guard case let metrics = main.metrics, metrics.failure == nil, metrics.pause == nil,
+        metrics.problems[.diverged] == nil,
         // A server that was removed stays so, unless it is empty.
         metrics.lastLogID == nil
           || leader?.effectiveMembership.membership?.isMember(metrics.id) == true,

@@ -46,6 +46,19 @@ struct OpeningTests {
     #expect(await self.rejection(3) == nil)
   }
 
+  @Test("The record of problems outlasts the store, and a missing file is noticed")
+  func problems() async throws {
+    let first = try await self.open()
+    try await first.log.saveProblems([1, 2])
+    await first.close()
+    let store = try await self.open()
+    #expect(try await store.log.loadProblems() == [1, 2])
+    #expect(await store.log.missingFile() == nil)
+    try SystemFileSystem().remove(self.directory + "/CURRENT")
+    #expect(await store.log.missingFile() == self.directory + "/CURRENT")
+    await store.close()
+  }
+
   /// A store in which a few entries are durable.
   private func fill(_ store: RocksDBStore) async throws {
     _ = try await store.log.load()

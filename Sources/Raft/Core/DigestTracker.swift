@@ -61,6 +61,22 @@ struct DigestTracker: Sendable {
     return self.interval > 0 && digest.index.rawValue.isMultiple(of: self.interval)
   }
 
+  /// The known digests of a node.
+  func report(of node: NodeID) -> StateAudit.Report {
+    var report = StateAudit.Report(node: node)
+    for row in self.rows { report.digests[row.index.rawValue] = row.value(of: node) }
+    return report
+  }
+
+  /// Drops the digests that were not computed in the same way as this node's.
+  func comparablePart(of report: StateAudit.Report) -> StateAudit.Report {
+    var report = report
+    report.digests = report.digests.filter {
+      self.isComparable(StateDigest(index: LogIndex($0.key), value: $0.value))
+    }
+    return report
+  }
+
   /// Whether this digest is already noted: a peer repeats its newest one in each response.
   func knows(_ digest: StateDigest, of peer: NodeID) -> Bool {
     self.rows.last { $0.index == digest.index }?.value(of: peer) == digest.value

@@ -122,6 +122,7 @@ extension EngineDriver {
     if let rejection = self.engine.rejectionNow(of: contact) {
       return .refused(rejection)
     }
+    if self.problems.withheld.contains(.consensus) { return .busy }
     return self.pendingRequests.count < Self.pendingRequestsMax ? nil : .busy
   }
 
@@ -149,7 +150,7 @@ extension EngineDriver {
     let core = self.core
     respond.status = MemberStatus(
       time: core.clock.timestamp(), machineVersion: core.machineVersion,
-      isPaused: self.engine.isPaused)
+      isPaused: self.engine.isPaused || self.problems.withheld.contains(.requests))
     reply(.success(respond))
   }
 

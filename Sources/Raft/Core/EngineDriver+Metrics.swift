@@ -10,10 +10,10 @@ extension EngineDriver {
     self.catchUp.note(
       committed: status.hasCommitInCurrentTerm ? status.clusterCommitIndex : nil,
       applied: self.engine.applied, contactEnd: status.leaderContactEnd, at: self.now)
-    var isRollbackNews = false
+    if status.isRolledBack || !self.problems.reported.isEmpty { self.noteEngineProblems() }
+    if self.problems.hasChanged { self.publishProblems() }
     let changed = self.core.board.update { metrics in
       isNews = metrics.storageTrouble != fault
-      isRollbackNews = status.isRolledBack && !metrics.isRolledBack
       var changed = metrics.show(
         &self.engine, status, durableVote: self.durableVote, fault, self.states.divergences,
         by: clock)
@@ -29,9 +29,7 @@ extension EngineDriver {
       return changed
     }
     let core = self.core
-    if isRollbackNews {
-      core.log(.error, "data was rolled back", ["effect": "no votes until it has caught up"])
-    }
+    if changed.contains(.membership) { self.publishProblems() }
     if changed.contains(.membership),
       let terms = (self.engine.membership.committed.membership ?? self.engine.effective)?.terms
     {

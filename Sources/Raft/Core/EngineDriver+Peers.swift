@@ -181,6 +181,7 @@ extension EngineDriver {
       do {
         let permit = try await core.hosting?.host.permitToSendSnapshot(to: id)
         defer { permit?.release() }
+        if role == .replica, let problem = core.problem(withholding: .state) { throw problem }
         guard let stored = try await core.snapshotStore.latest() else {
           throw StorageError(.missing, "there is no snapshot to send")
         }

@@ -1,5 +1,4 @@
-// Compares the states of replicas. The engine is not involved: a difference changes no decision of
-// the protocol.
+// Compares the states of replicas. A difference starts a `StateAudit`.
 extension EngineDriver {
   /// Notes a digest of this node's own state.
   mutating func note(_ digest: StateDigest) {
@@ -45,7 +44,10 @@ extension EngineDriver {
       }
     }
     let found = changes.count { if case .diverged = $0 { true } else { false } }
-    if found > 0 { self.plan.recorder?.add(found, to: .stateDivergences) }
+    if found > 0 {
+      self.plan.recorder?.add(found, to: .stateDivergences)
+      self.startAudit()
+    }
     if self.core.events.isWatched { self.notify(events) }
   }
 }

@@ -9,6 +9,9 @@ extension EngineDriver {
       let misplaced = self.batch.writes.takeWriters(boundToOtherThan: self.engine.leadership)
       core.machine.reject(misplaced, .notLeader(self.presentLeader))
     }
+    if self.problems.withheld.contains(.requests) {
+      return core.machine.reject(self.takeBatch().writers, .notLeader(self.leaderHint))
+    }
     if self.shortage != nil && self.engine.isLeader
       || self.engine.isPaused && self.leaderHint == nil
     {

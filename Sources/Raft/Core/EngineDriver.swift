@@ -75,6 +75,7 @@ struct EngineDriver {
   /// The wall clocks of the members.
   var clocks: ClusterClock
   var catchUp = CatchUp()
+  var problems = ProblemList()
   var batch = Mailbox.Batch()
   /// An empty array whose memory the writers of the next batch use.
   var spareWriters: [Writer] = []
@@ -120,9 +121,6 @@ struct EngineDriver {
     self.engine = Engine(
       id: core.id, configuration: configuration, recovered: recovery.engine,
       seed: core.seed, at: self.now)
-    if let supervision, let membership = self.engine.effective {
-      self.engine.isHeld = try supervision.holds(membership, recovery.incarnation)
-    }
     self.durableVote = self.engine.vote
     self.tail = LogTail(
       end: recovery.engine.log.last.nextIndex, unapplied: recovery.engine.applied.nextIndex,
@@ -234,11 +232,11 @@ struct EngineDriver {
 
   /// Reads whether the log store's disk is nearly full; returns whether the engine was told of a change.
   ///
-  /// The engine's only response is to avoid leading, so an unfit machine counts as a shortage there.
-  private mutating func notesShortage(of core: RaftCore) -> Bool {
+  /// The engine's only response is to avoid leading, so other problems count as a shortage there.
+  mutating func notesShortage(of core: RaftCore) -> Bool {
     let shortage = core.logStore.shortage
     if (shortage == nil) != (self.shortage == nil) { self.shortage = shortage }
-    let isShort = shortage != nil || core.isMachineUnfit.load(ordering: .relaxed)
+    let isShort = shortage != nil || self.problems.withheld.contains(.leading)
     guard isShort != self.engine.isLowOnDiskSpace else { return false }
     self.step(.shortageChanged(isShort: isShort))
     return true

@@ -24,8 +24,9 @@ final class RaftCore: Sendable {
   private let encodesAhead: Bool
   /// On a leader: the clock for new entries.
   let logClock = Guarded<LogClock?>(nil)
-  /// Whether the machine applies entries, but could not run a leader's commands.
-  let isMachineUnfit = Atomic(false)
+  /// The raw value of the duties that reported problems withhold.
+  let withheld = Atomic<UInt8>(0)
+  let problemObserver = Guarded<(@Sendable ([ReplicaProblem]) -> Void)?>(nil)
   /// The logger for messages to the operator; `nil` for standard error.
   let warnings = Guarded<NodeLogger?>(nil)
   /// How many snapshots could not be built, how many of them for lack of space, and the last error.
@@ -215,13 +216,17 @@ final class RaftCore: Sendable {
       return self.exitUnsupported(error)
     }
     let (recovery, position) = start
-    self.identity.withLock { $0 = NodeIdentity(of: self.id, recovery) }
+    let identity = NodeIdentity(of: self.id, recovery)
     let runner: TurnRunner
     do throws(StorageError) {
-      runner = TurnRunner(try EngineDriver(self, recovery))
+      let problems = try await self.storedProblems(of: recovery)
+      var driver = try EngineDriver(self, recovery)
+      try driver.restore(problems, wasMember: identity.wasMember)
+      runner = TurnRunner(driver)
     } catch {
       return self.exitUnsupported(.storage(error))
     }
+    self.identity.withLock { $0 = identity }
     self.repairer?.nodeStarts()
     // A task without an executor preference is cheaper than one whose preference is `nil`.
     let work: @Sendable () async -> Void = { [snapshot = recovery.snapshot?.meta] in

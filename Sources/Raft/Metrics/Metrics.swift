@@ -31,7 +31,7 @@ public struct Metrics: Hashable, Sendable {
     /// The newest version of the state machine that the peer supports; `nil` before it has
     /// announced one to this leader.
     public internal(set) var machineVersion: Int?
-    /// Whether the peer has paused applying; its own ``Metrics/pause`` says why.
+    /// Whether the peer has paused applying or is out of service; its own status says why.
     public internal(set) var isPaused = false
   }
 
@@ -106,8 +106,12 @@ public struct Metrics: Hashable, Sendable {
   package var hasCaughtUp = false
   /// Whether this node knows that it lacks entries which it had confirmed; it does not vote then.
   package var isRolledBack = false
-  /// Whether this node sends no requests, because it may be a copy; see ``Supervision``.
+  /// Whether this node sends no requests, for example as a copy; see ``Supervision``.
   package var isHeld = false
+  /// The part of ``problems`` that no other value shows.
+  package var reportedProblems: [ReplicaProblem] = []
+  /// Whether this incarnation has been a member, and is none now.
+  var isRemoved = false
 
   /// The version of the state machine that is in force, as far as this node knows it to be
   /// committed.
@@ -175,9 +179,10 @@ extension Metrics {
     }
     for divergence in self.divergences { text += "; \(divergence)" }
     for peer in self.replication where peer.isPaused {
-      text += "; node \(peer.id) has paused applying"
+      text += "; node \(peer.id) has paused applying or is out of service"
     }
     for skew in self.clockSkews { text += "; \(skew)" }
+    for problem in self.reportedProblems { text += "; \(problem)" }
     if let pause = self.pause { text += "; \(pause)" }
     if let fault = self.storageTrouble { text += "; \(fault)" }
     if let entry = self.removedAt { text += "; removed from the cluster at \(entry)" }

@@ -32,6 +32,7 @@ struct MetricsParts: OptionSet, Sendable {
     if old.effectiveMembership != new.effectiveMembership
       || old.committedMembership != new.committedMembership || old.cluster != new.cluster
       || old.removedAt != new.removedAt || old.isHeld != new.isHeld
+      || old.reportedProblems != new.reportedProblems || old.isRemoved != new.isRemoved
     {
       parts.insert(.membership)
     }
@@ -73,12 +74,14 @@ struct MetricsParts: OptionSet, Sendable {
     switch path {
     case \Metrics.self: self = .all
     case \Metrics.applied, \Metrics.applyProgress, \Metrics.pause: self = .applied
+    case \Metrics.subscriberProgress: self = [.applied, .membership]
     case \Metrics.server: self = .server
     case \Metrics.data: self = .data
     case \Metrics.vote, \Metrics.term: self = .vote
     case \Metrics.state, \Metrics.leader: self = .leader
     case \Metrics.leadership, \Metrics.knownLeadership: self = [.leader, .vote]
-    case \Metrics.effectiveMembership, \Metrics.committedMembership, \Metrics.isHeld:
+    case \Metrics.effectiveMembership, \Metrics.committedMembership, \Metrics.isHeld,
+      \Metrics.reportedProblems:
       self = .membership
     case \Metrics.lastLogID, \Metrics.purged: self = .log
     case \Metrics.flushed, \Metrics.flushed.vote, \Metrics.flushed.logID,

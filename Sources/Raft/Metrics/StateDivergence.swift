@@ -2,8 +2,8 @@
 ///
 /// Replicas apply the same commands in the same order, so consensus is not the cause. Either the
 /// machine depends on more than its commands, or servers run different versions of it, or memory or
-/// a snapshot is corrupt. Leaders find this by comparing ``StateMachine/digest``. It stops no node,
-/// but reads on this replica may be wrong.
+/// a snapshot is corrupt. Leaders find this by comparing ``StateMachine/digest``. A replica of a
+/// server or host that a majority contradicts goes out of service; a bare node is only reported.
 ///
 /// ``Metrics/divergences`` lists what a leader knows now; ``NodeEvent/Change/stateDiverged(_:)``
 /// reports it when it is found.

@@ -18,8 +18,7 @@ extension RaftNode {
   package func takeEffectStore() -> (any EffectStore)? {
     guard let store = (self.box.machine as? any EffectMachine)?.effects else { return nil }
     store.observeStatus { [weak core = self.core, weak store] in
-      core?.isMachineUnfit.store(store?.status.obstacle != nil, ordering: .relaxed)
-      core?.post(.watched)
+      core?.set(.unfitMachine, to: store?.status.obstacle.map { ReplicaProblem(.unfitMachine, $0) })
     }
     return store
   }

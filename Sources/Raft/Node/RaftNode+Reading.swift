@@ -20,7 +20,11 @@ extension RaftNode {
     _ consistency: ReadConsistency, _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ReadError) -> Value {
     guard self.configuration.role == .replica else { throw .witness }
-    if let policy = consistency.policy { try await self.becomeCurrent(policy) }
+    if let policy = consistency.policy {
+      try self.require(.requests)
+      try await self.becomeCurrent(policy)
+    }
+    try self.require(.state)
     return try await self.read(body)
   }
 
@@ -87,6 +91,7 @@ extension RaftNode {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
       self.core.send(ReadRequest(options: options, reply: continuation), boundTo: leadership)
     }
+    try self.require(.requests)
     return try result.get()
   }
 

@@ -4,15 +4,15 @@ import RaftConcurrency
 package struct Supervision: Sendable {
   /// Whether the node, as a leader, resends lost entries to peers that were rolled back.
   let refillsRolledBackPeers: Bool
-  /// Checks the stored membership at the start, and returns whether the node is held.
+  /// Checks the stored membership at the start, and returns why the node is held, if it is.
   ///
-  /// A held node sends no requests, until a message of its cluster or ``RaftNode/release()`` shows
+  /// A held node sends no requests, until a message of its cluster or its server shows
   /// that the others reach it. If the function throws, the node does not run.
-  let holds: @Sendable (Membership, Incarnation) throws(StorageError) -> Bool
+  let holds: @Sendable (Membership, Incarnation) throws(StorageError) -> String?
 
   package init(
     refillsRolledBackPeers: Bool,
-    holds: @escaping @Sendable (Membership, Incarnation) throws(StorageError) -> Bool
+    holds: @escaping @Sendable (Membership, Incarnation) throws(StorageError) -> String?
   ) {
     (self.refillsRolledBackPeers, self.holds) = (refillsRolledBackPeers, holds)
   }
@@ -26,19 +26,6 @@ extension RaftNode {
 
   /// Stops the node at once, as if its disk had failed.
   package func halt(_ error: StorageError) { self.core.requestStop(.storage(error)) }
-
-  /// Lets a held node take part in its cluster.
-  package func release() { self.core.send(ReleaseRequest()) }
-}
-
-private struct ReleaseRequest: Request {
-  func begin(in driver: inout EngineDriver) { driver.engine.isHeld = false }
-
-  func respond(_ response: Response, in driver: inout EngineDriver) {
-    preconditionFailure("\(response) matches no request")
-  }
-
-  func stop(_ failure: NodeFailure, isBegun: Bool) {}
 }
 
 extension Member {

@@ -22,9 +22,7 @@ extension Repairer {
     }
     // The metrics show a new leader only after the turn in which it sends its first entries.
     if case .entries = request.subject, self.state.withLock({ $0.isRunning }) {
-      let turn = TurnRequest()
-      self.core.send(turn)
-      guard await turn.hasEnded.value() == true else { throw .storeClosed }
+      guard await self.core.withDriver({ _ in }) != nil else { throw .storeClosed }
     }
     let metrics = self.core.board.latest
     var content: RepairResponse.Content?
@@ -42,6 +40,7 @@ extension Repairer {
         content = try? await self.absence(
           of: gap.firstLogID, committed: metrics.committed ?? stored.committed)
       }
+    case _ where self.core.problem(withholding: .state) != nil: break
     case .snapshot(let index, let offset):
       content = try? await self.snapshot(including: index, from: offset, for: request)
     case .state(let bytes):
@@ -138,21 +137,4 @@ extension Repairer {
     guard snapshot.meta.form != .withheld else { return nil }
     return SnapshotTransfer(meta: snapshot.meta, reader: try await self.core.read(snapshot))
   }
-}
-
-/// Waits until the engine's next turn has published its metrics.
-///
-/// Unlike the wait for a ``StateRequest``, this one ends when the peer's call is cancelled.
-private struct TurnRequest: Request {
-  let hasEnded = Promise<Bool>()
-
-  func begin(in driver: inout EngineDriver) {
-    driver.deferredResponses.append { self.hasEnded.fulfill(true) }
-  }
-
-  func respond(_ response: Response, in driver: inout EngineDriver) {
-    preconditionFailure("\(response) matches no request")
-  }
-
-  func stop(_ failure: NodeFailure, isBegun: Bool) { self.hasEnded.fulfill(false) }
 }

@@ -134,25 +134,11 @@ extension Repairer {
           self.report("a snapshot must replace corrupt data: free some space before a restart")
           for _ in 0..<(1 << min(fullCount, 6)) { try await self.fetchUnapplied() }
         }
-        self.core.send(RebuildRequest())
+        self.core.rebuildSnapshot()
       }
       try await self.fetchUnapplied()
     }
   }
-}
-
-/// Builds a snapshot, even if nothing was applied since the last one.
-private struct RebuildRequest: Request {
-  func begin(in driver: inout EngineDriver) {
-    driver.engine.isSnapshotCorrupt = true
-    driver.step(.snapshotRequested)
-  }
-
-  func respond(_ response: Response, in driver: inout EngineDriver) {
-    preconditionFailure("\(response) matches no request")
-  }
-
-  func stop(_ failure: NodeFailure, isBegun: Bool) {}
 }
 
 extension MachineWorker {

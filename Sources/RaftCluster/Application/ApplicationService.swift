@@ -30,6 +30,8 @@ package final class ApplicationService: Sendable {
     /// How many more commands pass a full backlog; none once side effects are performed here.
     var startupAllowance = 1000
     var closed: String?
+    /// Why subscribers get no events for now, not even those that are kept.
+    var suspended: String?
     var name: String?
   }
 
@@ -177,6 +179,14 @@ package final class ApplicationService: Sendable {
     self.state.withLock { $0.timerTask }?.cancel()
   }
 
+  /// Fails present subscribers, and future ones until it is called with `nil`.
+  func suspendSubscribers(_ reason: String?) {
+    self.change { state in
+      state.suspended = reason
+      return [.subscribers]
+    }
+  }
+
   /// Makes the tasks that wait for a time look at the clock again.
   package func wake() { self.change { _ in [.timerTask, .effectTask] } }
 
@@ -199,7 +209,8 @@ package final class ApplicationService: Sendable {
     while !Task.isCancelled {
       let (events, closed) = self.state.withLock { state in
         let events = Result { () throws(ClusterError) in
-          try state.replicated.events.events(after: position)
+          if let reason = state.suspended { throw ClusterError(.unavailable, reason) }
+          return try state.replicated.events.events(after: position)
         }
         return (events, state.closed)
       }

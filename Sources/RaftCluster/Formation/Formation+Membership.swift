@@ -9,7 +9,9 @@ extension Formation {
     guard let own = await self.discoveryMessage(),
       let membership = metrics.effectiveMembership.membership
     else { return }
-    var (lost, waitReason): ([NodeID]?, WaitReason?) = (nil, self.conflictingCluster(own))
+    var lost: [NodeID]?
+    var waitReason = self.claims.first { !metrics.isHeld && self.isRival($0, of: own) }
+      .map { WaitReason.foreignCluster($0.member) }
     if own.leader == nil, !metrics.isHeld {
       let voters = membership.members.filter { membership.isVoter($0.id) && $0.id != metrics.id }
       let messages = await self.probePeers(voters.map(\.address), own)
@@ -34,23 +36,6 @@ extension Formation {
     }
     self.state.withLock { $0.lostMajority = lost }
     self.report(waitReason ?? lost.map(WaitReason.majority))
-  }
-
-  /// The other cluster that counts on this server, and that it would have joined while it was
-  /// empty.
-  ///
-  /// Only one with a leader makes the server unready. Otherwise a single server with an old disk
-  /// could take a healthy cluster out of service. Nor does the cluster that an unsafe recovery left
-  /// behind.
-  private func conflictingCluster(_ own: DiscoveryMessage) -> WaitReason? {
-    let rivals = self.claims.filter {
-      $0.cluster != own.cluster && $0.recipient?.incarnation != nil
-        && $0.voters.contains(own.member.id) && $0.recipient?.id == own.member.id
-        && own.objection(to: $0) == nil
-    }
-    let former = rivals.first { $0.leader != nil && !own.hasLeftBehind($0) }
-    return former.map { .formerCluster(of: $0.member) }
-      ?? rivals.first.map { .foreignCluster($0.member) }
   }
 
   /// Sends discovery messages to members that may have lost their disks; to all without a leader.

@@ -77,7 +77,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
         try identity.checkName(of: membership, id, incarnation)
         let reason = identity.suspectedCopyReason(about: membership, id)
         suspectedCopyReason.withLock { $0 = reason }
-        return reason != nil
+        return reason.map { WaitReason.copy($0).text }
       })
   }
 
@@ -91,13 +91,9 @@ package final class Formation<Machine: StateMachine>: Sendable {
       .text
   }
 
-  /// Why the server must not serve although its node may be well.
-  var conflict: String? {
-    (self.hold ?? self.state.withLock { $0.waitReason }.flatMap { $0.isConflict ? $0 : nil })?.text
-  }
-
   var hold: WaitReason? {
-    guard let doubt = self.suspectedCopyReason.withLock({ $0 }), self.node.metrics.isHeld else {
+    guard let doubt = self.suspectedCopyReason.withLock({ $0 }), self.node.problems[.copy] != nil
+    else {
       return nil
     }
     return .copy(doubt)
@@ -128,6 +124,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
         }
       }
       group.addTask { await self.announce() }
+      group.addTask { await self.watchRival() }
       if self.hold != nil { group.addTask { await self.reportHold() } }
       if self.mayHaveMovedAlone { group.addTask { await self.updateAddress() } }
       if let name = self.identity.name { group.addTask { await self.recordName(name) } }
@@ -253,7 +250,10 @@ package final class Formation<Machine: StateMachine>: Sendable {
 
   func report(_ waitReason: WaitReason?) {
     let former = self.state.withLock { exchange(&$0.waitReason, with: waitReason) }
-    guard let waitReason, waitReason != former, !Task.isCancelled else { return }
+    guard waitReason != former else { return }
+    if let kind = former?.problem, kind != waitReason?.problem { self.node.resolve(kind) }
+    guard let waitReason, !Task.isCancelled else { return }
+    if let kind = waitReason.problem { self.node.report(ReplicaProblem(kind, waitReason.text)) }
     self.logger.log(waitReason.level, waitReason.message, ["reason": waitReason.reason])
   }
 
@@ -300,7 +300,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       let own = metrics.effectiveMembership.membership?.member(metrics.id),
       called.address == self.identity.located(own).address
     {
-      self.node.release()
+      self.node.resolve(.copy)
     }
     guard message.isHeld != true else { return }
     self.state.withLock { state in
@@ -343,6 +343,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       self.choice.withLock { $0.consider(message.member.id, as: self.node.id, at: now) }
     }
     var response = await self.discoveryMessage()
+    if let response { self.checkClaim(message, against: response) }
     response?.recipient = self.node.member(message.member.id)
     let dead = self.node.metrics.effectiveMembership.membership?.deadVoters ?? []
     if dead.contains(where: { $0.matches(message.member) }) { response?.awaitsReturn = true }

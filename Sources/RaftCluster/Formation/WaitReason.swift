@@ -5,8 +5,8 @@ struct WaitReason: Hashable, Sendable {
   let level: NodeLogger.Level
   let message: String
   let reason: String
-  /// Whether the server is unready even if its node works.
-  private(set) var isConflict = false
+  /// The problem that the replica has for this reason, even if its node works.
+  private(set) var problem: ReplicaProblem.Kind?
   /// Whether it only concerns another server, and explains nothing about this one.
   private(set) var isAboutOthers = false
 
@@ -16,15 +16,16 @@ struct WaitReason: Hashable, Sendable {
 
   var text: String { "\(self.message): \(self.reason)" }
 
-  private func marked(_ flag: WritableKeyPath<WaitReason, Bool>) -> WaitReason {
+  private func with<Value>(_ path: WritableKeyPath<WaitReason, Value>, _ value: Value) -> WaitReason
+  {
     var waitReason = self
-    waitReason[keyPath: flag] = true
+    waitReason[keyPath: path] = value
     return waitReason
   }
 
   static let removed = WaitReason(
     .warning, "not a member", "this server was removed: stop it, or empty its directory to rejoin"
-  ).marked(\.isConflict)
+  ).with(\.problem, .removed)
 
   static func copy(_ doubt: String) -> WaitReason {
     WaitReason(
@@ -34,28 +35,20 @@ struct WaitReason: Hashable, Sendable {
         + "start a separate cluster from a backup")
   }
 
-  static func formerCluster(of member: Member) -> WaitReason {
-    WaitReason(
-      .error, "two clusters",
-      "this cluster was bootstrapped at the addresses of an older one, which \(member) still "
-        + "serves: empty the directories of this cluster to rejoin it, or remove them from it"
-    ).marked(\.isConflict)
-  }
-
   static func leftBehind(by member: Member) -> WaitReason {
     WaitReason(
       .error, "left behind",
       "\(member) continues this cluster after an unsafe recovery: to rejoin it, stop this server "
         + "and move its directory aside; of a host that was not removed, copy all data, since it "
         + "deletes groups that the cluster no longer knows, and move only the subdirectory 'directory'"
-    ).marked(\.isConflict)
+    ).with(\.problem, .leftBehind)
   }
 
   static func foreignCluster(_ member: Member) -> WaitReason {
     WaitReason(
       .warning, "another cluster claims this server",
       "\(member) has the data of another cluster at these addresses: stop it, or empty its directory"
-    ).marked(\.isAboutOthers)
+    ).with(\.isAboutOthers, true)
   }
 
   static func misplaced(_ leader: Member) -> WaitReason {

@@ -83,9 +83,6 @@ extension Forwarding {
     return members == []
   }
 
-  /// Why this replica can neither lead nor serve reads; `nil` if its machine has no such obstacle.
-  package var obstacle: String? { self.pipeline?.store.status.obstacle }
-
   /// Replaces the state of a machine with effects; this server must lead.
   ///
   /// - Parameter makeEffect: Is called with access to the machine, while no effect is pending.

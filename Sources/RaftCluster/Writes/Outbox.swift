@@ -45,6 +45,8 @@ final class Outbox: Sendable {
     /// Whether all writes need that, since any command may have actions.
     var requiresState = false
     var closed: String?
+    /// Why the replica takes no writes for now.
+    var suspended: String?
 
     var bytesInFlight: Int { self.inFlight.reduce(0) { $0 + $1.bytes } }
 
@@ -135,7 +137,7 @@ final class Outbox: Sendable {
 
   private func add(_ write: WaitingWrite) throws(ClusterError) {
     let (isFirst, wasTicking) = try self.state.withLock { state throws(ClusterError) in
-      if let reason = state.closed { throw ClusterError(.unavailable, reason) }
+      if let reason = state.closed ?? state.suspended { throw ClusterError(.unavailable, reason) }
       guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
       let bytesMax = min(self.bytesMax, state.writes.budget?.share ?? .max)
       guard state.writes.count < Self.writesMax,
@@ -176,8 +178,15 @@ final class Outbox: Sendable {
 
   /// Fails all present and future writes.
   func close(_ reason: String) {
+    self.reject(reason)
+    self.suspend(reason)
+  }
+
+  /// Fails all present writes, and future ones until it is called with `nil`.
+  func suspend(_ reason: String?) {
     self.update { state in
-      state.closed = state.closed ?? reason
+      state.suspended = reason
+      guard let reason else { return }
       for serial in state.writes.serials(where: { _ in true }) {
         state.writes.giveUp(serial, reason)
       }

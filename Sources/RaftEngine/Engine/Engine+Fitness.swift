@@ -48,8 +48,12 @@ extension Engine {
   ///
   /// When all have been tried, a leader with a stalled disk steps down, which needs no disk write.
   /// Any other keeps leading and retries later; a full disk still serves reads. If no other member
-  /// can lead, this leader stays in either case.
+  /// can lead, this leader stays in either case. One that is held steps down at once.
   mutating func transferIfUnhealthy() {
+    if self.isHeld, self.isLeader {
+      self.stepDown(for: nil)
+      return self.resetElectionTimer()
+    }
     guard self.isUnhealthy, !(self.effective?.isAlone(self.id) ?? true),
       var lead = self.takeLeaderState()
     else {

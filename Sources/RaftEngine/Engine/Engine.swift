@@ -79,11 +79,11 @@ package struct Engine: Hashable, Sendable {
   /// a message from a leader with a quorum resets it (see ``allowCampaignIfNeeded(of:)``).
   var isNeededAsCandidate = false
   /// The last position that this node is known to have had before its data was rolled back.
-  var lostThrough: LogID?
-  /// Whether this node may be running on a copy of the data of a member at another address, and so
-  /// must not campaign.
+  package var lostThrough: LogID?
+  /// Whether this node must neither campaign nor lead, for example since it may be running on a copy
+  /// of the data of a member at another address.
   ///
-  /// The runtime sets it at the start. A vote request or a leader's message clears it.
+  /// The runtime sets it. A vote request or a leader's message clears it.
   package var isHeld = false
   package internal(set) var lastTimestamp: Timestamp
   var lastSessionNumber: UInt64 = 0

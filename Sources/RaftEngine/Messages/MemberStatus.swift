@@ -4,7 +4,7 @@ public struct MemberStatus: Hashable, Sendable {
   public var time: Timestamp
   /// The newest version of the state machine that it supports.
   public var machineVersion: UInt16
-  /// Whether it has paused applying, because it does not understand the log.
+  /// Whether it has paused applying, or serves no clients for another reason.
   public var isPaused: Bool
 
   /// Creates a status.

@@ -5,6 +5,7 @@ internal import RaftFiles
 /// ```
 /// LOCK                             held by the process that has the store open
 /// IDENTITY                         node, incarnation and cluster of the data
+/// PROBLEMS                         what the node knows to be wrong with the data, if anything
 /// RESERVE                          reserved space for a full disk
 /// log/00000000000000000001.log     segments of the write-ahead log, by number
 /// log/00000000000000000001.spare   a former segment, to be overwritten

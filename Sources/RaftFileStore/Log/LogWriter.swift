@@ -109,7 +109,7 @@ struct LogWriter: Sendable {
     try self.checkFreeSpace()
   }
 
-  private var current: SegmentFile { self.segments[self.segments.count - 1].file }
+  var current: SegmentFile { self.segments[self.segments.count - 1].file }
 
   /// Writes a batch and makes it durable; returns where its entries are.
   ///
@@ -328,7 +328,10 @@ struct LogWriter: Sendable {
 
   mutating func sync() throws(StorageError) {
     try self.flush()
-    try onDisk { () throws(FileError) in try self.current.file().sync() }
+    let file = try onDisk { () throws(FileError) in try self.current.file() }
+    try onDisk { () throws(FileError) in try file.sync() }
+    // The sync of a file without a name succeeds, but makes nothing durable.
+    if file.isGone(from: self.current.path) { throw .lostFile(self.current.path) }
     self.encoder.noteSynced(through: self.encoder.position)
     self.aheadEnd = self.encoder.position.offset
     self.preparedEnd = max(self.preparedEnd, self.encoder.position.offset)

@@ -8,7 +8,7 @@ package final class GroupLog: RepairableLogStore, @unchecked Sendable {
   /// The group's snapshots.
   package let snapshots: FileSnapshotStore
   let catalog = Monitor(SnapshotCatalog())
-  private let log: SharedLog
+  let log: SharedLog
 
   // Under the lock of the shared log. Only its writer changes the index, and so reads it without.
   var queue = LogQueue()

@@ -23,6 +23,8 @@ final class SharedLog: Sendable {
   struct State {
     var groups: [UInt64: GroupLog] = [:]
     var segments: [UInt64: SegmentFile] = [:]
+    /// A file of the log that the last probe did not find.
+    var missingFile: String?
     /// Asks a group to shorten its log.
     var ask: (@Sendable (UInt64, LogRequest) -> Void)?
     /// Takes the corruption that belongs to no group; until it is set, the newest is kept.
@@ -218,6 +220,8 @@ final class SharedLog: Sendable {
 
   func commit(_ batch: Batch, with writer: inout LogWriter) throws(StorageError) {
     if batch.isProbe {
+      let missing = writer.missingFile
+      self.state.withLock { $0.missingFile = missing }
       if self.freeSpace.isLow { try writer.checkFreeSpace() }
       try writer.removeSurplus { self.state.withLock { $0.withWrites.isEmpty } }
       if batch.records.isEmpty { try self.probe() }

@@ -82,6 +82,9 @@ package final class SharedStore: Sendable {
   /// Why no group should take commands now.
   package var shortage: StorageError? { self.log.shortage }
 
+  /// A file of the log that the last ``probe()`` did not find.
+  package var missingFile: String? { self.log.state.withLock { $0.missingFile } }
+
   package var hasFailed: Bool { self.log.failure.current != nil }
 
   /// Waits for a failure of the disk; `nil` if the task is cancelled.

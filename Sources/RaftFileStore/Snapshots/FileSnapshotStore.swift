@@ -118,3 +118,13 @@ public final class FileSnapshotStore: SnapshotStore {
     for path in paths { try? directory.fileSystem.remove(path) }
   }
 }
+
+extension FileSnapshotStore: FileBackedStore {
+  package func missingFile() async -> String? {
+    guard (try? self.newest()) != nil else { return nil }
+    // Only this thread removes snapshots.
+    return try? await self.directory.thread.run { () throws(StorageError) in
+      try self.newest().flatMap { self.directory.fileSystem.lacks($0.path) ? $0.path : nil }
+    }
+  }
+}

@@ -128,6 +128,7 @@ final class Database: Sendable {
       batch.put(.synced) { $0.write(number) }
       try batch.write(.synced)
       try onDisk { () throws(FileError) in try synced.file.note(number) }
+      if let path = synced.file.missingFile { throw .lostFile(path) }
     }
   }
 

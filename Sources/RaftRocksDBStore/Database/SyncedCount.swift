@@ -64,6 +64,9 @@ struct SyncedCount: Sendable {
     self.syncDue = now.advanced(by: Self.syncInterval)
   }
 
+  /// The path of the file if it is gone, as it is with the whole directory.
+  var missingFile: String? { self.file.isGone(from: self.file.path) ? self.file.path : nil }
+
   /// Syncs and closes the file.
   func close() {
     try? self.file.sync()

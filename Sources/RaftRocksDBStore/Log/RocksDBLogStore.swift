@@ -1,6 +1,7 @@
 #if RocksDB
 public import Raft
 internal import RaftConcurrency
+internal import RaftFiles
 
 /// The log and the vote of a ``RocksDBStore``.
 ///
@@ -174,6 +175,29 @@ public final class RocksDBLogStore: LogStore {
       }
       _ = queue.withLock { $0.markDurable(cacheSize: tailSize) }
       batch.completion?.flushed()
+    }
+  }
+}
+
+extension RocksDBLogStore: ProblemStore, FileBackedStore {
+  /// Reads the file `PROBLEMS`, if there is one.
+  public func loadProblems() async throws(StorageError) -> [UInt8] {
+    try await self.reading.run { [path = self.database.directory] () throws(StorageError) in
+      try onDisk { () throws(FileError) in try SystemFileSystem().readProblems(in: path) }
+    }
+  }
+
+  /// Replaces or removes the file `PROBLEMS`.
+  public func saveProblems(_ bytes: [UInt8]) async throws(StorageError) {
+    try await self.reading.run { [path = self.database.directory] () throws(StorageError) in
+      try onDisk { () throws(FileError) in try SystemFileSystem().writeProblems(bytes, in: path) }
+    }
+  }
+
+  package func missingFile() async -> String? {
+    let paths = ["CURRENT", "synced"].map { FilePath.joining(self.database.directory, $0) }
+    return try? await self.reading.run { () throws(StorageError) in
+      paths.first(where: SystemFileSystem().lacks)
     }
   }
 }

@@ -286,6 +286,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// Syncs the write-ahead log.
   public func sync(discardingNotesThrough index: LogIndex?) throws(StorageError) {
+    // The node would purge the entries from which a start could rebuild it.
+    if self.isFileGone { throw .lostFile(self.path) }
     // A host marks idle groups to compact its log, which need not wake them.
     if let asleep, asleep.isSynced, asleep.takesEffects {
       return try self.guarded { if let index { try self.discardFormerNotes(through: index) } }

@@ -16,8 +16,14 @@ struct BackupSource: Sendable {
   /// The bytes before the state, until they are returned.
   private var head: [UInt8]
   private var isComplete = false
+  /// Returns why the replica's state has turned out to be wrong since the backup began.
+  private let problem: @Sendable () -> ReplicaProblem?
 
-  init(_ snapshot: any StoredSnapshot, _ header: BackupHeader) async throws(StorageError) {
+  init(
+    _ snapshot: any StoredSnapshot, _ header: BackupHeader,
+    problem: @escaping @Sendable () -> ReplicaProblem? = { nil }
+  ) async throws(StorageError) {
+    self.problem = problem
     var (writer, header) = (ByteWriter(), header)
     self.snapshot = snapshot
     self.content = PiecewiseReader(try await snapshot.read())
@@ -33,6 +39,7 @@ struct BackupSource: Sendable {
   /// The next bytes of the file; empty at its end.
   mutating func next() async throws(StorageError) -> [UInt8] {
     guard self.head.isEmpty, !self.isComplete else { return exchange(&self.head, with: []) }
+    if let problem = self.problem() { throw StorageError(.closed, problem.description) }
     var writer = ByteWriter()
     let rest = self.snapshot.meta.byteCount - self.encoder.byteCount
     if rest > 0 {

@@ -86,7 +86,8 @@ extension RaftServer {
       guard snapshot.meta.form == .data else {
         throw StorageError(.application, "the state machine's snapshots only refer to its state")
       }
-      return try await BackupSource(snapshot, header)
+      return try await BackupSource(snapshot, header) { [node] in node.problem(withholding: .state)
+      }
     } catch {
       throw ClusterError(
         error.kind == .application ? .unsupported : .unavailable,

@@ -114,9 +114,11 @@ extension RaftHost {
       page.gauge(
         "raft_groups_memory_bytes", self.nodes.memory.size - self.nodes.memory.free,
         "Memory of waiting writes and recent entries.")
-      let applications = self.replicas.withLock {
-        $0.all.values.compactMap { $0.server?.forwarding.application }
-      }
+      let replicas = self.replicas.withLock { Array($0.all.values) }
+      let problems = replicas.flatMap { $0.server?.node.problems.map(\.kind) ?? [.failed] }
+      page.gauge(
+        "raft_groups_problems", counting: problems, "Replicas here that have this problem.")
+      let applications = replicas.compactMap { $0.server?.forwarding.application }
       return await self.registry.prometheusText + page.text + applications.prometheusText
     }
   }
@@ -157,6 +159,9 @@ extension HostStatus.Group {
     } else if let failure = replica?.failure {
       self.isUnavailable = (absent.count + 1) * 2 >= self.servers.count && !isMoving
       self.problem = "its replica has stopped: \(failure)"
+    } else if let problem = node?.problem(withholding: .requests) {
+      self.isUnavailable = (absent.count + 1) * 2 >= self.servers.count && !isMoving
+      self.problem = problem.description
     } else if let obstacle = node?.repairObstacle {
       (self.isUnavailable, self.problem) = (node?.isRepairingWithoutLeader == true, obstacle)
     } else if let metrics, metrics.lastLogID == nil, self.leader == nil, group.founders.isEmpty,
@@ -167,8 +172,8 @@ extension HostStatus.Group {
       (self.isUnavailable, self.problem) = (true, "it has no leader")
     } else if metrics?.state == .leader, metrics?.hasQuorumContact == false {
       (self.isUnavailable, self.problem) = (true, "its leader has no contact with a majority")
-    } else if let pause = metrics?.pause {
-      self.problem = "\(pause)"
+    } else if let problem = metrics?.problems.first, problem.kind != .removed || !isMoving {
+      self.problem = problem.description
     } else if self.isSilent, let metrics, metrics.applied.nextIndex < metrics.committed.nextIndex {
       self.problem = "its machine is slow or hangs at entry \(metrics.applied.nextIndex)"
     } else if let shortage = replica?.log.shortage {

@@ -24,6 +24,8 @@ extension RaftHost {
     let notCurrentReason: String?
     let applied: UInt64
     let incarnation: Incarnation
+    /// Whether its machine has failed or paused, as it may on all servers at the same entry.
+    var isStuck = false
   }
 
   /// How long a group may lack a leader before it counts as broken.
@@ -31,8 +33,8 @@ extension RaftHost {
 
   /// Passes if the server can serve, and each of its replicas is a current voter of its group.
   ///
-  /// Other problems do not count: a group that has no leader or whose machine has failed, and a
-  /// directory without a majority. It shows in ``status`` and ``canStop(_:within:)``.
+  /// Problems of a whole group do not count: no leader, or a machine that fails on all servers. Nor
+  /// does a directory without a majority. They show in ``status`` and ``canStop(_:within:)``.
   public var readiness: ProbeResult {
     get async { ProbeResult(failure: await self.notReadyReason()) }
   }
@@ -79,6 +81,7 @@ extension RaftHost {
       let registry = try? await self.registry.node.read({ $0 })
     else { return "the server is starting its groups" }
     guard self.health.beat.isWorking else { return "the disk has stalled" }
+    if let path = self.store.missingFile { return StorageError.lostFile(path).message }
     if !hasRegistry, await !self.hasWorkingGroup() {
       return await self.registry.replica.notReadyReason()
     }
@@ -111,15 +114,20 @@ extension RaftHost {
         group.lost.count(where: group.assignments.map(\.server).contains) * 2
           < group.assignments.count
       else { return nil }
-      func suspect(_ shortfall: String?, applied: UInt64 = 0) -> Suspect {
+      func suspect(_ shortfall: String?, applied: UInt64 = 0, isStuck: Bool = false) -> Suspect {
         Suspect(
           name: name, group: group, notCurrentReason: shortfall, applied: applied,
-          incarnation: assignment.incarnation)
+          incarnation: assignment.incarnation, isStuck: isStuck)
       }
       let replica = replicas[group.number]
-      // A machine that has failed is likely to fail again, on all servers, each time it is
-      // restarted.
-      if case .stateMachine? = retries[group.number]?.failure { return nil }
+      let applied = (replica?.server?.node.metrics.applied).nextIndex.rawValue
+      if let failure = retries[group.number]?.failure, case .stateMachine = failure {
+        let hasRecovered =
+          replica?.failure == nil && replica?.server?.node.metrics.hasCaughtUp == true
+        if !hasRecovered {
+          return suspect("has stopped: \(failure)", applied: applied, isStuck: true)
+        }
+      }
       if let failure = replica?.failure {
         guard case .storage = failure else { return nil }
         return suspect("has stopped: \(failure)")
@@ -128,18 +136,22 @@ extension RaftHost {
         replica?.log.identity?.incarnation == assignment.incarnation ? replica?.server?.node : nil
       if node?.isRepairingAtStart == true { return suspect("waits for a repair") }
       let metrics = node?.metrics
+      if let problem = metrics?.problems.withholding(.readiness) {
+        let isStuck = [.failed, .paused, .unfitMachine].contains(problem.kind)
+        return suspect("has a problem: \(problem)", applied: applied, isStuck: isStuck)
+      }
       // A group that was created beside this process has nothing yet that the replica could lack.
       let isNew =
         (group.founders.isEmpty || group.founders.contains(assignment)) && !group.lost.contains(id)
         && group.revision > revision ?? .max && node?.identity?.wasMember != true
-      guard !isNew || metrics?.hasCaughtUp == true, metrics?.pause == nil else { return nil }
+      guard !isNew || metrics?.hasCaughtUp == true else { return nil }
       guard let metrics else { return suspect("is starting") }
       let shortfall = metrics.notCurrentReason(as: assignment.incarnation, mustVote: true)
       let isKnown = metrics.hasCaughtUp || confirmed[group.number] == assignment.incarnation
       guard shortfall != nil || !isKnown else { return nil }
       return suspect(
         metrics.lastLogID == nil ? "is being filled" : shortfall,
-        applied: metrics.applied.nextIndex.rawValue)
+        applied: applied)
     }
   }
 
@@ -163,6 +175,8 @@ extension RaftHost {
       let former = exchange(&checks.leaderless, with: [:])
       let lacking = suspects.filter { suspect in
         let (number, servers) = (suspect.group.number, suspect.group.assignments.map(\.server))
+        // Only a group that has gone on without it shows that the cause is on this server.
+        guard !suspect.isStuck else { return leaders[number] ?? 0 > suspect.applied }
         let isOlder = servers.contains { responses[$0] == .some(nil) }
         if let applied = leaders[number] ?? (isOlder ? 0 : nil) {
           guard suspect.notCurrentReason == nil, suspect.applied >= applied else { return true }

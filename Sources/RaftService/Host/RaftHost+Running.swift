@@ -58,6 +58,8 @@ extension RaftHost {
         group.addTask { await self.followRegistry() }
         group.addTask { await self.restoreAtStart() }
         group.addTask { await self.retryReplicas() }
+        group.addTask { await self.checkFiles() }
+        group.addTask { await self.followRival() }
         group.addTask { await self.placeReplicas() }
         group.addTask { await self.balance() }
         group.addTask { await self.updateProfiles() }

@@ -46,7 +46,7 @@ public struct ServerStatus: Hashable, Sendable, Codable {
   public let failuresTolerated: Int?
   /// The members, sorted by ID.
   public let members: [MemberState]
-  /// Problems and repairs of its disk and, on a leader, replicas whose state or clock differs.
+  /// Its problems besides that in ``readiness``, its repairs and, on a leader, replicas whose state or clock differs.
   public let warnings: [String]
 
   init(
@@ -64,8 +64,11 @@ public struct ServerStatus: Hashable, Sendable, Codable {
     self.members = (metrics.effectiveMembership.membership?.members ?? []).map {
       MemberState($0, metrics)
     }
+    let problems = metrics.reportedProblems.map(\.description).filter {
+      $0 != readiness.description
+    }
     self.warnings =
-      [metrics.storageTrouble].compactMap { $0.map { "\($0)" } }
+      problems + [metrics.storageTrouble].compactMap { $0.map { "\($0)" } }
       + metrics.divergences.map { "\($0)" } + metrics.clockSkews.map { "\($0)" } + repairs
   }
 }
@@ -81,7 +84,7 @@ extension ServerStatus.MemberState {
       } else if let fault = peer?.trouble {
         metrics.refusals[member.id].map { "\($0)" } ?? "\(fault)"
       } else {
-        peer?.isPaused == true ? "it has paused applying" : nil
+        peer?.isPaused == true ? "it has paused applying or is out of service" : nil
       }
     self.init(
       member: member, isVoter: metrics.effectiveMembership.membership?.isVoter(member.id) == true,

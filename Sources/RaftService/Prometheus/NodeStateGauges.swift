@@ -12,6 +12,7 @@ struct NodeStateGauges {
   let stateAge: Duration
   let isReady: Bool
   var failuresTolerated: Int?
+  var problems: [ReplicaProblem] = []
 
   private var metrics: Metrics { self.standing.metrics }
   private var now: Timestamp { self.standing.now }
@@ -20,6 +21,8 @@ struct NodeStateGauges {
   var text: String {
     var page = PrometheusText()
     page.gauge("raft_ready", self.isReady ? 1 : 0, "Whether the server passes its readiness probe.")
+    page.gauge(
+      "raft_problem", counting: self.problems.map(\.kind), "Whether the replica has this problem.")
     page.gauge(
       "raft_leader_known", self.standing.hasLeaderContact ? 1 : 0,
       "Whether the node has contact with a leader.")
@@ -98,6 +101,16 @@ struct NodeStateGauges {
   }
 }
 
+extension PrometheusText {
+  /// Adds a gauge with a sample for each kind of problem.
+  mutating func gauge(_ name: String, counting problems: [ReplicaProblem.Kind], _ help: String) {
+    let samples = ReplicaProblem.Kind.allCases.map { kind in
+      ("{kind=\"\(kind.rawValue)\"}", problems.count { $0 == kind })
+    }
+    self.family(name, "gauge", help, samples)
+  }
+}
+
 extension RaftServer {
   /// The server's counters and gauges in the text format of Prometheus, version 0.0.4.
   public var prometheusText: String {
@@ -107,7 +120,8 @@ extension RaftServer {
         if case .standalone(let lifecycle) = self.role { lifecycle.measures } else { nil }
       let gauges = await NodeStateGauges(
         standing: self.node.standing, stateAge: measures?.stateAge ?? .zero,
-        isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated)
+        isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated,
+        problems: self.node.problems)
       return (measures?.text ?? "") + gauges.text + self.shared.repairs.prometheusText
         + (self.forwarding.keys?.prometheusText ?? "")
         + [self.forwarding.application].compactMap(\.self).prometheusText

@@ -62,6 +62,9 @@ struct ReplicaReport: Hashable, Sendable, Codable {
   var configurations: [[NodeID]] = []
   /// Whether a majority has just confirmed a read.
   var hasMajority = false
+  /// Whether a problem keeps it from voting, and whether one shows that its state is wrong.
+  var abstains: Bool?
+  var isWrong: Bool?
 
   func counts(_ id: NodeID, _ incarnation: Incarnation?) -> Bool {
     incarnation != nil
@@ -73,7 +76,7 @@ struct ReplicaReport: Hashable, Sendable, Codable {
     self.configurations.contains { $0.contains(id) } && self.counts(id, self.incarnation)
       && self.configurations.allSatisfy { voters in
         voters.count { voter in
-          guard let other = reports[voter] else { return false }
+          guard let other = reports[voter], other.abstains != true else { return false }
           return self.counts(voter, other.incarnation) && self.last.isAtLeast(other.last)
             && other.cluster ?? self.cluster == self.cluster
         } > voters.count / 2

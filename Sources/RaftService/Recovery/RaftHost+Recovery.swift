@@ -133,11 +133,14 @@ extension RaftHost {
       }
     }
     // Of equal logs this server's is taken, so that a replica which catches up changes no choice.
-    let candidates = reports.compactMap { id, report -> (UInt32, LogID, UInt64, NodeID)? in
+    let candidates = reports.compactMap { id, report -> (UInt32, Int, LogID, UInt64, NodeID)? in
       guard let last = report.last, report.counts(id, report.incarnation) else { return nil }
-      return (report.cluster?.generation ?? 0, last, id == self.member.id ? .max : ~id.rawValue, id)
+      return (
+        report.cluster?.generation ?? 0, report.isWrong == true ? 0 : 1, last,
+        id == self.member.id ? .max : ~id.rawValue, id
+      )
     }
-    guard let (_, last, _, id) = candidates.max(by: <),
+    guard let (_, _, last, _, id) = candidates.max(by: <),
       let survivor = self.servers.first(where: { $0.id == id })
     else {
       throw ClusterError(.invalid, "no replica of '\(name)' is intact: remove and restore it")
@@ -286,6 +289,8 @@ extension RaftHost {
     (report.cluster, report.last, report.applied) = (
       metrics.cluster, metrics.lastLogID, metrics.applied
     )
+    report.abstains = metrics.isRolledBack || metrics.isHeld
+    report.isWrong = metrics.problems[.diverged] != nil
     (report.members, report.configurations) = (
       membership?.members ?? [], membership?.configurations ?? []
     )

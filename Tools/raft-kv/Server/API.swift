@@ -118,7 +118,9 @@ struct API: Sendable {
     let standing = await self.node.standing
     var report = MetricsReport(standing.metrics, at: standing.now)
     if !standing.hasLeaderContact, report.state != .leader { report.leader = nil }
-    report.storageTrouble = report.storageTrouble ?? self.node.repairObstacle
+    report.storageTrouble =
+      report.storageTrouble ?? self.node.problem(withholding: .requests)?.description
+      ?? self.node.repairObstacle
     return report
   }
 
@@ -219,10 +221,11 @@ struct API: Sendable {
 
   // MARK: Data
 
-  /// Rejects a read of this server's map while the cluster has not filled it.
+  /// Rejects a read of this server's map while the cluster has not filled it, or it is wrong.
   ///
   /// A server without peers that belongs to no cluster reads its empty map, as that of openraft does.
   func requireFilled() throws(ReadError) {
+    try self.node.require(.state)
     guard !self.node.hasClusterState, self.node.canReceiveState,
       self.formsCluster || self.node.metrics.cluster != nil
     else { return }

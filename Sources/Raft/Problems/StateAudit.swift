@@ -1,0 +1,117 @@
+import RaftConcurrency
+
+/// Finds out whether a majority of the voters contradicts this replica's state, or confirms it.
+///
+/// A leader that sees different digests only names suspects. Each of them collects the digests of the
+/// voters itself, so a late or wrong suspicion costs one round of calls and nothing else.
+package struct StateAudit: Hashable, Sendable, Codable {
+  package static let call = "digests"
+
+  /// The recent digests of one replica.
+  struct Report: Hashable, Sendable, Codable {
+    let node: NodeID
+    /// By the indexes of their entries.
+    var digests: [UInt64: UInt64] = [:]
+    /// A replica that is out of service helps to take no other one out.
+    var isDiverged = false
+  }
+
+  let cluster: ClusterID?
+  let suspects: [NodeID]
+
+  /// The newest of a replica's digests for whose entry a majority has one and the same digest.
+  static func verdict(on own: Report, by others: [Report], in membership: Membership)
+    -> (index: LogIndex, divergence: StateDivergence?)?
+  {
+    for (index, digest) in own.digests.sorted(by: { $0.key > $1.key }) {
+      for expected in [digest] + others.compactMap({ $0.digests[index] }) {
+        let agreeing = ([own] + others).filter {
+          $0.digests[index] == expected && (expected == digest || !$0.isDiverged)
+        }.map(\.node)
+        guard membership.isQuorum(where: agreeing.contains) else { continue }
+        let divergence = StateDivergence(
+          node: own.node, index: LogIndex(index), digest: digest, expected: expected,
+          verdict: .outvoted(by: agreeing.sorted()))
+        return (divergence.index, expected == digest ? nil : divergence)
+      }
+    }
+    return nil
+  }
+
+  /// Asks the members at once; one that does not respond, or is of an older release, is left out.
+  fileprivate func send(by repairer: Repairer) async -> [Report] {
+    let limit = repairer.core.configuration.electionTimeoutMax
+    return await withTaskGroup(of: Report?.self) { group in
+      for case (let address, let id?) in await repairer.peers(in: repairer.runningMemberships) {
+        group.addTask {
+          let report = try? await repairer.options.caller
+            .call(Self.call, [UInt8](message: self), at: address, member: id, within: limit)
+            .decoded(as: Report.self)
+          return report?.node == id ? report : nil
+        }
+      }
+      return await group.reduce(into: []) { if let report = $1 { $0.append(report) } }
+    }
+  }
+}
+
+extension RaftNode {
+  /// Handles the service call ``StateAudit/call``.
+  package func respond(toAudit body: [UInt8]) async throws -> [UInt8] {
+    let audit: StateAudit = try body.decoded()
+    guard self.identity != nil, audit.cluster == self.metrics.cluster else {
+      throw StorageError(.foreign, "it has no data of this cluster")
+    }
+    let report = await self.core.withDriver { driver in
+      if audit.suspects.contains(driver.core.id) { driver.startAudit() }
+      var report = driver.states.report(of: driver.core.id)
+      report.isDiverged = driver.problems.reported[.diverged] != nil
+      return report
+    }
+    guard let report else { throw StorageError.storeClosed }
+    return [UInt8](message: report)
+  }
+}
+
+extension EngineDriver {
+  /// Compares digests until this replica knows of no difference; only a server can make the calls.
+  mutating func startAudit() {
+    guard let repairer = self.core.repairer, !exchange(&self.problems.isAuditing, with: true)
+    else { return }
+    self.spawn { [core] in
+      var pause = Duration.milliseconds(250)
+      while !Task.isCancelled {
+        let metrics = core.board.latest
+        let audit = StateAudit(cluster: metrics.cluster, suspects: metrics.divergences.map(\.node))
+        let reports = metrics.isHeld ? [] : await audit.send(by: repairer)
+        guard await core.withDriver({ $0.judgeState(by: reports) }) == true else { return }
+        await core.clock.sleep(for: pause)
+        pause = min(pause * 2, .seconds(4))
+      }
+    }
+  }
+
+  /// Begins or ends this replica's divergence; returns whether the audit goes on.
+  private mutating func judgeState(by reports: [StateAudit.Report]) -> Bool {
+    let (id, known) = (self.core.id, self.problems.reported[.diverged])
+    // A leader also has the digests of members that do not know the call.
+    let others = (self.engine.effective?.voters ?? []).filter { $0 != id }.map { voter in
+      reports.first { $0.node == voter }.map(self.states.comparablePart)
+        ?? self.states.report(of: voter)
+    }
+    if let membership = self.engine.effective,
+      let verdict = StateAudit.verdict(on: self.states.report(of: id), by: others, in: membership)
+    {
+      if let divergence = verdict.divergence {
+        let found = ReplicaProblem(
+          .diverged, "\(divergence)", evidence: .differs(after: verdict.index))
+        self.set(.diverged, to: known ?? found)
+      } else if case .differs(let index)? = known?.evidence, verdict.index >= index {
+        self.set(.diverged, to: nil)
+      }
+    }
+    self.problems.isAuditing =
+      self.problems.reported[.diverged] != nil || !self.states.divergences.isEmpty
+    return self.problems.isAuditing
+  }
+}

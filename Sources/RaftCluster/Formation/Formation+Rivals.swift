@@ -1,0 +1,64 @@
+import Raft
+
+// A server that has lost its disk may bootstrap a second cluster before its first one reaches it.
+extension Formation {
+  /// Whether another cluster counts on a former disk of this server, which would have joined it.
+  func isRival(_ other: DiscoveryMessage, of own: DiscoveryMessage) -> Bool {
+    // Without peers, only the members show which servers this one is meant to work with.
+    let isAmongThem =
+      !own.peers.isEmpty
+      || self.identity.address != nil
+        && Set(own.addresses ?? []).isSubset(of: other.addresses ?? [])
+    return other.cluster != own.cluster && other.recipient?.incarnation != nil && isAmongThem
+      && other.voters.contains(own.member.id) && other.recipient?.id == own.member.id
+      && own.objection(to: other) == nil
+  }
+
+  /// Takes this member out of service if the message comes from a rival that works.
+  ///
+  /// One without a leader does not count, or a single old disk could stop a healthy cluster. Nor does
+  /// one that an unsafe recovery left behind, or one that names this very disk and so is not older.
+  func checkClaim(_ other: DiscoveryMessage, against own: DiscoveryMessage) {
+    guard let cluster = other.cluster, other.leader != nil, own.hasLog, !own.isJoining,
+      self.isRival(other, of: own), !own.hasLeftBehind(other),
+      other.recipient?.incarnation != own.member.incarnation,
+      self.node.problems[.rivalCluster] == nil
+    else { return }
+    let text =
+      "two clusters: this cluster was bootstrapped at the addresses of an older one, which "
+      + "\(other.member) still serves: empty the directories of this cluster to rejoin it, or remove "
+      + "them from its members and peers"
+    let addresses = other.addresses ?? [other.member.address]
+    self.node.report(
+      ReplicaProblem(.rivalCluster, text, evidence: .rival(cluster: cluster, addresses: addresses)))
+  }
+
+  /// Ends the problem of a rival when that has given up this server, or has no server left.
+  ///
+  /// Its silence proves nothing, since it may only be down or cut off.
+  func watchRival() async {
+    while await self.node.watch(\.reportedProblems).contains(where: { $0[.rivalCluster] != nil }),
+      self.node.metrics.failure == nil
+    {
+      await self.node.clock.sleep(for: .seconds(1))
+      guard var problem = self.node.problems[.rivalCluster],
+        case .rival(let cluster, let addresses)? = problem.evidence
+      else { continue }
+      // The message of an empty server makes no claim on the others.
+      let own = self.member
+      let messages = await self.probePeers(addresses, DiscoveryMessage(member: own, peers: []))
+        .compactMap { try? $0.result.get() }
+      let rivals = messages.filter {
+        $0.cluster?.high == cluster.high && $0.cluster?.low == cluster.low
+      }
+      if let leader = rivals.first(where: { $0.leader?.id == $0.member.id }) {
+        problem.evidence = .rival(cluster: cluster, addresses: leader.addresses ?? addresses)
+        // A cluster may remove a silent voter by itself, but only an operator changes its peers.
+        let isClaimed = leader.recipient != nil || leader.peers.contains(own.address.lowercased())
+        if isClaimed { self.node.report(problem) } else { self.node.resolve(.rivalCluster) }
+      } else if rivals.isEmpty, messages.count == addresses.count {
+        self.node.resolve(.rivalCluster)
+      }
+    }
+  }
+}

@@ -1,0 +1,49 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFileStore
+
+extension RaftHost {
+  /// How many healthy replicas look for their own files in each second.
+  private static var fileChecksMax: Int { 64 }
+
+  /// Lets the replicas look for their files in turns, until the task is cancelled.
+  func checkFiles() async {
+    var (due, lacking): ([UInt64], Set<UInt64>) = ([], [])
+    while !Task.isCancelled {
+      await self.clock.sleep(for: .seconds(1))
+      let shared = self.store.missingFile
+      if due.isEmpty || shared != nil { due = self.replicas.withLock { $0.all.keys.sorted() } }
+      let next = due.suffix(shared == nil ? Self.fileChecksMax : .max)
+      due.removeLast(next.count)
+      for group in lacking.union(next).sorted() {
+        let node = self.replicas.withLock { $0.all[group]?.server?.node }
+        let isLacking = await node?.checkFiles(lacking: shared) == true
+        guard isLacking ? lacking.insert(group).inserted : lacking.remove(group) != nil,
+          let node, node.metrics.failure == nil
+        else { continue }
+        // The followers of a quiescent leader would not notice that it has stepped down.
+        self.heartbeats.note(group, hasFailed: isLacking)
+      }
+    }
+  }
+
+  /// Keeps all replicas out of service while another cluster claims this server.
+  func followRival() async {
+    let problems = self.registry.node.watch(\.reportedProblems)
+    while await problems.contains(where: { $0[.rivalCluster] != nil }) {
+      var nodes: [RaftNode<Machine>] {
+        self.replicas.withLock { $0.all.values.compactMap { $0.server?.node } }
+      }
+      // A replica may start meanwhile. Only the registry keeps the evidence, and so stores it.
+      while let rival = problems.latest[.rivalCluster] {
+        for node in nodes where node.problems[.rivalCluster] == nil {
+          node.report(ReplicaProblem(.rivalCluster, rival.description))
+        }
+        await self.clock.sleep(for: .milliseconds(250))
+        guard !Task.isCancelled else { return }
+      }
+      for node in nodes { node.resolve(.rivalCluster) }
+    }
+  }
+}

@@ -1,0 +1,86 @@
+import RaftCluster
+import RaftCommandLine
+import RaftFiles
+import RaftStoreTesting
+import TestPace
+import Testing
+
+@testable import Raft
+@testable import RaftService
+
+@Suite("A server notices that its files are gone", .realTime, .timeLimit(.minutes(5)))
+struct MissingFileTests {
+  @Test("A server without one of its files acknowledges nothing, but can be backed up locally")
+  func identity() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      try await cluster[1].transferLeadership(to: 1)
+      try await cluster[1].write(1)
+      try cluster.disk(1).rename("/data/IDENTITY", to: "/data/elsewhere")
+      try await cluster.expect(1, isNotReady: "/data/IDENTITY was removed")
+      await expectError(.unavailable) { try await cluster[1].write(9) }
+      #expect(try await cluster[2].write(2) == 2)
+      try await cluster[1].backUp(to: cluster.directory + "/backup", consistency: .local)
+      try await cluster.stop(3)
+      await expectError(.unavailable) { _ = try await cluster[2].read { $0.numbers } }
+      try cluster.disk(1).rename("/data/elsewhere", to: "/data/IDENTITY")
+      try await cluster[1].waitUntilReady()
+      #expect(try await cluster[1].write(3) == 3)
+    }
+  }
+
+  @Test("Snapshots that are removed on all servers are built again")
+  func snapshots() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      for id in 1...3 {
+        try await cluster[id].write(id)
+        try cluster[id].node.triggers.buildSnapshot()
+        try await cluster.wait { try cluster[id].node.metrics.snapshot != nil }
+      }
+      for disk in try (1...3).map(cluster.disk) {
+        for name in try disk.names(in: "/data/snapshots") {
+          try disk.remove("/data/snapshots/\(name)")
+        }
+      }
+      try await cluster.wait { cluster.count(ofMessage: "replica is in service again") == 3 }
+      for id in 1...3 { #expect(try cluster.disk(id).names(in: "/data/snapshots").count == 1) }
+      #expect(try await cluster[1].write(4) == 4)
+    }
+  }
+
+  @Test("A host without a file of its shared log leaves its groups to the others")
+  func sharedLog() async throws {
+    try await Hosts.with { hosts in
+      try await hosts[1].createGroup("a")
+      let replica = try await hosts[1].group("a")
+      try await replica.transferLeadership(to: 1)
+      try await hosts.untilWellAndQuiescent()
+      let path = try hosts.directory(1) + "/groups/IDENTITY"
+      try hosts.disk(1).rename(path, to: path + "-elsewhere")
+      try await hosts.wait { replica.problemKinds == [.filesMissing] }
+      #expect(try await hosts[1].readiness.description.contains(path))
+      #expect(try await hosts.write(1, to: "a", at: 2) == 1)
+      try hosts.disk(1).rename(path + "-elsewhere", to: path)
+      try await hosts.wait { (try? await replica.node.read { $0.numbers }) == [1] }
+    }
+  }
+
+  @Test("Not one write is acknowledged after the directory was moved")
+  func directory() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-missing-")
+    defer { directory.remove() }
+    let path = directory.path + "/data"
+    let server = try await RaftServer(id: 1, machine: Entries(), at: "127.0.0.1:0", in: path) { _ in
+    }
+    // Without the server's own tasks, only the sync can notice it.
+    let running = Task { try await server.node.run() }
+    try await server.node.bootstrap(with: [server.member])
+    try await LoopbackSite.until { server.node.acceptsWrites }
+    _ = try await server.node.write(1)
+    try SystemFileSystem().renameDirectory(path, to: path + "-elsewhere")
+    await #expect(throws: WriteError.self) { try await server.node.write(2) }
+    await server.node.shutdown()
+    let failure = await #expect(throws: NodeFailure.self) { try await running.value }
+    #expect(failure?.description.contains("was removed, moved or replaced") == true)
+    await server.shutdown()
+  }
+}
