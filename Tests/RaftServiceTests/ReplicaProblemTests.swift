@@ -43,7 +43,7 @@ extension RaftServer<Sum> {
     await #expect(throws: error) { try await self.write(Raise()) }
     await #expect(throws: error) { try await self.forwarding.events(after: .start) }
     await #expect(throws: ReadError.self) { try await self.node.linearizableRead() }
-    for consistency in [ReadConsistency.linearizable, .local] {
+    for consistency in [ReadConsistency.linearizable] + (kind == .diverged ? [.local] : []) {
       await #expect(throws: error) { try await self.read(consistency) { $0.total } }
       await #expect(throws: error) {
         try await self.backUp(to: directory + "/backup", consistency: consistency)
@@ -222,6 +222,7 @@ struct ReplicaProblemTests {
       try await cluster.advance(by: .seconds(20))
       try await cluster[1].expectNoService(.rivalCluster, backingUpIn: cluster.directory)
       #expect(try !cluster[1].node.isLeader)
+      try await cluster[1].backUp(to: cluster.directory + "/rescued", consistency: .local)
 
       for id in 2...3 {
         try cluster.erase(id)

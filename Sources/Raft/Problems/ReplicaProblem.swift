@@ -45,9 +45,9 @@ package struct ReplicaProblem: Error, Hashable, Sendable, Codable, CustomStringC
     /// through a leader. The engine keeps it out of elections by the rules of the protocol.
     package var withheld: Duties {
       switch self {
-      case .failed, .rivalCluster: .all
-      // Its memory may hold the last copy of the state.
-      case .filesMissing: Duties.all.subtracting(.state)
+      case .failed: .all
+      // It may hold the last copy of some writes, which an operator must be able to save.
+      case .filesMissing, .rivalCluster: Duties.all.subtracting(.state)
       // Its log is right, and the others may need it for their majority.
       case .diverged, .paused: Duties.all.subtracting(.consensus)
       case .unfitMachine, .diskStalled: [.readiness, .leading]

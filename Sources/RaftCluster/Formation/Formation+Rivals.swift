@@ -2,7 +2,7 @@ import Raft
 
 // A server that has lost its disk may bootstrap a second cluster before its first one reaches it.
 extension Formation {
-  /// Whether another cluster counts on a former disk of this server, which would have joined it.
+  /// Whether another cluster counts on another disk of this server, which would have joined it.
   func isRival(_ other: DiscoveryMessage, of own: DiscoveryMessage) -> Bool {
     // Without peers, only the members show which servers this one is meant to work with.
     let isAmongThem =
@@ -17,7 +17,7 @@ extension Formation {
   /// Takes this member out of service if the message comes from a rival that works.
   ///
   /// One without a leader does not count, or a single old disk could stop a healthy cluster. Nor does
-  /// one that an unsafe recovery left behind, or one that names this very disk and so is not older.
+  /// one that an unsafe recovery left behind, or one that names this very disk and so never had it.
   func checkClaim(_ other: DiscoveryMessage, against own: DiscoveryMessage) {
     guard let cluster = other.cluster, other.leader != nil, own.hasLog, !own.isJoining,
       self.isRival(other, of: own), !own.hasLeftBehind(other),
@@ -25,9 +25,9 @@ extension Formation {
       self.node.problems[.rivalCluster] == nil
     else { return }
     let text =
-      "two clusters: this cluster was bootstrapped at the addresses of an older one, which "
-      + "\(other.member) still serves: empty the directories of this cluster to rejoin it, or remove "
-      + "them from its members and peers"
+      "two clusters: that of \(other.member) has a leader, and counts on another disk of this "
+      + "server: empty the directories of this cluster to join that one, or remove this server "
+      + "from its members and peers"
     let addresses = other.addresses ?? [other.member.address]
     self.node.report(
       ReplicaProblem(.rivalCluster, text, evidence: .rival(cluster: cluster, addresses: addresses)))
