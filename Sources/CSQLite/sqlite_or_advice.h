@@ -17,6 +17,8 @@ static inline int raft_sqlite_allocator(int option, sqlite3_mem_methods *methods
 
 static inline sqlite3_destructor_type raft_sqlite_transient(void) { return SQLITE_TRANSIENT; }
 
+static inline long raft_sqlite_stack_position(void) { return (long)__builtin_frame_address(0); }
+
 static const int raft_sqlite_bad_checksum = SQLITE_IOERR_DATA;
 static const int raft_sqlite_short_read = SQLITE_IOERR_SHORT_READ;
 static const int raft_sqlite_failed_write = SQLITE_IOERR_WRITE;

@@ -31,7 +31,8 @@ package enum ServiceRoute {
     }
     let call = ServiceRequest(
       name: String(request.path.dropFirst(Self.prefix.count)), body: request.body,
-      sender: request.identity?.member.map { NodeID($0) })
+      sender: request.identity?.member.map { NodeID($0) },
+      application: request.identity?.application)
     do {
       return try await handler(call).map { HTTPResponse(.ok, body: $0) }
         ?? .text("not found", .notFound)

@@ -212,7 +212,7 @@ extension RaftServer: ServiceResponder {
       return try await self.respond(toOperator: request)
     }
     if request.name == ServiceRequest.clientCall {
-      return await self.respond(toClient: request.body)
+      return await self.respond(toClient: request.body, from: request.application)
     }
     if request.name == MemberBackupCall.name {
       return try await self.respond(to: request.body.decoded(as: MemberBackupCall.self))

@@ -57,6 +57,15 @@ public struct ServerOptions: Sendable {
   ///
   /// By default they may send all. It is called for each request and must be quick.
   public var clientFilter: @Sendable (any Sendable) -> Bool = { _ in true }
+  /// Whether this client may do this in this group, such as `{ $0.application == $0.group }`.
+  ///
+  /// By default all may do everything that ``clientFilter`` accepts. It is called up to twice for each
+  /// request and must be quick. Give all servers the same filter.
+  public var clientAccessFilter: @Sendable (ClientAccess) -> Bool = { _ in true }
+  /// The highest `workLimit` of a client's command on SQLite; a command with a higher one is `invalid`.
+  ///
+  /// A client's query may take as long as such a command: a second for each 3 million, and at least 30.
+  public var clientWorkLimit = 100_000_000
   /// Further names of the machine's type under which clients are accepted, such as a former one.
   public var clientMachineNames: Set<String> = []
   /// How long the cluster remembers the idempotency keys of this server's writes.

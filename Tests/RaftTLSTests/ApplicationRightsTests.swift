@@ -63,6 +63,32 @@ struct ApplicationRightsTests {
     }
   }
 
+  @Test("A filter confines one to its tenant")
+  func tenant() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-tls-")
+    defer { directory.remove() }
+    let certificates = try Certificates(in: directory)
+    let peers = ["\(try ServerLocation(data: "").raft)"]
+    let host = try await RaftHost(at: peers[0], in: "\(directory.path)/1", peers: peers) { _ in
+      Sum()
+    } configure: {
+      $0.server.transport.security = try certificates.member(1)
+      ($0.server.allowsClients, $0.server.logger) = (true, NodeLogger { _ in })
+      $0.server.clientAccessFilter = { $0.application == $0.group }
+    }
+    let security = try Self.application(of: "orders", in: certificates.path)
+    try await host.run {
+      for group in ["admin", "other"] { _ = try await host.createGroup(group, within: Self.limit) }
+      let own = try RaftClient<Sum>(peers, group: "admin", security: security)
+      #expect(try await own.write(2, within: Self.limit) == 2)
+      let error = await #expect(throws: ClusterError.self) {
+        try await RaftClient<Sum>(peers, group: "other", security: security).write(
+          1, within: Self.limit)
+      }
+      #expect(error?.message.contains("clientAccessFilter") == true)
+    }
+  }
+
   @Test("They have no name at other ports")
   func otherPorts() async throws {
     try await withServer { _, certificates, loop, address in

@@ -36,7 +36,7 @@ final class ItemSource {
   init(_ bytes: [UInt8], _ range: Range<Int>, tracksReads: Bool = false) throws(DecodingError) {
     self.bytes = bytes
     self.start = range.lowerBound
-    guard let outline = Self.outline(of: bytes, range) else {
+    guard let outline = try Self.outline(of: bytes, range) else {
       throw .unreadable("the \(range.count) bytes of a value are truncated or corrupt")
     }
     self.end = outline.end
@@ -49,7 +49,7 @@ final class ItemSource {
   /// Checks an item; `nil` if it is not whole, or has a form that is never written.
   private static func outline(
     of bytes: [UInt8], _ range: Range<Int>
-  ) -> (end: Int, ends: [Int: Int], elements: Int)? {
+  ) throws(DecodingError) -> (end: Int, ends: [Int: Int], elements: Int)? {
     var (position, limit) = (range.lowerBound, range.upperBound)
     var containers = InlineNumbers()
     var (depth, isInMap) = (0, false)
@@ -70,6 +70,9 @@ final class ItemSource {
           }
           isInMap = bytes[containers[depth - 1]] == ItemLayout.map
           continue
+        }
+        if depth > ItemLayout.depthMax, RequestLimits.current.get() != nil {
+          throw .unreadable("it is nested more than \(ItemLayout.depthMax) levels deep")
         }
         elements += 1
         if isInMap {

@@ -39,7 +39,7 @@ extension HTTPServer.Configuration {
         isForOperators ? .limit(bodyBytes: ServiceRoute.operatorBytesMax(of: request)) : .accept
       guard let identity = request.identity, !identity.isMember else { return admitted }
       if ServiceRoute.isForApplications(request) {
-        guard !identity.isApplication else { return admitted }
+        guard identity.application == nil else { return admitted }
         let objection = "this request needs the certificate of an application of this cluster"
         if let peer = request.peer { report?(peer, objection) }
         return .reject(.text("\(objection)\n", .forbidden))

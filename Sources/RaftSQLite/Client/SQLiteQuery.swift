@@ -38,13 +38,19 @@ extension SQLiteQuery {
   }
 
   fileprivate func response<Command>(
-    at server: RaftServer<SQLiteMachine<Command>>, _ consistency: ReadConsistency, _ limit: Duration
+    at server: RaftServer<SQLiteMachine<Command>>, _ consistency: ReadConsistency,
+    _ limit: Duration,
+    atMost limitMax: Duration
   ) async throws -> SQLiteResponse<[UInt8]> {
+    let limit = min(limit, limitMax)
     do {
       return .success(try Self.bytes(of: await self.result(at: server, consistency, limit)))
     } catch let error as SQLiteError {
       // Another server, or an attempt with more time, may succeed.
       guard error.kind == .limit, error.message.hasPrefix("timeout") else { return .failure(error) }
+      guard limit < limitMax else {
+        return .failure(SQLiteError(.limit, "\(error): raise ServerOptions.clientWorkLimit"))
+      }
       throw ClusterError(.unavailable, error.message)
     }
   }
@@ -79,13 +85,16 @@ extension SQLiteMachine: DatabaseMachine {
 
   package static func respond(
     to query: any RaftOperation, at server: AnyObject, _ consistency: ReadConsistency,
-    within limit: Duration
+    within limit: Duration, workLimit: Int
   ) async throws(ClusterError) -> [UInt8]? {
     guard let query = query as? any SQLiteQuery, let server = server as? RaftServer<Self> else {
       return nil
     }
-    do { return [UInt8](encoding: try await query.response(at: server, consistency, limit)) } catch
-    {
+    let limitMax = Duration.seconds(EvaluationRules.seconds(for: workLimit))
+    do {
+      return [UInt8](
+        encoding: try await query.response(at: server, consistency, limit, atMost: limitMax))
+    } catch {
       throw error as? ClusterError ?? ClusterError(.unavailable, "\(error)")
     }
   }

@@ -50,13 +50,56 @@ enum AllocationHook {
   ) -> UnsafeMutableRawPointer? {
     guard let connection else { return allocate() }
     let oldSize = Self.size(of: old)
-    guard connection.mayAllocate(Int(size) - oldSize) else { return nil }
+    guard connection.mayAllocate(Int(size), replacing: oldSize) else { return nil }
     guard let new = allocate() else {
       connection.wasDeniedMemory = true
       return nil
     }
     connection.allocatedBytes += Self.size(of: new) - oldSize
     return new
+  }
+}
+
+extension Connection {
+  /// What the allocations of the running statement have shown.
+  struct Allocations {
+    let stackStart = raft_sqlite_stack_position()
+    var count = 0
+    /// Those with the size of a node of an FTS5 query, since the last call of the progress handler.
+    var nodeCount = 0
+  }
+
+  /// Asks the rules about large allocations, and about some of the small ones of a compilation.
+  ///
+  /// A rollback must not fail. It needs only small allocations, and never happens in a compilation.
+  fileprivate func mayAllocate(_ size: Int, replacing oldSize: Int) -> Bool {
+    guard let limits = self.rules?.limits else { return true }
+    guard !self.isTooDeep(allocating: size) else {
+      limits.exceed("is nested too deeply")
+      return false
+    }
+    self.allocations.count += 1
+    if size >= 128 << 10 {
+      // LIKE and GLOB take the product of two lengths, and would use no index as a `CostlyFunction`.
+      // No text is longer than the largest allocation.
+      let former = sqlite3_limit(self.handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, -1)
+      let length = Int32(max(50, 2 * CostlyFunction.costMax / size))
+      sqlite3_limit(self.handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, min(former, length))
+    } else if !self.isCompiling || !self.allocations.count.isMultiple(of: 256) {
+      return true
+    }
+    return limits.allows(memory: self.allocatedBytes + size - oldSize)
+  }
+
+  /// SQLite recurses without a limit through chains of views, triggers and common table expressions.
+  private func isTooDeep(allocating size: Int) -> Bool {
+    // Older versions also recurse through a full-text query, after they have allocated all its nodes.
+    if size == 56 || size == 64, !self.isCompiling, sqlite3_libversion_number() < 3_044_000 {
+      self.allocations.nodeCount += 1
+      if self.allocations.nodeCount.isMultiple(of: 40_000) { return true }
+    }
+    // The other 7 MiB of the thread's stack are for passes that allocate nothing.
+    return self.allocations.stackStart - raft_sqlite_stack_position() > 1 << 20
   }
 }
 #endif

@@ -150,10 +150,10 @@ final class CommandRules: WritingRules {
   }
 
   /// The authorizer is not notified of foreign keys and new names.
-  static func checkNames(in statement: OpaquePointer) throws {
+  private static func checkNames(in statement: OpaquePointer) throws {
     let escape = UInt32(UInt8(ascii: "\\"))
     guard sqlite3_strlike("%\\_raft\\_%", sqlite3_sql(statement), escape) == 0 else { return }
-    throw SQLiteError(.rejected, "names with '\(Self.prefix)' are reserved for the library")
+    throw SQLiteError(.rejected, Sandbox.reserved)
   }
 
   func proceed() -> Bool {

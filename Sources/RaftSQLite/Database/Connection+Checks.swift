@@ -4,13 +4,13 @@ import Raft
 
 /// The rules of a command, which may change the database.
 protocol WritingRules: StatementRules {
-  var hasChangedSchema: Bool { get }
   /// Whether existing rows may violate a foreign key without SQLite having counted them.
   var needsKeyCheck: Bool { get set }
 }
 
 extension Connection {
-  static let statePageQuery = "SELECT rootpage FROM sqlite_master WHERE name = '_raft_state'"
+  static let statePageQuery =
+    "SELECT rootpage FROM sqlite_master WHERE name = '_raft_state' AND type = 'table'"
 
   /// The page of the table `_raft_state`.
   func statePage() throws(StorageError) -> Int {
@@ -32,14 +32,31 @@ extension Connection {
         return error as? SQLiteError
       }
     }
-    guard rules.hasChangedSchema, try !self.runInternal("SELECT 1 FROM sqlite_temp_master").isEmpty
+    guard sqlite3_txn_state(self.handle, "temp") == SQLITE_TXN_WRITE,
+      try !self.runInternal("SELECT 1 FROM sqlite_temp_master").isEmpty
     else { return nil }
     return SQLiteError(.rejected, "temporary objects must be dropped before the command ends")
   }
 
-  /// Whether a statement is `VACUUM`, which SQLite does not name to the authorizer.
-  static func isVacuum(_ statement: OpaquePointer) -> Bool {
-    guard var text = sqlite3_sql(statement) else { return false }
+  /// Copies a row; its columns can share one long value in SQLite, so each counts before the next.
+  func values(of statement: OpaquePointer, areKept: Bool) throws(SQLiteError) -> [SQLValue] {
+    var values = try (0..<sqlite3_column_count(statement)).map { index throws(SQLiteError) in
+      let value = SQLValue(sqlite3_column_value(statement, index))
+      guard areKept, let rules else { return value }
+      rules.collect(value.byteCount)
+      if let verdict = rules.verdict { throw verdict }
+      return value
+    }
+    if sqlite3_stmt_isexplain(statement) == 1 {
+      // An address follows.
+      values = values.map { $0.text?.hasPrefix("vtab:") == true ? .text("vtab") : $0 }
+    }
+    return values
+  }
+
+  /// The text of a `VACUUM`, which SQLite does not name to the authorizer; `nil` for other statements.
+  static func vacuumText(of statement: OpaquePointer) -> String? {
+    guard var text = sqlite3_sql(statement) else { return nil }
     while text.pointee != 0 {
       let isLine = sqlite3_strnicmp(text, "--", 2) == 0
       if isLine || sqlite3_strnicmp(text, "/*", 2) == 0 {
@@ -55,11 +72,21 @@ extension Connection {
         break
       }
     }
-    return sqlite3_strnicmp(text, "vacuum", 6) == 0
+    return sqlite3_strnicmp(text, "vacuum", 6) == 0 ? String(cString: text) : nil
   }
 }
 
 extension SQLiteError {
+  static let contradiction = SQLiteError(
+    .invalid,
+    "SQLite found a contradiction in the database: a command may have changed rows that it was "
+      + "still reading, or an index may need REINDEX")
+  static let noRowIDLeft = SQLiteError(
+    .limit,
+    "no rowid or page number is left; for AUTOINCREMENT, delete the table's row in sqlite_sequence")
+  static let rowIDsExhausted = SQLiteError(
+    .rejected, "the rowid \(Int64.max) is not allowed: SQLite would choose the next ones at random")
+
   /// The error that SQLite gives for a violated foreign key.
   static func foreignKey(_ detail: String = "") -> SQLiteError {
     let code = SQLITE_CONSTRAINT | 3 << 8

@@ -11,8 +11,8 @@ final class Connection {
     let code: Int32
     let first: String
     let second: String
-    /// Whether there is a second text, if perhaps an empty one: the argument of a pragma.
-    let hasArgument: Bool
+    /// The second text as it is written, if there is one.
+    let argument: String?
     let isInTrigger: Bool
   }
 
@@ -22,9 +22,10 @@ final class Connection {
     var isRecursive = false
     var createsTable = false
     var altersTable = false
-    var isVacuum = false
-    /// What `PRAGMA foreign_keys` would set.
-    var enforcesForeignKeys: Bool?
+    /// The table for which it creates a trigger.
+    var triggerTable: String?
+    /// The argument of `PRAGMA foreign_keys`.
+    var foreignKeys: String?
     /// Why it is not allowed.
     var rejectionReason: String?
   }
@@ -32,6 +33,7 @@ final class Connection {
   private struct Statement {
     let pointer: OpaquePointer
     let traits: Traits
+    let isLarge: Bool
   }
 
   /// A text by its bytes, since equal strings can differ in them.
@@ -70,41 +72,33 @@ final class Connection {
   var wasDeniedMemory = false
   /// Without the ``AllocationHook``, the memory of all connections at that call.
   private var processBytes = 0
-  private var allocationCount = 0
+  var allocations = Allocations()
   private let path: String
   private let repair: PageRepair?
   private var traits = Traits()
-  private var isCompiling = false
+  private(set) var isCompiling = false
   private var cache: [Key: Statement] = [:]
   /// Counts how often the cache was emptied.
   private var generation = 0
 
-  init(_ path: String, vfs: String, isReadOnly: Bool = false, repair: PageRepair? = nil)
+  init(_ path: String, vfs: String? = nil, isReadOnly: Bool = false, repair: PageRepair? = nil)
     throws(StorageError)
   {
     let mode = isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
-    var opened: OpaquePointer?
-    let code = sqlite3_open_v2(path, &opened, mode | SQLITE_OPEN_NOMUTEX, vfs)
-    guard code == SQLITE_OK, let handle = opened else {
-      sqlite3_close(opened)
-      throw StorageError(.io, "cannot open \(path): \(String(cString: sqlite3_errstr(code)))")
-    }
+    let handle = try Sandbox.open(path, mode, vfs: vfs)
     (self.handle, self.path, self.repair) = (handle, path, repair)
     sqlite3_extended_result_codes(handle, 1)
     sqlite3_busy_timeout(handle, 2000)
     // These defaults depend on how the library was built.
     for (option, value) in [
-      (SQLITE_DBCONFIG_DEFENSIVE, 1), (SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1),
+      (SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1),
       (SQLITE_DBCONFIG_ENABLE_FKEY, 1), (SQLITE_DBCONFIG_ENABLE_QPSG, 1),
-      (SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1), (SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0),
-      (SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0), (SQLITE_DBCONFIG_DQS_DML, 0),
+      (SQLITE_DBCONFIG_DQS_DML, 0),
       (SQLITE_DBCONFIG_DQS_DDL, 0),
     ] as [(Int32, Int32)] {
       _ = raft_sqlite_configure(handle, option, value)
     }
     sqlite3_limit(handle, SQLITE_LIMIT_LENGTH, Self.lengthMax)
-    sqlite3_limit(handle, SQLITE_LIMIT_ATTACHED, 0)
-    sqlite3_limit(handle, SQLITE_LIMIT_WORKER_THREADS, 0)
     sqlite3_limit(handle, SQLITE_LIMIT_FUNCTION_ARG, 127)
     sqlite3_limit(handle, SQLITE_LIMIT_VARIABLE_NUMBER, 32_766)
     self.watchStatements()
@@ -121,20 +115,20 @@ final class Connection {
       self.handle,
       { context, code, first, second, _, trigger in
         let connection: Connection = unretained(context)
-        guard let rules = connection.rules else { return SQLITE_OK }
-        let action = Action(
-          code: code, first: first.map { String(cString: $0).lowercased() } ?? "",
-          second: second.map { String(cString: $0).lowercased() } ?? "", hasArgument: second != nil,
-          isInTrigger: trigger != nil
-        )
-        return rules.authorize(action, &connection.traits)
+        guard connection.rules != nil || trigger != nil else { return SQLITE_OK }
+        let action = Action(code, first, second, trigger)
+        let result = connection.rules?.authorize(action, &connection.traits) ?? SQLITE_OK
+        guard result == SQLITE_OK, let reason = Sandbox.objection(to: action) else { return result }
+        connection.setFailureReason(reason)
+        return SQLITE_DENY
       }, context)
     sqlite3_progress_handler(
       self.handle, Int32(Self.progressSteps),
       { context in
         let connection: Connection = unretained(context)
         guard !connection.isCompiling, let rules = connection.rules else { return 0 }
-        return rules.allows(memory: connection.memory) && rules.proceed() ? 0 : 1
+        connection.allocations.nodeCount = 0
+        return rules.limits?.allows(memory: connection.memory) != false && rules.proceed() ? 0 : 1
       }, context)
   }
 
@@ -147,16 +141,6 @@ final class Connection {
   func resetMemory() {
     self.allocatedBytes = 0
     if !AllocationHook.isInstalled { self.processBytes = Int(sqlite3_memory_used()) }
-  }
-
-  /// Asks the rules about large allocations, and about some of the small ones of a compilation.
-  ///
-  /// A rollback must not fail. It needs only small allocations, and never happens in a compilation.
-  func mayAllocate(_ byteCount: Int) -> Bool {
-    self.allocationCount &+= 1
-    guard byteCount >= 128 << 10 || (self.isCompiling && self.allocationCount.isMultiple(of: 256))
-    else { return true }
-    return self.rules?.allows(memory: self.allocatedBytes + byteCount) ?? true
   }
 
   var isInTransaction: Bool { sqlite3_get_autocommit(self.handle) == 0 }
@@ -191,21 +175,39 @@ final class Connection {
 
   /// Runs each statement, and passes on the names of its columns with each row.
   ///
-  /// - Parameter willRun: Called before each statement.
+  /// - Parameters:
+  ///   - keepsRows: Whether the rules count the memory of the rows.
+  ///   - willRun: Called before each statement.
   func run(
-    _ sql: SQL, under rules: (any StatementRules)?, willRun: () -> Void = {},
+    _ sql: SQL, under rules: (any StatementRules)?, keepsRows: Bool = false,
+    willRun: () -> Void = {},
     row: ([String], [SQLValue]) throws -> Void
   ) throws -> SQLResult {
     if let failure { throw failure }
     let outer = (self.rules, self.traits, AllocationHook.connection)
     defer { (self.rules, self.traits, AllocationHook.connection) = outer }
     (self.rules, AllocationHook.connection) = (rules, rules == nil ? nil : self)
+    guard outer.0 == nil, let limits = rules?.limits else {
+      return try self.run(sql, keepsRows, willRun, row)
+    }
+    self.allocations = Allocations()
+    return try Watchdog.watch(self.handle, limits, lowersLimits: true) {
+      try self.run(sql, keepsRows, willRun, row)
+    }
+  }
+
+  private func run(
+    _ sql: SQL, _ keepsRows: Bool, _ willRun: () -> Void,
+    _ row: ([String], [SQLValue]) throws -> Void
+  ) throws -> SQLResult {
+    let rules = self.rules
     var key = Key(text: sql.text, isChecked: rules != nil)
     var (offset, parameters, result) = (0, sql.parameters[...], SQLResult())
     let (length, generation) = (sql.text.utf8.count, self.generation)
     while offset < length {
       if let verdict = rules?.verdict { throw verdict }
       let isFirst = offset == 0
+      self.allocations.nodeCount = 0
       // It leaves the cache while it runs, since a row's handler may run the same text.
       var found = isFirst ? self.cache.removeValue(forKey: key) : nil
       if found != nil { offset = length } else { found = try self.compile(&key.text, &offset) }
@@ -214,7 +216,7 @@ final class Connection {
       defer { self.release(statement, as: isKept && generation == self.generation ? key : nil) }
       try self.bind(&parameters, to: statement.pointer, isLast: offset == length)
       willRun()
-      result = try self.run(statement, row: row)
+      result = try self.run(statement, keepsRows, row: row)
     }
     guard parameters.isEmpty else { throw Self.wrongParameterCount }
     return result
@@ -232,13 +234,18 @@ final class Connection {
       return sqlite3_prepare_v2(self.handle, start + offset, -1, &pointer, &tail)
     }
     guard code == SQLITE_OK else { throw self.error(code) }
-    self.traits.isVacuum = pointer.map(Self.isVacuum) ?? false
-    return pointer.map { Statement(pointer: $0, traits: self.traits) }
+    return pointer.map {
+      let isLarge = sqlite3_stmt_status($0, SQLITE_STMTSTATUS_MEMUSED, 0) > 256 << 10
+      return Statement(pointer: $0, traits: self.traits, isLarge: isLarge)
+    }
   }
 
   private func release(_ statement: Statement, as key: Key?) {
     if statement.traits.changesSchema { self.clearCache() }
-    guard let key, !statement.traits.changesSchema else {
+    // If SQLite has compiled it again, what is known about it is out of date.
+    guard let key, !statement.traits.changesSchema, !statement.isLarge,
+      sqlite3_stmt_status(statement.pointer, SQLITE_STMTSTATUS_REPREPARE, 0) == 0
+    else {
       sqlite3_finalize(statement.pointer)
       return
     }
@@ -268,7 +275,9 @@ final class Connection {
     values = values.dropFirst(count)
   }
 
-  private func run(_ statement: Statement, row: ([String], [SQLValue]) throws -> Void) throws
+  private func run(
+    _ statement: Statement, _ keepsRows: Bool, row: ([String], [SQLValue]) throws -> Void
+  ) throws
     -> SQLResult
   {
     let (pointer, rules) = (statement.pointer, self.rules)
@@ -290,7 +299,7 @@ final class Connection {
         result.columns = indices.map { sqlite3_column_name(pointer, $0).map(String.init) ?? "" }
       }
       while code == SQLITE_ROW {
-        try row(result.columns, indices.map { SQLValue(sqlite3_column_value(pointer, $0)) })
+        try row(result.columns, self.values(of: pointer, areKept: keepsRows))
         if let error = self.failure ?? rules?.verdict as (any Error)? { throw error }
         code = sqlite3_step(pointer)
       }
@@ -325,11 +334,13 @@ final class Connection {
 
   private func error(_ code: Int32) -> any Error {
     let message = String(cString: sqlite3_errmsg(self.handle))
+    _ = self.rules?.limits?.allows(memory: self.memory)
     let verdict = self.rules?.verdict
     switch code & 0xFF {
     case SQLITE_CONSTRAINT: return verdict ?? SQLiteError(.constraint, message, extendedCode: code)
     case SQLITE_TOOBIG:
-      return verdict ?? SQLiteError(.limit, message + self.lengthHint, extendedCode: code)
+      let hint = message.hasSuffix(CostlyFunction.reason) ? "" : self.lengthHint
+      return verdict ?? SQLiteError(.limit, message + hint, extendedCode: code)
     case SQLITE_ERROR, SQLITE_AUTH, SQLITE_MISMATCH, SQLITE_RANGE, SQLITE_LOCKED, SQLITE_INTERRUPT,
       SQLITE_ABORT, SQLITE_SCHEMA:
       return verdict ?? self.traits.rejectionReason.map { SQLiteError(.rejected, $0) }
@@ -376,17 +387,5 @@ extension StorageError {
       "\(path) is corrupt: \(what); move the directory aside, and the server refills from its peers"
     )
   }
-}
-
-extension SQLiteError {
-  static let contradiction = SQLiteError(
-    .invalid,
-    "SQLite found a contradiction in the database: a command may have changed rows that it was "
-      + "still reading, or an index may need REINDEX")
-  static let noRowIDLeft = SQLiteError(
-    .limit,
-    "no rowid or page number is left; for AUTOINCREMENT, delete the table's row in sqlite_sequence")
-  static let rowIDsExhausted = SQLiteError(
-    .rejected, "the rowid \(Int64.max) is not allowed: SQLite would choose the next ones at random")
 }
 #endif

@@ -12,8 +12,11 @@ import Synchronization
 /// databases. Only a turn with a thread wakes a sleeping database, so waiting queries keep none open.
 final class Readers: Sendable {
   /// One query, and the rules of its statements.
-  private final class Job: StatementRules, @unchecked Sendable {
+  private final class Job: LocalLimits, @unchecked Sendable {
     static let bytesMax = 64 << 20
+    /// Beyond the first 32 MiB of each, all queries of the process share 512 MiB of SQLite's memory.
+    private static let (ownBytes, sharedBytesMax) = (32 << 20, 512 << 20)
+    private static let sharedBytes = Atomic(0)
 
     /// Runs the query, and returns what gives its caller the result.
     let run: @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void
@@ -21,6 +24,7 @@ final class Readers: Sendable {
     let isAbandoned = Atomic(false)
     let isInterrupted = Atomic(false)
     var byteCount = 0
+    private var share = 0
     /// What the query has run out of; SQLite may have ended its transaction then.
     var shortage: SQLiteError?
 
@@ -39,7 +43,7 @@ final class Readers: Sendable {
     func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32 {
       switch action.code {
       // Without an argument, a pragma only reads its setting, or the statement is rejected as a write.
-      case SQLITE_PRAGMA where !action.hasArgument && action.first != "wal_checkpoint":
+      case SQLITE_PRAGMA where action.argument == nil && action.first != "wal_checkpoint":
         return SQLITE_OK
       case SQLITE_PRAGMA where Readers.inspectingPragmas.contains(action.first): return SQLITE_OK
       case SQLITE_PRAGMA, SQLITE_ATTACH, SQLITE_DETACH, SQLITE_TRANSACTION, SQLITE_SAVEPOINT:
@@ -72,8 +76,26 @@ final class Readers: Sendable {
 
     func allows(memory byteCount: Int) -> Bool {
       if byteCount > Connection.memoryMax { _ = self.judge(SQLITE_NOMEM) }
+      if AllocationHook.isInstalled, !self.reserve(byteCount) {
+        self.exceed("needs memory that other queries are using: try again")
+      }
       return self.verdict == nil
     }
+
+    /// Notes how much memory the query has; `false` if it has grown beyond what the others leave.
+    func reserve(_ byteCount: Int) -> Bool {
+      let share = max(0, byteCount - Self.ownBytes)
+      let growth = share - exchange(&self.share, with: share)
+      return growth == 0
+        || Self.sharedBytes.add(growth, ordering: .relaxed).newValue <= Self.sharedBytesMax
+        || growth < 0
+    }
+
+    func exceed(_ reason: String) {
+      self.shortage = self.verdict ?? SQLiteError(.limit, "the query \(reason)")
+    }
+
+    var isOverdue: Bool { !self.proceed() }
 
     func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {}
     func collect(_ byteCount: Int) { self.byteCount += byteCount }
@@ -196,9 +218,10 @@ final class Readers: Sendable {
   private func run(_ job: Job, on reader: Reader) {
     (job.byteCount, job.shortage) = (0, nil)
     var respond = job.run(Result { () throws(StorageError) in try self.begin(job, on: reader) })
+    _ = job.reserve(0)
     // The body may have caught it.
     if let failure = reader.connection?.failure { respond = job.run(.failure(failure)) }
-    if reader.connection?.isInDoubt == true
+    if reader.connection?.isInDoubt == true || job.isOverdue
       || (try? reader.connection?.runInternal("ROLLBACK")) == nil
     {
       reader.connection = nil

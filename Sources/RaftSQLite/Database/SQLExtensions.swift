@@ -56,6 +56,7 @@ struct SQLExtensions: Sendable {
   var collations: [SQLCollation] = []
 
   func add(to handle: OpaquePointer) throws(StorageError) {
+    try CostlyFunction.add(to: handle, except: self.functions.map { $0.name.lowercased() })
     let release: @convention(c) (UnsafeMutableRawPointer?) -> Void = {
       if let box = $0 { Unmanaged<AnyObject>.fromOpaque(box).release() }
     }

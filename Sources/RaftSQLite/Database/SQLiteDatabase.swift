@@ -15,10 +15,9 @@ public struct SQLiteDatabase {
   public func execute(_ sql: SQL) throws -> SQLResult {
     try sql.validate()
     var rows: [[SQLValue]] = []
-    var result = try self.connection.run(sql, under: self.rules) {
+    var result = try self.connection.run(sql, under: self.rules, keepsRows: true) {
       rows = []
     } row: { _, row in
-      self.rules?.collect(row.reduce(0) { $0 + $1.byteCount })
       rows.append(row)
     }
     result.rows = rows
@@ -70,7 +69,7 @@ public struct SQLiteDatabase {
           error.kind, "migration \(number): \(error)", extendedCode: error.extendedCode)
       }
       _ = try self.connection.run(
-        "INSERT INTO _raft_migrations VALUES (\(number), \(migration))", under: nil
+        "INSERT INTO main._raft_migrations VALUES (\(number), \(migration))", under: nil
       ) { _, _ in }
     }
     return migrations.count - done.count

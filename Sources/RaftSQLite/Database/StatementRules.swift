@@ -11,10 +11,10 @@ protocol StatementRules: AnyObject {
   func end(_ traits: Connection.Traits, steps: Int, changes: Int?)
   /// Called after each ``Connection/progressSteps`` instructions; `false` interrupts the statement.
   func proceed() -> Bool
-  /// Called for the memory of each row that is collected.
+  /// Called for the memory of each value that is collected.
   func collect(_ byteCount: Int)
-  /// Whether a statement may go on with so much memory; it may be called within SQLite's allocator.
-  func allows(memory byteCount: Int) -> Bool
+  /// `nil` where every replica runs the statements, and must get the same result.
+  var limits: (any LocalLimits)? { get }
   /// Why no statement may go on.
   var verdict: SQLiteError? { get }
   /// Called for an error code that can mean a failure of the server; returns the verdict if it does not.
@@ -24,6 +24,20 @@ protocol StatementRules: AnyObject {
 extension StatementRules {
   func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) -> Bool { false }
   func judge(_ code: Int32) -> SQLiteError? { nil }
-  func allows(memory byteCount: Int) -> Bool { true }
+  var limits: (any LocalLimits)? { nil }
+}
+
+/// The rules of statements that only one server runs, so that its time and memory may end them.
+protocol LocalLimits: StatementRules {
+  /// Whether a statement may go on with so much memory; it may be called within SQLite's allocator.
+  func allows(memory byteCount: Int) -> Bool
+  /// Gives the verdict that a limit is exceeded; the reason lacks its subject.
+  func exceed(_ reason: String)
+  /// Whether the time is over, which must lead to a verdict; the ``Watchdog`` asks on its own thread.
+  var isOverdue: Bool { get }
+}
+
+extension LocalLimits {
+  var limits: (any LocalLimits)? { self }
 }
 #endif

@@ -3,14 +3,17 @@ import CSQLite
 import Raft
 
 /// The rules of a command that only the leader runs: its limits, and what cannot be replicated as pages.
-final class EvaluationRules: WritingRules {
+final class EvaluationRules: WritingRules, LocalLimits {
   /// The pragmas that take an argument, and change only the database or nothing.
   private static let pragmas = Readers.inspectingPragmas.union([
     "user_version", "optimize", "incremental_vacuum", "defer_foreign_keys",
   ])
 
   private(set) var verdict: SQLiteError?
-  private(set) var hasChangedSchema = false
+  /// Whether the command may have changed statistics, of which SQLite keeps no version.
+  private(set) var hasAnalyzed = false
+  /// Whether a statement may have given or referred to a name that the authorizer does not see.
+  private(set) var needsNameCheck = false
   /// Whether the command has a `VACUUM`, which cannot run within its transaction.
   private(set) var wantsVacuum = false
   /// Whether the command has turned foreign keys off.
@@ -25,12 +28,18 @@ final class EvaluationRules: WritingRules {
 
   init(_ connection: Connection, _ files: PendingVFS) {
     (self.connection, self.files) = (connection, files)
+    // One instruction can write 64 MiB.
+    files.didGrow = { [weak self] in
+      guard let self, !self.steps.isEmpty, self.verdict == nil else { return }
+      self.add(work: 0)
+      if self.verdict != nil { sqlite3_interrupt(self.connection.handle) }
+    }
   }
 
   /// Forgets the last command.
   func begin(workLimit: Int) {
-    (self.verdict, self.hasChangedSchema, self.needsKeyCheck) = (nil, false, false)
-    (self.wantsVacuum, self.ignoresForeignKeys) = (false, false)
+    (self.verdict, self.hasAnalyzed, self.needsKeyCheck) = (nil, false, false)
+    (self.wantsVacuum, self.ignoresForeignKeys, self.needsNameCheck) = (false, false, false)
     (self.work, self.workLimit, self.files.temporaryBytes) = (0, workLimit, 0)
     self.start = (self.files.database.size, .now)
     self.connection.resetMemory()
@@ -46,12 +55,16 @@ final class EvaluationRules: WritingRules {
     case SQLITE_TRANSACTION where action.first != "rollback": return SQLITE_IGNORE
     case SQLITE_TRANSACTION: objection = "the command has a ROLLBACK, so it has no effect"
     case SQLITE_PRAGMA: return self.authorize(pragma: action, &traits)
-    case SQLITE_ALTER_TABLE, SQLITE_ANALYZE, SQLITE_REINDEX:
-      traits.changesSchema = true
+    case SQLITE_ANALYZE:
+      (traits.changesSchema, self.hasAnalyzed) = (true, true)
       // Statistics of the library's tables would differ from their local rows.
-      if action.code == SQLITE_ANALYZE, action.first.hasPrefix(CommandRules.prefix) {
-        return SQLITE_IGNORE
-      }
+      if action.first.hasPrefix(CommandRules.prefix) { return SQLITE_IGNORE }
+    case SQLITE_CREATE_TRIGGER, SQLITE_CREATE_TEMP_TRIGGER:
+      traits.triggerTable = action.argument
+      fallthrough
+    case SQLITE_ALTER_TABLE, SQLITE_CREATE_INDEX:
+      traits.changesSchema = true
+      if action.second.hasPrefix(CommandRules.prefix) { objection = Sandbox.reserved }
     case SQLITE_READ, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE:
       if action.first.hasPrefix(CommandRules.prefix) {
         objection = "the library's tables are not allowed in a command"
@@ -73,20 +86,22 @@ final class EvaluationRules: WritingRules {
   {
     let name = pragma.first
     if name == "optimize" { traits.changesSchema = true }
-    guard pragma.hasArgument, !Self.pragmas.contains(name) else { return SQLITE_OK }
+    guard pragma.argument != nil, !Self.pragmas.contains(name) else { return SQLITE_OK }
     guard name == "foreign_keys" else {
       traits.rejectionReason =
         "PRAGMA \(name) cannot be set, since the library sets up the database"
       return SQLITE_DENY
     }
     // SQLite ignores it within a transaction, but a dump begins with it.
-    traits.enforcesForeignKeys = !["0", "off", "no", "false"].contains(pragma.second)
+    traits.foreignKeys = pragma.argument
     return SQLITE_IGNORE
   }
 
   func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) throws -> Bool {
-    guard traits.isVacuum else { return false }
-    guard sqlite3_strlike("%vacuum%into%", sqlite3_sql(statement), 0) != 0 else {
+    guard let text = Connection.vacuumText(of: statement) else { return false }
+    // The second operand of the instruction is the register with the name of the file.
+    let program = try? self.connection.runInternal(SQL(text: "EXPLAIN " + text))
+    guard program?.contains(where: { $0[1].text == "Vacuum" && $0[3].bits != 0 }) == false else {
       throw SQLiteError(.rejected, "VACUUM INTO is not allowed in a command: make a backup")
     }
     self.wantsVacuum = true
@@ -94,9 +109,15 @@ final class EvaluationRules: WritingRules {
   }
 
   func begin(_ statement: OpaquePointer, _ traits: Connection.Traits) throws {
-    if traits.changesSchema {
-      try CommandRules.checkNames(in: statement)
-      self.hasChangedSchema = true
+    if traits.changesSchema,
+      sqlite3_strlike("%!_raft%", sqlite3_sql(statement), UInt32(UInt8(ascii: "!"))) == 0
+    {
+      self.needsNameCheck = true
+    }
+    if let table = traits.triggerTable,
+      let reason = Sandbox.objection(toTriggerOn: table, in: self.connection.handle)
+    {
+      throw SQLiteError(.rejected, reason)
     }
     self.steps.append(0)
   }
@@ -104,7 +125,10 @@ final class EvaluationRules: WritingRules {
   func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {
     self.add(work: max(0, steps - self.steps.removeLast()))
     _ = self.allows(memory: self.connection.memory)
-    if let isEnforced = traits.enforcesForeignKeys, !self.needsKeyCheck {
+    if let value = traits.foreignKeys, !self.needsKeyCheck {
+      // Another connection, which is in no transaction, shows what the value means.
+      let text = "PRAGMA foreign_keys = \(Sandbox.quoted(value)); PRAGMA foreign_keys"
+      let isEnforced = (try? Connection(":memory:").runInternal(SQL(text: text))) != [[.integer(0)]]
       self.connection.enforceForeignKeys(isEnforced)
       self.ignoresForeignKeys = !isEnforced
     }
@@ -115,6 +139,11 @@ final class EvaluationRules: WritingRules {
   }
 
   // MARK: Limits
+
+  /// The limit of time; the work shows neither a slow compilation nor instructions on long values.
+  static func seconds(for workLimit: Int) -> Int { max(30, workLimit / 3_000_000) }
+
+  var isOverdue: Bool { .now - self.start.time > .seconds(Self.seconds(for: self.workLimit)) }
 
   func proceed() -> Bool {
     guard !self.steps.isEmpty else { return true }
@@ -127,10 +156,10 @@ final class EvaluationRules: WritingRules {
     if byteCount > Connection.memoryMax {
       self.exceed("needs more than \(Connection.memoryMax >> 20) MiB of memory: split it")
     }
-    // The work shows neither a slow compilation nor instructions on long values.
-    let seconds = max(30, self.workLimit / 3_000_000)
-    if ContinuousClock.now - self.start.time > .seconds(seconds) {
-      self.exceed("takes longer than \(seconds) s: split it, or raise its workLimit")
+    if self.isOverdue {
+      self.exceed(
+        "takes longer than \(Self.seconds(for: self.workLimit)) s: split it, or raise its workLimit"
+      )
     }
     return self.verdict == nil
   }
@@ -154,7 +183,7 @@ final class EvaluationRules: WritingRules {
     self.exceed("exceeds its workLimit of \(self.workLimit): split it, or raise that")
   }
 
-  private func exceed(_ reason: String) {
+  func exceed(_ reason: String) {
     self.verdict = self.verdict ?? SQLiteError(.limit, "the command \(reason)")
   }
 }

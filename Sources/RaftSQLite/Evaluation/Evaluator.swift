@@ -12,7 +12,7 @@ final class Evaluator {
   private let cacheKiB: Int
   /// `nil` until the next command needs it.
   private var open: (connection: Connection, rules: EvaluationRules)?
-  private var hasChangedSchema = false
+  private var hasAnalyzed = false
 
   init(
     on applied: any PageSource, in state: PageState, at path: String, _ extensions: SQLExtensions,
@@ -76,13 +76,24 @@ final class Evaluator {
       do { output = try body(SQLiteDatabase(connection: connection, rules: rules)) } catch {
         throw rules.verdict ?? error
       }
-      if let error = try rules.verdict ?? connection.violation(after: rules) { throw error }
-      // This checks the deferred foreign keys.
-      _ = try connection.run("COMMIT", under: nil) { _, _ in }
+      if let verdict = rules.verdict { throw verdict }
+      // These evaluate expressions of the schema, and let virtual tables write.
+      try Watchdog.watch(connection.handle, rules, lowersLimits: false) {
+        if let error = try connection.violation(after: rules) { throw error }
+        if rules.needsNameCheck,
+          try !connection.runInternal(SQL(text: Sandbox.reservedNamesQuery)).isEmpty
+        {
+          throw SQLiteError(.rejected, Sandbox.reserved)
+        }
+        // This checks the deferred foreign keys.
+        _ = try connection.run("COMMIT", under: nil) { _, _ in }
+      }
       return output
     }
     if rules.ignoresForeignKeys { connection.enforceForeignKeys(true) }
-    self.hasChangedSchema = self.hasChangedSchema || rules.hasChangedSchema
+    // Its schema may have been loaded under the limits that the watchdog has lowered.
+    if rules.isOverdue, case .failure = result { self.open = nil }
+    self.hasAnalyzed = self.hasAnalyzed || rules.hasAnalyzed
     guard case .success = result, rules.wantsVacuum else { return result }
     let hasOtherEffect = self.files.database.writeCount != writeCount
     guard case .failure(let error) = try self.vacuum(connection), !hasOtherEffect else {
@@ -92,7 +103,6 @@ final class Evaluator {
   }
 
   private func vacuum(_ connection: Connection) throws(StorageError) -> Result<Void, SQLiteError> {
-    self.hasChangedSchema = true
     // It attaches a temporary database.
     sqlite3_limit(connection.handle, SQLITE_LIMIT_ATTACHED, 1)
     defer { sqlite3_limit(connection.handle, SQLITE_LIMIT_ATTACHED, 0) }
@@ -128,8 +138,9 @@ final class Evaluator {
   /// Returns the effect of the commands since the last call; `nil` if they have written nothing.
   func takeEffect() throws(StorageError) -> (any Effect)? {
     guard self.files.database.hasChanges else { return nil }
-    let isMoved = exchange(&self.hasChangedSchema, with: false)
-    let statePage = isMoved ? try self.connect().connection.statePage() : nil
+    let hasAnalyzed = exchange(&self.hasAnalyzed, with: false)
+    let isChanged = try self.files.database.hasChangedSchema() || hasAnalyzed
+    let statePage = isChanged ? try self.connect().connection.statePage() : nil
     return try self.files.database.takeEffect(statePage: statePage)
   }
 

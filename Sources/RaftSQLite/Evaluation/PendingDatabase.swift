@@ -105,6 +105,14 @@ final class PendingDatabase: VirtualFile, PageSource {
 
   // MARK: Effects
 
+  /// Whether SQLite has counted a change of the schema since the last effect.
+  func hasChangedSchema() throws(StorageError) -> Bool {
+    guard try self.top.read(1, into: self.page) else { return false }
+    let version = self.page[header: .schemaVersion]
+    try self.proposed.read(1, into: self.page)
+    return version != self.page[header: .schemaVersion]
+  }
+
   /// Returns the effect of the writes since the last one; nothing may be written until its last part is taken.
   ///
   /// - Parameter statePage: Where the table `_raft_state` is now, if the schema has changed.

@@ -26,6 +26,7 @@ final class PendingVFS {
   var now: Int64 = 0
   /// By how many bytes the files with intermediate results have grown.
   var temporaryBytes = 0
+  var didGrow: () -> Void = {}
   /// The first error of a file; SQLite gets only a code.
   var failure: StorageError?
   private let path: String
@@ -68,7 +69,9 @@ final class PendingVFS {
     let isDatabase = flags & SQLITE_OPEN_MAIN_DB != 0
     let opened = OpenFile(
       isDatabase ? self.database : ScratchFile(beside: self.path),
-      isTemporary: flags & (SQLITE_OPEN_TEMP_JOURNAL | SQLITE_OPEN_TRANSIENT_DB) != 0, in: self)
+      isTemporary: flags
+        & (SQLITE_OPEN_TEMP_JOURNAL | SQLITE_OPEN_TRANSIENT_DB | SQLITE_OPEN_TEMP_DB) != 0, in: self
+    )
     file?.pointee.pMethods = UnsafePointer(self.methods)
     Self.slot(of: file)?.initialize(to: .passRetained(opened))
   }
@@ -149,6 +152,7 @@ final class PendingVFS {
       let size = opened.content.size
       try opened.content.write(bytes, count: count, at: offset)
       if opened.isTemporary { opened.system.temporaryBytes += opened.content.size - size }
+      if opened.content.size > size { opened.system.didGrow() }
       return SQLITE_OK
     }
   }

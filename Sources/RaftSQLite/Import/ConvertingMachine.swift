@@ -87,7 +87,7 @@ where Former.Command: SQLiteCommand, Former.Response == Former.Command.Output {
 
   /// Reads a command as the former machine does.
   public static func decode(_ payload: PayloadReader) throws -> Command {
-    try Former.decode(payload)
+    try Former.decode(payload).admitted()
   }
 
   /// Opens the database, which has no position before the conversion.

@@ -81,6 +81,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     try self.withConnection(to: plainCopy, SQLITE_OPEN_READWRITE) { copy in
       let quoted = self.path.split(separator: "'", omittingEmptySubsequences: false).joined(
         separator: "''")
+      sqlite3_limit(copy, SQLITE_LIMIT_ATTACHED, 1)
       try self.run("VACUUM INTO '\(quoted)'", on: copy)
     }
   }
@@ -89,17 +90,19 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   private func runDump(of size: Int, on handle: OpaquePointer, _ proceed: (Double) throws -> Void)
     throws
   {
-    sqlite3_limit(handle, SQLITE_LIMIT_ATTACHED, 0)
     // The pages must keep their size, and without a journal nothing can be rolled back.
     sqlite3_set_authorizer(
       handle,
-      { _, code, name, _, _, _ in
-        guard code == SQLITE_PRAGMA || code == SQLITE_TRANSACTION, let name else {
-          return SQLITE_OK
+      { _, code, first, second, _, trigger in
+        let action = Connection.Action(code, first, second, trigger)
+        switch (code, action.first) {
+        case (SQLITE_PRAGMA, "page_size"), (SQLITE_PRAGMA, "journal_mode"),
+          (SQLITE_PRAGMA, "encoding"),
+          (SQLITE_PRAGMA, "cell_size_check"):
+          return SQLITE_IGNORE
+        case (SQLITE_TRANSACTION, "rollback"): return SQLITE_DENY
+        default: return Sandbox.objection(to: action) == nil ? SQLITE_OK : SQLITE_DENY
         }
-        let word = String(cString: name).lowercased()
-        if ["page_size", "journal_mode", "encoding"].contains(word) { return SQLITE_IGNORE }
-        return word == "rollback" ? SQLITE_DENY : SQLITE_OK
       }, nil)
     let file = try self.reading { try self.files.open(self.source, .readOnly) }
     var (text, offset, lines) = ([UInt8](), 0, (first: 1, last: 1))
@@ -109,7 +112,8 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
         sqlite3_exec(handle, $0.bindMemory(to: CChar.self).baseAddress, nil, nil, nil)
       }
       if code == SQLITE_AUTH {
-        throw self.error("line \(lines.first): the dump ends with ROLLBACK")
+        throw self.error(
+          "line \(lines.first): the dump ends with ROLLBACK, or reaches beyond its tables")
       }
       try self.check(code, of: handle, "line \(lines.first): ")
       text.removeAll(keepingCapacity: true)
@@ -162,6 +166,15 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     {
       throw self.error("it is corrupt: \(finding)")
     }
+    if let name = try self.run(Sandbox.reservedNamesQuery, on: handle).first {
+      throw self.error("\(name): \(Sandbox.reserved)")
+    }
+    _ = raft_sqlite_configure(handle, SQLITE_DBCONFIG_DEFENSIVE, 1)
+    for table in try self.run(
+      "SELECT tbl_name FROM sqlite_master WHERE type LIKE 'trigger'", on: handle)
+    {
+      if let reason = Sandbox.objection(toTriggerOn: table, in: handle) { throw self.error(reason) }
+    }
     self.statePage =
       try self.run(Connection.statePageQuery, on: handle).first.flatMap { Int($0) } ?? 0
   }
@@ -172,13 +185,19 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   private func withConnection(
     to path: String, _ mode: Int32, _ body: (OpaquePointer) throws -> Void
   ) throws {
-    var opened: OpaquePointer?
-    defer { sqlite3_close(opened) }
-    let code = sqlite3_open_v2(path.hasPrefix("file:") ? "./" + path : path, &opened, mode, nil)
-    guard let handle = opened else { throw self.error("SQLite has no memory") }
-    try self.check(code, of: handle)
+    let handle = try self.reading {
+      try Sandbox.open(path.hasPrefix("file:") ? "./" + path : path, mode, vfs: nil)
+    }
+    defer { sqlite3_close(handle) }
+    try self.run("PRAGMA cell_size_check = ON; PRAGMA mmap_size = 0", on: handle)
+    sqlite3_set_authorizer(
+      handle,
+      { _, code, first, second, _, trigger in
+        Sandbox.objection(to: .init(code, first, second, trigger)) == nil ? SQLITE_OK : SQLITE_DENY
+      }, nil)
     try self.extensions.add(to: handle)
     sqlite3_busy_timeout(handle, 10_000)
+    // A dump writes the schema and the shadow tables of its virtual tables.
     for (option, value) in [
       (SQLITE_DBCONFIG_DEFENSIVE, 0), (SQLITE_DBCONFIG_DQS_DDL, 1), (SQLITE_DBCONFIG_DQS_DML, 1),
     ] as [(Int32, Int32)] {

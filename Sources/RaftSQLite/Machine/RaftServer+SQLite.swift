@@ -32,7 +32,9 @@ public struct SQLCommand: SQLiteCommand, Hashable {
     if let migrations { try database.migrate(migrations) }
     return try self.statements.map { statement in
       guard statement.parameters.contains(where: \.isNaN) else {
-        return try database.execute(statement)
+        let result = try database.execute(statement)
+        database.rules?.limits?.collect(result.columns.reduce(0) { $0 + 16 + $1.utf8.count })
+        return result
       }
       // Only release 0.3.0 has let NaN into a log, where it means NULL.
       return try SQLValue.$isLenient.withValue(true) { try database.execute(statement) }

@@ -64,6 +64,14 @@ extension SQLiteCommand {
   public var workLimit: Int { 100_000_000 }
   /// Accepts the command.
   public func validate() throws {}
+
+  /// Returns the decoded command, unless a client asks for more work than the server allows.
+  func admitted() throws(ClusterError) -> Self {
+    guard let limit = RequestLimits.current.get()?.work, self.workLimit > limit else { return self }
+    throw ClusterError(
+      .invalid, "the workLimit of \(self.workLimit) exceeds ServerOptions.clientWorkLimit, \(limit)"
+    )
+  }
 }
 
 /// The response to a ``SQLiteCommand``.
@@ -147,7 +155,7 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
     var payload = payload
     if Command.conversionVersion == nil { SQLiteVersions.note(try payload.read()) }
     let direct = Command.self == SQLCommand.self ? DirectCoding.command(from: payload.bytes) : nil
-    return try direct as? Command ?? Coding.decode(payload)
+    return try (direct as? Command ?? Coding.decode(payload)).admitted()
   }
 
   /// Opens the database.

@@ -23,6 +23,8 @@ struct ClientRequest: Hashable, Codable, Sendable {
 
   /// The longest time for which a server works on a request.
   static let limitMax = Duration.seconds(240)
+  /// The longest header.
+  static let bytesMax = 64 << 10
 
   var target: Target
   var action: Action

@@ -3,35 +3,53 @@ import RaftCluster
 import RaftConcurrency
 import RaftTCPTransport
 
+/// A request whose header is decoded.
+private struct ClientCall {
+  var header: ClientRequest
+  let payload: ArraySlice<UInt8>
+  let application: String?
+}
+
 /// A server or a host, which finds the replica for a client's request.
 private protocol ClientService: Sendable {
   var machineName: String { get }
 
-  func serve(_ call: ClientMessage<ClientRequest>, of cluster: String) async throws(ClusterError)
+  func serve(_ call: ClientCall, of cluster: String) async throws(ClusterError)
     -> [UInt8]
 }
 
 extension RaftServer {
   /// Handles the call of a ``RaftClient``; the port has checked its credentials.
-  func respond(toClient body: [UInt8]) async -> [UInt8] {
+  func respond(toClient body: [UInt8], from application: String? = nil) async -> [UInt8] {
     // Long commands are not decoded on the thread that sends heartbeats.
     await withTaskExecutorPreference(body.count > 1 << 16 ? globalConcurrentExecutor : nil) {
       do throws(ClusterError) {
-        return ClientMessage(header: ClientReply(), payload: try await self.admit(body)).bytes
+        return ClientMessage(
+          header: ClientReply(), payload: try await self.admit(body, application)
+        ).bytes
       } catch {
         return ClientMessage(header: ClientReply(error: error)).bytes
       }
     }
   }
 
-  private func admit(_ body: [UInt8]) async throws(ClusterError) -> [UInt8] {
+  private func admit(_ body: [UInt8], _ application: String?) async throws(ClusterError) -> [UInt8]
+  {
     guard self.options.allowsClients else {
       throw ClusterError(
         .unsupported, "the server does not allow clients: set ServerOptions.allowsClients")
     }
-    guard let call = try? ClientMessage<ClientRequest>(body) else {
-      throw ClusterError(.unsupported, "the server cannot decode the request: upgrade it")
+    let start = body.prefix(ClientRequest.bytesMax)
+    guard let head = try? self.decode(start, by: { try ClientMessage<ClientRequest>($0.bytes) })
+    else {
+      throw ClusterError(
+        .unsupported,
+        "the server cannot decode the request: upgrade it, or keep keys and names below 64 KiB")
     }
+    let call = ClientCall(
+      header: head.header, payload: body.dropFirst(start.count - head.payload.count),
+      application: application)
+    try self.checkFilters(.connect, of: call)
     guard self.replica.stopping.current == nil, case .standalone(let lifecycle) = self.role,
       let service = self.isRegistry ? self.host as? any ClientService : self
     else { throw .stopping }
@@ -85,7 +103,7 @@ extension RaftServer {
 extension RaftHost: ClientService {
   fileprivate var machineName: String { "\(Machine.self)" }
 
-  fileprivate func serve(_ call: ClientMessage<ClientRequest>, of cluster: String)
+  fileprivate func serve(_ call: ClientCall, of cluster: String)
     async throws(ClusterError) -> [UInt8]
   {
     var call = call
@@ -109,16 +127,20 @@ extension RaftHost: ClientService {
 extension RaftServer: ClientService {
   fileprivate var machineName: String { "\(Machine.self)" }
 
-  fileprivate func serve(_ call: ClientMessage<ClientRequest>, of cluster: String)
+  fileprivate func serve(_ call: ClientCall, of cluster: String)
     async throws(ClusterError) -> [UInt8]
   {
-    let limit = call.header.limit
+    let (limit, bytesMax) = (call.header.limit, self.node.entryBytesMax)
+    guard call.payload.count <= bytesMax else {
+      throw ClusterError(
+        .tooLarge, "the request has \(call.payload.count) bytes, and the limit is \(bytesMax)")
+    }
     switch call.header.action {
     case .greet:
       return [UInt8](encoding: try await self.greeting(of: cluster))
     case .write(let key, let sentAt, let keyLifetime):
       let command = try self.decode(call.payload, by: Machine.decode)
-      try self.checkFilter((command as? any OperationCommand)?.value ?? command)
+      try self.checkFilters(.write((command as? any OperationCommand)?.value ?? command), of: call)
       // A request that was held up, say in a frozen process, must not outlive the key of its retry.
       let age = self.node.clock.now() - Instant(nanoseconds: sentAt)
       guard max(age, .zero - age) < limit, keyLifetime == self.keyLifetimeForClients else {
@@ -126,10 +148,12 @@ extension RaftServer: ClientService {
       }
       return try await self.write(command, encodingResponseWith: key, limit - max(age, .zero))
     case .query(let name, let isLocal):
-      return try await self.run(name, call.payload, isLocal ? .local : .linearizable, limit)
+      return try await self.run(name, call, isLocal ? .local : .linearizable, limit)
     case .eventPosition:
+      try self.checkFilters(.subscribe, of: call)
       return [UInt8](encoding: try await self.forwarding.eventPosition(within: limit))
     case .events(let position):
+      try self.checkFilters(.subscribe, of: call)
       return EventBatch.bytes(of: try await self.poll(after: position, within: limit))
     }
   }
@@ -151,19 +175,40 @@ extension RaftServer: ClientService {
   }
 
   /// Decodes a command or query, which must have no field that this build would ignore.
-  private func decode<Value>(_ payload: [UInt8], by read: (PayloadReader) throws -> Value)
+  private func decode<Value>(_ payload: ArraySlice<UInt8>, by read: (PayloadReader) throws -> Value)
     throws(ClusterError) -> Value
   {
-    do { return try read(PayloadReader(payload).rejectingUnknownFields(of: Machine.self)) } catch {
+    do {
+      return try RequestLimits.current.withValue(RequestLimits(work: self.options.clientWorkLimit))
+      {
+        try read(PayloadReader(payload).rejectingUnknownFields(of: Machine.self))
+      }
+    } catch let error as ClusterError where error.kind == .invalid {
+      throw error
+    } catch {
       throw ClusterError(
         .unsupported, "the server cannot decode the request: \("\(error)".prefix(1000))")
     }
   }
 
-  private func checkFilter(_ value: any Sendable) throws(ClusterError) {
-    guard !self.options.clientFilter(value) else { return }
+  private func checkFilters(_ action: ClientAccess.Action, of call: ClientCall) throws(ClusterError)
+  {
+    var text = "connect"
+    switch action {
+    case .connect: break
+    case .subscribe: text = "subscribe"
+    case .write(let value), .query(let value):
+      text = "send this"
+      guard self.options.clientFilter(value) else {
+        throw ClusterError(
+          .invalid, "ServerOptions.clientFilter does not let clients send this \(type(of: value))")
+      }
+    }
+    let access = ClientAccess(
+      application: call.application, group: call.header.target.group, action: action)
+    guard !self.options.clientAccessFilter(access) else { return }
     throw ClusterError(
-      .invalid, "ServerOptions.clientFilter does not let clients send this \(type(of: value))")
+      .invalid, "ServerOptions.clientAccessFilter does not let this client \(text)")
   }
 
   private func write(
@@ -187,7 +232,7 @@ extension RaftServer: ClientService {
   }
 
   private func run(
-    _ name: String, _ payload: [UInt8], _ consistency: ReadConsistency, _ limit: Duration
+    _ name: String, _ call: ClientCall, _ consistency: ReadConsistency, _ limit: Duration
   ) async throws(ClusterError) -> [UInt8] {
     let database = Machine.self as? any DatabaseMachine.Type
     let application =
@@ -195,13 +240,14 @@ extension RaftServer: ClientService {
       ?? database?.queryApplication ?? Machine.self as? any RaftApplication.Type
     let unknown = ClusterError(.unsupported, "\(Machine.self) has no query '\(name.prefix(100))'")
     guard let type = application?.operationType(named: name) else { throw unknown }
-    let query: any RaftOperation = try self.decode(payload, by: type.decoded)
-    try self.checkFilter(query)
+    let query: any RaftOperation = try self.decode(call.payload, by: type.decoded)
+    try self.checkFilters(.query(query), of: call)
     let result =
       if let query = query as? any ReplicatedQuery {
         try await query.respond(at: self, consistency, within: limit)
       } else {
-        try await database?.respond(to: query, at: self, consistency, within: limit)
+        try await database?.respond(
+          to: query, at: self, consistency, within: limit, workLimit: self.options.clientWorkLimit)
       }
     guard let result else { throw unknown }
     return result

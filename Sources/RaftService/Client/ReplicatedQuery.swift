@@ -50,7 +50,7 @@ package protocol DatabaseMachine {
   /// The bytes of the result at a server of this machine; `nil` if the operation is none of its queries.
   static func respond(
     to query: any RaftOperation, at server: AnyObject, _ consistency: ReadConsistency,
-    within limit: Duration
+    within limit: Duration, workLimit: Int
   ) async throws(ClusterError) -> [UInt8]?
 }
 

@@ -1,0 +1,105 @@
+#if SQLite
+import CSQLite
+import Raft
+
+/// Keeps the SQL of every connection from the memory, settings and files of the process.
+///
+/// It follows SQLite's page "Defense Against The Dark Arts". Functions and modules are removed instead of
+/// denied, since the authorizer is not asked about all expressions of a schema. What remains is safe in
+/// a schema, which can thus be trusted: triggers need that for full-text tables.
+enum Sandbox {
+  /// These show the statements of others, addresses, or raw pages.
+  private static let modules = [
+    "sqlite_stmt", "sqlite_dbpage", "sqlite_memstat", "bytecode", "tables_used",
+  ]
+  private static let pragmas: Set<String> = [
+    "database_list", "temp_store_directory", "data_store_directory", "lock_proxy_file",
+    "hard_heap_limit", "soft_heap_limit", "mmap_size", "threads",
+  ]
+
+  /// Opens a connection, whose authorizer must ask ``objection(to:)``.
+  static func open(_ path: String, _ mode: Int32, vfs: String?) throws(StorageError)
+    -> OpaquePointer
+  {
+    var opened: OpaquePointer?
+    var code = sqlite3_open_v2(path, &opened, mode | SQLITE_OPEN_NOMUTEX, vfs)
+    // Its option does not apply to bound parameters.
+    for count: Int32 in 1...2 where code == SQLITE_OK {
+      code = sqlite3_create_function(
+        opened, "fts3_tokenizer", count, SQLITE_UTF8, nil,
+        { call, _, _ in
+          let reason = "fts3_tokenizer() is not allowed: it exposes the server's memory"
+          AllocationHook.connection?.setFailureReason(reason)
+          sqlite3_result_error(call, reason, -1)
+        }, nil, nil)
+    }
+    guard code == SQLITE_OK, let handle = opened else {
+      sqlite3_close(opened)
+      throw StorageError(.io, "cannot open \(path): \(String(cString: sqlite3_errstr(code)))")
+    }
+    for name in Self.modules { sqlite3_create_module(handle, name, nil, nil) }
+    for (option, value) in [
+      (SQLITE_DBCONFIG_DEFENSIVE, 1), (SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1),
+      (SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0), (SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0),
+    ] as [(Int32, Int32)] {
+      _ = raft_sqlite_configure(handle, option, value)
+    }
+    // VACUUM INTO attaches its file too.
+    sqlite3_limit(handle, SQLITE_LIMIT_ATTACHED, 0)
+    sqlite3_limit(handle, SQLITE_LIMIT_WORKER_THREADS, 0)
+    return handle
+  }
+
+  /// Why no statement may do this.
+  static func objection(to action: Connection.Action) -> String? {
+    switch action.code {
+    case SQLITE_PRAGMA where Self.pragmas.contains(action.first):
+      "PRAGMA \(action.first) is not allowed: it concerns the server's process"
+    case SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE:
+      action.isInTrigger && action.first.hasPrefix(CommandRules.prefix) ? Self.reserved : nil
+    default: nil
+    }
+  }
+
+  static let reserved = "names with '\(CommandRules.prefix)' are reserved for the library"
+
+  /// Finds what has a name of the library, or depends on one of its tables.
+  static let reservedNamesQuery = """
+    SELECT name FROM sqlite_master AS m
+    WHERE (lower(name) GLOB '_raft_*' OR lower(tbl_name) GLOB '_raft_*')
+        AND NOT (type = 'table' AND rootpage > 0 AND name IN ('_raft_state', '_raft_notes', '_raft_migrations'))
+      OR EXISTS (SELECT 1 FROM pragma_foreign_key_list(m.name) WHERE lower("table") GLOB '_raft_*')
+    """
+
+  /// A name as SQL.
+  static func quoted(_ name: String) -> String {
+    "`\(name.unicodeScalars.map { $0 == "`" ? "``" : String($0) }.joined())`"
+  }
+
+  /// Why a table can have no trigger: one on a shadow table would run within the code of its module.
+  static func objection(toTriggerOn table: String, in handle: OpaquePointer) -> String? {
+    // Older versions have no pragma for it. In defensive mode, all reject this statement.
+    let isShadow = ["main", "temp"].contains { schema in
+      var statement: OpaquePointer?
+      defer { sqlite3_finalize(statement) }
+      sqlite3_prepare_v2(
+        handle, "ALTER TABLE \(schema).\(Self.quoted(table)) ADD x", -1, &statement, nil)
+      return sqlite3_strglob("table * may not be altered", sqlite3_errmsg(handle)) == 0
+    }
+    return isShadow ? "\(table) belongs to a virtual table, and can have no trigger" : nil
+  }
+}
+
+extension Connection.Action {
+  /// Takes the arguments of SQLite's authorizer.
+  init(
+    _ code: Int32, _ first: UnsafePointer<CChar>?, _ second: UnsafePointer<CChar>?,
+    _ trigger: UnsafePointer<CChar>?
+  ) {
+    let argument = second.map { String(cString: $0) }
+    self.init(
+      code: code, first: first.map { String(cString: $0).lowercased() } ?? "",
+      second: argument?.lowercased() ?? "", argument: argument, isInTrigger: trigger != nil)
+  }
+}
+#endif
