@@ -7,6 +7,8 @@ struct Decoder {
   ///
   /// If so, they are encoded and decoded again, and must mean the same.
   let accepts: ([UInt8]) -> Bool
+  /// The most memory that it may take for an input.
+  var memoryMax = 2 * Self.limit
 
   /// How many bytes a message may have, for decoders that have such a limit.
   ///
@@ -42,6 +44,12 @@ struct Decoder {
     self.init(name, values(), write: write, read: read, isSame: ==)
   }
 
+  /// Something that does more than decode, and checks itself.
+  init(_ name: String, corpus: [[UInt8]], memoryMax: Int, accepts: @escaping ([UInt8]) -> Bool) {
+    (self.name, self.corpus, self.accepts) = (name, { corpus }, accepts)
+    self.memoryMax = memoryMax
+  }
+
   /// Several decoders as one: the first byte chooses.
   init(_ name: String, oneOf choices: [Decoder]) {
     self.name = name
@@ -58,7 +66,7 @@ struct Decoder {
 
   static var all: [Decoder] {
     Self.wire + Self.http + Self.json + Self.disk + [Self.directories, Self.stores] + Self.programs
-      + Self.fleet + Self.service + Self.clients + Self.repairs + Self.sql
+      + Self.fleet + Self.service + Self.clients + Self.repairs + Self.sql + Self.calls
   }
 }
 

@@ -49,7 +49,7 @@ enum Main {
     fuzzing_begin_measure()
     _ = self.decoder.accepts(bytes)
     let taken = fuzzing_end_measure()
-    guard taken <= 2 * Decoder.limit else {
+    guard taken <= self.decoder.memoryMax else {
       fatalError("\(self.decoder.name): \(bytes.count) bytes make it take \(taken)")
     }
   }
