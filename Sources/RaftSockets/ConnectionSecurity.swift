@@ -82,7 +82,7 @@ public struct PeerIdentity: Hashable, Sendable {
   public package(set) var isMember: Bool
   /// Whether the certificate counts as one of this cluster, and not only of the same authority.
   package var isOfCluster = false
-  /// The common name of an application of this cluster, which may only be a `RaftClient`.
+  /// The name of an application of this cluster, which may only be a `RaftClient`.
   package var application: String?
   /// Why the certificate is no member's, if the name does not show that.
   package var nonMemberReason: String?

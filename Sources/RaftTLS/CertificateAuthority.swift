@@ -149,7 +149,7 @@ public final class CertificateAuthority {
     forApplication name: String, validFor days: Int = 365, into directory: String
   ) throws(TLSError) {
     // Release 0.3.0 knows operators by the common name alone if its own certificate has no URI.
-    let prefix = "application "
+    let prefix = CertificateNames.applicationPrefix
     let lengthMax = Self.nameLengthMax - prefix.count
     guard (1...lengthMax).contains(name.unicodeScalars.count) else {
       throw TLSError("an application's name has 1 to \(lengthMax) characters, unlike '\(name)'")

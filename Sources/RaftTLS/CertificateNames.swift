@@ -31,6 +31,9 @@ struct CertificateNames {
     }
   }
 
+  /// What the library's authority puts before the name of an application.
+  static let applicationPrefix = "application "
+
   /// The common name; empty if it has none.
   let common: String
   /// The names with the scheme `raft`; an operator may have one for each of several clusters.

@@ -37,7 +37,10 @@ struct CertificateRules {
     if let name = own ?? names.raft.first, name.isApplication {
       // Without a name, no rule for operators or for other ports can match it.
       var identity = PeerIdentity(name: nil, member: nil)
-      if own != nil || self.hosts != nil { identity.application = names.common }
+      if own != nil || self.hosts != nil {
+        identity.application = String(
+          names.common.trimmingPrefix(CertificateNames.applicationPrefix))
+      }
       identity.nonMemberReason = "the certificate names \(name), which may only be a RaftClient"
       return identity
     }

@@ -30,7 +30,7 @@ package struct ServiceRequest: Sendable {
   package let body: [UInt8]
   /// The member that the sender's certificate names, if any.
   package let sender: NodeID?
-  /// The common name in the sender's certificate, if that is an application's.
+  /// The name in the sender's certificate, if that is an application's.
   package let application: String?
 
   package init(name: String, body: [UInt8], sender: NodeID? = nil, application: String? = nil) {

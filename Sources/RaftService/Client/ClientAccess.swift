@@ -15,7 +15,9 @@ public struct ClientAccess: Sendable {
     case subscribe
   }
 
-  /// The common name in the client's certificate; `nil` without the certificate of an application.
+  /// The name of the application; `nil` without the certificate of one.
+  ///
+  /// It is the certificate's common name, without the word `application` that `raftctl` puts before it.
   public var application: String?
   /// The group that the client addresses; `nil` for a server without groups.
   public var group: String?
