@@ -71,9 +71,10 @@ extension DiscoveryMessage {
     let members = (other.addresses ?? [other.member.address]).map { $0.lowercased() }
     let known = Set(members + other.peers + confirmed)
     let peers = self.peers.filter { $0 != self.member.address.lowercased() }
-    // Lists only grow, but a server may be given just a part of its cluster's.
+    // Lists only grow, but a server may be given just a part of its cluster's. What remains of a
+    // cluster that has shrunk can be in the list of a stranger.
     let hasGrown = [other.peers, members].contains {
-      !$0.isEmpty && $0.allSatisfy(self.peers.contains)
+      $0.count >= max(other.peers.count, 1) && $0.allSatisfy(self.peers.contains)
     }
     let isPart =
       peers.isEmpty
