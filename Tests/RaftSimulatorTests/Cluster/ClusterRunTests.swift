@@ -81,7 +81,7 @@ struct ClusterRunTests {
   func hosted() async {
     await #expect(processExitsWith: .success) {
       var met = Coverage()
-      for seed: UInt64 in 1...4 {
+      for seed: UInt64 in 1...6 {
         met.add(Self.run(seed, .calm, steps: 60_000, kind: .hosted).coverage)
       }
       #expect(met.faultCounts.count == 11, "\(met.faultCounts)")

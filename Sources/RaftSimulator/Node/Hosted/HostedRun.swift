@@ -200,7 +200,8 @@ final class HostedRun: @unchecked Sendable {
   private func settle(_ cause: String) async -> Bool {
     var quiet = (messages: -1, since: self.world.now)
     return await self.simulation.wait(for: "silence after \(cause)", within: Self.timeout) {
-      let isSettled = self.isSettled()
+      // A request that a fault has delayed would wake its receiver during the next trap.
+      let isSettled = self.isSettled() && self.world.now >= self.cluster.network.busyUntil
       if !isSettled || quiet.messages != self.world.coverage.messagesSent {
         quiet = (self.world.coverage.messagesSent, self.world.now)
       }

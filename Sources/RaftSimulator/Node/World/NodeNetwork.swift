@@ -14,6 +14,8 @@ final class NodeNetwork: @unchecked Sendable {
   }
 
   let world: NodeWorld
+  /// When the last of the requests that were sent so far arrives.
+  var busyUntil: Int64 = 0
   /// What a transcript does to messages.
   var rules = MessageRules<() -> Void>()
   /// Checks the appends and votes of a run with rollbacks.

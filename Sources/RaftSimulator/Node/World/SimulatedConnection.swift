@@ -191,13 +191,14 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     if self.world.happens(way.duplicatesPerMille) {
       // The second copy takes any time; nobody waits for its response.
       self.world.coverage.messagesDuplicated += 1
-      self.world.executor.after(delay + self.world.draw(0...400_000_000)) {
+      self.schedule(after: delay + self.world.draw(0...400_000_000), .anyOrder) {
         arrive { _ in }
       }
     }
   }
 
   private func schedule(after delay: Int64, _ order: Order, _ action: @escaping () -> Void) {
+    self.network.busyUntil = max(self.network.busyUntil, self.world.now + delay)
     guard order == .asSent else {
       self.world.executor.after(delay, action)
       return
@@ -213,6 +214,8 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     _ reply: @escaping @Sendable (Result<Response, RequestError>) -> Void
   ) {
     let server = self.network.server(of: self.to)
+    // The request waits for the planned end of a pause, even if that ends early.
+    self.network.busyUntil = max(self.network.busyUntil, server.pausedUntil)
     server.whenAwake {
       guard let process = server.process, !process.isDead else {
         return self.lose(call, note)
