@@ -11,11 +11,13 @@ VARIABLE left    \* how often each limited action may still be taken
 Defaults ==
   [size |-> 3, founders |-> 1..3, witnesses |-> {}, rules |-> {"manyPerTerm"}, fromStart |-> FALSE,
    named |-> TRUE,         \* whether the bootstrap entry names all founders, or only its writer
+   late |-> {},            \* the founders that take no part in forming
    changed |-> FALSE,      \* whether forming ends with a change to `voters` that removes all others
    wiped |-> {},           \* the nodes that lose their disks right after that
    base |-> 2,             \* appends start after this index; 0 where a node can be empty
    campaigns |-> 21..23,   \* the leaderships that nodes may campaign for: here, any node in term 2
    followers |-> 1..9,     \* the nodes that appends reach
+   side |-> {},            \* the nodes that a partition separates from the others
    faulty |-> 1..9,        \* the nodes that may restart or lose their disks
    slow |-> {},            \* the nodes whose writes become durable one by one; those of others at once
    voters |-> {},          \* the sets of voters that a change may ask for
@@ -39,6 +41,19 @@ LostDisk == [faulty |-> {2}, base |-> 0, campaigns |-> {22, 23},
              limits |-> [Campaign |-> 1, Propose |-> 1, LoseDisk |-> 1]]
 Rejoining == [size |-> 2, founders |-> 1..2, named |-> FALSE, base |-> 0, faulty |-> {2},
               voters |-> {{1}, {1, 2}}, limits |-> [Campaign |-> 1, ChangeMembership |-> 2, LoseDisk |-> 1]]
+Naming == [named |-> FALSE, base |-> 0, faulty |-> {2}, voters |-> {1..3}, campaigns |-> {23},
+           limits |-> [Campaign |-> 1, ChangeMembership |-> 1, LoseDisk |-> 1]]
+LateVoter == [late |-> {2}, followers |-> {2, 3},
+              limits |-> [Campaign |-> 1, ChangeMembership |-> 2, LoseDisk |-> 1]] @@ Naming
+FounderDisk == [named |-> FALSE, slow |-> {1}, faulty |-> {1, 2}, voters |-> {1..3}, campaigns |-> {23, 31},
+                followers |-> {2, 3},
+                limits |-> [Campaign |-> 2, ChangeMembership |-> 1, Restart |-> 1, LoseDisk |-> 1]]
+Successor == [named |-> FALSE, faulty |-> {2}, voters |-> {1..3}, campaigns |-> {23, 31},
+              limits |-> [Campaign |-> 2, ChangeMembership |-> 1, LoseDisk |-> 1]]
+Twins == [named |-> FALSE, base |-> 0, faulty |-> {2}, followers |-> {2}, campaigns |-> {22},
+          limits |-> [Campaign |-> 2, LoseDisk |-> 1]]
+Growing == [size |-> 2, founders |-> {1}, voters |-> {{2}}, base |-> 0, slow |-> {1}, campaigns |-> {21},
+            limits |-> [Campaign |-> 1, ChangeMembership |-> 1, Restart |-> 1, LoseDisk |-> 1]]
 Wiped == [named |-> FALSE, changed |-> TRUE, voters |-> {{1}}, wiped |-> {2, 3}, base |-> 0]
 WipedFounders == [faulty |-> {2, 3}, campaigns |-> {22}, limits |-> [Campaign |-> 1, Restart |-> 2]] @@ Wiped
 LateFounders == [faulty |-> {1}, followers |-> {2}, campaigns |-> {21, 32},
@@ -51,6 +66,8 @@ Applying == [slow |-> {1}, campaigns |-> {22}, limits |-> [Campaign |-> 1, Propo
 Purging == [campaigns |-> {22}, limits |-> [Campaign |-> 1, Propose |-> 1, TakeSnapshot |-> 1]]
 Transfers == [rules |-> BothRules, limits |-> [BeginTransfer |-> 1, BeginPreVote |-> 1, StepDown |-> 1]]
 Reads == [campaigns |-> {21, 22}, limits |-> [Campaign |-> 1, Propose |-> 1, BeginRead |-> 1]]
+MinorityReads == [size |-> 5, founders |-> 1..5, side |-> {1, 2}, campaigns |-> {23},
+                  limits |-> [Campaign |-> 1, Propose |-> 1, BeginRead |-> 1]]
 
 (* Too large to exhaust; for random behaviours. *)
 Everything ==
@@ -65,7 +82,7 @@ B == Bounds @@ Defaults
 Forming == [Bootstrap |-> 1, Campaign |-> 1]
              @@ [action \in IF B.changed THEN {"ChangeMembership", "LeaveJoint"} ELSE {} |-> 1]
 IsForming == ~B.fromStart /\ "Bootstrap" \in DOMAIN left
-IsFormed == \A n \in B.founders : node[n].commit = (IF B.changed THEN 4 ELSE 2) /\ node[n].writes = <<>>
+IsFormed == \A n \in B.founders \ B.late : node[n].commit = (IF B.changed THEN 4 ELSE 2) /\ node[n].writes = <<>>
 IsReduced == B.reduced \/ IsForming
 Base == IF IsForming THEN 0 ELSE B.base
 With(limited, actions) == IF limited \in DOMAIN B.limits THEN actions ELSE {}
@@ -93,6 +110,11 @@ Changed(s, voters) ==
   IF c.configs = <<voters>> THEN NextMembership(s, c.configs, Nodes)
   ELSE NextMembership(s, <<c.configs[1], voters>>, c.members \cup voters)
 
+(* A joint membership is repeated with new names; that does not count as a change. *)
+Renamed(s) ==
+  LET c == NextMembership(s, Effective(s).configs, Effective(s).members) IN
+  IF IsLeader(s) /\ IsJoint(c) /\ c.named # Effective(s).named THEN ChangeMembership(s, c) ELSE {}
+
 Terms(s) == {TermOf(l) : l \in {k \in IF IsForming THEN {11} ELSE B.campaigns : NodeOf(k) = s.id}}
 
 Receives ==
@@ -101,11 +123,15 @@ Receives ==
    ReceiveOffer |-> {"snapshot"}, StoreSnapshot |-> {"snapshot"}]
 
 IsUnreached(action, n) ==
-  IF IsForming THEN n \notin B.founders ELSE action = "ReceiveAppend" /\ n \notin B.followers
+  IF IsForming THEN n \notin B.founders \ B.late
+  ELSE action = "ReceiveAppend" /\ n \notin B.followers
+
+AreConnected(a, b) == IsForming \/ (a \in B.side <=> b \in B.side)
 
 Arguments(action, s) ==
   CASE action \in DOMAIN Receives ->
-         IF IsUnreached(action, s.id) THEN {} ELSE {m \in net : m.type \in Receives[action]}
+         IF IsUnreached(action, s.id) THEN {}
+         ELSE {m \in net : m.type \in Receives[action] /\ AreConnected(s.id, NodeOf(m.leader))}
     [] action = "Commit" -> s.commit + 1..Length(s.log)
     [] action \in {"Campaign", "BeginPreVote", "WinPreVote"} -> Terms(s)
     [] action = "Apply" -> When(s.commit > 2, s.commit)
@@ -117,7 +143,7 @@ Arguments(action, s) ==
     [] action = "LoseDisk" -> When(s.id \in B.faulty, s.incarnation + B.size)
     [] action = "Bootstrap" -> When(Terms(s) # {}, NextMembership(s, <<B.founders>>, B.founders))
     [] action = "ChangeMembership" ->
-         IF ~IsLeader(s) \/ (IsForming /\ \E n \in B.founders : node[n].commit < 2) THEN {}
+         IF ~IsLeader(s) \/ IsJoint(Effective(s)) \/ (IsForming /\ \E n \in B.founders : node[n].commit < 2) THEN {}
          ELSE {Changed(s, v) : v \in B.voters}
     [] action = "LeaveJoint" ->
          IF ~IsLeader(s) \/ ~IsJoint(Effective(s)) THEN {}
@@ -134,7 +160,8 @@ Arguments(action, s) ==
 Messages(s) ==
   LET end == Length(s.log)
       Ends(previous) == {Min(previous + 1, end)} \cup IF IsReduced THEN {} ELSE {end}
-      appends == UNION {{AppendRequest(s, previous, last, toWitness) :
+      appends == UNION {{AppendRequest(s, previous, last, toWitness,
+                                       IF OthersMayGet(s, last) THEN 0 ELSE Founder(s)) :
                            last \in Ends(previous), toWitness \in {FALSE, B.witnesses # {}}} :
                         previous \in Base..end}
   IN {m \in s.outbox \cup (IF IsLeader(s) THEN appends \cup {Offer(s), TransferRequest(s)} ELSE {}) :
@@ -182,7 +209,8 @@ ModelNext ==
     THEN Become(node[1], {}, LAMBDA m : m.type = "append" /\ m.previous.index < B.base) /\ left' = B.limits
     ELSE IF Unwiped # {}
     THEN \E t \in LoseDisk(node[Least(Unwiped)], Least(Unwiped) + B.size) : Move(t) /\ UNCHANGED left
-    ELSE \/ \E t \in urgent \cup UNION {Results(action, node[n]) : action \in Unlimited, n \in Running} :
+    ELSE \/ \E t \in urgent \cup UNION {Results(action, node[n]) : action \in Unlimited, n \in Running}
+                       \cup UNION {Renamed(node[n]) : n \in Running} :
               Move(t) /\ UNCHANGED left
          \/ \E action \in {a \in DOMAIN left : left[a] > 0}, n \in Running :
               \E t \in Results(action, node[n]) : Move(t) /\ left' = [left EXCEPT ![action] = @ - 1]
@@ -192,10 +220,11 @@ ModelNext ==
    must then fail. *)
 
 Always2(a, b) == TRUE
-ByNewVoters(nodes, c) == IsMajority(nodes, c.configs[Len(c.configs)])
+ByNewVoters(s, nodes) == LET c == Effective(s) IN IsMajority(nodes, c.configs[Len(c.configs)])
 WholeLog(s, m) == Max(End(m), Length(s.log))
 WithoutVote(s, i) == IsLeader(s) \/ IsDurable(s, i)
-AfterAnyLeader(s) == s.firstLeader # 0 /\ s.leaderCommit <= Length(s.log)
+Never1(a) == FALSE
+ByAnyPeer(s, read) == \E n \in Nodes \ {s.id} : s.lead.peers[n].round >= read.round
 CommitIndex(s) == s.commit
 ByEarlierRound(s, read) ==
   IsQuorum({n \in Nodes : n = s.id \/ s.lead.peers[n].round + 1 >= read.round}, Effective(s))

@@ -34,8 +34,6 @@ EmptyNode(n, incarnation) ==
    vote |-> Vote(0, FALSE),
    log |-> NoEntries,       \* includes the purged entries, which are neither sent nor compared
    purged |-> 0, commit |-> 0, applied |-> 0,
-   leaderCommit |-> 0,      \* the highest commit index received, while the log is shorter
-   firstLeader |-> 0,       \* the first leader since the start, if some voter was unnamed then
    role |-> "follower", granted |-> {}, preVote |-> 0, preGranted |-> {},
    lead |-> NotLeading,
    outbox |-> {}]           \* messages that may have to wait for the disk
@@ -111,20 +109,42 @@ ObserveVote(s, leader) ==
 StepDown(s) == When(s.role # "follower", AsFollower(s))
 
 -----------------------------------------------------------------------------
+(* Who counts. A voter that the membership does not name may have lost a disk without anybody noticing. *)
+
+Named(c) == {n \in Nodes : c.named[n] # 0}
+IsFounding(c) == c.index = 1 /\ ~IsQuorum(Named(c), c)
+Founder(s) == NodeOf(s.log.leaders[1])
+
+(* The node has written the second membership, and has no sign that the founder has it. *)
+EndsFounding(s) ==
+  /\ IsFounding(MembershipBack(s.log, 1)) /\ Effective(s).index > s.commit
+  /\ \A i \in Effective(s).index..Length(s.log) : NodeOf(s.log.leaders[i]) = s.id
+
+HasFounder(s, nodes) == (IsFounding(Effective(s)) \/ EndsFounding(s)) => Founder(s) \in nodes
+HasNamedMajority(c, nodes) == IsFounding(c) \/ IsMajority(nodes \cap Named(c), c.configs[1])
+
+Decides(s, nodes) ==
+  IsQuorum(nodes, Effective(s)) /\ HasNamedMajority(Effective(s), nodes) /\ HasFounder(s, nodes)
+
+-----------------------------------------------------------------------------
 (* Elections *)
 
-VotesIn(s, c) ==
-  /\ s.id \in Voters(c) /\ Accepts(c.named[s.id], s.incarnation)
-  /\ (c.named[s.id] = 0 /\ c.index = 1) => s.leaderCommit <= Length(s.log)
+VotesIn(s, c) == s.id \in Voters(c) /\ Accepts(c.named[s.id], s.incarnation)
 
 MayCampaign(s, term) ==
-  /\ term > TermOf(s.vote.leader) /\ ~IsWitness(s.id)
+  /\ term > TermOf(s.vote.leader) /\ ~IsWitness(s.id) /\ Accepts(Effective(s).named[s.id], s.incarnation)
   /\ \/ VotesIn(s, Effective(s))
      \/ Effective(s).index > s.commit /\ VotesIn(s, MembershipBack(s.log, 1))
      \/ Effective(s).named[s.id] = s.incarnation  \* a learner, needed or not
 
-Request(type, s, leader) == [type |-> type, leader |-> leader, last |-> Last(s.log)]
-Grant(type, s, m) == [type |-> type, leader |-> m.leader, from |-> s.id, incarnation |-> s.incarnation]
+(* `candidate` is the incarnation that asks. A response returns on the connection of its request. *)
+Request(type, s, leader) ==
+  [type |-> type, leader |-> leader, last |-> Last(s.log), candidate |-> s.incarnation]
+Grant(type, s, m) ==
+  [type |-> type, leader |-> m.leader, from |-> s.id, incarnation |-> s.incarnation, candidate |-> m.candidate]
+
+(* Two incarnations of an unnamed node can ask for the same vote. *)
+IsOnlyCandidate(s, m) == m.leader # s.vote.leader \/ Effective(s).named[NodeOf(m.leader)] = m.candidate
 
 IsEligible(s, m) ==
   NodeOf(m.leader) # s.id /\ IsAtLeast(m.last, Last(s.log)) /\ MayAdopt(s, Vote(m.leader, FALSE))
@@ -138,26 +158,17 @@ Campaign(s, term) ==
        Post([SaveVote(s, Vote(leader, FALSE)) EXCEPT !.role = "candidate"], Request("vote", s, leader)))
 
 GrantVote(s, m) ==
-  When(Arrives(m, {"vote"}) /\ IsEligible(s, m),
+  When(Arrives(m, {"vote"}) /\ IsEligible(s, m) /\ IsOnlyCandidate(s, m),
        Post(Adopt(s, Vote(m.leader, FALSE)), Grant("grant", s, m)))
 
 CountVote(s, m) ==
-  When(Arrives(m, {"grant"}) /\ s.role = "candidate" /\ m.leader = s.vote.leader /\ IsFromVoter(s, m),
+  When(Arrives(m, {"grant"}) /\ s.role = "candidate" /\ m.leader = s.vote.leader
+         /\ m.candidate = s.incarnation /\ IsFromVoter(s, m),
        [s EXCEPT !.granted = @ \cup {m.from}])
-
-(* Founders that the bootstrap does not name may have lost their disks and received its entry again. They
-   elect only a node that has seen, since its start, that this membership was still in force. *)
-Named(c) == {n \in Voters(c) : c.named[n] # 0}
-IsOriginalFounder(s) == s.firstLeader \in 1..Last(s.log).leader /\ s.leaderCommit <= Length(s.log)
-CanTrust(s, quorum) == quorum \cap Named(Effective(s)) # {} \/ IsOriginalFounder(s)
-
-NoteLeader(s) ==
-  IF s.firstLeader = 0 /\ (Length(s.log) = 0 \/ Named(Effective(s)) # Voters(Effective(s)))
-  THEN [s EXCEPT !.firstLeader = s.vote.leader] ELSE s
 
 BecomeLeader(s) ==
   When(/\ s.role = "candidate" /\ IsVoteDurable(s, s.vote)
-       /\ IsQuorum(s.granted \cup {s.id}, Effective(s)) /\ CanTrust(s, s.granted \cup {s.id}),
+       /\ Decides(s, s.granted \cup {s.id}),
        [Extend(SaveVote(s, Vote(s.vote.leader, TRUE)), Entries(<<s.vote.leader>>, <<>>))
           EXCEPT !.role = "leader", !.lead.first = Length(s.log) + 1,
                  !.lead.peers = [n \in Nodes |-> NoProgress]])
@@ -185,10 +196,11 @@ MayAppend(s) == IsLeader(s) /\ s.lead.target = 0
 Propose(s, count) ==
   When(MayAppend(s) /\ count > 0, Extend(s, Entries([k \in 1..count |-> s.vote.leader], <<>>)))
 
-AppendRequest(s, previous, last, toWitness) ==
+(* `to` is the only node that gets the request, or 0 for any. *)
+AppendRequest(s, previous, last, toWitness, to) ==
   [type |-> "append", leader |-> s.vote.leader, round |-> s.lead.round,
    previous |-> Position(s.log, previous), entries |-> Part(s.log, 0, previous + 1, last),
-   commit |-> s.commit, toWitness |-> toWitness]
+   commit |-> s.commit, toWitness |-> toWitness, to |-> to]
 
 End(m) == m.previous.index + Length(m.entries)
 
@@ -212,18 +224,14 @@ Merge(s, m) ==
 
 Proven(s, m) == End(m)
 
-NoteCommit(s, m) ==
-  [s EXCEPT !.leaderCommit = IF Max(@, m.commit) > Length(s.log) /\ Effective(s).named[s.id] = 0
-                             THEN Max(@, m.commit) ELSE 0]
-
 (* The response to a conflict acknowledges the leader, but no entries. *)
 ReceiveAppend(s, m) ==
-  LET t == NoteLeader(Adopt(s, Vote(m.leader, TRUE))) IN
-  When(Arrives(m, {"append"}) /\ m.toWitness = IsWitness(s.id) /\ MayFollow(s, m),
+  LET t == Adopt(s, Vote(m.leader, TRUE)) IN
+  When(Arrives(m, {"append"}) /\ m.toWitness = IsWitness(s.id) /\ m.to \in {0, s.id} /\ MayFollow(s, m),
        IF Matches(s, m.previous)
-       THEN Post([NoteCommit(Merge(t, m), m) EXCEPT !.commit = Max(@, Min(m.commit, Proven(s, m)))],
+       THEN Post([Merge(t, m) EXCEPT !.commit = Max(@, Min(m.commit, Proven(s, m)))],
                  Ack("ack", s, m, Proven(s, m)))
-       ELSE Post(NoteCommit(t, m), Ack("ack", s, m, 0)))
+       ELSE Post(t, Ack("ack", s, m, 0)))
 
 (* The incarnation that counts: the one in the membership, or else the first that responded. *)
 Known(s, n) ==
@@ -245,8 +253,8 @@ IsOwnEntry(s, i) == i >= s.lead.first
 
 Commit(s, i) ==
   When(/\ IsLeader(s) /\ i \in s.commit + 1..Length(s.log) /\ IsOwnEntry(s, i)
-       /\ IsQuorum(Holders(s, i), Effective(s)),
-       [NoteLeader(s) EXCEPT !.commit = i])
+       /\ Decides(s, Holders(s, i)),
+       [s EXCEPT !.commit = i])
 
 MayApply(s, i) == IsLeader(s) \/ (IsDurable(s, i) /\ IsVoteDurable(s, s.vote))
 Apply(s, i) == When(i \in s.applied + 1..s.commit /\ MayApply(s, i), [s EXCEPT !.applied = i])
@@ -275,6 +283,11 @@ Bootstrap(s, c) ==
        /\ IsValid(s, c) /\ c.configs = <<cluster.founders>> /\ c.named[s.id] = s.incarnation,
        Extend(SaveVote(s, Vote(Leadership(0, s.id), TRUE)), Entries(<<Leadership(0, s.id)>>, <<c>>)))
 
+(* Others can decide by the second membership without the founder, so the founder gets it first. *)
+OthersMayGet(s, i) ==
+  (EndsFounding(s) /\ i >= Effective(s).index) =>
+    Founder(s) \in Holders(s, Max(Effective(s).index, s.lead.first))
+
 MayChange(s) == MayAppend(s) /\ s.commit >= s.lead.first /\ s.commit >= Effective(s).index
 
 KeepsSession(s, c, n) ==
@@ -290,11 +303,14 @@ AppendMembership(s, c, follows) ==
                  !.lead.peers = [n \in Nodes |-> IF KeepsSession(s, c, n) THEN @[n]
                                                  ELSE [NoProgress EXCEPT !.session = s.lead.round + 1]]])
 
-ChangeMembership(s, c) == AppendMembership(s, c, Effective(s).configs = <<c.configs[1]>>)
+ChangeMembership(s, c) == AppendMembership(s, c, Effective(s).configs \in {<<c.configs[1]>>, c.configs})
+
+(* The old voters must know the names of the new ones before these decide alone. *)
+AddsNoNames(s, c) == \A n \in Voters(c) : c.named[n] = Effective(s).named[n]
 
 LeaveJoint(s, c) ==
   AppendMembership(s, c, /\ IsJoint(Effective(s)) /\ c.configs = Tail(Effective(s).configs)
-                         /\ c.members \subseteq Effective(s).members)
+                         /\ c.members \subseteq Effective(s).members /\ AddsNoNames(s, c))
 
 -----------------------------------------------------------------------------
 (* Snapshots *)
@@ -350,8 +366,7 @@ BeginRead(s) ==
                  !.lead.reads = @ \cup {[round |-> s.lead.round + 1, barrier |-> Barrier(s),
                                          floor |-> Length(history.log)]}])
 
-IsConfirmed(s, read) ==
-  IsQuorum({n \in Nodes : n = s.id \/ s.lead.peers[n].round >= read.round}, Effective(s))
+IsConfirmed(s, read) == Decides(s, {n \in Nodes : n = s.id \/ s.lead.peers[n].round >= read.round})
 
 (* The read times out, or a lease serves it, of which nothing is claimed here. *)
 DropRead(s, round) ==
@@ -377,15 +392,7 @@ Restart(s, commit, purged) ==
                  !.log = Recovered(s), !.disk.log = Recovered(s),
                  !.commit = commit, !.applied = covered, !.purged = purged])
 
-(* An assumption about the world: a voter loses its disk only after every voter is named, and has stored
-   a membership that names it. The page Verification has the whole assumption. *)
-MayLoseDisk(n) ==
-  \A p \in Nodes : \A c \in {Effective(node[p]), MembershipBack(Recovered(node[p]), 0)} :
-    (p # n /\ n \in Voters(c)) =>
-      \A v \in Voters(c) : c.named[v] # 0 /\ MembershipBack(Recovered(node[v]), 0).named[v] # 0
-
-LoseDisk(s, incarnation) ==
-  When(incarnation > s.incarnation /\ MayLoseDisk(s.id), EmptyNode(s.id, incarnation))
+LoseDisk(s, incarnation) == When(incarnation > s.incarnation, EmptyNode(s.id, incarnation))
 
 -----------------------------------------------------------------------------
 (* Steps. One node takes an action and sends any messages that its new state allows, and the network
@@ -437,7 +444,8 @@ Outcomes(action, s, x) ==
 MaySend(s, m) ==
   CASE m.type = "append" ->
          /\ IsLeader(s) /\ End(m) <= Length(s.log) /\ (End(m) = 0 \/ m.previous.index >= s.purged)
-         /\ m = AppendRequest(s, m.previous.index, End(m), m.toWitness)
+         /\ m = AppendRequest(s, m.previous.index, End(m), m.toWitness, m.to)
+         /\ (m.to # Founder(s) /\ Length(m.entries) > 0) => OthersMayGet(s, End(m))
          /\ (m.toWitness /\ Length(m.entries) > 0) => WitnessMayGet(s, End(m))
     [] m.type = "snapshot" -> IsLeader(s) /\ Length(s.snapshot) > 0 /\ m = Offer(s)
     [] m.type = "transfer" ->

@@ -19,7 +19,9 @@ extension PeerRequest {
       self.reply.resume(returning: .failure(rejection))
       return
     }
-    let sender = Sender(node: self.contact.sender, cluster: self.contact.cluster)
+    let sender = Sender(
+      node: self.contact.sender, cluster: self.contact.cluster,
+      incarnation: self.contact.senderIncarnation)
     driver.step(self.input(from: sender, driver.register(for: .request(self))))
   }
 

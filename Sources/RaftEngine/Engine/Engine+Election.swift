@@ -24,7 +24,9 @@ extension Engine {
     mutating get {
       guard self.configuration.role == .replica, !self.isRemoved else { return false }
       if self.hasVote(by: self.membership.effective) { return true }
-      guard !self.membership.isEffectiveCommitted else { return false }
+      guard !self.membership.isEffectiveCommitted,
+        self.effective?.acceptsIncarnation(self.incarnation, as: self.id) == true
+      else { return false }
       return self.hasVote(by: self.membership.committed)
     }
   }
@@ -126,6 +128,7 @@ extension Engine {
         !campaign.granted.contains(peer)
       else { return }
       campaign.granted.append(peer)
+      if response.incarnation == nil { campaign.anonymous.append(peer) }
       self.role = .campaigning(campaign)
       self.becomeLeaderIfElected()
     } else {
@@ -185,9 +188,8 @@ extension Engine {
   }
 
   private mutating func becomeLeaderIfElected() {
-    guard case .campaigning(let campaign) = self.role, let membership = self.effective,
-      membership.isQuorum(where: { campaign.granted.contains($0) }),
-      self.canTrust(campaign.granted, in: membership)
+    guard case .campaigning(let campaign) = self.role,
+      self.isElected(by: campaign.granted, anonymous: campaign.anonymous)
     else { return }
     self.becomeLeader(contact: campaign.askedAt)
   }
@@ -201,7 +203,8 @@ extension Engine {
     self.isHeld = false
     let isTransfer = request.transferredFrom == self.vote && self.vote.isCommitted
     let isFree = isTransfer || !self.isInLease(against: sender.node)
-    let isGranted = isFree && self.isEligible(request)
+    let isGranted =
+      isFree && self.isEligible(request) && !self.mayHaveGranted(request.vote, toOtherThan: sender)
     if isFree, !isGranted { self.allowCampaignIfNeeded(of: request) }
     if isGranted, request.vote != self.vote {
       self.stepDown(for: request.vote)

@@ -30,11 +30,7 @@ extension Engine {
     }
     if self.quiescence.isQuiescent { self.endQuiescence(for: runs) }
     self.grantPromise(for: header.promise, to: sender.node)
-    if let received = header.committed {
-      self.recordLeaderCommit(received)
-    } else {
-      self.recordFirstLeader()
-    }
+    if let received = header.committed { self.recordLeaderCommit(received) }
     if let previous = header.previous {
       switch self.compare(previous) {
       case .same: break
@@ -66,12 +62,8 @@ extension Engine {
   /// Records the highest commit position seen from any leader, which may be beyond this log.
   @inline(__always)
   mutating func recordLeaderCommit(_ committed: LogID) {
-    if let received = self.leaderCommit {
-      // Compares without `next`: a message may name the highest possible index.
-      if received.index >= committed.index { return }
-    } else {
-      self.recordFirstLeader()
-    }
+    // Compares without `next`: a message may name the highest possible index.
+    if let received = self.leaderCommit, received.index >= committed.index { return }
     self.leaderCommit = committed
   }
 

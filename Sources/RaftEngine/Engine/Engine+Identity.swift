@@ -1,11 +1,10 @@
 /// Incarnations: a node that lost its data keeps its node ID, but must not count toward a quorum
 /// for what it acknowledged before the loss (etcd#10951, NuRaft#185).
 extension Engine {
-  /// Whether a response from this incarnation counts for the peer; records the incarnation either
-  /// way.
+  /// Whether a response from this incarnation is the peer's; records the incarnation either way.
   ///
-  /// Only the incarnation in the membership counts. If the membership names none, the first one
-  /// that responded to this leader counts, and the leader adds it to the membership.
+  /// Only the incarnation in the membership is accepted. If the membership names none, the first one
+  /// that responded to this leader is, and the leader adds it to the membership.
   mutating func acceptIncarnation(
     _ incarnation: Incarnation?, at index: Int, _ lead: inout Leadership
   ) -> Bool {
@@ -43,51 +42,69 @@ extension Engine {
   }
 
   /// Whether the membership makes this incarnation of this node a voter.
-  ///
-  /// A node that lost its data and rejoins as a learner may receive the bootstrap membership again,
-  /// which may list it as a voter without an incarnation. It does not campaign while it knows that
-  /// it lacks committed entries.
   @inline(__always)
   func isVoterIncarnation(_ logged: LoggedMembership) -> Bool {
     guard let membership = logged.membership, membership.isVoter(self.id) else { return false }
-    if let named = membership.incarnation(of: self.id) { return named == self.incarnation }
-    return logged.logID?.index != 0 || self.reachesLeaderCommit
+    return membership.acceptsIncarnation(self.incarnation, as: self.id)
   }
 
+  /// Whether these votes or pre-votes elect this node.
+  func isElected(by granted: [NodeID], anonymous: [NodeID]) -> Bool {
+    self.membership.decidedValue(
+      at: self.id,
+      isAnonymous: { $0 == self.id ? self.incarnation == nil : anonymous.contains($0) },
+      { granted.contains($0) ? 1 : nil }) != nil
+  }
+
+  /// The greatest value that a quorum of this leader has reached.
   @inline(__always)
-  private var reachesLeaderCommit: Bool {
-    guard let received = self.leaderCommit else { return true }
-    return self.log.last.map { $0.index >= received.index } ?? false
+  func decidedValue<Value: Comparable>(_ lead: Leadership, _ value: (NodeID) -> Value?) -> Value? {
+    self.membership.decidedValue(
+      at: self.id,
+      isAnonymous: {
+        ($0 == self.id ? self.incarnation : lead.progress(of: $0)?.incarnation) == nil
+      },
+      value)
   }
 
-  /// Whether this quorum may elect this node: it cannot consist only of nodes that lost their data.
+  /// Whether this node may have granted the same vote to another incarnation of the candidate,
+  /// which would then share its leadership.
+  func mayHaveGranted(_ vote: Vote, toOtherThan sender: Sender) -> Bool {
+    vote == self.vote && sender.incarnation != nil
+      && sender.incarnation != self.effective?.incarnation(of: sender.node)
+  }
+
+  // MARK: Founding
+
+  /// The founder, while this node can decide nothing without it.
+  @inline(__always)
+  package var neededFounder: NodeID? { self.membership.founder(neededBy: self.id) }
+
+  // These functions are mutating only to avoid a copy of the engine; see `EngineStatus.swift`.
+
+  /// The index of the second membership, while this peer must not get it.
   ///
-  /// Only a cluster's first membership has quorums without a named incarnation, since every later
-  /// one names a majority of the voters that decided on it. A membership that names no voter comes
-  /// from a runtime without incarnations (transcript `wiped-founders-elect-nobody`).
-  func canTrust(_ quorum: [NodeID], in membership: Membership) -> Bool {
-    for index in quorum.indices
-    where membership.incarnation(of: quorum[index]) != nil && membership.isVoter(quorum[index]) {
-      return true
-    }
-    return !membership.hasVoter(isNamed: true) || self.isOriginalFounder
-  }
-
-  /// Whether this node has seen, since its start, that the first membership was still in force.
-  ///
-  /// A leader that adds a founder again has a later membership. If it inherited that one, its own
-  /// entries and those of its successors come after it. If it wrote it, its commit index covers it.
-  /// A stored log proves nothing, because a rejoining node can hold the same one.
-  private var isOriginalFounder: Bool {
-    guard let first = self.firstLeader, let last = self.log.last else { return false }
-    return last.leader >= first && self.reachesLeaderCommit
-  }
-
-  /// Notes the current leader if it is the first whose commit index this node learns.
+  /// Others can decide by it without the founder, which must then no longer go by the first one. The
+  /// founder has it for good once it also has an entry of this leader.
   @inline(never)
-  mutating func recordFirstLeader() {
-    guard self.firstLeader == nil, self.effective?.hasVoter(isNamed: false) ?? true else { return }
-    self.firstLeader = self.vote.leader
+  mutating func firstWithheld(from peer: NodeID, founder: NodeID, _ lead: Leadership) -> LogIndex? {
+    guard peer != founder, let second = self.membership.effective.logID, second.leader.term > 0
+    else { return nil }
+    let held = founder == self.id ? self.io.durable : lead.matched(of: founder)
+    return held.nextIndex > max(second.index, lead.first.index) ? nil : second.index
+  }
+
+  /// Whether a new cluster's entries through this index lack the names of its voters.
+  ///
+  /// Until then its leader commits only its first entry, and applies none. So once it serves, the
+  /// others can elect a leader without the founder.
+  @inline(never)
+  mutating func lacksNames(through index: LogIndex?, _ lead: Leadership) -> Bool {
+    guard let logID = self.membership.effective.logID, let current = self.effective else {
+      return false
+    }
+    return logID.leader.term == 0
+      ? self.withKnownIncarnations(current, lead) != current : index.nextIndex <= logID.index
   }
 
   // MARK: Removal
@@ -134,12 +151,5 @@ extension Engine {
     if wasMember, !(self.membership.committed.membership?.isMember(self.id) ?? false) {
       self.removal = self.membership.committed.logID
     }
-  }
-}
-
-extension Membership {
-  /// Whether it names the incarnation of some voter, or leaves that of some voter unnamed.
-  fileprivate func hasVoter(isNamed: Bool) -> Bool {
-    self.voters.contains { (self.incarnation(of: $0) != nil) == isNamed }
   }
 }

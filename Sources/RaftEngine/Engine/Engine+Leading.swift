@@ -122,14 +122,15 @@ extension Engine {
   /// Advances the commit index to the highest entry that is durable on a quorum, provided that this
   /// leader appended it (§3.6.2; Figure 8).
   mutating func commit(_ lead: inout Leadership) {
-    guard let membership = self.effective else { return }
     let durable = self.io.durable
-    let held = membership.quorumValue { id -> LogIndex? in
+    var held = self.decidedValue(lead) { id -> LogIndex? in
       id == self.id ? durable : lead.matched(of: id)
     }
+    let awaitsNames = self.neededFounder != nil && self.lacksNames(through: held, lead)
+    if awaitsNames { held = held.map { min($0, lead.first.index) } }
     guard let held, held >= lead.first.index, held >= self.committed.nextIndex else { return }
     let committed = LogID(leader: self.vote.leader, index: held)
-    self.setCommitted(committed)
+    self.setCommitted(committed, applying: !awaitsNames)
     self.recordLeaderCommit(committed)
     self.announceCommit(&lead)
     self.membershipCommitted(&lead)
@@ -138,7 +139,7 @@ extension Engine {
   }
 
   /// Notes that the log is committed through this position.
-  mutating func setCommitted(_ logID: LogID) {
+  mutating func setCommitted(_ logID: LogID, applying: Bool = true) {
     precondition(
       logID.index >= self.committed.nextIndex && self.log.last.isAtLeast(logID),
       "committed \(logID) after \(String(describing: self.committed)) in \(self.log)")
@@ -147,7 +148,7 @@ extension Engine {
       self.changeCommittedMembership { $0.commit(through: logID.index) }
     }
     self.instructions.append(.noteCommitted(logID))
-    self.applyReady()
+    if applying { self.applyReady() }
   }
 
   /// Hands committed entries to the state machine.

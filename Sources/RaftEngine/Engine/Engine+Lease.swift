@@ -38,8 +38,8 @@ extension Engine {
   /// A single voter needs no promises. Once the leader has sent a transfer request, it has no lease
   /// for the rest of its leadership.
   func leaseEnd(_ lead: Leadership) -> Instant? {
-    guard !lead.isLeaseEnded, let membership = self.effective else { return nil }
-    let end = membership.quorumValue { id -> Instant? in
+    guard !lead.isLeaseEnded else { return nil }
+    let end = self.decidedValue(lead) { id -> Instant? in
       id == self.id ? .distantFuture : lead.progress(of: id)?.promisedUntil
     }
     guard let end, self.now < end else { return nil }

@@ -140,8 +140,13 @@ extension Engine {
     {
       if membership.isJoint {
         guard lead.transfer == nil else { return }
-        // The voters that committed the joint membership have reported their incarnations, so the
-        // next membership names those of a majority, which may then campaign.
+        // The old voters must know the names of the new ones before these decide alone. Otherwise
+        // they could elect a leader together with a new voter that has lost its disk.
+        let named = self.withKnownIncarnations(membership, lead)
+        let addsNames = membership.configurations[1].contains {
+          named.incarnation(of: $0) != membership.incarnation(of: $0)
+        }
+        if addsNames { return self.propose(named, timestamp: self.lastTimestamp, &lead) }
         self.propose(
           self.withLeaderUpdates(membership.leavingJoint(), lead), timestamp: self.lastTimestamp,
           &lead)

@@ -4,6 +4,8 @@ struct PreVote: Hashable {
   let vote: Vote
   /// The voters that would grant it.
   var granted: [NodeID]
+  /// Those of them that stated no incarnation.
+  var anonymous: [NodeID] = []
 }
 
 /// Pre-votes (thesis §9.6): a node that cannot win begins no new term, so one that returns from a
@@ -60,15 +62,14 @@ extension Engine {
       !preVote.granted.contains(peer)
     else { return }
     preVote.granted.append(peer)
+    if response.incarnation == nil { preVote.anonymous.append(peer) }
     self.preVote = preVote
     self.campaignIfPreVoteWon()
   }
 
   private mutating func campaignIfPreVoteWon() {
     guard let preVote = self.preVote, self.canCampaign, !self.isPromised(to: nil),
-      let membership = self.effective,
-      membership.isQuorum(where: { preVote.granted.contains($0) }),
-      self.canTrust(preVote.granted, in: membership)
+      self.isElected(by: preVote.granted, anonymous: preVote.anonymous)
     else { return }
     self.campaign(transferredFrom: nil)
   }

@@ -42,10 +42,8 @@ extension Engine {
   /// Responds to the reads that a quorum has confirmed since they arrived, and to those that the
   /// lease now covers (transcript `reads-share-a-round`).
   mutating func confirmReads(_ lead: inout Leadership) {
-    guard !lead.reads.isEmpty || lead.readRound != nil, let membership = self.effective else {
-      return
-    }
-    let confirmed = membership.quorumValue { id -> UInt64? in
+    guard !lead.reads.isEmpty || lead.readRound != nil else { return }
+    let confirmed = self.decidedValue(lead) { id -> UInt64? in
       id == self.id ? UInt64.max : lead.progress(of: id)?.acknowledgedMessage
     }
     if let confirmed {

@@ -13,8 +13,9 @@ extension Engine {
     switch self.role {
     case .leading:
       self.withLeaderState { engine, lead in
+        let isFounder = engine.neededFounder == engine.id
         engine.commit(&lead)
-        if lead.hasWitnesses { engine.replicate(&lead) }
+        if lead.hasWitnesses || isFounder { engine.replicate(&lead) }
       }
       self.transferIfNotVoter()
     case .campaigning:

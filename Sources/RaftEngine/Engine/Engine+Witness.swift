@@ -25,8 +25,12 @@ extension Engine {
   /// The last index that this peer may be sent.
   @inline(__always)
   mutating func sendable(to index: Int, _ lead: inout Leadership) -> LogIndex? {
-    guard lead.progress[index].role == .witness else { return self.log.last?.index }
-    return self.sendableToWitnesses(lead)
+    let last =
+      lead.progress[index].role == .witness ? self.sendableToWitnesses(lead) : self.log.last?.index
+    guard let founder = self.neededFounder,
+      let withheld = self.firstWithheld(from: lead.progress[index].id, founder: founder, lead)
+    else { return last }
+    return min(last.nextIndex, withheld).previous
   }
 
   // These functions are mutating only to avoid a copy of the engine; see `EngineStatus.swift`.

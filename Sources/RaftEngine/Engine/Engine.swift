@@ -116,8 +116,6 @@ package struct Engine: Hashable, Sendable {
   /// The length of the log after the newest snapshot.
   var growth: LogGrowth
   var quiescence = Quiescence()
-  /// The first leader since the start, if some voter was unnamed then; see ``isOriginalFounder``.
-  var firstLeader: LeaderID?
 
   /// A promise given to a leader.
   struct Promise: Hashable {

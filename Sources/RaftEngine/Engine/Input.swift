@@ -55,10 +55,13 @@ package struct ReadOptions: Hashable, Sendable {
 package struct Sender: Hashable, Sendable {
   package let node: NodeID
   package let cluster: ClusterID?
+  /// `nil` if the sender states none; only votes depend on it.
+  package let incarnation: Incarnation?
 
-  package init(node: NodeID, cluster: ClusterID?) {
+  package init(node: NodeID, cluster: ClusterID?, incarnation: Incarnation? = nil) {
     self.node = node
     self.cluster = cluster
+    self.incarnation = incarnation
   }
 }
 

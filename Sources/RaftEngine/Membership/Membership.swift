@@ -59,6 +59,7 @@ public struct Membership: Hashable, Sendable {
     // Stored, because leaders need them in each step.
     let voters: [NodeID]
     let learners: [NodeID]
+    let isPartlyNamed: Bool
 
     init(
       configurations: [[NodeID]], members: [Member], leavingRule: LeavingRule, terms: Terms
@@ -70,6 +71,8 @@ public struct Membership: Hashable, Sendable {
       let ids = members.map(\.id)
       self.voters = ids.filter { id in configurations.contains { $0.contains(id) } }
       self.learners = ids.filter { id in !configurations.contains { $0.contains(id) } }
+      let named = members.count { $0.incarnation != nil && configurations[0].contains($0.id) }
+      self.isPartlyNamed = named > 0 && named < configurations[0].count
     }
 
     static func == (left: Storage, right: Storage) -> Bool {
@@ -168,6 +171,11 @@ public struct Membership: Hashable, Sendable {
   }
 
   // Accessors for the engine's hot path, which avoid copying the members' strings.
+
+  /// Whether it names the incarnations of some voters of its first configuration, but not of all.
+  ///
+  /// A membership that names none comes from a runtime without incarnations.
+  package var isPartlyNamed: Bool { self.storage.isPartlyNamed }
 
   /// Whether this node is a member.
   package func isMember(_ id: NodeID) -> Bool { self.index(of: id) != nil }

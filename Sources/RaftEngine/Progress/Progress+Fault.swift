@@ -114,6 +114,7 @@ extension Progress {
     var fresh = Progress(
       id: self.id, at: self.address, named: self.memberIncarnation, session: session, next: next,
       role: self.role)
+    fresh.reportedIncarnation = self.reportedIncarnation
     fresh.pendingRemoval = self.pendingRemoval
     return fresh
   }

@@ -39,7 +39,7 @@ extension Membership {
 ///
 /// Sorts on the stack; configurations of more than 16 voters use the heap.
 @inline(__always)
-private func majorityValue<Value: Comparable>(
+func majorityValue<Value: Comparable>(
   of voters: [NodeID], _ value: (NodeID) -> Value?
 ) -> Value? {
   let majority = voters.count / 2 + 1

@@ -26,6 +26,8 @@ package struct Following: Hashable, Sendable {
 package struct Campaign: Hashable, Sendable {
   /// The voters that granted their vote, including the candidate when its own vote is durable.
   package internal(set) var granted: [NodeID] = []
+  /// Those of them that stated no incarnation.
+  var anonymous: [NodeID] = []
   /// When the requests were sent, which is when the candidate's own vote became durable.
   var askedAt: Instant
   /// The number of the write that makes the candidate's own vote durable.

@@ -46,7 +46,6 @@ struct Checkers {
     switch input {
     case .appendReceived(let header, _, _, _):
       if vote == header.vote {
-        self.metLeader(node)
         self.voteSafety.promised(node.id, under: vote, for: header.promise, at: instant)
         self.leaseSafety.promised(node.id, for: header.promise, at: instant)
         if header.promise > 0 {
@@ -93,12 +92,6 @@ struct Checkers {
         entryCount: entryCount, requestCount: node.requestCount,
         writeCount: Int(io.submitted - io.flushed), readCount: node.readDeadlines.count),
       node: node.id)
-  }
-
-  private mutating func metLeader(_ node: SimulatedNode) {
-    self.electionSafety.met(
-      node.engine.vote.leader, node: node.id,
-      oldest: node.engine.membership.committed.membership ?? node.engine.effective)
   }
 
   /// A node stands for election.
@@ -180,10 +173,8 @@ struct Checkers {
         return voter.hasBeenEmptied ? nil : voter.disk.durable.vote ?? .initial
       }
       try self.electionSafety.chosen(leader, by: membership, vote: vote)
-      let last = node.engine.log.last.flatMap { node.engine.log.logID(before: $0.index) }
-      try self.electionSafety.vouched(for: leader, last: last, by: membership, vote: vote)
+      try self.electionSafety.vouched(for: leader, by: membership, vote: vote)
     }
-    self.metLeader(node)
     try self.leaderCompleteness.elected(leader, log: node.disk.readable.log, history)
     self.voteSafety.elected(node.id)
   }
@@ -220,7 +211,6 @@ struct Checkers {
       node.id, vote: node.engine.vote, committed: node.engine.committed,
       applied: node.engine.applied)
     self.campaignValidity.started(node.id)
-    self.electionSafety.started(node.id)
     let clock = node.clock.instant(at: now)
     let longest = LeaseSafety.longest(of: node)
     self.leaseSafety.started(node.id, clock: clock, clockBefore: clockBefore, longest: longest)

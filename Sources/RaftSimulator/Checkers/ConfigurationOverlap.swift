@@ -23,8 +23,27 @@ struct ConfigurationOverlap {
         .configurationOverlap,
         "\(next) is proposed before its leader has committed an entry of its own")
     }
-    guard !(known.isJoint && wanted.isJoint) else {
+    guard known.isJoint else { return }
+    let addsNames = known.configurations[1].contains {
+      known.incarnation(of: $0) != wanted.incarnation(of: $0)
+    }
+    guard !wanted.isJoint || addsNames && wanted.configurations == known.configurations else {
       throw Finding(.configurationOverlap, "a joint membership \(wanted) follows \(known)")
     }
+    guard wanted.isJoint || !addsNames else {
+      throw Finding(.configurationOverlap, "\(next) names voters that the old ones do not know")
+    }
+  }
+
+  /// A leader sends entries; those that end a founding go to others only when the founder has them.
+  func sends(
+    through last: LogIndex, to peer: NodeID, by node: SimulatedNode, among nodes: [SimulatedNode]
+  ) throws(Finding) {
+    guard let founder = node.engine.neededFounder, founder != peer,
+      let second = node.engine.membership.effective.logID, second.index > 0, second.index <= last,
+      !nodes[Int(founder.rawValue) - 1].hasBeenEmptied,
+      !nodes[Int(founder.rawValue) - 1].disk.holdsDurably(second)
+    else { return }
+    throw Finding(.configurationOverlap, "node \(peer) gets \(second) before the founder has it")
   }
 }

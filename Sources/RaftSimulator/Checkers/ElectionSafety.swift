@@ -11,8 +11,6 @@ struct ElectionSafety: Hashable {
   let rule: LeadershipRule
   /// Sorted by leadership.
   private var elected: [Elected] = []
-  /// The earliest leadership that each node has followed or held since its start.
-  private var firstLeaders: [NodeID: LeaderID] = [:]
 
   init(rule: LeadershipRule) {
     self.rule = rule
@@ -49,25 +47,16 @@ struct ElectionSafety: Hashable {
     throw Finding(.electionSafety, "\(leader) leads without the votes of a quorum of \(membership)")
   }
 
-  mutating func started(_ node: NodeID) {
-    self.firstLeaders[node] = nil
-  }
-
-  /// A node follows or leads; that matters only while it may still campaign among unnamed voters.
-  mutating func met(_ leader: LeaderID, node: NodeID, oldest membership: Membership?) {
-    guard membership?.members.contains(where: { $0.incarnation == nil }) ?? true else { return }
-    self.firstLeaders[node] = self.firstLeaders[node] ?? leader
-  }
-
-  /// Unnamed voters, which may all have lost their disks, elect only a node whose log is as recent
-  /// as a leader that it has met since its start.
-  func vouched(
-    for leader: LeaderID, last: LogID?, by membership: Membership, vote: (NodeID) -> Vote?
-  ) throws(Finding) {
-    if let first = self.firstLeaders[leader.node], let last, last.leader >= first { return }
-    let named = membership.voters.filter { membership.incarnation(of: $0) != nil }
-    if named.isEmpty || named.contains(where: { self.mayHaveChosen(leader, vote($0)) }) { return }
-    throw Finding(.electionSafety, "\(leader) leads by the votes of unnamed incarnations alone")
+  /// Unnamed voters may have lost their disks, so a majority of named ones chose the leader; or one
+  /// of them, while a new cluster has fewer.
+  func vouched(for leader: LeaderID, by membership: Membership, vote: (NodeID) -> Vote?)
+    throws(Finding)
+  {
+    let voters = membership.configurations[0]
+    let named = voters.filter { membership.incarnation(of: $0) != nil }
+    let needed = 2 * named.count > voters.count ? voters.count / 2 + 1 : min(named.count, 1)
+    guard named.count(where: { self.mayHaveChosen(leader, vote($0)) }) < needed else { return }
+    throw Finding(.electionSafety, "\(leader) leads by the votes of unnamed incarnations")
   }
 
   private func mayHaveChosen(_ leader: LeaderID, _ vote: Vote?) -> Bool {

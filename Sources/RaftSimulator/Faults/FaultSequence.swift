@@ -9,6 +9,7 @@ enum FaultSequence {
   case deaf(StaleLeader)
   case handingOn(ChainedTransfer)
   case founding(ContestedFounding)
+  case lateFounder(LateFounder)
 
   /// A period without faults, in which the cluster converges; then another sequence runs alone.
   struct QuietPeriod {
@@ -77,6 +78,21 @@ enum FaultSequence {
     let voter: NodeID
     let deadline: Int64
     var act = Phase.election
+  }
+
+  /// One voter is cut off before another has ever responded. That one helps to commit entries and
+  /// loses its disk; then the two meet without the leader.
+  struct LateFounder {
+    enum Phase {
+      case absence
+      case presence
+      case loss
+    }
+
+    /// Whether the voter is cut off only when it has a membership that names it.
+    let awaitsNames: Bool
+    var deadline: Int64
+    var act = Phase.absence
   }
 
   /// Two founders campaign in the first term, and a voter without a membership votes for the loser.

@@ -10,11 +10,12 @@ extension World {
     case .diverging(let sequence): self.advance(sequence)
     case .deaf(let sequence): try self.advance(sequence)
     case .handingOn(let sequence): try self.advance(sequence)
+    case .lateFounder(let sequence): self.advance(sequence)
     case .founding(let sequence): try self.advance(sequence)
     }
   }
 
-  private func schedule(_ sequence: FaultSequence, in duration: Int64) {
+  func schedule(_ sequence: FaultSequence, in duration: Int64) {
     self.eventQueue.add(.faultSequence(sequence), at: self.now + duration)
   }
 
@@ -92,7 +93,7 @@ extension World {
   }
 
   /// A fault sequence is over: faults come again.
-  private func endQuietPeriod() { self.undisturbedUntil = min(self.undisturbedUntil, self.now) }
+  func endQuietPeriod() { self.undisturbedUntil = min(self.undisturbedUntil, self.now) }
 
   // MARK: A member that returns
 
@@ -153,25 +154,14 @@ extension World {
 
   /// Whether nobody can count on what this node has said: every other node knows durably a
   /// membership without it, or knows nothing at all.
-  ///
-  /// On its way back through the log the node meets old memberships. It must be unable to win an
-  /// election in any of them, alone or with others that know nothing: who was the only voter once
-  /// must come back under another id.
   private func isForgotten(_ node: SimulatedNode) -> Bool {
     guard let last = self.history.entries.last(where: { $0.membership >= 0 }),
       self.memberships[Int(last.membership)].member(node.id) == nil
     else { return false }
-    var ignorant = [node.id]
-    for other in self.nodes where other.id != node.id {
-      if other.disk.readable.log.last == nil, other.disk.snapshot == nil {
-        ignorant.append(other.id)
-      } else if !other.disk.holdsDurably(last.logID)
-        || other.engine.effective?.member(node.id) != nil
-      {
-        return false
-      }
+    return self.nodes.allSatisfy { other in
+      other.id == node.id || other.disk.readable.log.last == nil && other.disk.snapshot == nil
+        || other.disk.holdsDurably(last.logID) && other.engine.effective?.member(node.id) == nil
     }
-    return !self.memberships.contains { $0.isQuorum(where: ignorant.contains) }
   }
 
   /// The operator gives a server that is no member an empty disk.

@@ -15,21 +15,27 @@ extension World {
     self.trace(.fault, node, "loses its disk; its data is \(node.incarnation) now")
   }
 
-  /// Whether a majority of every configuration that anybody still goes by keeps its data, and
-  /// everybody with a vote there can tell one incarnation from another.
+  /// Whether the cluster can go on without this disk, as the end of a run demands.
   ///
   /// While a change is under way, the one who wrote it may be needed to settle it, and a learner
-  /// may be about to get a vote.
+  /// may be about to get a vote. Nodes that lack the last committed membership may know anything.
   private func canLoseDisk(_ lost: SimulatedNode) -> Bool {
-    guard lost.disk.durable.log.last != nil, self.nodes.allSatisfy({ self.isSettled($0) }),
-      !self.isMembershipUnderWay
+    guard lost.disk.durable.log.last != nil, !self.isMembershipUnderWay,
+      let newest = self.history.entries.last(where: { $0.membership >= 0 })?.logID
     else { return false }
     return self.nodes.allSatisfy { node in
       let states = [node.engine.membership, node.disk.recovered(self.memberships).membership]
       return states.allSatisfy { state in
-        [state.effective, state.committed].allSatisfy { logged in
-          logged.membership.map { self.survives($0, without: lost) } ?? true
+        guard let logID = state.effective.logID, let membership = state.effective.membership else {
+          return true
         }
+        // A second bootstrap and empty disks are a new cluster, whatever the protocol.
+        if logID.index == 0, logID != self.history.entries.first?.logID { return false }
+        if logID < newest { return true }
+        return state.isEffectiveCommitted && !membership.isJoint
+          && node.engine.lead?.isChanging != true
+          && !membership.members.contains(where: \.isPromotedWhenCaughtUp)
+          && self.survives(membership, without: lost)
       }
     }
   }
@@ -40,15 +46,6 @@ extension World {
       || self.eventQueue.contains(where: {
         if case .delivered(let packet) = $0 { packet.hasMembership } else { false }
       })
-  }
-
-  private func isSettled(_ node: SimulatedNode) -> Bool {
-    if node.engine.lead?.isChanging ?? false { return false }
-    let states = [node.engine.membership, node.disk.recovered(self.memberships).membership]
-    return states.allSatisfy { state in
-      state.isEffectiveCommitted && !(state.effective.membership?.isJoint ?? false)
-        && state.effective.membership?.members.allSatisfy { !$0.isPromotedWhenCaughtUp } ?? true
-    }
   }
 
   /// Whether operators may want this: they know which disks they lost, and give no vote to those.
@@ -74,15 +71,53 @@ extension World {
         id != lost.id && membership.member(id)?.incarnation == self.node(id).incarnation
           && self.plan.role(of: id) == .replica
       }
-      return 2 * kept.count > voters.count && voters.allSatisfy { self.isNamed($0, in: membership) }
+      return 2 * kept.count > voters.count
     }
   }
 
-  /// Whether the voter is named, and knows it: a node without any membership on its disk may yet
-  /// be given one from before the names.
-  private func isNamed(_ voter: NodeID, in membership: Membership) -> Bool {
-    let known = self.node(voter).disk.recovered(self.memberships).membership.effective.membership
-    return membership.member(voter)?.incarnation != nil && known?.member(voter)?.incarnation != nil
+  /// Founds a cluster of three without its second voter, in half of the runs that allow it; returns
+  /// whether it did.
+  func startLateFounder() throws(Finding) -> Bool {
+    var random = Random(seed: self.scenario.seed.byteSwapped)
+    guard self.plan.voterCount == 3,
+      self.nodes.prefix(3).allSatisfy({ self.plan.role(of: $0.id) == .replica }),
+      self.scenario.profile.weights.contains(where: { $0.fault == .wipe }), random.isHeads()
+    else { return false }
+    self.isolate(self.nodes[1], bridge: nil)
+    try self.found(by: self.nodes[0])
+    self.undisturbedUntil = .max
+    let sequence = FaultSequence.LateFounder(
+      awaitsNames: random.isHeads(), deadline: 3000 * milliseconds)
+    self.schedule(.lateFounder(sequence), in: milliseconds)
+    return true
+  }
+
+  func advance(_ old: FaultSequence.LateFounder) {
+    var sequence = old
+    let (first, late, stale) = (self.nodes[0], self.nodes[1], self.nodes[2])
+    guard self.now < sequence.deadline else {
+      self.liftFaults()
+      return self.endQuietPeriod()
+    }
+    switch sequence.act {
+    case .absence:
+      guard let known = stale.engine.membership.committed.logID,
+        known.index > 0 || !sequence.awaitsNames
+      else { break }
+      self.liftFaults()
+      self.isolate(stale, bridge: nil)
+      sequence.act = .presence
+    case .presence:
+      guard late.engine.committed.isAfter(stale.engine.log.last), self.canLoseDisk(late) else {
+        break
+      }
+      self.wipe(late)
+      self.liftFaults()
+      self.isolate(first, bridge: nil)
+      (sequence.act, sequence.deadline) = (.loss, self.now + 1500 * milliseconds)
+    case .loss: break
+    }
+    self.schedule(.lateFounder(sequence), in: 10 * milliseconds)
   }
 
   /// An operator brings a member back that lost its disk, or brings in a new one: marked, so that

@@ -115,7 +115,9 @@ extension World {
     }
     self.arriving = (packet.from, packet.number)
     defer { self.arriving = nil }
-    let sender = Sender(node: packet.from, cluster: self.node(packet.from).engine.cluster)
+    let sender = Sender(
+      node: packet.from, cluster: self.node(packet.from).engine.cluster,
+      incarnation: packet.incarnation)
     switch packet.content {
     case .append(let header, let entries, let sent):
       let requestID = self.register(

@@ -8,9 +8,9 @@ extension ActionRecorder {
       guard case .append(let peer, let run, let sent) = self.node.pendingRequest(requestID) else {
         return
       }
-      let round = self.origin(of: sent, peer, run).round
+      let origin = self.origin(of: sent, peer, run)
       let entries = runs.flatMap(Notation.entries)
-      self.add("ReceiveAppend", self.append(header, entries, to: self.node.id, round: round))
+      self.add("ReceiveAppend", self.append(header, entries, to: self.node.id, origin))
     case .appendResponded(let outcome, let sent, let incarnation):
       let origin = self.origin(of: sent, self.node.id, self.node.run)
       if let ack = self.ack(outcome, origin, from: sent.peer, incarnation) {
@@ -20,14 +20,22 @@ extension ActionRecorder {
       let origin = self.origin(of: sent, self.node.id, self.node.run)
       guard vote.isCommitted, vote.leader == origin.leader else { return }
       self.add("CountAck", self.ack("snapshotAck", logID, origin, from: sent.peer, incarnation))
-    case .voteRequested(let request, _, let requestID) where !self.rejectsVote(requestID):
-      self.add("GrantVote", Notation.request("vote", request))
-    case .preVoteRequested(let request, _, let requestID) where !self.rejectsVote(requestID):
-      self.add("GrantPreVote", Notation.request("preVote", request))
+    case .voteRequested(let request, let sender, let requestID) where !self.rejectsVote(requestID):
+      self.add("GrantVote", Notation.request("vote", request, of: sender.incarnation))
+      self.candidates[requestID] = sender.incarnation
+    case .preVoteRequested(let request, let sender, let requestID)
+    where !self.rejectsVote(requestID):
+      self.add("GrantPreVote", Notation.request("preVote", request, of: sender.incarnation))
+      self.candidates[requestID] = sender.incarnation
     case .voteResponded(let response, let peer, let vote) where response.isGranted:
-      self.add("CountVote", Notation.grant("grant", vote, from: peer, response.incarnation))
+      self.add(
+        "CountVote",
+        Notation.grant("grant", vote, from: peer, response.incarnation, to: self.node.incarnation))
     case .preVoteResponded(let response, let peer, let vote) where response.isGranted:
-      self.add("CountPreVote", Notation.grant("preGrant", vote, from: peer, response.incarnation))
+      self.add(
+        "CountPreVote",
+        Notation.grant(
+          "preGrant", vote, from: peer, response.incarnation, to: self.node.incarnation))
     case .snapshotOffered(_, _, _, let requestID):
       self.addSnapshotAction("ReceiveOffer", requestID)
     case .snapshotReceived(_, let requestID):
@@ -60,8 +68,9 @@ extension ActionRecorder {
     self.add(action, self.offer(snapshot.meta, self.origin(of: sent, peer, run)))
   }
 
-  /// The leadership and the round in which a message was sent.
-  typealias Origin = (leader: LeaderID, round: Int)
+  /// The leadership and the round in which a message was sent, and its receiver if that is the
+  /// founder, which gets some entries first.
+  typealias Origin = (leader: LeaderID, round: Int, founder: NodeID?)
 
   func origin(of sent: SentRequest, _ sender: NodeID, _ run: Int) -> Origin {
     guard let origin = self.origins[MessageKey(node: sender, run: run, number: sent.message)] else {
@@ -74,15 +83,16 @@ extension ActionRecorder {
     (entry.logID, entry.membership < 0 ? nil : self.world.memberships[Int(entry.membership)])
   }
 
-  func append(_ header: AppendHeader, _ entries: [Notation.Entry], to id: NodeID, round: Int)
+  func append(_ header: AppendHeader, _ entries: [Notation.Entry], to id: NodeID, _ origin: Origin)
     -> String
   {
     Notation.message(
       "append", header.vote.leader,
       [
-        "round": round, "previous": Notation.position(header.previous),
+        "round": origin.round, "previous": Notation.position(header.previous),
         "entries": self.notation.log(entries), "commit": header.committed.nextIndex,
         "toWitness": Notation.boolean(self.world.plan.role(of: id) == .witness),
+        "to": origin.founder?.rawValue ?? 0,
       ])
   }
 

@@ -16,16 +16,18 @@ extension ActionRecorder {
       self.add("Purge", logID.index.next)
     case .apply(let logID): self.add("Apply", logID.index.next)
     case .installSnapshot(let meta): self.add("InstallSnapshot", meta.lastLogID.index.next)
-    case .requestVote(_, let request): self.send(Notation.request("vote", request))
+    case .requestVote(_, let request):
+      self.send(Notation.request("vote", request, of: self.node.incarnation))
     case .requestPreVote(_, let request):
       if self.lastAction != "BeginPreVote" { self.add("BeginPreVote", request.vote.term.rawValue) }
-      self.send(Notation.request("preVote", request))
+      self.send(Notation.request("preVote", request, of: self.node.incarnation))
     case .sendAppend(let peer, let last, let number, let header, _):
-      let round = self.register(number, header.vote).round
+      let origin = self.register(
+        number, header.vote, founder: self.node.engine.neededFounder == peer ? peer : nil)
       let entries = self.entries(from: header.previous.nextIndex, through: last)
-      self.send(self.append(header, entries, to: peer, round: round))
+      self.send(self.append(header, entries, to: peer, origin))
     case .sendHeartbeat(let peer, let number, let header):
-      self.send(self.append(header, [], to: peer, round: self.register(number, header.vote).round))
+      self.send(self.append(header, [], to: peer, self.register(number, header.vote)))
     case .sendSnapshot(_, let vote, _, let number):
       guard let snapshot = self.node.disk.snapshot else { break }
       self.send(self.offer(snapshot.meta, self.register(number, vote)))
@@ -88,6 +90,7 @@ extension ActionRecorder {
 
   private func record(_ response: Response, to requestID: RequestID) {
     let (id, incarnation) = (self.node.id, self.node.incarnation)
+    let candidate = self.candidates.removeValue(forKey: requestID)
     switch (self.node.pendingRequest(requestID), response) {
     case (.append(let peer, let run, let sent), .append(let outcome)):
       let origin = self.origin(of: sent, peer, run)
@@ -97,9 +100,9 @@ extension ActionRecorder {
       let origin = self.origin(of: sent, peer, run)
       self.send(self.ack("snapshotAck", snapshot.meta.lastLogID, origin, from: id, incarnation))
     case (.vote(_, _, let request), .vote(let response)) where response.isGranted:
-      self.send(Notation.grant("grant", request.vote, from: id, incarnation))
+      self.send(Notation.grant("grant", request.vote, from: id, incarnation, to: candidate))
     case (.preVote(_, _, let request), .vote(let response)) where response.isGranted:
-      self.send(Notation.grant("preGrant", request.vote, from: id, incarnation))
+      self.send(Notation.grant("preGrant", request.vote, from: id, incarnation, to: candidate))
     case (_, .readable(let logID, nil)):
       let round = self.process.readRounds.removeValue(forKey: requestID) ?? 0
       self.add("ConfirmRead", Notation.record(["round": round, "barrier": logID.index.next]))
@@ -111,8 +114,8 @@ extension ActionRecorder {
     }
   }
 
-  private func register(_ number: UInt64, _ vote: Vote) -> Origin {
-    let origin = (vote.leader, self.process.round)
+  private func register(_ number: UInt64, _ vote: Vote, founder: NodeID? = nil) -> Origin {
+    let origin = (vote.leader, self.process.round, founder)
     self.origins[MessageKey(node: self.node.id, run: self.node.run, number: number)] = origin
     return origin
   }

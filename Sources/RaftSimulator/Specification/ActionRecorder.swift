@@ -30,7 +30,9 @@ final class ActionRecorder {
   private(set) var node: SimulatedNode
   /// The entries that this step appends, which the disk has not been given yet.
   var proposed: [Notation.Entry] = []
-  var origins: [MessageKey: (leader: LeaderID, round: Int)] = [:]
+  var origins: [MessageKey: Origin] = [:]
+  /// The incarnations that sent the requests for votes and pre-votes.
+  var candidates: [RequestID: Incarnation] = [:]
   private var processes: [NodeID: Process] = [:]
   private var rows: [(action: String, argument: String, messages: [String])] = []
   private let write: (String) -> Void

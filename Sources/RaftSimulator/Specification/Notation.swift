@@ -41,14 +41,23 @@ struct Notation {
     (0..<run.count).map { (LogID(leader: run.leader, index: run.first + $0), run.membership) }
   }
 
-  static func request(_ type: String, _ request: VoteRequest) -> String {
-    self.message(type, request.vote.leader, ["last": self.position(request.lastLogID)])
+  static func request(_ type: String, _ request: VoteRequest, of candidate: Incarnation?) -> String
+  {
+    self.message(
+      type, request.vote.leader,
+      ["last": self.position(request.lastLogID), "candidate": candidate?.rawValue ?? 0])
   }
 
-  static func grant(_ type: String, _ vote: Vote, from id: NodeID, _ incarnation: Incarnation?)
-    -> String
-  {
-    self.message(type, vote.leader, ["from": id, "incarnation": incarnation?.rawValue ?? 0])
+  static func grant(
+    _ type: String, _ vote: Vote, from id: NodeID, _ incarnation: Incarnation?,
+    to candidate: Incarnation?
+  ) -> String {
+    self.message(
+      type, vote.leader,
+      [
+        "from": id, "incarnation": incarnation?.rawValue ?? 0,
+        "candidate": candidate?.rawValue ?? 0,
+      ])
   }
 
   static func transfer(_ request: TransferRequest) -> String {

@@ -52,6 +52,8 @@ extension World {
         try self.checkers?.witnessSafety.sends(
           last, to: peer, isHeld: self.isHeldByReplica(last, of: node))
       }
+      try self.checkers?.configurationOverlap.sends(
+        through: through, to: peer, by: node, among: self.nodes)
       self.sendAppend(header, entries, to: peer, message, isSized: isSized, of: node)
     case .sendHeartbeat(let peer, let message, let header):
       // A change that this step begins counts from the next one on.

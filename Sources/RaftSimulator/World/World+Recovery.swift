@@ -13,7 +13,7 @@ extension World {
   }
 
   func runThroughChaos() throws(Finding) {
-    if try !self.startContestedFounding() { try self.found() }
+    if try !self.startContestedFounding(), try !self.startLateFounder() { try self.found() }
     self.eventQueue.add(.client, at: self.now)
     if !self.scenario.profile.weights.isEmpty {
       self.eventQueue.add(.fault, at: self.now + self.plan.faultGap)

@@ -33,7 +33,9 @@ extension Fixture {
     for member in membership.members where member.id != 1 && !silent.contains(member.id) {
       _ = fixture.acknowledge(member.id, as: .usual(of: member.id))
     }
-    _ = fixture.step(.applied(through: fixture.engine.committed!))
+    if let last = fixture.engine.applying, last != fixture.engine.applied {
+      _ = fixture.step(.applied(through: last))
+    }
     return fixture
   }
 

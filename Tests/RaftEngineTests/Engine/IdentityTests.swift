@@ -74,12 +74,12 @@ struct IdentityTests {
     var leader = Fixture.livingLeader(of: membership, silent: [5])
     #expect(leader.engine.log.last == Self.own.at(1))
     let commands = leader.beat()
+    #expect(commands.appends.isEmpty)
     #expect(
-      commands.appends == [
+      leader.flush().appends == [
         "2: after T1-N1.1 through 2", "3: after T1-N1.1 through 2", "4: after T1-N1.1 through 2",
       ])
     #expect(leader.engine.effective == membership.naming(1, 2, 3, 4))
-    _ = leader.flush()
     _ = leader.acknowledge(2, as: .usual(of: 2))
     #expect(leader.beat().appends.isEmpty)
     #expect(leader.engine.log.last == Self.own.at(2))
@@ -102,6 +102,8 @@ struct IdentityTests {
   @Test("Of an unnamed member, only the incarnation that responded first counts")
   func firstCounts() {
     var leader = Fixture.livingLeader(of: .voters(1, 2, 3).naming(1, 3))
+    _ = leader.flush()
+    _ = leader.acknowledge(3, as: .usual(of: 3))
     _ = leader.propose()
     _ = leader.flush()
     _ = leader.acknowledge(2, as: Self.other)
@@ -145,11 +147,15 @@ struct IdentityTests {
       ])
   }
 
-  @Test("Whoever leaves a joint membership names those that helped to commit it")
+  @Test("A joint membership names those that helped to commit it before it is left")
   func leavingNames() {
     var leader = Fixture.livingLeader(of: .voters(1, learners: [2]).naming(1), silent: [2])
     _ = leader.change(.replaceVoters([2]), retaining: true)
     #expect(leader.engine.effective?.isJoint == true)
+    _ = leader.flush()
+    _ = leader.acknowledge(2, as: .usual(of: 2))
+    #expect(leader.engine.effective?.configurations == [[1], [2]])
+    #expect(leader.engine.effective?.member(2)?.incarnation == .usual(of: 2))
     _ = leader.flush()
     _ = leader.acknowledge(2, as: .usual(of: 2))
     #expect(leader.engine.effective?.configurations == [[2]])
@@ -187,21 +193,10 @@ struct IdentityTests {
     #expect(wiped.step(.electionRequested) == [])
   }
 
-  @Test("By the founding membership nobody stands unnamed who lacks what a leader has committed")
-  func latecomerNeverStands() {
-    var founder = Fixture.living(2, of: .voters(1, 2, 3).naming(1))
-    #expect(founder.step(.electionRequested) != [])
-    var latecomer = Fixture.living(2, of: .voters(1, 2, 3).naming(1), incarnation: Self.other)
-    let leader = LeaderID.led(4, by: 3)
-    _ = latecomer.append(
-      [], after: LeaderID.led(0, by: 1).at(0), under: leader, committed: leader.at(50))
-    #expect(latecomer.step(.electionRequested) == [])
-  }
-
   @Test(
-    "Unnamed founders alone elect only a node with an entry of a leader that it has met",
-    arguments: [(nil, false), (1, true), (2, false)] as [(Term?, Bool)])
-  func unnamedQuorum(term: Term?, isElected: Bool) {
+    "Unnamed founders alone elect nobody, whichever leader they have met",
+    arguments: [nil, 1, 2] as [Term?])
+  func unnamedQuorum(term: Term?) {
     var node = Fixture.living(2, of: .voters(1, 2, 3).naming(1))
     if let term {
       _ = node.append(
@@ -211,7 +206,7 @@ struct IdentityTests {
     _ = node.step(.electionRequested)
     _ = node.flush()
     _ = node.grant(3, as: Self.other)
-    #expect(node.engine.isLeader == isElected)
+    #expect(!node.engine.isLeader)
     _ = node.grant(1, as: .usual(of: 1))
     #expect(node.engine.isLeader)
   }

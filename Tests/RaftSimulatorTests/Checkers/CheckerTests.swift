@@ -46,21 +46,19 @@ struct CheckerTests {
     #expect(outcome(.manyPerTerm, vote(2, 1)) == .electionSafety)
   }
 
-  @Test("Election safety: unnamed voters alone elect no node that has only replayed old entries")
+  @Test("Election safety: unnamed voters replace neither the founder nor a named majority")
   func unnamedVoters() throws {
     var members = [1, 2, 3].map { NodeCluster.member($0) }
-    members[0].incarnation = Incarnation(1)
-    let membership = try Membership(voters: members)
-    var checker = ElectionSafety(rule: .manyPerTerm)
-    func elect(last: LogID, named: Vote) throws {
-      try checker.vouched(for: vote(3, 2).leader, last: last, by: membership) { _ in named }
+    func elect(by voters: NodeID...) throws {
+      try ElectionSafety(rule: .manyPerTerm).vouched(
+        for: vote(3, 2).leader, by: try Membership(voters: members)
+      ) { voters.contains($0) ? vote(3, 2) : vote(2, 1) }
     }
-    checker.met(vote(2, 1).leader, node: 2, oldest: membership)
-    try elect(last: id(2, 1, 2), named: vote(2, 1))
-    #expect(throws: Finding.self) { try elect(last: id(1, 1, 1), named: vote(2, 1)) }
-    checker.started(2)
-    #expect(throws: Finding.self) { try elect(last: id(2, 1, 2), named: vote(2, 1)) }
-    try elect(last: id(2, 1, 2), named: vote(3, 2))
+    for named in [0, 1] {
+      members[named].incarnation = Incarnation(7)
+      try elect(by: 1, 2)
+      #expect(throws: Finding.self) { try elect(by: 2, 3) }
+    }
   }
 
   @Test("Sound progress: what was asked before a member was added again counts for nothing")
