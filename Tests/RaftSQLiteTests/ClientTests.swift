@@ -44,6 +44,23 @@ private enum Pantry: SQLiteApplication {
 struct ClientTests {
   private static let limit = LoopbackSite.limit
 
+  @Test("A client's SQL never runs on every replica, where nothing would bound it")
+  func onlyOnLeader() async throws {
+    try await TestCluster.run {
+      SQLMachine(in: $0)
+    } body: { cluster in
+      // The others then do not know the release of server 3.
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in 1...2 { try await cluster.start(id) }
+      let client = cluster.client()
+      await #expect(throws: ClusterError.self) { try await client.execute("CREATE TABLE t (x)") }
+      try await cluster[1].execute("CREATE TABLE t (x)")
+      try await cluster.start(3)
+      try await client.execute("INSERT INTO t VALUES (1)")
+      #expect(try await client.query("SELECT x FROM t", as: Int.self) == [1])
+    }
+  }
+
   @Test("Operations and queries keep their own errors, and those of SQLite")
   func operations() async throws {
     try await TestCluster.run(

@@ -83,6 +83,25 @@ extension SQLiteMachine: DatabaseMachine {
       ? StatementQuery.self : Command.self as? any RaftApplication.Type
   }
 
+  /// Where every replica runs the SQL, only its instructions are limited, so one statement could end all.
+  package static func prepareForCommand(at server: AnyObject, within limit: Duration)
+    async throws(ClusterError)
+  {
+    guard let server = server as? RaftServer<SQLMachine> else { return }
+    let (clock, deadline) = (server.node.clock, server.node.clock.now() + limit)
+    while server.forwarding.runsCommandsOnEveryReplica {
+      guard clock.now() < deadline, !Task.isCancelled else {
+        throw ClusterError(
+          .unavailable,
+          "a client's SQL must run only on the leader, which begins once all members have responded "
+            + "with release 0.4.0 or later: start or upgrade them")
+      }
+      // The leader changes over with a write.
+      _ = try? await server.write(SQLCommand([]), within: deadline - clock.now())
+      if server.forwarding.runsCommandsOnEveryReplica { await clock.sleep(for: .milliseconds(250)) }
+    }
+  }
+
   package static func respond(
     to query: any RaftOperation, at server: AnyObject, _ consistency: ReadConsistency,
     within limit: Duration, workLimit: Int

@@ -141,6 +141,10 @@ extension RaftServer: ClientService {
     case .write(let key, let sentAt, let keyLifetime):
       let command = try self.decode(call.payload, by: Machine.decode)
       try self.checkFilters(.write((command as? any OperationCommand)?.value ?? command), of: call)
+      if self.forwarding.runsCommandsOnEveryReplica, self.options.clientWorkLimit < .max {
+        try await (Machine.self as? any DatabaseMachine.Type)?.prepareForCommand(
+          at: self, within: limit / 2)
+      }
       // A request that was held up, say in a frozen process, must not outlive the key of its retry.
       let age = self.node.clock.now() - Instant(nanoseconds: sentAt)
       guard max(age, .zero - age) < limit, keyLifetime == self.keyLifetimeForClients else {

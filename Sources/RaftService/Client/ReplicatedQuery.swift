@@ -47,6 +47,10 @@ package protocol DatabaseMachine {
   /// The application that lists its queries.
   static var queryApplication: (any RaftApplication.Type)? { get }
 
+  /// Waits until the server can bound what a client's command costs.
+  static func prepareForCommand(at server: AnyObject, within limit: Duration)
+    async throws(ClusterError)
+
   /// The bytes of the result at a server of this machine; `nil` if the operation is none of its queries.
   static func respond(
     to query: any RaftOperation, at server: AnyObject, _ consistency: ReadConsistency,
