@@ -14,6 +14,7 @@ extension Metrics {
     let votes =
       committed?.configurations[0].contains(self.id) == true
       && committed?.acceptsIncarnation(incarnation, as: self.id) == true
+      && (committed?.incarnation(of: self.id) != nil || committed?.isPartlyNamed == false)
     let shallVote = mustVote || member.isPromotedWhenCaughtUp || membership.isVoter(self.id)
     guard votes || !shallVote, self.flushed.logID.nextIndex >= self.dueIndex ?? 0 else {
       return "is catching up"

@@ -35,7 +35,7 @@ struct ClusterRunTests {
     await #expect(processExitsWith: .success) {
       var met = Self.run(2, .chaos, steps: 60_000).coverage
       met.add(Self.run(3, .chaos, steps: 20_000).coverage)
-      met.add(Self.run(9, .chaos, steps: 30_000).coverage)
+      for seed: UInt64 in [9, 36, 41] { met.add(Self.run(seed, .chaos, steps: 30_000).coverage) }
       #expect(met.replacementsWhenReady > 0 && met.outsiders > 0 && met.refills > 0)
     }
   }
@@ -44,7 +44,9 @@ struct ClusterRunTests {
   func deadVoters() async {
     await #expect(processExitsWith: .success) {
       var met = Coverage()
-      for seed: UInt64 in [1, 7, 10] { met.add(Self.run(seed, .calm, steps: 5000).coverage) }
+      for seed: UInt64 in [1, 7, 10, 13, 22] {
+        met.add(Self.run(seed, .calm, steps: 5000).coverage)
+      }
       #expect(met.deadVotersRemoved > 0 && met.longPartitions > 0)
     }
   }
