@@ -80,8 +80,9 @@ enum FaultSequence {
     var act = Phase.election
   }
 
-  /// One voter is cut off before another has ever responded. That one helps to commit entries and
-  /// loses its disk; then the two meet without the leader.
+  /// One voter is cut off before another has ever responded.
+  ///
+  /// That one helps to commit entries and loses its disk; then the two meet without the leader.
   struct LateFounder {
     enum Phase {
       case absence
