@@ -17,21 +17,23 @@ struct SetAsideTests {
   }
 
   /// Makes changes without host 1, and recovers the registry from it; host 2 stays down.
-  private static func lose(in hosts: Hosts, _ changes: () async throws -> Void) async throws {
+  private static func lose(
+    in hosts: Hosts, losingDisk: Bool = true, _ changes: () async throws -> Void
+  ) async throws {
     try await hosts.untilWellAndQuiescent()
     try await hosts.stop(1)
     try await changes()
-    for id in [2, 3] { try await hosts.stop(id, losingDisk: id == 3) }
+    for id in [2, 3] { try await hosts.stop(id, losingDisk: losingDisk && id == 3) }
     try await hosts.recoverFirst(in: hosts.directory(1) + "/directory")
-    try hosts.disk(2).removeAll(hosts.directory(2) + "/directory")
+    for id in [2, 3] { try hosts.disk(id).removeAll(hosts.directory(id) + "/directory") }
     for id in [1, 3] { try await hosts.start(id) }
     for id in [1, 3] { try await hosts[id].waitUntilReady() }
   }
 
   @Test(
-    "A group is restored with its keys and its whole log, also if its number has passed on",
+    "A group is restored with its keys and its whole log, also beside a newer group",
     arguments: [false, true])
-  func created(isNumberReused: Bool) async throws {
+  func created(hasNewerGroup: Bool) async throws {
     let started = Guarded<[String]>([])
     try await Hosts.with {
       ($0.configuration.snapshotAfter, $0.configuration.entriesKept) = (6, 0)
@@ -48,11 +50,11 @@ struct SetAsideTests {
         try await hosts[3].group("a").shutdown()
         await expectError(.outcomeUnknown) { try await server.write(10) }
       }
-      if isNumberReused { try await hosts[1].createGroup("b", on: [2]) }
+      if hasNewerGroup { try await hosts[1].createGroup("b", on: [2]) }
       started.withLock { $0 = [] }
       try await hosts.start(2)
       try await hosts.wait { hosts.count(ofMessage: Self.offer) == 1 }
-      if isNumberReused { #expect(try await hosts.read("b", at: 2) == []) }
+      if hasNewerGroup { #expect(try await hosts.read("b", at: 2) == []) }
       try await hosts.crash(2)
       try await hosts.restart(2)
       try await hosts.wait { hosts.count(ofMessage: Self.offer) == 2 }
@@ -107,6 +109,41 @@ struct SetAsideTests {
       try await hosts.start(2)
       try await hosts.wait { try hosts[2].store.groups.isEmpty }
       #expect(try Self.copies(hosts, at: 2).count == 1)
+    }
+  }
+
+  @Test(
+    "A late host does not take its old replica for one of a new group", arguments: [false, true])
+  func createdAgain(isRemoved: Bool) async throws {
+    try await Hosts.with { hosts in
+      try await Self.lose(in: hosts) {
+        try await hosts[2].createGroup("a", on: [1, 2, 3])
+        for number in 1...3 { try await hosts.write(number, to: "a", at: 2) }
+      }
+      try await hosts[1].createGroup("a", on: [1, 2, 3])
+      try await hosts.write(9, to: "a", at: 1)
+      if isRemoved { try await hosts[1].removeGroup("a") }
+      try await hosts.start(2)
+      try await hosts.wait { hosts.count(ofMessage: Self.offer) == 1 }
+      if !isRemoved { #expect(try await hosts.read("a", at: 2) == [9]) }
+    }
+  }
+
+  @Test("A group does not begin again after a forgotten move, and its removal spares the real copy")
+  func foundedAgain() async throws {
+    try await Hosts.with { hosts in
+      try await hosts[1].createGroup("a", on: [3])
+      try await hosts.write(1, to: "a", at: 3)
+      try await Self.lose(in: hosts, losingDisk: false) {
+        try await hosts[2].moveGroup("a", to: [2])
+        try await hosts.wait { try hosts[3].store.groups.isEmpty }
+      }
+      await expectError(.unavailable) { _ = try await hosts[3].group("a").read { $0.numbers } }
+      try await hosts[1].removeGroup("a")
+      try await hosts.start(2)
+      try await hosts.wait { hosts.count(ofMessage: Self.offer) == 1 }
+      try await hosts[2].restore(from: Self.copies(hosts, at: 2)[0] + "/backup")
+      #expect(try await hosts.read("a", at: 1) == [1])
     }
   }
 
@@ -171,7 +208,7 @@ struct SetAsideTests {
     }
   }
 
-  @Test("A removal that is long past counts only in a history without a break")
+  @Test("A completed removal counts only in a history without a break")
   func history() throws {
     var registry = GroupRegistry()
     func apply(_ command: GroupRegistry.Command) {
@@ -192,7 +229,8 @@ struct SetAsideTests {
       isUnknown(to: early, isContinuous: true) && !isUnknown(to: registry, isContinuous: false))
     apply(.remove("a", number: nil))
     for assignment in group.assignments + group.leaving { apply(.leave("a", assignment)) }
-    #expect(!isUnknown(to: registry, isContinuous: false))
+    #expect(isUnknown(to: registry, isContinuous: false))
+    registry.continueAfterRecovery(at: LogIndex(1 << 50))
     for name in 0..<2100 {
       apply(.create("\(name)", on: [2], count: 1, avoiding: [], isRestored: false))
     }

@@ -295,6 +295,13 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @usableFromInline
   func digest() -> UInt64? { self.machine.digest }
 
+  @usableFromInline
+  func continueAfterRecovery(at index: LogIndex) {
+    guard var machine = self.machine as? any RecoveringMachine else { return }
+    machine.continueAfterRecovery(at: index)
+    self.machine = machine as? Machine ?? self.machine
+  }
+
   // MARK: Rejections
 
   /// Notifies the expected writers of entries from this index on that the outcome is unknown.

@@ -32,6 +32,14 @@ protocol UntypedMachine: AnyObject, Sendable {
   func restore(from meta: SnapshotMeta, reading content: any SnapshotReader) async throws
   /// The state's digest; `nil` if the machine has none.
   func digest() -> UInt64?
+  /// Tells a ``RecoveringMachine`` at which index its log continues.
+  func continueAfterRecovery(at index: LogIndex)
+}
+
+/// A machine that gives out numbers, which entries that an unsafe recovery has lost may have used.
+package protocol RecoveringMachine: StateMachine {
+  /// Changes the state before the survivor writes the snapshot from which all replicas start.
+  mutating func continueAfterRecovery(at index: LogIndex)
 }
 
 /// How a machine's entries are applied.

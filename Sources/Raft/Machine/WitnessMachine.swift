@@ -29,6 +29,7 @@ final class WitnessMachine: UntypedMachine {
   func freeze() -> any FrozenState { WithheldState() }
   func restore(from meta: SnapshotMeta, reading content: any SnapshotReader) {}
   func digest() -> UInt64? { nil }
+  func continueAfterRecovery(at index: LogIndex) {}
 }
 
 /// A witness's snapshot: a position without a state.

@@ -81,6 +81,7 @@ extension RaftCore {
       throw error
     }
     let index = UnsafeRecovery.index(after: entry.index, at: self.clock.timestamp())
+    self.machine.continueAfterRecovery(at: index)
     let meta = SnapshotMeta(
       lastLogID: LogID(leader: entry.leader, index: index), membership: membership,
       timestamp: position.timestamp)

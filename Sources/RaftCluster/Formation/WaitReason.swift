@@ -39,8 +39,8 @@ struct WaitReason: Hashable, Sendable {
     WaitReason(
       .error, "left behind",
       "\(member) continues this cluster after an unsafe recovery: to rejoin it, stop this server "
-        + "and move its directory aside; of a host that was not removed, copy all data, since it "
-        + "deletes groups that the cluster no longer knows, and move only the subdirectory 'directory'"
+        + "and move its directory aside; of a host that was not removed, copy all data, and move "
+        + "only the subdirectory 'directory'"
     ).with(\.problem, .leftBehind)
   }
 

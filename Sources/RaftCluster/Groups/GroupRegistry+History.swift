@@ -30,24 +30,26 @@ extension GroupRegistry {
         unknown.append(number)
         continue
       }
-      let group = names[number].flatMap { try? self.group($0) }.flatMap {
+      let group = names[number].flatMap { self.groups[$0] }.flatMap {
         $0.number == number ? $0 : nil
       }
-      let isRemoved = names[number] != nil && group == nil
       let isAssigned = (group.map { $0.assignments + $0.leaving } ?? []).contains {
         $0.server == server && $0.incarnation == identity?.incarnation ?? $0.incarnation
       }
-      guard !isRemoved, !isAssigned else { continue }
+      guard !isAssigned else { continue }
       if !isContinuous {
         unknown.append(number)
       } else if let identity {
         unproven[identity.incarnation] = (number, group?.revision ?? self.revision)
       }
     }
-    for revision in (0..<self.revision).reversed() {
+    for count in (0..<self.revision % (1 << 32)).reversed() {
       guard !unproven.isEmpty else { break }
-      let assigned = Incarnation(Self.assignmentNumber(in: store.rawValue, at: revision))
-      if revision < unproven[assigned]?.revision ?? 0 { unproven[assigned] = nil }
+      for recoveries in 0...self.revision >> 32 {
+        let revision = recoveries << 32 + count
+        let assigned = Incarnation(Self.assignmentNumber(in: store.rawValue, at: revision))
+        if revision < unproven[assigned]?.revision ?? 0 { unproven[assigned] = nil }
+      }
     }
     return (unknown + unproven.values.map(\.number)).sorted()
   }

@@ -9,7 +9,7 @@ import RaftSessions
 ///
 /// Version 2 adds zones, servers without replicas, and versions of the groups' machine. It comes into
 /// force with the first use of one of them.
-package struct GroupRegistry: SynchronousStateMachine, Codable {
+package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codable {
   /// A replica of a group.
   package struct ReplicaAssignment: Hashable, Sendable, Codable {
     package let server: NodeID
@@ -25,7 +25,7 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
     package var assignments: [ReplicaAssignment]
     /// The replicas that stay until the group's membership has only the assigned ones.
     package var leaving: [ReplicaAssignment] = []
-    /// The first voters, any of which may bootstrap; none if the group is restored from a backup.
+    /// The first voters, any of which may bootstrap; none after a restore or the registry's recovery.
     package var founders: [ReplicaAssignment]
     /// The revision of the registry that last changed the assignments.
     package var revision: UInt64
@@ -113,7 +113,7 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
   package private(set) var groups = SortedMap<String, Group>()
   /// The groups whose memberships may differ from their assignments.
   package private(set) var unsettled = SortedMap<String, Bool>()
-  /// How many changes of groups there have been.
+  /// Grows with each change of a group; its upper 32 bits count the recoveries.
   package private(set) var revision: UInt64 = 0
   /// The version of the machine with which new groups begin.
   package private(set) var machineVersion: Int?
@@ -165,6 +165,15 @@ package struct GroupRegistry: SynchronousStateMachine, Codable {
       return .rejected(error)
     }
     return if case .create = command { .created(self.lastNumber) } else { .done }
+  }
+
+  /// Skips the numbers and incarnations that lost entries may have given to replicas.
+  package mutating func continueAfterRecovery(at index: LogIndex) {
+    // The index is a time, and so tells two recoveries of one copy apart. Numbers have 40 bits.
+    self.lastNumber = max(self.lastNumber + 1 << 24, index.rawValue >> 14)
+    self.revision += 1 << 32 + index.rawValue % 4096
+    // A founder that has deleted its replica after a forgotten move would begin the group again.
+    for name in Array(self.groups.keys) { self.groups[name]?.founders = [] }
   }
 
   private mutating func perform(_ command: Command) throws(ClusterError) -> Bool {
