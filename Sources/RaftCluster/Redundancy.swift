@@ -100,7 +100,11 @@ extension RaftNode {
     let membership = metrics.effectiveMembership.membership
     let isMember = membership?.isMember(metrics.id) == true && metrics.removedAt == nil
     if isMember, needsLeader, !standing.hasLeaderContact {
+      let unnamed = membership?.voters.filter { membership?.incarnation(of: $0) == nil } ?? []
+      let hint =
+        "; the voters \(unnamed) count only once a leader has reached them: start the others"
       return formation?.waitReason ?? "the server has no contact with a leader"
+        + (membership?.isPartlyNamed == true ? hint : "")
     }
     if let shortfall = metrics.notCurrentReason(as: identity.incarnation) {
       return formation?.waitReason ?? "the server \(shortfall)"

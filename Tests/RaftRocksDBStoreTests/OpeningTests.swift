@@ -54,6 +54,10 @@ struct OpeningTests {
     let store = try await self.open()
     #expect(try await store.log.loadProblems() == [1, 2])
     #expect(await store.log.missingFile() == nil)
+    for name in try SystemFileSystem().names(in: self.directory) where name.hasSuffix(".log") {
+      try SystemFileSystem().remove("\(self.directory)/\(name)")
+    }
+    #expect(await store.log.missingFile()?.hasSuffix(".log") == true)
     try SystemFileSystem().remove(self.directory + "/CURRENT")
     #expect(await store.log.missingFile() == self.directory + "/CURRENT")
     await store.close()

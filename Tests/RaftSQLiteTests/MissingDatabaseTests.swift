@@ -6,14 +6,16 @@ import Testing
 
 @Suite("A server notices that its database is gone")
 struct MissingDatabaseTests {
-  @Test("It is out of service until the file is back, and its state can be saved meanwhile")
-  func moved() async throws {
+  @Test(
+    "It is out of service until the file is back, and its state can be saved meanwhile",
+    arguments: ["", "-wal"])
+  func moved(suffix: String) async throws {
     try await TestCluster.run {
       SQLMachine(in: $0)
     } body: { cluster in
       let (server, other) = try await (cluster.leader, cluster.follower)
       try await server.execute("CREATE TABLE t (x); INSERT INTO t VALUES (1)")
-      let path = try await server.read { $0.store.path }
+      let path = try await server.read { $0.store.path + suffix }
       try SystemFileSystem().rename(path, to: path + ".moved")
       try await cluster.wait { await server.readiness.description.contains(path) }
       await #expect(throws: ClusterError.self) { try await server.execute("DELETE FROM t") }

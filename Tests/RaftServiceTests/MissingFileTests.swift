@@ -36,13 +36,14 @@ struct MissingFileTests {
         try cluster[id].node.triggers.buildSnapshot()
         try await cluster.wait { try cluster[id].node.metrics.snapshot != nil }
       }
-      for disk in try (1...3).map(cluster.disk) {
-        for name in try disk.names(in: "/data/snapshots") {
-          try disk.remove("/data/snapshots/\(name)")
+      let disks = try (1...3).map(cluster.disk)
+      for disk in disks { try disk.removeAll("/data/snapshots") }
+      try await cluster.wait {
+        disks.allSatisfy {
+          (try? $0.names(in: "/data/snapshots"))?.first?.hasSuffix("snapshot") == true
         }
       }
-      try await cluster.wait { cluster.count(ofMessage: "replica is in service again") == 3 }
-      for id in 1...3 { #expect(try cluster.disk(id).names(in: "/data/snapshots").count == 1) }
+      #expect(cluster.count(ofMessage: "replica is out of service") == 0)
       #expect(try await cluster[1].write(4) == 4)
     }
   }
@@ -64,7 +65,7 @@ struct MissingFileTests {
     }
   }
 
-  @Test("Not one write is acknowledged after the directory was moved")
+  @Test("Not one write is acknowledged after the directory was moved, and the state can be saved")
   func directory() async throws {
     let directory = try TemporaryDirectory(prefix: "raft-missing-")
     defer { directory.remove() }
@@ -78,9 +79,11 @@ struct MissingFileTests {
     _ = try await server.node.write(1)
     try SystemFileSystem().renameDirectory(path, to: path + "-elsewhere")
     await #expect(throws: WriteError.self) { try await server.node.write(2) }
-    await server.node.shutdown()
-    let failure = await #expect(throws: NodeFailure.self) { try await running.value }
-    #expect(failure?.description.contains("was removed, moved or replaced") == true)
+    try await LoopbackSite.until { server.problemKinds.contains(.filesMissing) }
+    try await server.backUp(to: directory.path + "/backup", consistency: .local)
+    #expect(try await server.read(.local) { $0.numbers } == [1])
+    #expect(SystemFileSystem().lacks(path))
     await server.shutdown()
+    try await running.value
   }
 }

@@ -232,6 +232,26 @@ struct ReplicaProblemTests {
     }
   }
 
+  @Test("A cluster serves again when its disks are put back on a majority, one after the other")
+  func disksPutBack() async throws {
+    try await TestCluster.run(Sum()) { cluster in
+      try await cluster[1].write(Raise())
+      for id: NodeID in [1, 2, 3] { try await cluster.crash(id) }
+      let disks = try (1...3).map(cluster.disk)
+      for id in 1...3 { try cluster.erase(id) }
+      for id in 1...3 { try await cluster.start(id) }
+      try await cluster.waitUntilReady()
+      for id in 1...2 {
+        try await cluster.stop(id)
+        cluster.install(disks[id - 1], at: id)
+        try await cluster.start(id)
+        try await cluster.wait { try (cluster[1].problemKinds == [.rivalCluster]) == (id == 1) }
+      }
+      #expect(try await cluster[1].read { $0.total } == 1)
+      try await cluster.abandon()
+    }
+  }
+
   @Test("A rival takes all groups of a host out of service")
   func rivalOfHost() async throws {
     try await Hosts.stageHosts(peers: 3) { _ in

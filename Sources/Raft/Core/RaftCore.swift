@@ -26,6 +26,8 @@ final class RaftCore: Sendable {
   let logClock = Guarded<LogClock?>(nil)
   /// The raw value of the duties that reported problems withhold.
   let withheld = Atomic<UInt8>(0)
+  /// While the newest snapshot is missing: how many builds had failed before.
+  let failuresBeforeLostSnapshot = Guarded<Int?>(nil)
   let problemObserver = Guarded<(@Sendable ([ReplicaProblem]) -> Void)?>(nil)
   /// The logger for messages to the operator; `nil` for standard error.
   let warnings = Guarded<NodeLogger?>(nil)
@@ -179,6 +181,7 @@ final class RaftCore: Sendable {
   /// The completion for a write, which reports to the core.
   func completion(of io: IOID) -> IOCompletion {
     IOCompletion(io: io) { io, error in
+      if let error, error.kind == .missing, self.repairer != nil { return self.loseLog(error) }
       self.post(error.map { .stop(.storage($0)) } ?? .input(.flushed(io)))
     }
   }
@@ -219,7 +222,7 @@ final class RaftCore: Sendable {
     let identity = NodeIdentity(of: self.id, recovery)
     let runner: TurnRunner
     do throws(StorageError) {
-      let problems = try await self.storedProblems(of: recovery)
+      let problems = try await self.logStore.storedProblems(of: recovery)
       var driver = try EngineDriver(self, recovery)
       try driver.restore(problems, wasMember: identity.wasMember)
       runner = TurnRunner(driver)

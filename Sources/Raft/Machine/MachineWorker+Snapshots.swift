@@ -62,7 +62,13 @@ extension MachineWorker {
   ) async throws(NodeFailure) {
     guard let meta = position.snapshotMeta else { return report(.input(.snapshotBuildFailed)) }
     let frozen: Frozen
-    if let mark = try self.mark(as: meta) {
+    let mark: Frozen?
+    do { mark = try self.mark(as: meta) } catch {
+      // A database without its file may be the last copy of the state.
+      guard case .storage(let cause) = error, cause.kind == .missing else { throw error }
+      return report(.snapshotFailed(cause))
+    }
+    if let mark {
       frozen = mark
     } else {
       do { frozen = try await self.freeze(as: meta) } catch {

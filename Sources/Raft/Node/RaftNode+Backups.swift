@@ -9,7 +9,9 @@ extension RaftNode {
   /// - Throws: `StorageError`, of the kind `application` if the machine or the store declines.
   package func currentSnapshot() async throws(StorageError) -> any StoredSnapshot {
     let core = self.core
-    if core.worker.durability?.holdsState == true { return try await core.frozenSnapshot() }
+    if core.worker.durability?.holdsState == true || self.problems[.filesMissing] != nil {
+      return try await core.frozenSnapshot()
+    }
     let position = try await core.withMachine { core.worker.workerState.position }
     guard let applied = position.applied, position.persisted == nil else {
       throw StorageError(.missing, "this server has not applied its log yet")

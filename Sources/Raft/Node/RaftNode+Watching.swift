@@ -60,6 +60,14 @@ extension RaftNode {
     }
   }
 
+  /// On a leader whose log is far ahead of the majority's clocks: by how many seconds.
+  package var logLeadSeconds: Int? {
+    guard self.isLogAhead, let log = self.clusterTime, let clocks = self.majorityTime else {
+      return nil
+    }
+    return Int((log - clocks).components.seconds)
+  }
+
   /// Whether this node leads a log whose time is far ahead of the majority's clocks.
   package var isLogAhead: Bool {
     self.core.logClock.withLock { $0 }?

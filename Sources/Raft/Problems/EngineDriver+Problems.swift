@@ -15,6 +15,8 @@ struct ProblemList {
   fileprivate var wasMember = false
   /// Whether the task of a ``StateAudit`` exists.
   var isAuditing = false
+  /// Whether a write has missed its file, so that only a restart ends that problem.
+  var isLogLost = false
 }
 
 extension EngineDriver {
@@ -38,6 +40,7 @@ extension EngineDriver {
 
   /// Adds, changes or ends the problem of a kind, and lets the engine act on it.
   mutating func set(_ kind: ReplicaProblem.Kind, to problem: ReplicaProblem?) {
+    guard kind != .filesMissing || !self.problems.isLogLost else { return }
     self.noteEngineProblems()
     let before = self.problems.withheld
     self.replace(kind, with: problem)

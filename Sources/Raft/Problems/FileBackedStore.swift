@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 /// A store whose open files stay usable when they are removed, although its next start would lack them.
 package protocol FileBackedStore: Sendable {
   /// The path of a file that the store needs, and that was removed or replaced.
@@ -7,7 +9,38 @@ package protocol FileBackedStore: Sendable {
 extension StorageError {
   /// The error for a file that was lost while the server ran.
   package static func lostFile(_ path: String) -> StorageError {
-    StorageError(.io, "\(path) was removed, moved or replaced while the server ran")
+    StorageError(.missing, "\(path) was removed, moved or replaced while the server ran")
+  }
+}
+
+extension ReplicaProblem {
+  fileprivate init(lost error: StorageError) {
+    self.init(
+      .filesMissing,
+      "\(error): if a majority has lost files, first make a local backup; then restart the server "
+        + "with the file back in place, or with an empty directory")
+  }
+}
+
+extension RaftCore {
+  /// Keeps a server whose log takes no more writes running, since it may have the last copy of the state.
+  func loseLog(_ error: StorageError) {
+    self.send(
+      DriverRequest { driver in
+        driver.set(.filesMissing, to: ReplicaProblem(lost: error))
+        driver.problems.isLogLost = true
+      })
+  }
+
+  /// Builds the newest snapshot again if it is missing; returns its path if that has failed.
+  fileprivate func replaceMissingSnapshot() async -> String? {
+    let path = await (self.snapshotStore as? any FileBackedStore)?.missingFile()
+    let count = self.snapshotFailures.withLock { $0.count }
+    if path != nil { self.rebuildSnapshot() }
+    return self.failuresBeforeLostSnapshot.withLock { before in
+      before = path == nil ? nil : before ?? count
+      return count > before ?? count ? path : nil
+    }
   }
 }
 
@@ -25,18 +58,9 @@ extension RaftNode {
     where missing == nil {
       missing = await (store as? any FileBackedStore)?.missingFile()
     }
-    if missing == nil, let path = await (core.snapshotStore as? any FileBackedStore)?.missingFile()
-    {
-      missing = path
-      core.rebuildSnapshot()
-    }
+    if missing == nil { missing = await core.replaceMissingSnapshot() }
     guard !Task.isCancelled else { return false }
-    let problem = missing.map { path in
-      ReplicaProblem(
-        .filesMissing,
-        "\(StorageError.lostFile(path)): put it back, or start the server with an empty directory; "
-          + "if a majority has lost files, first make a local backup")
-    }
+    let problem = missing.map { ReplicaProblem(lost: .lostFile($0)) }
     if problem != self.metrics.reportedProblems[.filesMissing] {
       core.set(.filesMissing, to: problem)
     }

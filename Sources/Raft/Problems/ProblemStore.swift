@@ -44,10 +44,10 @@ extension ProblemRecord {
   }
 }
 
-extension RaftCore {
+extension LogStore {
   /// The problems that an earlier process has found with this data.
   func storedProblems(of recovery: Recovery) async throws(StorageError) -> [ReplicaProblem] {
-    guard let bytes = try await (self.logStore as? any ProblemStore)?.loadProblems(), !bytes.isEmpty
+    guard let bytes = try await (self as? any ProblemStore)?.loadProblems(), !bytes.isEmpty
     else { return [] }
     let record = try ProblemRecord(bytes)
     let isOwn =

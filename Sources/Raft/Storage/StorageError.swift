@@ -9,7 +9,7 @@ public struct StorageError: Error, Hashable, Sendable, Codable {
     case full
     /// The data contradicts its checksum or itself.
     case corrupted
-    /// The requested entries or snapshot do not exist, or not any more.
+    /// The requested entries or snapshot do not exist, or not any more; for a write, the store's file.
     case missing
     /// Another process uses the store.
     case locked
@@ -36,9 +36,10 @@ public struct StorageError: Error, Hashable, Sendable, Codable {
   package static let storeClosed = StorageError(
     .closed, "the store is closed: open its directory again to continue")
 
-  /// The error of a disk store for calls after this failure.
+  /// The error of a disk store for calls after this failure; a lost file stays recognizable.
   package var latched: StorageError {
-    StorageError(.closed, "the store rejects all calls after a failure: \(self.message)")
+    if self.kind == .missing { return self }
+    return StorageError(.closed, "the store rejects all calls after a failure: \(self.message)")
   }
 }
 

@@ -53,6 +53,8 @@ public struct UnsafeRecovery: Sendable {
   let logStore: any LogStore
   let incarnation: Incarnation
   let lastTimestamp: Timestamp
+  /// What the node has found to be wrong with this data; the recovery ends that.
+  let problems: [ReplicaProblem]
 
   /// Reads the stores of a node that does not run, and checks whether its data can be continued.
   ///
@@ -97,7 +99,8 @@ public struct UnsafeRecovery: Sendable {
         high: cluster.high, low: cluster.low, generation: cluster.generation + 1),
       vote: state.vote ?? .initial, lastLogID: state.log.last, committed: state.committed,
       membership: membership, logStore: logStore, incarnation: found.incarnation,
-      lastTimestamp: state.lastTimestamp)
+      lastTimestamp: state.lastTimestamp,
+      problems: (try? await logStore.storedProblems(of: found)) ?? [])
   }
 
   /// The other members, which are left behind.
@@ -122,5 +125,7 @@ extension UnsafeRecovery: CustomStringConvertible {
       lost: what these acknowledged after \(text(self.lastLogID)) without node \(self.node)
       taking effect: \(self.undecidedCount) entries that are not known to be committed
       """
+        + self.problems.map { "\nprefer another server, since this one has a problem: \($0)" }
+        .joined()
   }
 }

@@ -25,7 +25,7 @@ extension Formation {
       self.node.problems[.rivalCluster] == nil
     else { return }
     let text =
-      "two clusters: that of \(other.member) has a leader, and counts on another disk of this "
+      "two clusters: that of \(other.member) had a leader, and counts on another disk of this "
       + "server: empty the directories of this cluster to join that one, or remove this server "
       + "from its members and peers"
     let addresses = other.addresses ?? [other.member.address]
@@ -33,8 +33,9 @@ extension Formation {
       ReplicaProblem(.rivalCluster, text, evidence: .rival(cluster: cluster, addresses: addresses)))
   }
 
-  /// Ends the problem of a rival when that has given up this server, or has no server left.
+  /// Ends the problem of a rival when that has given up this server, or has lost its own servers.
   ///
+  /// All must have other data, or most of them that of this cluster.
   /// Its silence proves nothing, since it may only be down or cut off.
   func watchRival() async {
     while await self.node.watch(\.reportedProblems).contains(where: { $0[.rivalCluster] != nil }),
@@ -51,12 +52,15 @@ extension Formation {
       let rivals = messages.filter {
         $0.cluster?.high == cluster.high && $0.cluster?.low == cluster.low
       }
+      let ownCount = messages.count { $0.cluster == self.node.metrics.cluster }
       if let leader = rivals.first(where: { $0.leader?.id == $0.member.id }) {
         problem.evidence = .rival(cluster: cluster, addresses: leader.addresses ?? addresses)
         // A cluster may remove a silent voter by itself, but only an operator changes its peers.
         let isClaimed = leader.recipient != nil || leader.peers.contains(own.address.lowercased())
         if isClaimed { self.node.report(problem) } else { self.node.resolve(.rivalCluster) }
-      } else if rivals.isEmpty, messages.count == addresses.count {
+      } else if rivals.isEmpty && messages.count == addresses.count
+        || 2 * ownCount > addresses.count
+      {
         self.node.resolve(.rivalCluster)
       }
     }

@@ -31,12 +31,14 @@ extension FileLogStore: ProblemStore, FileBackedStore {
   package func missingFile() async -> String? {
     let result = Promise<String?>()
     let isQueued = self.shared.withLock { [writer] shared in
-      guard (try? shared.queue.requireWritable()) != nil else { return false }
+      do throws(StorageError) { try shared.queue.requireWritable() } catch {
+        result.fulfill(error.kind == .missing ? self.directory.layout.log : nil)
+        return false
+      }
       shared.jobs.append { result.fulfill(writer.withLock { $0?.missingFile }) }
       return true
     }
-    guard isQueued else { return nil }
-    self.wakeWriter()
+    if isQueued { self.wakeWriter() }
     return await result.value() ?? nil
   }
 }
@@ -52,11 +54,15 @@ extension GroupLog: ProblemStore {
 }
 
 extension LogWriter {
+  /// The error if the segment that is being written is gone, which explains any other one; blocks.
+  var lostSegment: StorageError? {
+    (try? self.current.file())?.isGone(from: self.current.path) == true
+      ? .lostFile(self.current.path) : nil
+  }
+
   /// A file that the next start needs, and that is gone; blocks.
   var missingFile: String? {
-    guard (try? self.current.file())?.isGone(from: self.current.path) != true else {
-      return self.current.path
-    }
+    guard self.lostSegment == nil else { return self.current.path }
     return ([self.directory.layout.identity] + self.segments.map(\.file.path))
       .first(where: self.directory.fileSystem.lacks)
   }

@@ -79,7 +79,7 @@ extension FileLogStore {
         guard var open = writer else { return false }
         // After a failure no call may use the files again.
         writer = nil
-        try body(&open)
+        do throws(StorageError) { try body(&open) } catch { throw open.lostSegment ?? error }
         writer = open
         return true
       }

@@ -328,10 +328,9 @@ struct LogWriter: Sendable {
 
   mutating func sync() throws(StorageError) {
     try self.flush()
-    let file = try onDisk { () throws(FileError) in try self.current.file() }
-    try onDisk { () throws(FileError) in try file.sync() }
+    try onDisk { () throws(FileError) in try self.current.file().sync() }
     // The sync of a file without a name succeeds, but makes nothing durable.
-    if file.isGone(from: self.current.path) { throw .lostFile(self.current.path) }
+    if let error = self.lostSegment { throw error }
     self.encoder.noteSynced(through: self.encoder.position)
     self.aheadEnd = self.encoder.position.offset
     self.preparedEnd = max(self.preparedEnd, self.encoder.position.offset)

@@ -281,7 +281,7 @@ final class SharedLog: Sendable {
         writer = (log, compaction)
         return true
       } catch {
-        failure.fulfill(error)
+        failure.fulfill(log.lostSegment ?? error)
         return false
       }
     }

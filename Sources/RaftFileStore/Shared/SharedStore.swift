@@ -82,8 +82,11 @@ package final class SharedStore: Sendable {
   /// Why no group should take commands now.
   package var shortage: StorageError? { self.log.shortage }
 
-  /// A file of the log that the last ``probe()`` did not find.
-  package var missingFile: String? { self.log.state.withLock { $0.missingFile } }
+  /// A file of the log that the last ``probe()`` or a write did not find.
+  package var missingFile: String? {
+    self.log.state.withLock { $0.missingFile }
+      ?? (self.log.failure.current?.kind == .missing ? self.directory.layout.log : nil)
+  }
 
   package var hasFailed: Bool { self.log.failure.current != nil }
 

@@ -123,8 +123,14 @@ extension FileSnapshotStore: FileBackedStore {
   package func missingFile() async -> String? {
     guard (try? self.newest()) != nil else { return nil }
     // Only this thread removes snapshots.
-    return try? await self.directory.thread.run { () throws(StorageError) in
-      try self.newest().flatMap { self.directory.fileSystem.lacks($0.path) ? $0.path : nil }
+    return try? await self.directory.thread.run { () throws(StorageError) -> String? in
+      let (files, layout) = (self.directory.fileSystem, self.layout)
+      guard let path = try self.newest()?.path, files.lacks(path) else { return nil }
+      // For its replacement. A new store would adopt snapshots that lie in a directory alone.
+      if !files.lacks(layout.identity), !self.catalog.withLock({ $0.isRemoved }) {
+        try? files.createDirectoryDurably(layout.snapshots)
+      }
+      return path
     }
   }
 }

@@ -118,7 +118,12 @@ final class Database: Sendable {
         throw error
       }
     }
+    // This is no failure of the database, whose state must stay readable for a backup.
+    if durability == .synced, let path = self.missingFile { throw .lostFile(path) }
   }
+
+  /// A file that is gone, of those that each synced write needs; blocks.
+  var missingFile: String? { self.synced.withLock { $0.file.missingFile() } }
 
   /// Writes and syncs a batch, with the next number.
   private func sync(_ batch: inout WriteBatch) throws(StorageError) {
@@ -128,7 +133,6 @@ final class Database: Sendable {
       batch.put(.synced) { $0.write(number) }
       try batch.write(.synced)
       try onDisk { () throws(FileError) in try synced.file.note(number) }
-      if let path = synced.file.missingFile { throw .lostFile(path) }
     }
   }
 

@@ -20,6 +20,8 @@ struct SyncedCount: Sendable {
   private static let slotSize = 12
 
   private let file: any File
+  /// The newest log of RocksDB that was seen.
+  private var (logNumber, logName) = (0, "*.log")
   private var syncDue = ContinuousClock.now.advanced(by: Self.syncInterval)
 
   /// Opens the file in a directory; blocks.
@@ -64,8 +66,18 @@ struct SyncedCount: Sendable {
     self.syncDue = now.advanced(by: Self.syncInterval)
   }
 
-  /// The path of the file if it is gone, as it is with the whole directory.
-  var missingFile: String? { self.file.isGone(from: self.file.path) ? self.file.path : nil }
+  /// The path of this file or of RocksDB's newest log, if it is gone.
+  mutating func missingFile() -> String? {
+    guard !self.file.isGone(from: self.file.path) else { return self.file.path }
+    let (files, directory) = (SystemFileSystem(), FilePath.parent(of: self.file.path))
+    let path = FilePath.joining(directory, self.logName)
+    guard files.lacks(path), let names = try? files.names(in: directory) else { return nil }
+    // RocksDB removes a log only when it has begun a later one.
+    let logs = names.filter { $0.hasSuffix(".log") }.map { (Int($0.dropLast(4)) ?? 0, $0) }
+    guard let newest = logs.max(by: <), newest.0 > self.logNumber else { return path }
+    (self.logNumber, self.logName) = newest
+    return nil
+  }
 
   /// Syncs and closes the file.
   func close() {

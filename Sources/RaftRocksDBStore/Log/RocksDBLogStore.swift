@@ -195,9 +195,9 @@ extension RocksDBLogStore: ProblemStore, FileBackedStore {
   }
 
   package func missingFile() async -> String? {
-    let paths = ["CURRENT", "synced"].map { FilePath.joining(self.database.directory, $0) }
+    let path = FilePath.joining(self.database.directory, "CURRENT")
     return try? await self.reading.run { () throws(StorageError) in
-      paths.first(where: SystemFileSystem().lacks)
+      SystemFileSystem().lacks(path) ? path : self.database.missingFile
     }
   }
 }

@@ -29,8 +29,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   let effects = EffectState()
   private let health = Guarded(Health())
   /// Only whoever has the node's machine uses these two; both are `nil` while the database is closed.
-  var writer: Writer?
+  var writer: Writer? { willSet { self.setNeedsLog(newValue != nil) } }
   var asleep: Summary?
+  /// Whether there is a writer; under the lock of the file's descriptor.
+  var needsLog = false
   /// `nil` unless the database is on a host; set before it is opened.
   var account: DatabaseAccount?
 
@@ -287,7 +289,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Syncs the write-ahead log.
   public func sync(discardingNotesThrough index: LogIndex?) throws(StorageError) {
     // The node would purge the entries from which a start could rebuild it.
-    if self.isFileGone { throw .lostFile(self.path) }
+    if let path = self.lostPath { throw .lostFile(path) }
     // A host marks idle groups to compact its log, which need not wake them.
     if let asleep, asleep.isSynced, asleep.takesEffects {
       return try self.guarded { if let index { try self.discardFormerNotes(through: index) } }

@@ -80,8 +80,8 @@ extension RaftHost {
     guard state.isOpen, state.isCurrent || !hasRegistry,
       let registry = try? await self.registry.node.read({ $0 })
     else { return "the server is starting its groups" }
-    guard self.health.beat.isWorking else { return "the disk has stalled" }
     if let path = self.store.missingFile { return StorageError.lostFile(path).message }
+    guard self.health.beat.isWorking else { return "the disk has stalled" }
     if !hasRegistry, await !self.hasWorkingGroup() {
       return await self.registry.replica.notReadyReason()
     }

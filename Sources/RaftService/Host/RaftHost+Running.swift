@@ -70,7 +70,10 @@ extension RaftHost {
       await withDiscardingTaskGroup { group in
         group.addTask { await self.watchServers() }
         group.addTask { await self.health.probe() }
-        if let error = await self.store.failure() { self.failure.fulfill(error) }
+        // Without its files, the host may have the last copies of its groups.
+        if let error = await self.store.failure(), error.kind != .missing {
+          self.failure.fulfill(error)
+        }
       }
     }
     let ended = Promise<Void>()

@@ -7,9 +7,10 @@ extension RaftServer {
   public var status: ServerStatus {
     get async {
       let readiness = await self.readiness
+      let lead = self.node.logLeadSeconds.map { ["the log's time is \($0) s ahead of the clocks"] }
       return ServerStatus(
         self.node.metrics, at: self.member.address, readiness: readiness,
-        failuresTolerated: self.failuresTolerated, repairs: self.repairWarnings)
+        failuresTolerated: self.failuresTolerated, notes: self.repairWarnings + (lead ?? []))
     }
   }
 

@@ -51,7 +51,7 @@ public struct ServerStatus: Hashable, Sendable, Codable {
 
   init(
     _ metrics: Metrics, at address: String, readiness: ProbeResult, failuresTolerated: Int? = nil,
-    repairs: [String] = []
+    notes: [String] = []
   ) {
     self.failuresTolerated = failuresTolerated
     (self.id, self.address, self.role) = (metrics.id, address, metrics.role)
@@ -69,7 +69,7 @@ public struct ServerStatus: Hashable, Sendable, Codable {
     }
     self.warnings =
       problems + [metrics.storageTrouble].compactMap { $0.map { "\($0)" } }
-      + metrics.divergences.map { "\($0)" } + metrics.clockSkews.map { "\($0)" } + repairs
+      + metrics.divergences.map { "\($0)" } + metrics.clockSkews.map { "\($0)" } + notes
   }
 }
 

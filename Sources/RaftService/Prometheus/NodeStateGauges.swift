@@ -13,6 +13,7 @@ struct NodeStateGauges {
   let isReady: Bool
   var failuresTolerated: Int?
   var problems: [ReplicaProblem] = []
+  var logLeadSeconds: Int?
 
   private var metrics: Metrics { self.standing.metrics }
   private var now: Timestamp { self.standing.now }
@@ -75,6 +76,9 @@ struct NodeStateGauges {
     gauges("raft_peer_machine_version", "The newest version that the peer supports.") { peer in
       self.metrics.replication.first { $0.id == peer.id }?.machineVersion
     }
+    page.gauge(
+      "raft_log_time_ahead_seconds", self.logLeadSeconds ?? 0,
+      "How far the log is ahead of the clocks.")
     let skews = self.metrics.clockSkews
     page.gauge("raft_clocks_skewed", skews.count, "Members whose clock is off.")
     page.family(
@@ -121,7 +125,7 @@ extension RaftServer {
       let gauges = await NodeStateGauges(
         standing: self.node.standing, stateAge: measures?.stateAge ?? .zero,
         isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated,
-        problems: self.node.problems)
+        problems: self.node.problems, logLeadSeconds: self.node.logLeadSeconds)
       return (measures?.text ?? "") + gauges.text + self.shared.repairs.prometheusText
         + (self.forwarding.keys?.prometheusText ?? "")
         + [self.forwarding.application].compactMap(\.self).prometheusText
