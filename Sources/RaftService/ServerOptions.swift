@@ -65,6 +65,7 @@ public struct ServerOptions: Sendable {
   /// The highest `workLimit` of a client's command on SQLite; a command with a higher one is `invalid`.
   ///
   /// A client's query may take as long as such a command: a second for each 3 million, and at least 30.
+  /// The default is also that of `workLimit`, so a lower value rejects every command that does not set its own.
   public var clientWorkLimit = 100_000_000
   /// Further names of the machine's type under which clients are accepted, such as a former one.
   public var clientMachineNames: Set<String> = []

@@ -1,5 +1,5 @@
 #if SQLite
-import RaftSQLite
+@testable import RaftSQLite
 import TestPace
 import Testing
 
@@ -14,6 +14,8 @@ struct SandboxTests {
       "PRAGMA soft_heap_limit = 0", "PRAGMA hard_heap_limit = 0", "PRAGMA temp_store_directory",
       "PRAGMA mmap_size = 4096", "ATTACH ':memory:' AS other", "VACUUM INTO ':memory:'",
       "CREATE VIRTUAL TABLE Ä USING fts5(x); CREATE TRIGGER t INSERT ON Ä_data BEGIN SELECT 1; END",
+      "CREATE TABLE h_stat (x); CREATE TRIGGER t INSERT ON h_stat BEGIN SELECT 1; END; CREATE VIRTUAL TABLE h USING fts3",
+      "CREATE VIEW h_stat AS SELECT 1; CREATE TRIGGER t INSTEAD OF INSERT ON h_stat BEGIN SELECT 1; END; CREATE VIRTUAL TABLE g USING fts3; ALTER TABLE g RENAME TO h",
       "CREATE TABLE t (x REFERENCES _raft_notes)",
       "CREATE TABLE t (x); ALTER TABLE t RENAME TO _RAFT_t",
       "CREATE TABLE _raft_migrations (number, sql); CREATE TRIGGER t INSERT ON _raft_migrations BEGIN SELECT 1; END",
@@ -58,7 +60,7 @@ struct SandboxTests {
       "instr(\(long), \(half) || 1)", "replace(\(long), \(half) || 1, '')",
       "trim(\(long), replace(\(half), 0, 1) || 0)", "printf('%.2000000000c%.2000000000c', 1, 1)",
       "printf('%-.*c', -2000000000, 1)",
-      "json_patch('{}', json_object('a', \(long), 'b', 1) || replace(\(half), 0, ':'))",
+      "json_patch(j, j) FROM (SELECT '{' || replace(hex(zeroblob(200000)), '00', '\"a\":1,') || '\"b\":1}' j)",
       "\(long) LIKE '%' || hex(zeroblob(20000)) || 1",
       "\(long) GLOB '*' || hex(zeroblob(20000)) || 1",
     ])
@@ -104,6 +106,109 @@ struct SandboxTests {
     }
     let temporary: SQL = "CREATE TEMP TABLE u AS SELECT zeroblob(9000000); DROP TABLE u"
     #expect(try log.error(temporary, workLimit: 1_000_000)?.kind == .limit)
+  }
+
+  @Test("A compilation within a step has the limit of memory, and its command rolls back")
+  func innerCompilation() async throws {
+    let log = try EffectLog()
+    let views = (1...13).map {
+      "CREATE VIEW v\($0) AS SELECT a FROM v\($0 - 1) UNION ALL SELECT a FROM v\($0 - 1);"
+    }
+    let first = "CREATE VIEW v0 AS SELECT 1 a WHERE '\(String(repeating: "x", count: 100_000))';"
+    try log.execute(SQL(text: first + views.joined()))
+    try log.execute("CREATE TABLE t AS \(numbers(6000)) SELECT 1 x, zeroblob(3000) FROM n")
+    let error = try log.error(
+      "UPDATE t SET x = 2; UPDATE t SET x = (SELECT count(*) FROM pragma_table_info('v13'))")
+    #expect(error?.message.contains("memory") == true)
+    #expect(try log.execute("SELECT sum(x) FROM t").rows == [[.integer(6000)]])
+  }
+
+  @Test("Full-text searches end in time")
+  func fullText() async throws {
+    let log = try EffectLog()
+    try log.execute(
+      """
+      CREATE VIRTUAL TABLE g USING fts4(v); CREATE VIRTUAL TABLE f USING fts5(v);
+      INSERT INTO f VALUES (replace(hex(zeroblob(66000)), '00', 'a '))
+      """)
+    let snippet = try log.error("SELECT snippet(f, 0, '', '', '', 5) FROM f('a')")
+    #expect(snippet?.message.contains("too many matches") == true)
+    #expect(try log.error("SELECT rank FROM f('a')", workLimit: 400_000_000) == nil)
+    try log.execute("SELECT 1 FROM f('c' || replace(hex(zeroblob(10000)), '00', ' NOT b'))")
+    let start = ContinuousClock.now
+    await #expect(throws: SQLiteError.self) {
+      try await log.leader.machine.store.query(within: .seconds(2)) {
+        try $0.execute(
+          "SELECT 1 FROM g WHERE g MATCH 'a' || replace(hex(zeroblob(1000000)), '00', ' NOT c')")
+      }
+    }
+    log.leader.machine.store.close()
+    #expect(ContinuousClock.now - start < .seconds(200))
+  }
+
+  @Test("The check of foreign keys has the limits of its command, except that of work")
+  func keyCheck() throws {
+    let log = try EffectLog()
+    func migrate(_ steps: String...) throws {
+      var writer = PayloadWriter()
+      SQLMachine.encode(SQLCommand([], migrations: steps, workLimit: 50_000), into: &writer)
+      let context = ApplyContext(logID: log.leader.position, timestamp: Replica.time)
+      var reader = PayloadReader(
+        try log.leader.effects.run(PayloadReader(writer.bytes), in: context))
+      _ = try (reader.decode() as SQLiteResponse<[SQLResult]>).get()
+    }
+    try log.execute(
+      """
+      CREATE TABLE p (a PRIMARY KEY); CREATE TABLE c AS SELECT 100000 a; CREATE TABLE d (a REFERENCES p);
+      \(numbers(50_000)) INSERT INTO d SELECT NULL FROM n
+      """)
+    #expect(throws: SQLiteError(.invalid, "LIKE or GLOB pattern too complex")) {
+      try migrate(
+        "ALTER TABLE c ADD b AS (hex(zeroblob(a)) LIKE hex(zeroblob(20000))) REFERENCES p")
+    }
+    try migrate("SELECT 1")
+  }
+
+  @Test(
+    "Ordinary SQL on large values meets no limit",
+    arguments: [
+      "SELECT length(json_patch(j, j)) FROM (SELECT json_object('a', json_group_array(json_object('at', '1:2'))) j FROM n)",
+      "SELECT length(randomblob(20000000)); SELECT 'a' LIKE hex(zeroblob(500))",
+      "SELECT hex(zeroblob(10000000)) LIKE hex(zeroblob(60))",
+      "INSERT INTO g SELECT group_concat(hex(randomblob(32)), ' ') FROM n",
+      "INSERT INTO f SELECT group_concat(hex(randomblob(16)), ' ') FROM n; INSERT INTO f (f) VALUES ('integrity-check')",
+      "SELECT 1; CREATE TABLE pragma_foreign_key_list (a); CREATE TABLE my_raft_t (a)",
+      "SELECT 1; CREATE TABLE f_stat (a); CREATE TRIGGER t INSERT ON f_stat BEGIN SELECT 1; END",
+    ])
+  func ordinary(text: String) throws {
+    let log = try EffectLog()
+    try log.execute("CREATE VIRTUAL TABLE g USING fts4(v); CREATE VIRTUAL TABLE f USING fts5(v)")
+    try log.execute("\(numbers(45_000)) \(SQL(text: text))")
+  }
+
+  @Test("More time allows costlier calls, and an import allows all")
+  func lifting() async throws {
+    let (log, text) = (try EffectLog(), "SELECT ltrim(hex(zeroblob(20000)), hex(zeroblob(20000)));")
+    #expect(try log.error(SQL(text: text))?.kind == .limit)
+    #expect(try log.error(SQL(text: text), workLimit: .max) == nil)
+    _ = try await log.leader.machine.store.query(within: .seconds(300)) {
+      try $0.execute(SQL(text: text))
+    }
+    _ = try EffectLog().importDump("CREATE TABLE t AS " + text)
+  }
+
+  @Test("Short calls have the results of SQLite")
+  func shortCalls() throws {
+    let sql: SQL = """
+      WITH v(x) AS (VALUES (NULL), (''), (0), (-12), (121), (1.5), ('1'), ('äaä1'), ('ä'), ('aaa'), ('aa'),
+        (x'31'), ('a' || char(0) || '1'), (char(0)), (CAST(x'a431' AS TEXT)), (hex(zeroblob(300))),
+        ('%05d|%s'), ('%s'), ('ä%4d%d%d'), ('%3d%0s'), ('%'), ('%%%d'), ('%123d'))
+      SELECT instr(a.x, b.x), typeof(replace(a.x, b.x, c.x)), hex(substr(replace(a.x, b.x, c.x), 1, 9)),
+        hex(replace(a.x, b.x, 'ö')), typeof(printf(a.x, b.x, c.x)), hex(printf(a.x, b.x, c.x))
+      FROM v a, v b, (SELECT * FROM v LIMIT 5) c
+      """
+    let isEqual = try EffectLog().execute(sql).rows == Connection(":memory:").runInternal(sql)
+    #expect(isEqual)
   }
 
   @Test("Deeply nested SQL fails before the stack ends")

@@ -65,38 +65,55 @@ extension Connection {
   struct Allocations {
     let stackStart = raft_sqlite_stack_position()
     var count = 0
-    /// Those with the size of a node of an FTS5 query, since the last call of the progress handler.
+    var lastSize = 0
+    /// The operators of an FTS5 query, since the last call of the progress handler.
     var nodeCount = 0
+    /// The capacity of FTS5's list of the matches in a row, which doubles; each takes 12 bytes.
+    var matchCount = 32
+    /// Whether the rules have ended the statement.
+    var isRefused = false
   }
 
-  /// Asks the rules about large allocations, and about some of the small ones of a compilation.
+  /// Asks the rules about large allocations, and about some of the others.
   ///
-  /// A rollback must not fail. It needs only small allocations, and never happens in a compilation.
+  /// A rollback must not fail, and can begin within any step. It needs pages and bitmaps of about 512
+  /// bytes, so medium sizes are always granted. No parser gets far without smaller ones.
   fileprivate func mayAllocate(_ size: Int, replacing oldSize: Int) -> Bool {
     guard let limits = self.rules?.limits else { return true }
     guard !self.isTooDeep(allocating: size) else {
       limits.exceed("is nested too deeply")
       return false
     }
+    // snippet() compares all pairs of matches without allocating, and FTS5 offers no way to wrap it.
+    if case let count = self.allocations.matchCount, oldSize > 0, size == 24 * count {
+      if count * count > limits.costMax { limits.exceed("has too many matches in one row") }
+      self.allocations.matchCount *= 2
+    }
     self.allocations.count += 1
-    if size >= 128 << 10 {
+    let isLarge = size >= 128 << 10
+    if isLarge {
       // LIKE and GLOB take the product of two lengths, and would use no index as a `CostlyFunction`.
       // No text is longer than the largest allocation.
       let former = sqlite3_limit(self.handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, -1)
-      let length = Int32(max(50, 2 * CostlyFunction.costMax / size))
+      let length = Int32(clamping: max(256, 2 * limits.costMax / size))
       sqlite3_limit(self.handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, min(former, length))
-    } else if !self.isCompiling || !self.allocations.count.isMultiple(of: 256) {
-      return true
     }
-    return limits.allows(memory: self.allocatedBytes + size - oldSize)
+    if isLarge || self.allocations.count % 256 == 0 || self.allocations.matchCount > 4096 {
+      self.allocations.isRefused = !limits.allows(memory: self.allocatedBytes + size - oldSize)
+    }
+    return !self.allocations.isRefused || (size >= 256 && !isLarge)
   }
 
   /// SQLite recurses without a limit through chains of views, triggers and common table expressions.
   private func isTooDeep(allocating size: Int) -> Bool {
-    // Older versions also recurse through a full-text query, after they have allocated all its nodes.
-    if size == 56 || size == 64, !self.isCompiling, sqlite3_libversion_number() < 3_044_000 {
+    // Older versions also recurse through an FTS5 query, after they have allocated all its nodes: for
+    // each level a phrase, and then an operator. The authorizer misses queries that a module runs.
+    defer { self.allocations.lastSize = size }
+    if size == 64, self.allocations.lastSize == 48, !self.isCompiling,
+      sqlite3_libversion_number() < 3_044_000
+    {
       self.allocations.nodeCount += 1
-      if self.allocations.nodeCount.isMultiple(of: 40_000) { return true }
+      if self.allocations.nodeCount.isMultiple(of: 20_000) { return true }
     }
     // The other 7 MiB of the thread's stack are for passes that allocate nothing.
     return self.allocations.stackStart - raft_sqlite_stack_position() > 1 << 20

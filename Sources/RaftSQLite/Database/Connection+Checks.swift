@@ -20,11 +20,19 @@ extension Connection {
     return Int(clamping: number)
   }
 
+  /// A column of a query of the library; unlike those of `runInternal`, errors of SQL name no file.
+  func texts(of query: String, column: Int) throws -> [String] {
+    var texts: [String] = []
+    _ = try self.run(SQL(text: query), under: nil) { texts.append($1[column].text ?? "") }
+    return texts
+  }
+
   /// What a command must not leave behind.
   func violation(after rules: any WritingRules) throws(StorageError) -> SQLiteError? {
     if rules.needsKeyCheck {
       do {
-        _ = try self.run("PRAGMA foreign_key_check", under: nil) { _, row in
+        let limits = rules.limits.map { CheckRules($0) }
+        _ = try self.run("PRAGMA foreign_key_check", under: limits) { _, row in
           throw SQLiteError.foreignKey(" in \(row[0].text ?? "")")
         }
       } catch {

@@ -22,8 +22,8 @@ final class Connection {
     var isRecursive = false
     var createsTable = false
     var altersTable = false
-    /// The table for which it creates a trigger.
-    var triggerTable: String?
+    /// Whether it can bring a trigger and a shadow table together.
+    var needsTriggerCheck = false
     /// The argument of `PRAGMA foreign_keys`.
     var foreignKeys: String?
     /// Why it is not allowed.
@@ -208,6 +208,8 @@ final class Connection {
       if let verdict = rules?.verdict { throw verdict }
       let isFirst = offset == 0
       self.allocations.nodeCount = 0
+      let patternMax = sqlite3_limit(self.handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, -1)
+      defer { sqlite3_limit(self.handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, patternMax) }
       // It leaves the cache while it runs, since a row's handler may run the same text.
       var found = isFirst ? self.cache.removeValue(forKey: key) : nil
       if found != nil { offset = length } else { found = try self.compile(&key.text, &offset) }

@@ -6,25 +6,27 @@ import Raft
 ///
 /// It estimates the worst case from the arguments, and has another connection call the original.
 final class CostlyFunction {
-  private typealias Arguments = UnsafeBufferPointer<OpaquePointer?>
+  typealias Arguments = UnsafeBufferPointer<OpaquePointer?>
 
   /// The connection, which is opened for the first call.
   private final class Originals {
     var connection: Connection?
   }
 
-  /// In steps of a few nanoseconds.
+  /// In steps of a few nanoseconds, for each 30 seconds that the command or query may take.
   static let costMax = 1 << 30
   static let reason = "could take too long with these arguments"
 
   private let name: String
   private let cost: (Arguments) -> Int
   private let originals: Originals
+  private let shortCall: ShortCall?
   /// By the number of arguments.
   private var statements: [Int: OpaquePointer] = [:]
 
   private init(_ name: String, _ cost: @escaping (Arguments) -> Int, _ originals: Originals) {
     (self.name, self.cost, self.originals) = (name, cost, originals)
+    self.shortCall = ShortCall(name)
   }
 
   deinit { for statement in self.statements.values { sqlite3_finalize(statement) } }
@@ -55,9 +57,9 @@ final class CostlyFunction {
   }
 
   private func run(_ call: OpaquePointer?, _ arguments: Arguments) {
-    let cost = self.cost(arguments)
-    guard cost <= Self.costMax,
-      cost < 1 << 12 || AllocationHook.connection?.rules?.limits?.isOverdue != true
+    if self.shortCall?.answer(call, arguments) == true { return }
+    let (cost, limits) = (self.cost(arguments), AllocationHook.connection?.rules?.limits)
+    guard cost < 1 << 12 || (cost <= limits?.costMax ?? Self.costMax && limits?.isOverdue != true)
     else {
       sqlite3_result_error(call, "\(self.name)() \(Self.reason)", -1)
       return sqlite3_result_error_code(call, SQLITE_TOOBIG)
@@ -103,13 +105,63 @@ final class CostlyFunction {
     (Self.length(values[0]) - Self.length(values[1])) * (1 + Self.length(values[1]) / 64)
   }
 
-  /// Each key of the patch is compared with all keys so far.
+  /// Each key of the patch is compared with those of one object at its depth.
   private static func merge(_ values: Arguments) -> Int {
-    let keys = values.map { value in
-      sqlite3_value_type(value) == SQLITE_TEXT
-        ? SQLValue.bytes(of: value).count { $0 == UInt8(ascii: ":") } : Self.length(value) / 3
+    let bound = (Self.length(values[0]) + Self.length(values[1])) * Self.length(values[1]) / 9
+    guard bound > 1 << 20, let target = Self.keys(values[0]), let patch = Self.keys(values[1])
+    else {
+      return bound
     }
-    return (keys[0] + keys[1]) * keys[1]
+    // Newer versions also search the keys that they have added.
+    let added = sqlite3_libversion_number() >= 3_045_000 ? 1 : 0
+    return patch.reduce(0) { sum, level in
+      let width: Int = (target[level.key]?.widest ?? 0) + added * level.value.widest
+      return sum + level.value.steps * width
+    }
+  }
+
+  /// By depth, outside of arrays: the steps to read all keys, and the most keys of one object.
+  ///
+  /// It is `nil` for JSONB, and for the quotes and comments of JSON5.
+  private static func keys(_ value: OpaquePointer?) -> [Int: (steps: Int, widest: Int)]? {
+    if sqlite3_value_type(value) == SQLITE_BLOB, sqlite3_libversion_number() >= 3_045_000 {
+      return nil
+    }
+    var levels: [Int: (steps: Int, widest: Int)] = [:]
+    guard var next = sqlite3_value_text(value) else {
+      return levels
+    }
+    var (objects, arrayCount, keyStart) = ([Int](), 0, next)
+    // SQLite rejects deeper documents.
+    while next.pointee != 0, objects.count <= 2000 {
+      switch Unicode.Scalar(next.pointee) {
+      case "\"":
+        next += 1
+        while next.pointee != 34 {
+          if next.pointee == 92 { next += 1 }
+          if next.pointee == 0 { return levels }
+          next += 1
+        }
+      case "'", "/": return nil
+      case "[": arrayCount += 1
+      case "]": arrayCount -= 1
+      case _ where arrayCount > 0: break
+      case "{":
+        objects.append(0)
+        keyStart = next
+      case ",": keyStart = next
+      case "}": _ = objects.popLast()
+      case ":" where !objects.isEmpty:
+        let depth = objects.count - 1
+        let (steps, widest) = levels[depth] ?? (0, 0)
+        objects[depth] += 1
+        levels[depth] = (steps + 1 + keyStart.distance(to: next) / 64, max(widest, objects[depth]))
+        keyStart = next
+      default: break
+      }
+      next += 1
+    }
+    return levels
   }
 
   /// `%c` repeats its character as often as its precision says, even when the result is full.

@@ -20,6 +20,7 @@ final class Readers: Sendable {
 
     /// Runs the query, and returns what gives its caller the result.
     let run: @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void
+    let seconds: Int
     let isPaced = Readers.isPaced.get()
     let isAbandoned = Atomic(false)
     let isInterrupted = Atomic(false)
@@ -28,8 +29,10 @@ final class Readers: Sendable {
     /// What the query has run out of; SQLite may have ended its transaction then.
     var shortage: SQLiteError?
 
-    init(_ run: @escaping @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void) {
-      self.run = run
+    init(
+      seconds: Int, _ run: @escaping @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void
+    ) {
+      (self.seconds, self.run) = (seconds, run)
     }
 
     var verdict: SQLiteError? {
@@ -153,7 +156,7 @@ final class Readers: Sendable {
     within limit: Duration, _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value {
     let promise = Promise<Result<Value, any Error>>()
-    let job = Job { database in
+    let job = Job(seconds: Int(min(limit, .seconds(1 << 40)).components.seconds)) { database in
       let result = Result { try body(database.get()) }
       return { promise.fulfill(result) }
     }

@@ -55,8 +55,10 @@ struct SQLExtensions: Sendable {
   var functions: [SQLFunction] = []
   var collations: [SQLCollation] = []
 
-  func add(to handle: OpaquePointer) throws(StorageError) {
-    try CostlyFunction.add(to: handle, except: self.functions.map { $0.name.lowercased() })
+  func add(to handle: OpaquePointer, limitsCosts: Bool = true) throws(StorageError) {
+    if limitsCosts {
+      try CostlyFunction.add(to: handle, except: self.functions.map { $0.name.lowercased() })
+    }
     let release: @convention(c) (UnsafeMutableRawPointer?) -> Void = {
       if let box = $0 { Unmanaged<AnyObject>.fromOpaque(box).release() }
     }

@@ -63,30 +63,56 @@ enum Sandbox {
 
   static let reserved = "names with '\(CommandRules.prefix)' are reserved for the library"
 
+  /// Returns a column of a query's rows.
+  typealias Texts = (_ query: String, _ column: Int) throws -> [String]
+
   /// Finds what has a name of the library, or depends on one of its tables.
-  static let reservedNamesQuery = """
-    SELECT name FROM sqlite_master AS m
-    WHERE (lower(name) GLOB '_raft_*' OR lower(tbl_name) GLOB '_raft_*')
+  static func reservedName(_ texts: Texts) throws -> String? {
+    let named = """
+      SELECT name FROM sqlite_master WHERE (lower(name) GLOB '_raft_*' OR lower(tbl_name) GLOB '_raft_*')
         AND NOT (type = 'table' AND rootpage > 0 AND name IN ('_raft_state', '_raft_notes', '_raft_migrations'))
-      OR EXISTS (SELECT 1 FROM pragma_foreign_key_list(m.name) WHERE lower("table") GLOB '_raft_*')
-    """
+      """
+    // A table of the same name would hide the pragma's table-valued function.
+    return try texts(named, 0).first
+      ?? texts("SELECT name FROM sqlite_master WHERE lower(sql) GLOB '*_raft_*'", 0).first { name in
+        try texts("PRAGMA main.foreign_key_list(\(Self.quoted(name)))", 2)
+          .contains { $0.lowercased().hasPrefix(CommandRules.prefix) }
+      }
+  }
 
   /// A name as SQL.
   static func quoted(_ name: String) -> String {
     "`\(name.unicodeScalars.map { $0 == "`" ? "``" : String($0) }.joined())`"
   }
 
-  /// Why a table can have no trigger: one on a shadow table would run within the code of its module.
-  static func objection(toTriggerOn table: String, in handle: OpaquePointer) -> String? {
+  /// An objection to each trigger on a shadow table, which would run within the code of its module.
+  static func objectionsToTriggers(in handle: OpaquePointer, _ texts: Texts) throws -> Set<String> {
+    let query = """
+      WITH m AS (SELECT * FROM sqlite_master UNION ALL SELECT * FROM sqlite_temp_master),
+        v AS (SELECT lower(name) || '_' AS prefix, sql FROM m WHERE lower(type) = 'table' AND lower(sql) GLOB '*virtual*')
+      SELECT name, tbl_name, (lower(tbl_name) = prefix || 'stat' AND lower(v.sql) GLOB '*fts3*') || ''
+      FROM v CROSS JOIN m
+      WHERE lower(type) = 'trigger' AND lower(substr(tbl_name, 1, length(prefix))) = prefix
+      """
+    var objections: Set<String> = []
+    // FTS3 adopts whatever has the name of its optional table, even a view.
+    for (name, (table, isAdopted)) in try zip(
+      texts(query, 0), zip(texts(query, 1), texts(query, 2)))
+    where isAdopted == "1" || Self.isShadow(table, in: handle) {
+      objections.insert("\(table) belongs to a virtual table, and cannot have the trigger \(name)")
+    }
+    return objections
+  }
+
+  private static func isShadow(_ table: String, in handle: OpaquePointer) -> Bool {
     // Older versions have no pragma for it. In defensive mode, all reject this statement.
-    let isShadow = ["main", "temp"].contains { schema in
+    ["main", "temp"].contains { schema in
       var statement: OpaquePointer?
       defer { sqlite3_finalize(statement) }
       sqlite3_prepare_v2(
         handle, "ALTER TABLE \(schema).\(Self.quoted(table)) ADD x", -1, &statement, nil)
       return sqlite3_strglob("table * may not be altered", sqlite3_errmsg(handle)) == 0
     }
-    return isShadow ? "\(table) belongs to a virtual table, and can have no trigger" : nil
   }
 }
 

@@ -35,9 +35,30 @@ protocol LocalLimits: StatementRules {
   func exceed(_ reason: String)
   /// Whether the time is over, which must lead to a verdict; the ``Watchdog`` asks on its own thread.
   var isOverdue: Bool { get }
+  /// The time that the command or query may take.
+  var seconds: Int { get }
 }
 
 extension LocalLimits {
   var limits: (any LocalLimits)? { self }
+  /// What one call that nothing interrupts may cost.
+  var costMax: Int { CostlyFunction.costMax * min(max(1, self.seconds / 30), 1 << 24) }
+}
+
+/// For the library's statements that evaluate expressions of the schema: all limits but that of work.
+final class CheckRules: StatementRules {
+  let limits: (any LocalLimits)?
+  var verdict: SQLiteError? { self.limits?.verdict }
+
+  init(_ limits: any LocalLimits) { self.limits = limits }
+
+  func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32 { 0 }
+  func begin(_ statement: OpaquePointer, _ traits: Connection.Traits) {}
+  func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {
+    _ = self.limits?.allows(memory: 0)
+  }
+  func proceed() -> Bool { true }
+  func collect(_ byteCount: Int) {}
+  func judge(_ code: Int32) -> SQLiteError? { self.limits?.judge(code) }
 }
 #endif

@@ -25,6 +25,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
   private var start = (size: 0, time: ContinuousClock.now)
   /// For each running statement, the instructions counted so far.
   private var steps: [Int] = []
+  /// Those from before the running statement, since a database of release 0.4.0 can have such triggers.
+  private var formerObjections: Set<String> = []
 
   init(_ connection: Connection, _ files: PendingVFS) {
     (self.connection, self.files) = (connection, files)
@@ -59,10 +61,11 @@ final class EvaluationRules: WritingRules, LocalLimits {
       (traits.changesSchema, self.hasAnalyzed) = (true, true)
       // Statistics of the library's tables would differ from their local rows.
       if action.first.hasPrefix(CommandRules.prefix) { return SQLITE_IGNORE }
-    case SQLITE_CREATE_TRIGGER, SQLITE_CREATE_TEMP_TRIGGER:
-      traits.triggerTable = action.argument
+    case SQLITE_CREATE_VTABLE: traits.needsTriggerCheck = true
+    case SQLITE_CREATE_TRIGGER, SQLITE_CREATE_TEMP_TRIGGER, SQLITE_ALTER_TABLE:
+      traits.needsTriggerCheck = true
       fallthrough
-    case SQLITE_ALTER_TABLE, SQLITE_CREATE_INDEX:
+    case SQLITE_CREATE_INDEX:
       traits.changesSchema = true
       if action.second.hasPrefix(CommandRules.prefix) { objection = Sandbox.reserved }
     case SQLITE_READ, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE:
@@ -114,12 +117,12 @@ final class EvaluationRules: WritingRules, LocalLimits {
     {
       self.needsNameCheck = true
     }
-    if let table = traits.triggerTable,
-      let reason = Sandbox.objection(toTriggerOn: table, in: self.connection.handle)
-    {
-      throw SQLiteError(.rejected, reason)
-    }
+    if traits.needsTriggerCheck { self.formerObjections = try self.objectionsToTriggers() }
     self.steps.append(0)
+  }
+
+  private func objectionsToTriggers() throws -> Set<String> {
+    try Sandbox.objectionsToTriggers(in: self.connection.handle, self.connection.texts)
   }
 
   func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {
@@ -136,6 +139,11 @@ final class EvaluationRules: WritingRules, LocalLimits {
     if !self.connection.isInTransaction, self.verdict == nil {
       self.verdict = self.connection.rollbackError
     }
+    guard traits.needsTriggerCheck, self.verdict == nil else { return }
+    let objections = (try? self.objectionsToTriggers()) ?? ["the triggers cannot be checked"]
+    if let reason = objections.subtracting(self.formerObjections).min() {
+      self.verdict = self.verdict ?? SQLiteError(.rejected, reason)
+    }
   }
 
   // MARK: Limits
@@ -143,7 +151,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
   /// The limit of time; the work shows neither a slow compilation nor instructions on long values.
   static func seconds(for workLimit: Int) -> Int { max(30, workLimit / 3_000_000) }
 
-  var isOverdue: Bool { .now - self.start.time > .seconds(Self.seconds(for: self.workLimit)) }
+  var seconds: Int { Self.seconds(for: self.workLimit) }
+  var isOverdue: Bool { .now - self.start.time > .seconds(self.seconds) }
 
   func proceed() -> Bool {
     guard !self.steps.isEmpty else { return true }

@@ -77,12 +77,10 @@ final class Evaluator {
         throw rules.verdict ?? error
       }
       if let verdict = rules.verdict { throw verdict }
-      // These evaluate expressions of the schema, and let virtual tables write.
+      if let error = try connection.violation(after: rules) { throw error }
+      // The commit lets virtual tables write.
       try Watchdog.watch(connection.handle, rules, lowersLimits: false) {
-        if let error = try connection.violation(after: rules) { throw error }
-        if rules.needsNameCheck,
-          try !connection.runInternal(SQL(text: Sandbox.reservedNamesQuery)).isEmpty
-        {
+        if rules.needsNameCheck, try Sandbox.reservedName(connection.texts) != nil {
           throw SQLiteError(.rejected, Sandbox.reserved)
         }
         // This checks the deferred foreign keys.

@@ -166,14 +166,13 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     {
       throw self.error("it is corrupt: \(finding)")
     }
-    if let name = try self.run(Sandbox.reservedNamesQuery, on: handle).first {
+    let texts: Sandbox.Texts = { try self.run($0, on: handle, column: $1) }
+    if let name = try Sandbox.reservedName(texts) {
       throw self.error("\(name): \(Sandbox.reserved)")
     }
     _ = raft_sqlite_configure(handle, SQLITE_DBCONFIG_DEFENSIVE, 1)
-    for table in try self.run(
-      "SELECT tbl_name FROM sqlite_master WHERE type LIKE 'trigger'", on: handle)
-    {
-      if let reason = Sandbox.objection(toTriggerOn: table, in: handle) { throw self.error(reason) }
+    if let reason = try Sandbox.objectionsToTriggers(in: handle, texts).min() {
+      throw self.error(reason)
     }
     self.statePage =
       try self.run(Connection.statePageQuery, on: handle).first.flatMap { Int($0) } ?? 0
@@ -195,7 +194,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       { _, code, first, second, _, trigger in
         Sandbox.objection(to: .init(code, first, second, trigger)) == nil ? SQLITE_OK : SQLITE_DENY
       }, nil)
-    try self.extensions.add(to: handle)
+    try self.extensions.add(to: handle, limitsCosts: false)
     sqlite3_busy_timeout(handle, 10_000)
     // A dump writes the schema and the shadow tables of its virtual tables.
     for (option, value) in [
@@ -209,21 +208,21 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     try body(handle)
   }
 
-  /// Runs statements, and returns the first column of their rows.
+  /// Runs statements, and returns one column of their rows.
   @discardableResult
-  private func run(_ text: String, on handle: OpaquePointer) throws -> [String] {
-    var rows: [String] = []
+  private func run(_ text: String, on handle: OpaquePointer, column: Int = 0) throws -> [String] {
+    var rows: [[String]] = []
     let code = withUnsafeMutablePointer(to: &rows) { rows in
       sqlite3_exec(
         handle, text,
-        { rows, _, values, _ in
-          let value = values?.pointee.map { String(cString: $0) } ?? ""
-          rows?.assumingMemoryBound(to: [String].self).pointee.append(value)
+        { rows, count, values, _ in
+          let row = (0..<Int(count)).map { values?[$0].map { String(cString: $0) } ?? "" }
+          rows?.assumingMemoryBound(to: [[String]].self).pointee.append(row)
           return SQLITE_OK
         }, rows, nil)
     }
     try self.check(code, of: handle)
-    return rows
+    return rows.map { $0[column] }
   }
 
   private func check(_ code: Int32, of handle: OpaquePointer, _ prefix: String = "") throws {
