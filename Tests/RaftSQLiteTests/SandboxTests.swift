@@ -118,7 +118,8 @@ struct SandboxTests {
     try log.execute(SQL(text: first + views.joined()))
     try log.execute("CREATE TABLE t AS \(numbers(6000)) SELECT 1 x, zeroblob(3000) FROM n")
     let error = try log.error(
-      "UPDATE t SET x = 2; UPDATE t SET x = (SELECT count(*) FROM pragma_table_info('v13'))")
+      "UPDATE t SET x = 2; UPDATE t SET x = (SELECT count(*) FROM pragma_table_info('v13'))",
+      workLimit: .max)
     #expect(error?.message.contains("memory") == true)
     #expect(try log.execute("SELECT sum(x) FROM t").rows == [[.integer(6000)]])
   }
