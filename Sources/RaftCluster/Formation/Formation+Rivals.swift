@@ -52,7 +52,11 @@ extension Formation {
       let rivals = messages.filter {
         $0.cluster?.high == cluster.high && $0.cluster?.low == cluster.low
       }
-      let ownCount = messages.count { $0.cluster == self.node.metrics.cluster }
+      // Only a server of the rival can tell its learners apart.
+      let ownCount = messages.count { message in
+        message.cluster == self.node.metrics.cluster
+          && rivals.allSatisfy { $0.voters.contains(message.member.id) }
+      }
       if let leader = rivals.first(where: { $0.leader?.id == $0.member.id }) {
         problem.evidence = .rival(cluster: cluster, addresses: leader.addresses ?? addresses)
         // A cluster may remove a silent voter by itself, but only an operator changes its peers.

@@ -25,7 +25,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     package var assignments: [ReplicaAssignment]
     /// The replicas that stay until the group's membership has only the assigned ones.
     package var leaving: [ReplicaAssignment] = []
-    /// The first voters, any of which may bootstrap; none after a restore or the registry's recovery.
+    /// The first voters, any of which may bootstrap; none if the group is restored from a backup.
     package var founders: [ReplicaAssignment]
     /// The revision of the registry that last changed the assignments.
     package var revision: UInt64
@@ -173,7 +173,10 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     self.lastNumber = max(self.lastNumber + 1 << 24, index.rawValue >> 14)
     self.revision += 1 << 32 + index.rawValue % 4096
     // A founder that has deleted its replica after a forgotten move would begin the group again.
-    for name in Array(self.groups.keys) { self.groups[name]?.founders = [] }
+    // Without any founders, the group would pass for one that a restore has reserved.
+    for (name, group) in self.groups {
+      self.groups[name]?.founders = group.founders.map { .init(server: $0.server, number: 0) }
+    }
   }
 
   private mutating func perform(_ command: Command) throws(ClusterError) -> Bool {

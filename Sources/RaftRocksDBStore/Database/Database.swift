@@ -119,11 +119,13 @@ final class Database: Sendable {
       }
     }
     // This is no failure of the database, whose state must stay readable for a backup.
-    if durability == .synced, let path = self.missingFile { throw .lostFile(path) }
+    if durability == .synced, let path = self.missingFile(listing: false) { throw .lostFile(path) }
   }
 
   /// A file that is gone, of those that each synced write needs; blocks.
-  var missingFile: String? { self.synced.withLock { $0.file.missingFile() } }
+  func missingFile(listing: Bool) -> String? {
+    self.synced.withLock { $0.file.missingFile(listing: listing) }
+  }
 
   /// Writes and syncs a batch, with the next number.
   private func sync(_ batch: inout WriteBatch) throws(StorageError) {

@@ -67,14 +67,19 @@ struct SyncedCount: Sendable {
   }
 
   /// The path of this file or of RocksDB's newest log, if it is gone.
-  mutating func missingFile() -> String? {
+  ///
+  /// - Parameter listing: Whether to look for a newer log even if the known one exists.
+  mutating func missingFile(listing: Bool) -> String? {
     guard !self.file.isGone(from: self.file.path) else { return self.file.path }
     let (files, directory) = (SystemFileSystem(), FilePath.parent(of: self.file.path))
     let path = FilePath.joining(directory, self.logName)
-    guard files.lacks(path), let names = try? files.names(in: directory) else { return nil }
+    let isGone = files.lacks(path)
+    guard isGone || listing, let names = try? files.names(in: directory) else { return nil }
     // RocksDB removes a log only when it has begun a later one.
     let logs = names.filter { $0.hasSuffix(".log") }.map { (Int($0.dropLast(4)) ?? 0, $0) }
-    guard let newest = logs.max(by: <), newest.0 > self.logNumber else { return path }
+    guard let newest = logs.max(by: <), newest.0 > self.logNumber else {
+      return isGone ? path : nil
+    }
     (self.logNumber, self.logName) = newest
     return nil
   }

@@ -197,7 +197,7 @@ extension RocksDBLogStore: ProblemStore, FileBackedStore {
   package func missingFile() async -> String? {
     let path = FilePath.joining(self.database.directory, "CURRENT")
     return try? await self.reading.run { () throws(StorageError) in
-      SystemFileSystem().lacks(path) ? path : self.database.missingFile
+      SystemFileSystem().lacks(path) ? path : self.database.missingFile(listing: true)
     }
   }
 }

@@ -94,6 +94,7 @@ enum Sandbox {
       FROM v CROSS JOIN m
       WHERE lower(type) = 'trigger' AND lower(substr(tbl_name, 1, length(prefix))) = prefix
       """
+    guard try !texts(query, 0).isEmpty else { return [] }
     var objections: Set<String> = []
     // FTS3 adopts whatever has the name of its optional table, even a view.
     for (name, (table, isAdopted)) in try zip(

@@ -38,7 +38,9 @@ extension SQLiteStore: SleepingStore {
   }
 
   package func fallAsleep() {
-    guard self.writer?.isInTransaction == false, self.readers.fallAsleep() else { return }
+    // Closing a file without a name would destroy it.
+    guard self.writer?.isInTransaction == false, self.lostPath == nil, self.readers.fallAsleep()
+    else { return }
     let summary = try? self.use { writer in
       try self.effects.parts?.sync()
       let isSynced = try writer.prepareToClose()

@@ -31,8 +31,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Only whoever has the node's machine uses these two; both are `nil` while the database is closed.
   var writer: Writer? { willSet { self.setNeedsLog(newValue != nil) } }
   var asleep: Summary?
-  /// Whether there is a writer; under the lock of the file's descriptor.
-  var needsLog = false
+  /// The inode of the writer's log; under the lock of the file's descriptor.
+  var logNumber: UInt64?
   /// `nil` unless the database is on a host; set before it is opened.
   var account: DatabaseAccount?
 
