@@ -77,12 +77,11 @@ enum FormationStep: Hashable, Sendable {
         let lost = other.voters.filter(empty.contains)
         if !lost.isEmpty, lost.count * 2 >= other.voters.count { return .wait(.majority(lost)) }
       }
-      // Nor does one that was still joining; its membership may be old, so all its voters must be new.
-      let new = empty + members.filter(\.isJoining).map(\.member.id)
-      if members.allSatisfy(\.isJoining),
-        let other = members.first(where: { $0.hasHistory && $0.voters.allSatisfy(new.contains) })
-      {
-        return .wait(.majority(other.voters))
+      // Nor does one that was still joining; its membership may be old, so any member knows better.
+      let new = empty + members.map(\.member.id)
+      for other in members where other.hasHistory && members.allSatisfy(\.isJoining) {
+        let lost = other.voters.filter(new.contains)
+        if lost.count * 2 > other.voters.count { return .wait(.majority(lost)) }
       }
       if let other = members.first(where: { $0.leader != nil }) {
         return .conflict("this server and \(other.member) belong to different clusters")
