@@ -71,7 +71,7 @@ extension Connection {
     /// The capacity of FTS5's list of the matches in a row, which doubles; each takes 12 bytes.
     var matchCount = 32
     /// Whether the rules have ended the statement.
-    var isRefused = false
+    var isDenied = false
   }
 
   /// Asks the rules about large allocations, and about some of the others.
@@ -99,9 +99,9 @@ extension Connection {
       sqlite3_limit(self.handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, min(former, length))
     }
     if isLarge || self.allocations.count % 256 == 0 || self.allocations.matchCount > 4096 {
-      self.allocations.isRefused = !limits.allows(memory: self.allocatedBytes + size - oldSize)
+      self.allocations.isDenied = !limits.allows(memory: self.allocatedBytes + size - oldSize)
     }
-    return !self.allocations.isRefused || (size >= 256 && !isLarge)
+    return !self.allocations.isDenied || (size >= 256 && !isLarge)
   }
 
   /// SQLite recurses without a limit through chains of views, triggers and common table expressions.

@@ -57,7 +57,7 @@ final class CostlyFunction {
   }
 
   private func run(_ call: OpaquePointer?, _ arguments: Arguments) {
-    if self.shortCall?.answer(call, arguments) == true { return }
+    if self.shortCall?.compute(call, arguments) == true { return }
     let (cost, limits) = (self.cost(arguments), AllocationHook.connection?.rules?.limits)
     guard cost < 1 << 12 || (cost <= limits?.costMax ?? Self.costMax && limits?.isOverdue != true)
     else {

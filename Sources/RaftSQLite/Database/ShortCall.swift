@@ -2,7 +2,7 @@
 import CSQLite
 import RaftPlatform
 
-/// Answers the common calls of a ``CostlyFunction`` on short texts and numbers, exactly as SQLite does.
+/// Computes the common calls of a ``CostlyFunction`` on short texts and numbers, exactly as SQLite does.
 final class ShortCall {
   private typealias Text = (start: UnsafePointer<UInt8>, count: Int)
   private enum Kind: String { case instr, replace, printf, format }
@@ -21,7 +21,7 @@ final class ShortCall {
   deinit { self.output.deallocate() }
 
   /// Returns `false` to leave the call to SQLite.
-  func answer(_ call: OpaquePointer?, _ arguments: CostlyFunction.Arguments) -> Bool {
+  func compute(_ call: OpaquePointer?, _ arguments: CostlyFunction.Arguments) -> Bool {
     guard arguments.count > 1, let text = Self.text(arguments[0]) else { return false }
     self.count = 0
     switch self.kind {
