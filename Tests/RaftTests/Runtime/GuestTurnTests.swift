@@ -7,7 +7,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Turns on the thread that woke the core", .timeLimit(.minutes(5)))
+@Suite("Turns on the thread that woke the core", .realTime, .timeLimit(.minutes(5)))
 struct GuestTurnTests {
   /// Where a command was applied.
   private struct Line: Sendable {
