@@ -1,5 +1,6 @@
 extension FlightEvent {
   /// The recorded facts of an input.
+  @inline(__always)
   init(of input: borrowing Input) {
     switch copy input {
     case .proposed(let count, let byteCount, let timestamp):

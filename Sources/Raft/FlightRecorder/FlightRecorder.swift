@@ -63,6 +63,7 @@ struct FlightRecorder {
     self.begin(FlightEvent(of: input), at: time)
   }
 
+  @inline(__always)
   private mutating func begin(_ facts: FlightEvent, of group: UInt64 = 0, at time: Instant) {
     self.sequence += 1
     var half = Half(self.record, salt: FlightLayout.inputSalt)

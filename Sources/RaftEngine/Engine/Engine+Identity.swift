@@ -57,14 +57,18 @@ extension Engine {
   }
 
   /// The greatest value that a quorum of this leader has reached.
+  ///
+  /// The closure gets the leadership as an argument, since capturing it or the engine would copy both.
   @inline(__always)
-  func decidedValue<Value: Comparable>(_ lead: Leadership, _ value: (NodeID) -> Value?) -> Value? {
+  func decidedValue<Value: Comparable>(
+    _ lead: Leadership, own: Value?, _ value: (Leadership, _ peer: NodeID) -> Value?
+  ) -> Value? {
     self.membership.decidedValue(
       at: self.id,
       isAnonymous: {
         ($0 == self.id ? self.incarnation : lead.progress(of: $0)?.incarnation) == nil
       },
-      value)
+      { $0 == self.id ? own : value(lead, $0) })
   }
 
   /// Whether this node may have granted the same vote to another incarnation of the candidate,

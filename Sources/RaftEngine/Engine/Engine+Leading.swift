@@ -123,9 +123,7 @@ extension Engine {
   /// leader appended it (§3.6.2; Figure 8).
   mutating func commit(_ lead: inout Leadership) {
     let durable = self.io.durable
-    var held = self.decidedValue(lead) { id -> LogIndex? in
-      id == self.id ? durable : lead.matched(of: id)
-    }
+    var held = self.decidedValue(lead, own: durable) { $0.matched(of: $1) }
     let awaitsNames = self.neededFounder != nil && self.lacksNames(through: held, lead)
     if awaitsNames { held = held.map { min($0, lead.first.index) } }
     guard let held, held >= lead.first.index, held >= self.committed.nextIndex else { return }

@@ -39,8 +39,8 @@ extension Engine {
   /// for the rest of its leadership.
   func leaseEnd(_ lead: Leadership) -> Instant? {
     guard !lead.isLeaseEnded else { return nil }
-    let end = self.decidedValue(lead) { id -> Instant? in
-      id == self.id ? .distantFuture : lead.progress(of: id)?.promisedUntil
+    let end = self.decidedValue(lead, own: .distantFuture) { lead, id -> Instant? in
+      lead.progress(of: id)?.promisedUntil
     }
     guard let end, self.now < end else { return nil }
     return end

@@ -43,9 +43,7 @@ extension Engine {
   /// lease now covers (transcript `reads-share-a-round`).
   mutating func confirmReads(_ lead: inout Leadership) {
     guard !lead.reads.isEmpty || lead.readRound != nil else { return }
-    let confirmed = self.decidedValue(lead) { id -> UInt64? in
-      id == self.id ? UInt64.max : lead.progress(of: id)?.acknowledgedMessage
-    }
+    let confirmed = self.decidedValue(lead, own: .max) { $0.progress(of: $1)?.acknowledgedMessage }
     if let confirmed {
       let ready = lead.reads.prefix { $0.after < confirmed }
       for read in ready {
