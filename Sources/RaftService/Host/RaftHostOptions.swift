@@ -72,6 +72,9 @@ public struct RaftHostOptions: Sendable {
     self.configuration.adoptTimeouts(of: self.server.configuration, replacing: defaults)
     self.configuration.fitHeartbeats(default: interval)
     self.server.configuration.fitHeartbeats(default: interval)
+    // A recovered registry needs a snapshot to skip the numbers of lost groups.
+    self.server.configuration.snapshotAfter =
+      self.server.configuration.snapshotAfter ?? defaults.snapshotAfter
     try self.configuration.validate()
     if let validationError { throw ClusterError(.invalid, validationError) }
     guard try !self.server.peerAddresses().isEmpty else {
