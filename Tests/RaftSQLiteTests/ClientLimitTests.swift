@@ -86,6 +86,19 @@ struct ClientLimitTests {
     }
   }
 
+  @Test("A client's SQL does not reach a machine whose replicas would all run it")
+  func everyReplica() async throws {
+    try await TestCluster.run(machine: { SessionMachine(SQLMachine(in: $0)) }, servers: 1) {
+      cluster in
+      let command = SessionMachine<SQLMachine>.Command.plain(SQLCommand(["SELECT 1"]))
+      let error = await #expect(throws: ClusterError.self) {
+        try await cluster.client().write(command)
+      }
+      #expect(error?.kind == .invalid && error?.message.contains("every replica") == true)
+      try await cluster.leader.write(command)
+    }
+  }
+
   @Test("The filter sees the group and the action of every request")
   func filter() async throws {
     try await TestCluster.runHosts(

@@ -11,8 +11,6 @@ final class PlainDatabase {
   private var handle: OpaquePointer?
 
   init() {
-    // The hook must come before the first use of SQLite in the process.
-    _ = AllocationHook.isInstalled
     sqlite3_open(":memory:", &self.handle)
     _ = self.run("PRAGMA foreign_keys = ON")
   }

@@ -1,4 +1,6 @@
 #if SQLite
+import CSQLite
+import RaftConcurrency
 @testable import RaftSQLite
 import TestPace
 import Testing
@@ -74,6 +76,33 @@ struct SandboxTests {
     try log.execute(SQL(text: "SELECT instr(\(Self.long), 'word'), \(Self.long) LIKE '%word%'"))
   }
 
+  /// Whether a query of a second fails, and frees its thread within 200 s.
+  ///
+  /// That thread takes the time, since the test's own task may wait for minutes behind others.
+  private static func isInterrupted(_ sql: SQL, in store: SQLiteStore) async -> Bool {
+    let time = Guarded(Duration.zero)
+    let query = Task.detached(executorPreference: ExitsProcess.executor) {
+      try await store.query(within: .seconds(1)) { database in
+        let start = ContinuousClock.now
+        defer { time.withLock { $0 = .now - start } }
+        return try database.execute(sql)
+      }
+    }
+    await #expect(throws: SQLiteError.self) { try await query.value }
+    // This waits for the query's thread.
+    store.close()
+    return time.withLock { $0 } < .seconds(200)
+  }
+
+  @Test("The limits hold in a process that has used SQLite before its first machine", .exitsProcess)
+  func earlierUse() async {
+    await #expect(processExitsWith: .success) {
+      #expect(sqlite3_initialize() == SQLITE_OK)
+      let sql: SQL = "SELECT hex(zeroblob(4000000)) LIKE '1' || hex(zeroblob(20000))"
+      #expect(try EffectLog().error(sql)?.kind == .invalid)
+    }
+  }
+
   @Test("A query without a loop ends soon after its time")
   func straightLine() async throws {
     let replica = try Replica()
@@ -82,13 +111,8 @@ struct SandboxTests {
       String(repeating: "0", count: 100_000), "%\(String(repeating: "0", count: 2000))1",
     ]
     let sql = SQL(text: "SELECT \(calls)", parameters: texts.map(SQLValue.text))
-    let start = ContinuousClock.now
-    await #expect(throws: SQLiteError.self) {
-      try await replica.machine.store.query(within: .seconds(1)) { try $0.execute(sql) }
-    }
-    // This waits for the query's thread, which all calls would keep for ten minutes.
-    replica.machine.store.close()
-    #expect(ContinuousClock.now - start < .seconds(200))
+    // All calls together would take ten minutes.
+    #expect(await Self.isInterrupted(sql, in: replica.machine.store))
   }
 
   @Test("Results count before they are copied, as do names and temporary tables")
@@ -136,15 +160,9 @@ struct SandboxTests {
     #expect(snippet?.message.contains("too many matches") == true)
     #expect(try log.error("SELECT rank FROM f('a')", workLimit: 400_000_000) == nil)
     try log.execute("SELECT 1 FROM f('c' || replace(hex(zeroblob(10000)), '00', ' NOT b'))")
-    let start = ContinuousClock.now
-    await #expect(throws: SQLiteError.self) {
-      try await log.leader.machine.store.query(within: .seconds(2)) {
-        try $0.execute(
-          "SELECT 1 FROM g WHERE g MATCH 'a' || replace(hex(zeroblob(1000000)), '00', ' NOT c')")
-      }
-    }
-    log.leader.machine.store.close()
-    #expect(ContinuousClock.now - start < .seconds(200))
+    let chain: SQL =
+      "SELECT 1 FROM g WHERE g MATCH 'a' || replace(hex(zeroblob(1000000)), '00', ' NOT c')"
+    #expect(await Self.isInterrupted(chain, in: log.leader.machine.store))
   }
 
   @Test("The check of foreign keys has the limits of its command, except that of work")

@@ -7,6 +7,10 @@ package struct RequestLimits: Sendable {
 
   /// The most work that a command may ask for.
   package let work: Int
+  /// Whether every replica would run the command, so that neither its time nor its memory can be limited.
+  package let runsOnEveryReplica: Bool
 
-  package init(work: Int) { self.work = work }
+  package init(work: Int, runsOnEveryReplica: Bool = false) {
+    (self.work, self.runsOnEveryReplica) = (work, runsOnEveryReplica)
+  }
 }

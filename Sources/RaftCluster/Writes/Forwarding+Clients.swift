@@ -7,8 +7,8 @@ extension Forwarding {
     self.keyLifetime > 0 && self.keys?.keysMax != 0 && self.outbox.allowsState
   }
 
-  /// Whether a machine with effects still has each replica run its commands.
-  package var runsCommandsOnEveryReplica: Bool { self.pipeline?.store.status.takesCommands == true }
+  /// Whether each replica runs the commands: the machine has no effects, or none yet.
+  package var runsCommandsOnEveryReplica: Bool { self.pipeline?.store.status.takesCommands ?? true }
 
   /// The coder of the machine's responses.
   package static var responseCoder: ResponseCoder<Machine.Response> { .make(for: Machine.self) }

@@ -7,12 +7,23 @@ import RaftPlatform
 /// The progress handler cannot enforce limits alone: one instruction can allocate 64 MiB, and SQLite may
 /// compile for minutes without calling it. The hook passes all calls on to SQLite's own allocator.
 enum AllocationHook {
-  /// `false` if the process has used SQLite before the first access, since it accepts no hook then.
+  /// `false` if the application has replaced SQLite's allocator, or has used SQLite before it loaded
+  /// this library.
   static let isInstalled: Bool = {
-    guard raft_sqlite_allocator(SQLITE_CONFIG_GETMALLOC, Self.system) == SQLITE_OK else {
-      return false
-    }
+    Self.installation
+    return sqlite3_initialize() == SQLITE_OK && Self.isInitialized
+  }()
+
+  private nonisolated(unsafe) static var isInitialized = false
+
+  /// It does not initialize SQLite, so the application can still configure that.
+  fileprivate static let installation: Void = {
+    guard raft_sqlite_allocator(SQLITE_CONFIG_GETMALLOC, Self.system) == SQLITE_OK else { return }
     var methods = Self.system.pointee
+    methods.xInit = { context in
+      AllocationHook.isInitialized = true
+      return AllocationHook.system.pointee.xInit(context)
+    }
     methods.xMalloc = { size in
       AllocationHook.resize(nil, to: size) { AllocationHook.system.pointee.xMalloc(size) }
     }
@@ -23,7 +34,7 @@ enum AllocationHook {
       AllocationHook.connection?.allocatedBytes -= AllocationHook.size(of: old)
       AllocationHook.system.pointee.xFree(old)
     }
-    return raft_sqlite_allocator(SQLITE_CONFIG_MALLOC, &methods) == SQLITE_OK
+    _ = raft_sqlite_allocator(SQLITE_CONFIG_MALLOC, &methods)
   }()
 
   private nonisolated(unsafe) static let system = UnsafeMutablePointer<sqlite3_mem_methods>
@@ -59,6 +70,16 @@ enum AllocationHook {
     return new
   }
 }
+
+#if compiler(>=6.3)
+// The loader calls it, since SQLite accepts no hook after its first use.
+#if objectFormat(MachO)
+@section("__DATA,__mod_init_func,mod_init_funcs")
+#else
+@section(".init_array")
+#endif
+@used private let installAtLoad: @convention(c) () -> Void = { AllocationHook.installation }
+#endif
 
 extension Connection {
   /// What the allocations of the running statement have shown.

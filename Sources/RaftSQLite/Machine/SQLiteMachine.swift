@@ -67,10 +67,17 @@ extension SQLiteCommand {
 
   /// Returns the decoded command, unless a client asks for more work than the server allows.
   func admitted() throws(ClusterError) -> Self {
-    guard let limit = RequestLimits.current.get()?.work, self.workLimit > limit else { return self }
+    guard let limits = RequestLimits.current.get(), limits.work < .max else { return self }
+    guard self.workLimit <= limits.work else {
+      throw ClusterError(
+        .invalid,
+        "the workLimit of \(self.workLimit) exceeds ServerOptions.clientWorkLimit, \(limits.work)")
+    }
+    guard limits.runsOnEveryReplica, self is SQLCommand else { return self }
     throw ClusterError(
-      .invalid, "the workLimit of \(self.workLimit) exceeds ServerOptions.clientWorkLimit, \(limit)"
-    )
+      .invalid,
+      "a client's SQL would run on every replica of a wrapped SQLMachine: send it from a server, or "
+        + "set ServerOptions.clientWorkLimit to .max")
   }
 }
 

@@ -182,9 +182,13 @@ extension RaftServer: ClientService {
   private func decode<Value>(_ payload: ArraySlice<UInt8>, by read: (PayloadReader) throws -> Value)
     throws(ClusterError) -> Value
   {
+    // The command of a database that is not wrapped waits until only the leader runs it.
+    let limits = RequestLimits(
+      work: self.options.clientWorkLimit,
+      runsOnEveryReplica: self.forwarding.runsCommandsOnEveryReplica
+        && !(Machine.self is any DatabaseMachine.Type))
     do {
-      return try RequestLimits.current.withValue(RequestLimits(work: self.options.clientWorkLimit))
-      {
+      return try RequestLimits.current.withValue(limits) {
         try read(PayloadReader(payload).rejectingUnknownFields(of: Machine.self))
       }
     } catch let error as ClusterError where error.kind == .invalid {
