@@ -42,20 +42,19 @@ package struct Administration<Machine: StateMachine>: Sendable {
   }
 
   package func perform(_ request: Request, within limit: Duration) async throws(ClusterError) {
-    let deadline = self.node.clock.now() + limit
+    let deadline = self.node.clock.deadline(in: limit)
     var isUncertain = false
     while let error = await self.send(request, until: deadline) {
       isUncertain = isUncertain || error.mayHaveTakenEffect
-      guard error.isTransient, !Task.isCancelled, self.node.metrics.failure == nil,
-        self.node.clock.now() < deadline
+      guard error.isTransient, self.node.metrics.failure == nil,
+        await deadline.pause(for: Outbox.tick * 5)
       else { throw isUncertain ? ClusterError(.outcomeUnknown, error.message) : error }
-      await self.node.clock.sleep(for: Outbox.tick * 5)
     }
   }
 
-  private func send(_ request: Request, until deadline: Instant) async -> ClusterError? {
+  private func send(_ request: Request, until deadline: Deadline) async -> ClusterError? {
     // The last attempt must not be too short to learn why the request fails.
-    let rest = max(deadline - self.node.clock.now(), .milliseconds(500))
+    let rest = max(deadline.remaining, .milliseconds(500))
     let metrics = self.node.metrics
     // A member that has removed itself may never learn of the next leader.
     if request == .remove(metrics.id), metrics.removedAt != nil { return nil }

@@ -69,10 +69,9 @@ package final class PeerVersions: Sendable {
   /// Asks each member until it has all features, so that it blocks none if it is down later.
   func run(beside node: RaftNode<some StateMachine>) async {
     for await _ in node.watch(\.effectiveMembership) {
-      var pause = Duration.seconds(1)
+      var backoff = Backoff(from: .seconds(1), upTo: .seconds(60))
       while await self.survey(below: self[self.id]) < self[self.id], !Task.isCancelled {
-        await self.clock.sleep(for: pause)
-        pause = min(pause * 2, .seconds(60))
+        await self.clock.sleep(for: backoff.next())
       }
     }
   }

@@ -25,7 +25,7 @@ extension RaftNode {
     _ consistency: ReadConsistency, _ limit: Duration,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     while true {
       if let problem = self.problem(withholding: consistency == .local ? .state : .requests) {
         throw ClusterError(.unavailable, problem.description)
@@ -42,7 +42,7 @@ extension RaftNode {
         }
       }
       guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
-      guard self.clock.now() < deadline else {
+      guard !deadline.isOver else {
         let reason =
           isWaiting
           ? "this server does not have the state of its cluster yet"

@@ -41,12 +41,10 @@ extension RaftServer {
   ///
   /// - Throws: `ClusterError` with the reason why the server is not ready.
   public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
-    let deadline = self.node.clock.now() + limit
+    let deadline = self.node.clock.deadline(in: limit)
     while let reason = await self.replica.notReadyReason() {
-      guard self.node.clock.now() < deadline, !Task.isCancelled,
-        self.replica.stopping.current == nil
+      guard self.replica.stopping.current == nil, await deadline.pause(for: .milliseconds(10))
       else { throw ClusterError(.unavailable, reason) }
-      await self.node.clock.sleep(for: .milliseconds(10))
     }
   }
 

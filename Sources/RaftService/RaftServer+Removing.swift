@@ -8,7 +8,7 @@ extension RaftServer {
   package func release(_ id: NodeID, keepingAsLearner: Bool = false, within limit: Duration)
     async throws(AdmissionError) -> MembershipReceipt
   {
-    let deadline = self.node.clock.now() + limit
+    let deadline = self.node.clock.deadline(in: limit)
     while true {
       let judged = self.node.metrics.effectiveMembership
       let isMember = judged.membership?.isMember(id) == true
@@ -19,8 +19,7 @@ extension RaftServer {
       } catch {
         switch error {
         case .inProgress, .preconditionFailed:
-          guard self.node.clock.now() < deadline, !Task.isCancelled else { fallthrough }
-          await self.node.clock.sleep(for: .milliseconds(20))
+          guard await deadline.pause(for: .milliseconds(20)) else { fallthrough }
         default: throw AdmissionError(error)
         }
       }
@@ -29,9 +28,9 @@ extension RaftServer {
 
   /// Throws on a leader if the other voters do not respond as a majority within three seconds.
   package func requireMajority(without id: NodeID) async throws(AdmissionError) {
-    let deadline = self.node.clock.now() + .seconds(3)
+    let deadline = self.node.clock.deadline(in: .seconds(3))
     while self.node.isLeader, await !self.replica.administration.hasQuorum(without: id) {
-      guard self.node.clock.now() < deadline, !Task.isCancelled else {
+      guard !deadline.isOver, !Task.isCancelled else {
         throw AdmissionError(.noQuorum, reason: ClusterError.tooFewVoters(without: id).message)
       }
     }

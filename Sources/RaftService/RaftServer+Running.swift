@@ -154,9 +154,9 @@ extension RaftServer: ServiceResponder {
     if await drained.value(within: limit, on: clock) == nil {
       self.logger.log(.warning, "application did not drain in time", ["timeout": limit])
     }
-    let deadline = clock.now() + limit
+    let deadline = clock.deadline(in: limit)
     await ReplicaService.drain([self.replica]) {
-      clock.now() < deadline && self.node.metrics.failure == nil
+      !deadline.isOver && self.node.metrics.failure == nil
     }
     await self.replica.stop()
   }

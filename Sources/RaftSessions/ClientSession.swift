@@ -192,7 +192,7 @@ where Machine.Response: Codable {
   ) async throws(SessionError) -> (SessionResponse<Machine.Response>, isRepeated: Bool) {
     var isRepeated = false
     var followsHint = false
-    var pause = Self.pauses.lowerBound
+    var backoff = Backoff(from: Self.pauses.lowerBound, upTo: Self.pauses.upperBound)
     while true {
       let leader = self.state.withLock { $0.leader }
       let failure: WriteError
@@ -214,8 +214,7 @@ where Machine.Response: Codable {
       followsHint = !followsHint && hint != nil && hint != leader
       if !followsHint {
         let share = self.state.withLock { Double.random(in: 0.5...1, using: &$0.random) }
-        await self.clock.sleep(until: min(self.clock.now() + pause * share, deadline))
-        pause = min(pause * 2, Self.pauses.upperBound)
+        await self.clock.sleep(until: min(self.clock.now() + backoff.next() * share, deadline))
       }
       guard self.clock.now() < deadline, !Task.isCancelled else {
         throw isRepeated ? .outcomeUnknown("\(failure)") : .notWritten("\(failure)")

@@ -36,7 +36,7 @@ struct ToolkitTests {
   func backoff() {
     var backoff = Backoff(upTo: .milliseconds(100))
     for limit in [20, 40, 80, 100, 100] {
-      let delay = backoff.next()
+      let delay = backoff.nextWithJitter()
       #expect(delay >= .milliseconds(limit / 2) && delay <= .milliseconds(limit))
     }
   }

@@ -79,14 +79,13 @@ extension EngineDriver {
     guard let repairer = self.core.repairer, !exchange(&self.problems.isAuditing, with: true)
     else { return }
     self.spawn { [core] in
-      var pause = Duration.milliseconds(250)
+      var backoff = Backoff(from: .milliseconds(250), upTo: .seconds(4))
       while !Task.isCancelled {
         let metrics = core.board.latest
         let audit = StateAudit(cluster: metrics.cluster, suspects: metrics.divergences.map(\.node))
         let reports = metrics.isHeld ? [] : await audit.send(by: repairer)
         guard await core.withDriver({ $0.judgeState(by: reports) }) == true else { return }
-        await core.clock.sleep(for: pause)
-        pause = min(pause * 2, .seconds(4))
+        await core.clock.sleep(for: backoff.next())
       }
     }
   }

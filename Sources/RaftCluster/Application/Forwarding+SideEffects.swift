@@ -168,10 +168,9 @@ extension Forwarding {
         ])
     }
     let envelopes = reports.map { WriteEnvelope(report: $0) }
-    var pause = Outbox.tick
+    var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
     while !Task.isCancelled, await self.append(envelopes, as: leadership) != nil {
-      await self.node.clock.sleep(for: pause)
-      pause = min(pause * 2, .seconds(1))
+      await self.node.clock.sleep(for: backoff.next())
     }
   }
 

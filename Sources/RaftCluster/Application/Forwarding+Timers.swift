@@ -29,14 +29,14 @@ extension Forwarding {
     // record the time of a log that is ahead of them.
     if time + .seconds(1) < clock.timestamp() || self.node.isLogAhead { self.node.hosting?.wake() }
     let isGuess = self.node.clusterTime == nil
-    let deadline = clock.now() + min(time - self.now, .seconds(60))
+    let deadline = clock.deadline(in: min(time - self.now, .seconds(60)))
     _ = await signal.race {
       // A new leader goes by its own clock, which may be slow, only until it has compared the others.
-      var pause = isGuess && self.node.hosting?.isQuiescent != true ? Outbox.tick : .seconds(60)
+      let first = isGuess && self.node.hosting?.isQuiescent != true ? Outbox.tick : .seconds(60)
+      var backoff = Backoff(from: first, upTo: .seconds(60))
       repeat {
-        await clock.sleep(until: min(clock.now() + pause, deadline))
-        pause *= 2
-      } while !Task.isCancelled && clock.now() < deadline && self.node.clusterTime == nil
+        await backoff.wait(until: deadline)
+      } while !Task.isCancelled && !deadline.isOver && self.node.clusterTime == nil
     }
   }
 
@@ -72,7 +72,7 @@ extension Forwarding {
     let clock = self.node.clock
     // These cannot fire for now, and must not hold up the others.
     var held: (timers: Set<Stamp>, until: Instant) = ([], clock.now())
-    var pause = Outbox.tick
+    var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
     while case let signal = application.signal(for: .timerTask),
       let leadership = application.nextRound()
     {
@@ -95,8 +95,7 @@ extension Forwarding {
         held.timers.formUnion(await self.fire(timers, of: application, as: leadership))
       }
       let isStuck = application.read { state in due.allSatisfy { state.timers[$0.key] != nil } }
-      if isStuck { await clock.sleep(for: pause) }
-      pause = isStuck ? min(pause * 2, .seconds(1)) : Outbox.tick
+      if isStuck { await clock.sleep(for: backoff.next()) } else { backoff.reset() }
     }
   }
 

@@ -88,16 +88,16 @@ extension SQLiteMachine: DatabaseMachine {
     async throws(ClusterError)
   {
     guard let server = server as? RaftServer<SQLMachine> else { return }
-    let (clock, deadline) = (server.node.clock, server.node.clock.now() + limit)
+    let (clock, deadline) = (server.node.clock, server.node.clock.deadline(in: limit))
     while server.forwarding.runsCommandsOnEveryReplica {
-      guard clock.now() < deadline, !Task.isCancelled else {
+      guard !deadline.isOver, !Task.isCancelled else {
         throw ClusterError(
           .unavailable,
           "a client's SQL must run only on the leader, which begins once all members have responded "
             + "with release 0.4.0 or later: start or upgrade them")
       }
       // The leader changes over with a write.
-      _ = try? await server.write(SQLCommand([]), within: deadline - clock.now())
+      _ = try? await server.write(SQLCommand([]), within: deadline.remaining)
       if server.forwarding.runsCommandsOnEveryReplica { await clock.sleep(for: .milliseconds(250)) }
     }
   }

@@ -151,14 +151,14 @@ extension RaftServer {
     async throws(ClusterError)
   where Machine == ConvertingMachine<Former> {
     let (version, clock) = (Former.Command.conversionVersion ?? .max, self.node.clock)
-    let deadline = clock.now() + limit
+    let deadline = clock.deadline(in: limit)
     var writeCount = 0
     while try await self.read(within: limit, { $0.holder != nil }) {
       // The leader would reject the writes that share a batch with this one, too.
       let lacking = (self.node.metrics.effectiveMembership.membership?.members ?? [])
         .filter { $0.role == .replica && $0.machineVersion < version }.map(\.id)
       guard lacking.isEmpty else {
-        guard clock.now() < deadline, !Task.isCancelled else {
+        guard !deadline.isOver, !Task.isCancelled else {
           throw ClusterError(.unsupportedVersion(.init(version: version, members: lacking)))
         }
         await clock.sleep(for: .milliseconds(100))

@@ -31,7 +31,7 @@ extension RaftServer {
       try await DatabaseImport.make(of: path, for: store) { progress($0 / 2) }
     }
     let isKept = Guarded(false)
-    let deadline = self.node.clock.now() + .seconds(60)
+    let deadline = self.node.clock.deadline(in: .seconds(60))
     while true {
       do throws(ClusterError) {
         if !self.node.isLeader { try await self.transferLeadership(to: self.node.id) }
@@ -44,7 +44,7 @@ extension RaftServer {
         }
         return isKept.withLock { !$0 }
       } catch {
-        guard error.kind == .unavailable, self.node.clock.now() < deadline else { throw error }
+        guard error.kind == .unavailable, !deadline.isOver else { throw error }
       }
       try Task.checkCancellation()
       await self.node.clock.sleep(for: .milliseconds(100))

@@ -193,19 +193,21 @@ struct HostBackupClient: Sendable {
       guard state.withLock({ $0.timeouts < Self.timeoutsMax }) else {
         return state.withLock { $0.untried.append(names[index]) }
       }
-      var deadline: Instant?
+      var deadline: Deadline?
+      var backoff = Backoff(from: .milliseconds(10), upTo: .milliseconds(640))
       for attempt in 0... {
         do { return try await body(index, attempt) } catch {
-          let (cause, end) = (error as? ClusterError, deadline ?? self.clock.now() + self.limit)
+          let (cause, end) = (
+            error as? ClusterError, deadline ?? self.clock.deadline(in: self.limit)
+          )
           let mayPass = cause != nil && cause?.kind != .invalid
-          guard mayPass, self.clock.now() < end, !Task.isCancelled else {
+          guard mayPass, await end.pause(for: backoff.next()) else {
             return state.withLock {
               $0.failures[names[index]] = cause?.message ?? "\(error)"
               $0.timeouts += mayPass ? 1 : 0
             }
           }
           deadline = end
-          await self.clock.sleep(for: .milliseconds(10 << min(attempt, 6)))
         }
       }
     }

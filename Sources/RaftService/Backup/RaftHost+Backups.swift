@@ -45,7 +45,7 @@ extension RaftHost: BackedUpHost {
         if isReserving {
           _ = try await self.create(
             name, on: [], isRestored: true,
-            until: self.clock.now() + .seconds(5))
+            until: self.clock.deadline(in: .seconds(5)))
         }
         return .located(self.location(of: try await self.lookUp(name, within: .seconds(5))))
       case .relay(let step, let group, self.member.id):

@@ -47,7 +47,7 @@ extension RaftHost {
   )
     async throws
   {
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     let path =
       try await HostBackupInfo.isDirectory(path) ? HostBackupInfo.file(of: name, in: path) : path
     guard
@@ -57,8 +57,8 @@ extension RaftHost {
     else { throw ClusterError(.invalid, "the group '\(name)' exists: remove it first") }
     let server: RaftServer<Machine>
     do {
-      server = try await self.replica(of: name, within: deadline - self.clock.now())
-      let group = try await self.lookUp(name, within: deadline - self.clock.now())
+      server = try await self.replica(of: name, within: deadline.remaining)
+      let group = try await self.lookUp(name, within: deadline.remaining)
       guard group.number == number, server.node.hosting?.group == number else {
         throw ClusterError(.unavailable, "the group '\(name)' was removed while it was restored")
       }
@@ -73,7 +73,7 @@ extension RaftHost {
       throw ClusterError(.outcomeUnknown, "the group '\(name)' may be left unrestored: \(error)")
     }
     // From here on the group may take writes, so it stays.
-    do { try await server.read(within: deadline - self.clock.now()) { _ in } } catch {
+    do { try await server.read(within: deadline.remaining) { _ in } } catch {
       throw ClusterError(
         .outcomeUnknown, "the group '\(name)' is restored, but does not respond: \(error.message)")
     }

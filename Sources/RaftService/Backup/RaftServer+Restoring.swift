@@ -21,8 +21,8 @@ extension RaftServer {
   /// Asks for a few seconds, since the peers may be starting too.
   private func peersHaveCluster() async -> Bool {
     let peers = ((try? self.options.peerAddresses()) ?? []).filter { $0 != self.member.address }
-    let deadline = self.node.clock.now() + .seconds(3)
-    while !peers.isEmpty, !Task.isCancelled, self.node.clock.now() < deadline {
+    let deadline = self.node.clock.deadline(in: .seconds(3))
+    while !peers.isEmpty, !Task.isCancelled, !deadline.isOver {
       if await PeerSurvey(of: peers, as: self.member, by: self.transport).hasCluster { return true }
       await self.node.clock.sleep(for: .milliseconds(200))
     }

@@ -71,8 +71,8 @@ final class ClientRouter: Sendable {
   private func retry(_ job: Job, _ payload: [UInt8], within limit: Duration)
     async throws(ClusterError) -> [UInt8]
   {
-    var request = Request(job, payload, until: self.clock.now() + limit)
-    var pause = Duration.milliseconds(20)
+    var request = Request(job, payload, until: self.clock.deadline(in: limit))
+    var backoff = Backoff(upTo: .milliseconds(500))
     while true {
       var failures: [String: Failure.Cause] = [:]
       while let address = self.nextServer(after: failures) {
@@ -94,8 +94,7 @@ final class ClientRouter: Sendable {
       {
         throw request.explained(rejection)
       }
-      await self.clock.sleep(until: min(self.clock.now() + pause, request.deadline))
-      pause = min(pause * 2, .milliseconds(500))
+      await backoff.wait(until: request.deadline)
     }
   }
 
@@ -108,7 +107,7 @@ final class ClientRouter: Sendable {
       let reason = Task.isCancelled ? "the task was cancelled" : "the client is closed"
       throw request.explained(ClusterError(.unavailable, reason))
     }
-    guard self.clock.now() >= request.deadline else { return }
+    guard request.deadline.isOver else { return }
     let last = request.lastResponse ?? request.rejection ?? request.lastSilence
     let kind = last?.kind == .misdirected ? .unavailable : last?.kind ?? .unavailable
     throw request.explained(ClusterError(kind, "timeout: \(last?.message ?? "no time is left")"))
@@ -136,7 +135,7 @@ final class ClientRouter: Sendable {
         throw Failure(cause: .final, error: error)
       }
       // Without a key, this is the only attempt that can be in doubt.
-      limit = min(lifetime > .zero ? limit : request.deadline - now, allowance)
+      limit = min(lifetime > .zero ? limit : request.deadline.end - now, allowance)
       let action = ClientRequest.Action.write(
         key: key ?? (lifetime > .zero ? request.generatedKey : nil),
         sentAt: session.serverTime(at: now).nanoseconds, keyLifetime: lifetime.nanoseconds)
@@ -197,7 +196,7 @@ extension ClientRouter {
   private struct Request {
     let job: Job
     let payload: [UInt8]
-    let deadline: Instant
+    let deadline: Deadline
     var window = RetryWindow()
     var rejection: ClusterError?
     var lastResponse: ClusterError?
@@ -209,12 +208,12 @@ extension ClientRouter {
       String(UInt64.random(in: .min ... .max), radix: 36)
     }.joined(separator: "-")
 
-    init(_ job: Job, _ payload: [UInt8], until deadline: Instant) {
+    init(_ job: Job, _ payload: [UInt8], until deadline: Deadline) {
       (self.job, self.payload, self.deadline) = (job, payload, deadline)
       if case .read(.events) = job { self.attemptLimit = ClientRouter.firstPollLimit }
     }
 
-    func limit(at now: Instant) -> Duration { min(self.attemptLimit, self.deadline - now) }
+    func limit(at now: Instant) -> Duration { min(self.attemptLimit, self.deadline.end - now) }
 
     mutating func note(_ failure: Failure, after time: Duration) {
       switch failure.cause {

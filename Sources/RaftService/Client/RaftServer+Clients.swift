@@ -107,7 +107,7 @@ extension RaftHost: ClientService {
     async throws(ClusterError) -> [UInt8]
   {
     var call = call
-    let deadline = self.clock.now() + call.header.limit
+    let deadline = self.clock.deadline(in: call.header.limit)
     let replica = try await self.group(call.header.target.group ?? "", within: call.header.limit)
     switch call.header.action {
     case .greet:
@@ -118,7 +118,7 @@ extension RaftHost: ClientService {
       return [UInt8](encoding: greeting)
     // Its limit counts from when it was sent.
     case .write: break
-    default: call.header.nanoseconds = (deadline - self.clock.now()).nanoseconds
+    default: call.header.nanoseconds = (deadline.remaining).nanoseconds
     }
     return try await replica.serve(call, of: cluster)
   }

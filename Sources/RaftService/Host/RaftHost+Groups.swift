@@ -23,13 +23,13 @@ extension RaftHost {
     try await self.create(
       name, on: servers ?? [], count: servers?.count,
       isRestored: false,
-      until: self.clock.now() + limit) != nil
+      until: self.clock.deadline(in: limit)) != nil
   }
 
   /// Returns the number of the group if it is new.
   func create(
     _ name: String, on servers: [NodeID], count: Int? = nil, isRestored: Bool,
-    until deadline: Instant
+    until deadline: Deadline
   ) async throws(ClusterError) -> UInt64? {
     try Self.check(name)
     var registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
@@ -79,7 +79,7 @@ extension RaftHost {
     async throws(ClusterError) -> Bool
   {
     try Self.check(name)
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     let isNew =
       try await self.writeToRegistry(.remove(name, number: number), until: deadline) == .done
     try await self.wait(until: deadline, GroupRegistry.isBeingRemoved(name).message) {
@@ -99,7 +99,7 @@ extension RaftHost {
     async throws(ClusterError)
   {
     try Self.check(name)
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     try await self.assign(until: deadline) { .move(name, to: servers) }
     try await self.wait(until: deadline, "the group '\(name)' is still moving") {
       $0.unsettled[name] == nil
@@ -118,7 +118,7 @@ extension RaftHost {
   public func drainServer(_ id: NodeID, within limit: Duration = .seconds(3600))
     async throws(ClusterError)
   {
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     try await self.writeToRegistry(
       .drain(id, isDraining: true, avoiding: self.avoided), until: deadline)
     try await self.wait(until: deadline, "server \(id) still has replicas") { !$0.needs(id) }
@@ -129,7 +129,7 @@ extension RaftHost {
     async throws(ClusterError)
   {
     try await self.writeToRegistry(
-      .drain(id, isDraining: false, avoiding: []), until: self.clock.now() + limit)
+      .drain(id, isDraining: false, avoiding: []), until: self.clock.deadline(in: limit))
   }
 
   /// Removes a server without replicas from the cluster; it rejoins only with an empty directory.
@@ -140,7 +140,7 @@ extension RaftHost {
   public func removeServer(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     let (store, isDraining, isNeeded) = try await self.registry.read(within: limit) {
       ($0.store(of: id), $0.isDraining(id), $0.needs(id))
     }
@@ -152,8 +152,8 @@ extension RaftHost {
       try await self.pause(until: deadline, ClusterError.tooFewVoters(without: id).message)
     }
     try await self.writeToRegistry(
-      .forget(id), until: max(deadline, self.clock.now() + .seconds(1)))
-    do { try await self.registry.removeMember(id, within: deadline - self.clock.now()) } catch {
+      .forget(id), until: deadline.allowing(.seconds(1)))
+    do { try await self.registry.removeMember(id, within: deadline.remaining) } catch {
       if !error.mayHaveTakenEffect, await self.readmit(id, store, isDraining) { throw error }
       throw ClusterError(
         .outcomeUnknown,
@@ -164,7 +164,7 @@ extension RaftHost {
   /// Undoes the forgetting of a server; `false` if that fails.
   private func readmit(_ id: NodeID, _ store: Incarnation?, _ isDraining: Bool) async -> Bool {
     guard let store else { return true }
-    let deadline = self.clock.now() + .seconds(5)
+    let deadline = self.clock.deadline(in: .seconds(5))
     guard
       (try? await self.writeToRegistry(.register(id, store: store.rawValue), until: deadline))
         != nil
@@ -175,24 +175,24 @@ extension RaftHost {
 
   /// Writes to the directory.
   @discardableResult
-  func writeToRegistry(_ command: GroupRegistry.Command, until deadline: Instant)
+  func writeToRegistry(_ command: GroupRegistry.Command, until deadline: Deadline)
     async throws(ClusterError) -> GroupRegistry.Response
   {
-    let response = try await self.registry.write(command, within: deadline - self.clock.now())
+    let response = try await self.registry.write(command, within: deadline.remaining)
     if case .rejected(let error) = response { throw error }
     return response
   }
 
   /// Writes a command that needs servers, and retries while they are joining.
   @discardableResult
-  private func assign(until deadline: Instant, _ command: () -> GroupRegistry.Command)
+  private func assign(until deadline: Deadline, _ command: () -> GroupRegistry.Command)
     async throws(ClusterError) -> GroupRegistry.Response
   {
     while true {
       do {
         // The last attempt must not be too short to learn why it is rejected.
         return try await self.writeToRegistry(
-          command(), until: max(deadline, self.clock.now() + .seconds(1)))
+          command(), until: deadline.allowing(.seconds(1)))
       } catch {
         // A server enters the registry shortly after it has become a member.
         guard
@@ -205,7 +205,7 @@ extension RaftHost {
   }
 
   func wait(
-    until deadline: Instant, _ reason: String,
+    until deadline: Deadline, _ reason: String,
     for isDone: @escaping @Sendable (GroupRegistry) -> Bool
   ) async throws(ClusterError) {
     while (try? await self.registry.node.read(isDone)) != true {

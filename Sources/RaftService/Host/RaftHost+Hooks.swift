@@ -78,7 +78,7 @@ extension RaftHost {
   private func retry(_ hook: ReplicaHook, _ name: String, _ server: RaftServer<Machine>) async
     -> Bool
   {
-    var pause = Duration.milliseconds(100)
+    var backoff = Backoff(from: .milliseconds(100), upTo: .seconds(30))
     while !Task.isCancelled {
       let start = self.clock.now()
       do {
@@ -90,10 +90,9 @@ extension RaftHost {
         self.replicas.withLock { if $0.unprepared[key] != nil { $0.unprepared[key] = "\(error)" } }
         server.logger.log(isPassing == true ? .info : .error, "hook failed", ["reason": error])
         // A wait for a leader, or a long run, is no reason for a longer pause.
-        if self.clock.now() - start > .seconds(5) { pause = .milliseconds(100) }
+        if self.clock.now() - start > .seconds(5) { backoff.reset() }
       }
-      await self.clock.sleep(for: pause)
-      pause = min(pause * 2, .seconds(30))
+      await self.clock.sleep(for: backoff.next())
     }
     return false
   }

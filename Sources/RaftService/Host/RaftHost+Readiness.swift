@@ -41,7 +41,7 @@ extension RaftHost {
 
   /// Waits until ``readiness`` passes.
   public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     while let reason = await self.notReadyReason() {
       // Each look at many groups takes time from their start.
       let time = Duration.milliseconds(10 + self.replicas.withLock { $0.all.count } / 20)

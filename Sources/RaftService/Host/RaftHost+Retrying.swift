@@ -17,17 +17,17 @@ struct ReplicaRetry: Sendable {
   /// The error of a machine does not say whether it will pass. One that threw while it ran is likely to
   /// throw on the same entry again, and each attempt replays the log, so it waits much longer.
   init?(after failure: NodeFailure, hasRun: Bool, previous: ReplicaRetry?, at now: Instant) {
-    var pauses = Duration.milliseconds(250)...Duration.seconds(15)
+    var backoff = Backoff(from: .milliseconds(250), upTo: .seconds(15))
     switch failure {
     case .storage(let error) where error.kind == .corrupted || error.kind == .foreign: return nil
     case .storage(let error) where error.kind != .application: break
-    case .storage, .stateMachine: if hasRun { pauses = .seconds(10)...Duration.seconds(600) }
+    case .storage, .stateMachine:
+      if hasRun { backoff = Backoff(from: .seconds(10), upTo: .seconds(600)) }
     default: return nil
     }
     (self.failure, self.count) = (failure, (previous?.count ?? 0) + 1)
-    let pause = min(pauses.lowerBound * (1 << min(self.count - 1, 10)), pauses.upperBound)
     // Replicas that failed together would otherwise meet the same shortage again.
-    self.due = now + pause * Double.random(in: 0.75...1)
+    self.due = now + backoff[self.count - 1] * Double.random(in: 0.75...1)
   }
 }
 

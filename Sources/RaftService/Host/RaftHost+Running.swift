@@ -147,17 +147,17 @@ extension RaftHost {
     }
     let replicas = self.replicas.withLock { Array($0.all.values) }
     let services = replicas.compactMap { $0.server?.replica }
-    let deadline = self.clock.now() + self.options.server.drainTimeout
+    let deadline = self.clock.deadline(in: self.options.server.drainTimeout)
     await ReplicaService.drain(services) {
-      self.clock.now() < deadline && self.failure.current == nil
+      !deadline.isOver && self.failure.current == nil
     }
-    while self.hooks.withLock({ $0.runningCount > 0 }), self.clock.now() < deadline {
+    while self.hooks.withLock({ $0.runningCount > 0 }), !deadline.isOver {
       await self.clock.sleep(for: .milliseconds(5))
     }
     // A hook that ignores its cancellation must not cost the groups their handover.
-    let handover = max(deadline, self.clock.now() + self.options.configuration.electionTimeoutMax)
+    let handover = deadline.allowing(self.options.configuration.electionTimeoutMax)
     let leaders = services.filter { $0.node.hosting?.isLeader == true }
-    await leaders.forEach(atOnce: 256) { if self.clock.now() < handover { await $0.stop() } }
+    await leaders.forEach(atOnce: 256) { if !handover.isOver { await $0.stop() } }
     self.health.state.withLock { $0.isOpen = false }
     await replicas.forEach(atOnce: 1024) { await $0.stop() }
     self.replicas.withLock { $0 = ReplicaTable() }

@@ -37,7 +37,7 @@ extension RaftHost {
     guard movesAtOnce >= 1, movesPerSecond >= 1e-6 else {
       throw ClusterError(.invalid, "movesAtOnce and movesPerSecond must be positive")
     }
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     var next = self.clock.now()
     func waitUntilMoving(fewerThan most: Int) async throws(ClusterError) {
       while try await self.registry.read(.local, self.movingCount) >= most {
@@ -60,7 +60,7 @@ extension RaftHost {
         next = self.clock.now() + .seconds(1 / movesPerSecond)
         do throws(ClusterError) {
           try await self.writeToRegistry(
-            .move(name, to: servers), until: max(deadline, self.clock.now() + .seconds(5)))
+            .move(name, to: servers), until: deadline.allowing(.seconds(5)))
           count += 1
         } catch {
           // The group was removed meanwhile, or a server was drained.
@@ -110,17 +110,17 @@ extension RaftHost {
   /// The current registry, as soon as it knows the servers that have just joined.
   ///
   /// Otherwise the first groups of a cluster would be placed in the zones that started first.
-  func registeredState(until deadline: Instant) async throws(ClusterError) -> GroupRegistry {
-    let limit = max(deadline - self.clock.now(), .seconds(1))
+  func registeredState(until deadline: Deadline) async throws(ClusterError) -> GroupRegistry {
+    let limit = max(deadline.remaining, .seconds(1))
     var registry = try await self.registry.read(within: limit) { $0 }
     let (now, timeout) = (self.clock.now(), self.options.configuration.electionTimeoutMax)
     // Right after a start, no other server counts as present yet.
     let isStarting = self.health.state.withLock { $0.firstFollowedAt ?? now } + timeout > now
     let awaited = isStarting ? self.servers.map(\.id) : self.nodes.present
-    while self.clock.now() < min(deadline, now + timeout),
+    while self.clock.now() < min(deadline.end, now + timeout),
       awaited.contains(where: { registry.store(of: $0) == nil })
     {
-      try await self.pause(until: .distantFuture, "", for: .milliseconds(20))
+      try await self.pause(for: .milliseconds(20))
       registry = try await self.registry.read(.local) { $0 }
     }
     return registry
@@ -132,7 +132,7 @@ extension RaftHost {
   public func promoteServer(_ id: NodeID, within limit: Duration = .seconds(60))
     async throws(ClusterError)
   {
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     try await self.registry.promoteMember(id, within: limit)
     try await self.wait(until: deadline, "server \(id) takes no replicas yet") {
       !$0.profile(of: id).isExcluded
@@ -147,9 +147,9 @@ extension RaftHost {
   public func demoteServer(_ id: NodeID, within limit: Duration = .seconds(3600))
     async throws(ClusterError)
   {
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     try await self.registry.read(within: limit) { $0 }.checkSuccessors(of: id)
-    try await self.registry.demoteMember(id, within: min(deadline - self.clock.now(), .seconds(10)))
+    try await self.registry.demoteMember(id, within: min(deadline.remaining, .seconds(10)))
     try await self.wait(until: deadline, "server \(id) still has replicas") {
       $0.profile(of: id).isExcluded && !$0.needs(id)
     }

@@ -22,16 +22,17 @@ extension RaftHost {
     to version: Int = Machine.version, within limit: Duration = .seconds(300)
   ) async throws(ClusterError) {
     guard version > 1 else { return }
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     try await self.registry.read(within: limit) { _ in }
     // The heartbeats of a server that has just been upgraded may be on their way.
-    let lastLook = min(deadline, self.clock.now() + self.options.configuration.electionTimeoutMax)
+    let lastLook = self.clock.deadline(
+      in: min(deadline.remaining, self.options.configuration.electionTimeoutMax))
     while case let lacking = self.servers(lacking: version), !lacking.isEmpty {
-      guard self.clock.now() < lastLook else {
+      guard !lastLook.isOver else {
         throw ClusterError(
           .unsupported, "the servers \(lacking) lack version \(version), or do not respond")
       }
-      try await self.pause(until: .distantFuture, "", for: .milliseconds(20))
+      try await self.pause(for: .milliseconds(20))
     }
     try await self.writeToRegistry(.raise(version, includesExisting: true), until: deadline)
     let revision = try await self.registry.read(.local) { $0.revision }
@@ -55,7 +56,7 @@ extension RaftHost {
 
   /// Lets new groups begin with the version that a command has put into force in a group here, if all
   /// servers support it.
-  func raiseNewGroups(in registry: GroupRegistry, until deadline: Instant)
+  func raiseNewGroups(in registry: GroupRegistry, until deadline: Deadline)
     async throws(ClusterError)
   {
     guard registry.machineVersion ?? 1 < Self.machineVersionMax(self.options) else { return }

@@ -161,14 +161,14 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   public func group(_ name: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> RaftServer<Machine>
   {
-    var deadline: Instant?
+    var deadline: Deadline?
     while true {
       let server = try await self.replica(
-        of: name, within: deadline.map { $0 - self.clock.now() } ?? limit)
+        of: name, within: deadline?.remaining ?? limit)
       guard let reason = self.replicas.withLock({ $0.unprepared[ObjectIdentifier(server)] }) else {
         return server
       }
-      let end = deadline ?? self.clock.now() + limit
+      let end = deadline ?? self.clock.deadline(in: limit)
       deadline = end
       try await self.pause(
         until: end,
@@ -190,14 +190,14 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     async throws(ClusterError) -> RaftServer<Machine>
   {
     if let server = try await self.runningReplica(of: name) { return server }
-    let deadline = self.clock.now() + limit
+    let deadline = self.clock.deadline(in: limit)
     var (group, change): (GroupRegistry.Group?, Promise<Void>?)
     while true {
       if let server = try await self.runningReplica(of: name) { return server }
       // Stored replicas need no directory.
       if change.map({ $0.current != nil }) ?? true, self.opened.current != nil {
         change = self.registryChange.withLock { $0 }
-        group = try await self.lookUp(name, within: deadline - self.clock.now())
+        group = try await self.lookUp(name, within: deadline.remaining)
       }
       if let group {
         guard group.assignments.contains(where: { $0.server == self.member.id }) else {
@@ -278,14 +278,14 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
   /// Waits briefly before something is checked again, unless the time is over.
   func pause(
-    until deadline: Instant, _ reason: @autoclosure () -> String,
+    until deadline: Deadline? = nil, _ reason: @autoclosure () -> String = "",
     _ kind: ClusterError.Kind = .unavailable, for time: Duration = .milliseconds(5)
   ) async throws(ClusterError) {
     guard self.registry.replica.stopped.current == nil, !Task.isCancelled else {
       throw ClusterError(
         kind, Task.isCancelled ? "the task was cancelled" : "this server has stopped")
     }
-    guard self.clock.now() < deadline else { throw ClusterError(kind, "timeout: \(reason())") }
+    guard deadline?.isOver != true else { throw ClusterError(kind, "timeout: \(reason())") }
     await self.clock.sleep(for: time)
   }
 }

@@ -65,21 +65,20 @@ extension RaftServer {
   private func transfer(_ change: OperatorCall.Change) async throws(ClusterError)
     -> OperatorCall.Outcome
   {
-    let deadline = self.node.clock.now() + change.limit
+    let deadline = self.node.clock.deadline(in: change.limit)
     guard let former = try? await self.node.wait(for: .anyLeader, within: change.limit) else {
       throw ClusterError(.unavailable, "no leader is known")
     }
     try await self.transferLeadership(
-      to: change.node, within: max(.zero, deadline - self.node.clock.now()))
+      to: change.node, within: max(.zero, deadline.remaining))
     if let leader = change.node { return .transferred(to: leader) }
     // The former leader may respond before this server has heard from the new one.
     while true {
       let metrics = self.node.metrics
       if let leader = metrics.leader, leader != former.leader { return .transferred(to: leader) }
-      guard self.node.clock.now() < deadline, metrics.failure == nil, !Task.isCancelled else {
+      guard metrics.failure == nil, await deadline.pause(for: .milliseconds(10)) else {
         throw ClusterError(.outcomeUnknown, "the new leader is not known yet")
       }
-      await self.node.clock.sleep(for: .milliseconds(10))
     }
   }
 
@@ -118,7 +117,7 @@ extension RaftServer {
     -> OperatorCall.Outcome
   {
     guard let id = change.node else { throw ClusterError(.invalid, "no member is named") }
-    let deadline = self.node.clock.now() + change.limit
+    let deadline = self.node.clock.deadline(in: change.limit)
     try await self.confirmMembership(within: change.limit)
     let metrics = await self.node.settledMetrics
     let memberships = [metrics.effectiveMembership, metrics.committedMembership]
@@ -126,7 +125,7 @@ extension RaftServer {
     guard isDead || memberships.contains(where: { $0.membership?.isMember(id) ?? true }) else {
       return .notMember
     }
-    let rest = max(.zero, deadline - self.node.clock.now())
+    let rest = max(.zero, deadline.remaining)
     if let host {
       try await host.removeServer(id, within: rest)
     } else {

@@ -47,7 +47,7 @@ extension RaftHost {
     acknowledging acknowledgement: UnsafeRecovery.Acknowledgement, reason: String,
     within limit: Duration = .seconds(300)
   ) async throws(ClusterError) -> GroupRecovery {
-    let (id, deadline) = (self.member.id, self.clock.now() + limit)
+    let (id, deadline) = (self.member.id, self.clock.deadline(in: limit))
     let (recovery, group, reports) = try await self.examine(name, lostServers, limit)
     guard recovery.survivor.id == id else {
       throw ClusterError(.misdirected, "the best replica is on \(recovery.survivor): recover there")
@@ -81,7 +81,7 @@ extension RaftHost {
         try await self.wait(until: deadline, "it has not settled") { $0.unsettled[name] == nil }
         try await self.writeToRegistry(.move(name, to: Array(servers)), until: deadline)
       } else {
-        try await self.replica(of: name).read(within: deadline - self.clock.now()) { _ in }
+        try await self.replica(of: name).read(within: deadline.remaining) { _ in }
       }
     } catch {
       throw ClusterError(
@@ -167,7 +167,7 @@ extension RaftHost {
   /// Stops the replica, makes it the only voter, and starts it again; the directory's orders wait.
   private func continueReplica(
     of number: UInt64, _ acknowledgement: UnsafeRecovery.Acknowledgement, _ reason: String,
-    until deadline: Instant
+    until deadline: Deadline
   ) async throws {
     while !self.replicas.withLock({ table in
       table.pendingDirectives[number] == nil

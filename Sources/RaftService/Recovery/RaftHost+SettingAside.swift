@@ -85,7 +85,7 @@ extension RaftHost {
   func setAside(_ replica: ReplicaTable<Machine>.Replica) async -> Bool {
     let (log, name) = (replica.log, replica.log.identity?.name ?? "")
     do {
-      let deadline = self.clock.now() + .seconds(10)
+      let deadline = self.clock.deadline(in: .seconds(10))
       while replica.server?.node.hosting?.hasReleasedMachine == false {
         try await self.pause(until: deadline, "its machine has not stopped")
       }
@@ -153,7 +153,7 @@ extension RaftHost {
       {
         if let failure = metrics.failure { throw failure }
         if let pause = metrics.pause { throw pause }
-        try await self.pause(until: .distantFuture, "", for: .milliseconds(20))
+        try await self.pause(for: .milliseconds(20))
       }
       try await self.write(node.currentSnapshot(), of: name, to: copy)
     } catch {

@@ -299,7 +299,7 @@ final class KVClient: Sendable {
       // Several servers may share one address, and a new connection may reach another one. A busy
       // server prefers connections that it has rejected before.
       request.headers["Connection"] = isBusy ? nil : "close"
-      try? await clock.sleep(for: backoff.next())
+      try? await clock.sleep(for: backoff.nextWithJitter())
     }
   }
 

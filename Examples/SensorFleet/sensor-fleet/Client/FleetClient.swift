@@ -117,7 +117,7 @@ final class FleetClient: Sendable {
       }
       self.route.leave(address)
       guard SteadyClock.now < deadline else { throw .outOfTime(last: last) }
-      try? await ContinuousClock().sleep(for: backoff.next())
+      try? await ContinuousClock().sleep(for: backoff.nextWithJitter())
     }
     throw .outOfTime(last: "interrupted")
   }
