@@ -197,7 +197,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
       let received = metrics.replication.filter {
         isWanted(metrics, $0) && $0.acknowledgedAt ?? .epoch >= asked
       }
-      return ids.count { $0 == own || received.map(\.id).contains($0) } > ids.count / 2
+      return Redundancy(of: ids) { $0 == own || received.map(\.id).contains($0) }.works()
     }
     self.node.triggers.heartbeat()
     let limit = max(.milliseconds(300), self.node.configuration.heartbeatInterval * 3)

@@ -59,8 +59,8 @@ package struct PeerSurvey: Sendable {
         return (address, other.member.id)
       }
       guard peers.isEmpty || followers.contains(where: { peers.contains($0.0) }) else { continue }
-      let count = leader.voters.count(where: followers.map(\.1).contains)
-      return count > leader.voters.count / 2 ? .majority : .leader(leader.member)
+      let redundancy = Redundancy(of: leader.voters, where: followers.map(\.1).contains)
+      return redundancy.works() ? .majority : .leader(leader.member)
     }
     let reasons = self.responses.map { address, result in
       switch result {

@@ -36,19 +36,32 @@ extension Metrics {
   }
 }
 
-/// What a leader knows about the copies of its log.
+/// Decides whether a set of servers is a working majority; callers supply the evidence.
 package struct Redundancy: Sendable {
-  /// The committed and the effective membership; a decision may need a majority of either.
-  private let memberships: [Membership]
-  /// The members that respond and are current.
+  /// The sets of voters, of each of which a decision may need a majority.
+  private let configurations: [[NodeID]]
+  /// The members that work.
   let current: [NodeID]
 
-  /// `nil` unless the node leads with quorum contact.
+  /// Judges sets of voters, such as the two of a joint membership.
+  package init(ofEach configurations: [[NodeID]], where isWorking: (NodeID) -> Bool) {
+    (self.configurations, self.current) = (
+      configurations, configurations.joined().filter(isWorking)
+    )
+  }
+
+  package init(of voters: [NodeID], where isWorking: (NodeID) -> Bool) {
+    self.init(ofEach: [voters], where: isWorking)
+  }
+
+  /// Judges a leader's committed and effective membership by the members that respond and are current.
+  ///
+  /// It is `nil` unless the node leads with quorum contact.
   package init?<Machine>(of node: RaftNode<Machine>) {
     let (metrics, now) = (node.metrics, node.now)
     guard metrics.state == .leader, metrics.hasQuorumContact else { return nil }
-    self.memberships = [metrics.committedMembership, metrics.effectiveMembership]
-      .compactMap(\.membership)
+    self.configurations = [metrics.committedMembership, metrics.effectiveMembership]
+      .compactMap(\.membership).flatMap(\.configurations)
     let (hosting, limit) = (node.hosting, node.configuration.electionTimeoutMax.nanoseconds)
     let present = hosting?.host.present
     let peers = metrics.replication.filter { peer in
@@ -62,19 +75,22 @@ package struct Redundancy: Sendable {
     self.current = peers.map(\.id) + (isFit ? [metrics.id] : [])
   }
 
-  /// How many more voters may fail before the group stops.
-  package var failuresTolerated: Int {
-    let spares = self.memberships.flatMap(\.configurations).map { voters in
-      voters.count(where: self.current.contains) - (voters.count / 2 + 1)
-    }
-    return max(0, spares.min() ?? 0)
+  /// The working voters beyond a majority; negative if there is none.
+  private var spareCount: Int {
+    self.configurations.map { $0.count(where: self.current.contains) - ($0.count / 2 + 1) }.min()
+      ?? 0
   }
+
+  /// How many more voters may fail before the group stops.
+  package var failuresTolerated: Int { max(0, self.spareCount) }
+
+  /// Whether the group works, even after so many further failures.
+  package func works(margin: Int = 0) -> Bool { self.spareCount >= margin }
 
   /// Whether the group would work with these servers alone.
   package func works(on servers: [NodeID]) -> Bool {
-    self.memberships.allSatisfy { membership in
-      membership.isQuorum { servers.contains($0) && self.current.contains($0) }
-    }
+    Redundancy(ofEach: self.configurations) { servers.contains($0) && self.current.contains($0) }
+      .works()
   }
 }
 

@@ -33,7 +33,8 @@ public struct DeadVoterPolicy: Hashable, Sendable {
     let voters = membership.voters + (membership.isVoter(dead) ? [] : [dead])
     let silent = voters.filter { !working.contains($0) }
     // The other side of a partition looks like several dead servers.
-    guard silent == [dead] || voters.count - silent.count > voters.count / 2 + 1 else {
+    guard silent == [dead] || Redundancy(of: voters, where: working.contains).works(margin: 1)
+    else {
       return .keep("the voters \(silent) do not work, which may be a partition")
     }
     // A newcomer that never voted must not use up a spare.

@@ -75,13 +75,17 @@ enum FormationStep: Hashable, Sendable {
       for other in members
       where other.hasHistory && !other.isJoining && !other.voters.contains(other.member.id) {
         let lost = other.voters.filter(empty.contains)
-        if !lost.isEmpty, lost.count * 2 >= other.voters.count { return .wait(.majority(lost)) }
+        if !lost.isEmpty, !Redundancy(of: other.voters, where: { !lost.contains($0) }).works() {
+          return .wait(.majority(lost))
+        }
       }
       // Nor does one that was still joining; its membership may be old, so any member knows better.
       let new = empty + members.map(\.member.id)
       for other in members where other.hasHistory && members.allSatisfy(\.isJoining) {
         let lost = other.voters.filter(new.contains)
-        if lost.count * 2 > other.voters.count { return .wait(.majority(lost)) }
+        if Redundancy(of: other.voters, where: new.contains).works() {
+          return .wait(.majority(lost))
+        }
       }
       if let other = members.first(where: { $0.leader != nil }) {
         return .conflict("this server and \(other.member) belong to different clusters")

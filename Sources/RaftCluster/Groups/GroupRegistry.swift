@@ -40,6 +40,10 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     package var machineVersion: Int?
 
     package var servers: [NodeID] { self.assignments.map(\.server) }
+    /// Whether the assigned replicas that were not lost are too few to refill the others.
+    package var hasLostMajority: Bool {
+      !Redundancy(of: self.servers) { !self.lost.contains($0) }.works()
+    }
 
     private enum CodingKeys: String, CodingKey {
       case number, leaving, founders, revision, harmlessCount, lost, arriving, machineVersion

@@ -47,7 +47,7 @@ package enum MoveStep: Hashable {
       let rebuilt = membership.learners.filter { lost.contains($0) && ready.contains($0) }
       // Without a working majority of the new voters, the joint membership would stop the group.
       if missing.isEmpty, membership.learners.allSatisfy(ready.contains),
-        ready.count > ids.count / 2
+        Redundancy(of: ids, where: ready.contains).works()
       {
         self = .replaceVoters(ids)
       } else if !rebuilt.isEmpty {

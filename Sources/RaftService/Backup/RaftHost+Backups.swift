@@ -71,7 +71,7 @@ extension RaftHost: BackedUpHost {
       number: group.number,
       servers: (assigned + group.leaving.map(\.server)).sorted { rank($0) < rank($1) },
       restorer: group.founders.isEmpty ? assigned.first : nil,
-      hasLostMajority: group.lost.count * 2 >= assigned.count)
+      hasLostMajority: !Redundancy(of: assigned) { _ in true }.works(margin: group.lost.count))
   }
 
   private func perform(_ step: HostBackupCall.Step, in group: UInt64) async throws

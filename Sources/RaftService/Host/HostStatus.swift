@@ -149,18 +149,17 @@ extension HostStatus.Group {
     let isMember = metrics.map {
       $0.removedAt == nil && ($0.effectiveMembership.membership?.isMember($0.id) ?? isFounder)
     }
-    if group.leaving.isEmpty,
-      group.lost.count(where: self.servers.contains) * 2 >= self.servers.count
-    {
+    let redundancy = Redundancy(of: self.servers, where: present.contains)
+    if group.leaving.isEmpty, group.hasLostMajority {
       self.isUnavailable = true
       self.problem = "it has lost its majority: remove and restore it, or recover it"
-    } else if absent.count * 2 >= self.servers.count, !isMoving {
+    } else if !redundancy.works(), !isMoving {
       (self.isUnavailable, self.problem) = (true, "no majority of its servers responds")
     } else if let failure = replica?.failure {
-      self.isUnavailable = (absent.count + 1) * 2 >= self.servers.count && !isMoving
+      self.isUnavailable = !redundancy.works(margin: 1) && !isMoving
       self.problem = "its replica has stopped: \(failure)"
     } else if let problem = node?.problem(withholding: .requests) {
-      self.isUnavailable = (absent.count + 1) * 2 >= self.servers.count && !isMoving
+      self.isUnavailable = !redundancy.works(margin: 1) && !isMoving
       self.problem = problem.description
     } else if let obstacle = node?.repairObstacle {
       (self.isUnavailable, self.problem) = (node?.isRepairingWithoutLeader == true, obstacle)

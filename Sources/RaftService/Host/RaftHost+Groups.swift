@@ -147,7 +147,7 @@ extension RaftHost {
     // A server that is forgotten is not ready, so a removal that the leader would reject does not
     // begin.
     while !isNeeded, case let rest = self.registry.node.voterIDs.filter({ $0 != id }),
-      !rest.isEmpty, rest.count(where: self.nodes.present.contains) <= rest.count / 2
+      !rest.isEmpty, !Redundancy(of: rest, where: self.nodes.present.contains).works()
     {
       try await self.pause(until: deadline, ClusterError.tooFewVoters(without: id).message)
     }

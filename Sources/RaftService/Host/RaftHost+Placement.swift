@@ -59,7 +59,7 @@ extension RaftHost {
       case .done, .rebuilt: change = nil
       case .change(let next): change = next
       case .replaceVoters(let ids):
-        guard ids.count(where: present.contains) > ids.count / 2 else { continue }
+        guard Redundancy(of: ids, where: present.contains).works() else { continue }
         change = .replaceVoters(ids)
       case .addLearners(let members):
         guard moves < Self.movesMax else { continue }
@@ -92,11 +92,10 @@ extension RaftHost {
     let next = node.metrics.lastLogID.nextIndex
     guard (try? await node.writeBarrier()) != nil else { return false }
     let stored = WaitCondition("the new voters store an entry") { metrics in
-      ids.count { id in
+      Redundancy(of: ids) { id in
         id == metrics.id
           || metrics.replication.contains { $0.id == id && $0.matched.nextIndex > next }
-      }
-        > ids.count / 2
+      }.works()
     }
     return (try? await node.wait(for: stored, within: node.configuration.electionTimeoutMax)) != nil
   }

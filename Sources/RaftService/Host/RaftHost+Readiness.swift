@@ -111,8 +111,7 @@ extension RaftHost {
       // The group does not rely on a replica that a move is still filling.
       guard let assignment = group.assignments.first(where: { $0.server == id }),
         !group.arriving.contains(id) || group.lost.contains(id),
-        group.lost.count(where: group.assignments.map(\.server).contains) * 2
-          < group.assignments.count
+        !group.hasLostMajority
       else { return nil }
       func suspect(_ shortfall: String?, applied: UInt64 = 0, isStuck: Bool = false) -> Suspect {
         Suspect(

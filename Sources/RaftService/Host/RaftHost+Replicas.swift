@@ -220,8 +220,8 @@ extension RaftHost {
       return false
     }
     return registry.groups.allSatisfy { _, group in
-      let others = group.assignments.count { $0.server != id && !group.lost.contains($0.server) }
-      return !stored.contains(group.number) || others * 2 > group.assignments.count
+      let others = Redundancy(of: group.servers) { $0 != id && !group.lost.contains($0) }
+      return !stored.contains(group.number) || others.works()
         || group.assignments.isEmpty
     }
   }

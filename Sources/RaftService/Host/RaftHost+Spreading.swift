@@ -166,13 +166,10 @@ extension RaftHost {
       let former = (group.servers + group.leaving.map(\.server)).filter {
         !group.arriving.contains($0)
       }
-      return group.harmlessCount == nil
-        && [former, group.servers].contains { servers in
-          let working = servers.count {
-            $0 != id && present.contains($0) && !group.lost.contains($0)
-          }
-          return servers.contains(id) && working * 2 <= servers.count
-        }
+      let others = Redundancy(ofEach: [former, group.servers].filter { $0.contains(id) }) {
+        $0 != id && present.contains($0) && !group.lost.contains($0)
+      }
+      return group.harmlessCount == nil && !others.works()
     }
     return needing.map { "the group '\($0.key)' has no majority without it" }
   }

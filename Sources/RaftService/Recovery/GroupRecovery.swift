@@ -74,13 +74,11 @@ struct ReplicaReport: Hashable, Sendable, Codable {
   /// Whether the replicas with these reports could elect this one.
   func isElectable(by reports: [NodeID: ReplicaReport], as id: NodeID) -> Bool {
     self.configurations.contains { $0.contains(id) } && self.counts(id, self.incarnation)
-      && self.configurations.allSatisfy { voters in
-        voters.count { voter in
-          guard let other = reports[voter], other.abstains != true else { return false }
-          return self.counts(voter, other.incarnation) && self.last.isAtLeast(other.last)
-            && other.cluster ?? self.cluster == self.cluster
-        } > voters.count / 2
-      }
+      && Redundancy(ofEach: self.configurations) { voter in
+        guard let other = reports[voter], other.abstains != true else { return false }
+        return self.counts(voter, other.incarnation) && self.last.isAtLeast(other.last)
+          && other.cluster ?? self.cluster == self.cluster
+      }.works()
   }
 }
 
