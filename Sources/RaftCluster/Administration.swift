@@ -1,8 +1,7 @@
 package import Raft
-import RaftConcurrency
 
-/// Forwards administrative requests from any member to the leader, with retries until a deadline.
-package struct Administration<Machine: StateMachine>: Sendable {
+/// A request that only the leader can carry out.
+package struct AdministrationCall: Sendable, Codable {
   /// Each request is idempotent.
   package enum Request: Hashable, Sendable, Codable {
     case remove(NodeID)
@@ -16,22 +15,22 @@ package struct Administration<Machine: StateMachine>: Sendable {
     /// Replaces the description of a member, if this membership is still in force.
     case describe(Member, if: LogID)
 
-    /// An older release says that it lacks a call, but not that it lacks a case.
-    fileprivate var call: String {
+    fileprivate var call: ServiceCall<AdministrationCall, ClusterError?> {
       switch self {
-      case .remove, .demote, .transfer: Administration.call
-      case .makeLearner, .promote, .describe: Administration.memberCall
+      case .remove, .demote, .transfer: Calls.manage
+      case .makeLearner, .promote, .describe: Calls.manageMember
       }
     }
   }
 
-  private struct Call: Codable {
-    let cluster: ClusterID?
-    let request: Request
-  }
+  let cluster: ClusterID?
+  package let request: Request
+}
 
-  static var call: String { "manage" }
-  static var memberCall: String { "manage-member" }
+/// Forwards administrative requests from any member to the leader, with retries until a deadline.
+package struct Administration<Machine: StateMachine>: Sendable {
+  package typealias Request = AdministrationCall.Request
+
   private static var attempt: Duration { .seconds(2) }
 
   private let node: RaftNode<Machine>
@@ -66,26 +65,21 @@ package struct Administration<Machine: StateMachine>: Sendable {
     }
     do throws(TransportError) {
       return try await self.caller.call(
-        request.call, with: Call(cluster: metrics.cluster, request: request), at: leader.address,
+        request.call, with: AdministrationCall(cluster: metrics.cluster, request: request),
+        at: leader.address,
         member: leader.id,
         within: min(rest, Self.attempt * 2 + self.node.configuration.electionTimeoutMax))
     } catch {
-      let message = "the leader \(leader): \(error)"
-      switch error {
-      case .unsupported: return ClusterError(.unsupported, message)
-      case .unreachable: return ClusterError(.unavailable, message)
-      default: return ClusterError(.outcomeUnknown, message)
-      }
+      return ClusterError(error, "the leader \(leader): \(error)")
     }
   }
 
   /// Handles the request of another member.
-  func respond(to request: ServiceRequest) async throws -> [UInt8] {
-    let call: Call = try request.body.decoded()
+  func respond(to call: AdministrationCall) async -> ClusterError? {
     guard call.cluster == self.node.metrics.cluster else {
-      return [UInt8](encoding: ClusterError(.unavailable, "another cluster has that address"))
+      return ClusterError(.unavailable, "another cluster has that address")
     }
-    return [UInt8](encoding: await self.executeOnLeader(call.request, within: Self.attempt))
+    return await self.executeOnLeader(call.request, within: Self.attempt)
   }
 
   private func executeOnLeader(_ request: Request, within limit: Duration) async -> ClusterError? {
@@ -190,8 +184,8 @@ package struct Administration<Machine: StateMachine>: Sendable {
     of ids: [NodeID],
     where isWanted: @escaping @Sendable (Metrics, Metrics.Replication) -> Bool = { _, _ in true }
   ) async -> Bool {
-    // In a test cluster, an earlier response could otherwise have the present time.
-    await TestThread.time?.pause(for: .nanoseconds(1))
+    // With a coarse clock, an earlier response could otherwise have the present time.
+    await self.node.clock.sleep(for: .nanoseconds(1))
     let (own, asked) = (self.node.id, await self.node.standing.now)
     let responded = WaitCondition("a majority responds") { metrics in
       let received = metrics.replication.filter {

@@ -27,9 +27,6 @@ package final class PeerVersions: Sendable {
     var survey: (task: Task<Void, Never>, at: Instant)?
   }
 
-  /// The name of the service call; releases that do not know it count as version 1.
-  static let call = "keys"
-
   private let id: NodeID
   private let members: @Sendable () -> [Member]?
   private let caller: any ServiceCaller
@@ -113,9 +110,10 @@ package final class PeerVersions: Sendable {
     let limit = Duration.milliseconds(self[member.id] > 1 ? 300 : 1500)
     do {
       let response = try await self.caller.call(
-        Self.call, [], at: member.address, member: member.id, within: limit)
+        Calls.versions, [], at: member.address, member: member.id, within: limit)
       self[member.id] = max(response.first ?? 1, 1)
     } catch {
+      // Releases that do not know the call have version 1.
       if case .unsupported = error { self[member.id] = 1 }
     }
   }

@@ -32,17 +32,26 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Handles a service call of another server; returns `nil` if the call is unknown.
-  package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    switch request.name {
-    case ForwardedBatch.call: try await self.forwarding.respond(to: request)
-    case StateAudit.call: try await self.node.respond(toAudit: request.body)
-    case RepairRequest.call: try await self.node.respond(toRepair: request.body)
-    case PeerVersions.call: self.forwarding.versions.response
-    case Administration<Machine>.call, Administration<Machine>.memberCall:
-      try await self.administration.respond(to: request)
-    default: try await self.formation?.respond(to: request)
+  /// The handlers of a replica that has its own port.
+  package var calls: ServiceTable {
+    var table = Self.calls { _ in self }
+    self.formation?.register(in: &table)
+    return table
+  }
+
+  /// The handlers of the calls between replicas; all groups of a host share them.
+  package static func calls(
+    of replica: @escaping @Sendable (_ group: UInt64) throws -> ReplicaService
+  ) -> ServiceTable {
+    var table = ServiceTable()
+    table.handle(Calls.write) { try await replica($0.group).forwarding.respond(to: $0) }
+    table.handle(Calls.versions) { try replica($0.group).forwarding.versions.response }
+    table.handle(Calls.repair) { try await replica($0.group).node.respond(toRepair: $0.body) }
+    table.handle(Calls.digests) { try await replica($0.group).node.respond(toAudit: $0.body) }
+    for call in [Calls.manage, Calls.manageMember] {
+      table.handle(call) { try await replica($1.group).administration.respond(to: $0) }
     }
+    return table
   }
 
   /// Names the lasting cause of a timeout, if the replica knows one.

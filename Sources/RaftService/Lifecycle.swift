@@ -1,10 +1,6 @@
 import Raft
+import RaftCluster
 import RaftConcurrency
-
-/// Responds to the service calls at a port.
-protocol ServiceResponder: AnyObject, Sendable {
-  func respond(to request: ServiceRequest) async throws -> [UInt8]?
-}
 
 /// The state of a standalone server between its creation and its end.
 final class Lifecycle: Sendable {
@@ -16,12 +12,10 @@ final class Lifecycle: Sendable {
   static let isInWork = TaskLocal(wrappedValue: false)
 
   private let phase = Guarded(Phase.created)
-  /// The server, while it runs.
-  ///
-  /// It is no closure, since each access to one under a generic lock would wrap it once more.
-  let responder = Guarded<(any ServiceResponder)?>(nil)
+  /// The handlers of the port, while the server runs.
+  let calls = Guarded<ServiceTable?>(nil)
   /// The host that this server belongs to, while it runs.
-  let host = Guarded<(any OperatedHost)?>(nil)
+  let host = Guarded<(any GroupHost)?>(nil)
   /// How many requests of clients are being handled, by whether they wait for events.
   let clientCalls = Guarded<[Bool: Int]>([:])
   let measures = MetricsCollector()
@@ -34,10 +28,19 @@ final class Lifecycle: Sendable {
     }
   }
 
-  func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    guard let responder = self.responder.withLock({ $0 }) else {
+  func respond(to request: ServiceRequest, allowsOperators: Bool) async throws -> [UInt8]? {
+    guard let calls = self.calls.withLock({ $0 }) else {
       throw ClusterError(.unavailable, "the server is not running")
     }
-    return try await responder.respond(to: request)
+    guard allowsOperators || !request.name.hasPrefix(ServiceRequest.operatorPrefix) else {
+      throw OperatorsNotAllowed()
+    }
+    return try await calls.respond(to: request)
+  }
+}
+
+private struct OperatorsNotAllowed: Error, CustomStringConvertible {
+  var description: String {
+    "the server does not allow operators: set ServerOptions.allowsOperators, or --allow-operators"
   }
 }

@@ -1,11 +1,8 @@
 public import Raft
 public import RaftCluster
-import RaftConcurrency
 
 /// Asks a server about the groups that it leads; number 0 is its own group, or a host's directory.
 struct Survey: Hashable, Sendable, Codable {
-  static let call = "survey"
-
   struct Response: Hashable, Sendable, Codable {
     /// Only if the request names neither groups nor servers.
     var isReady: Bool?
@@ -127,26 +124,20 @@ extension RaftServer {
   func survey(
     _ members: [Member], of groups: [UInt64], available: [NodeID]? = nil, within limit: Duration
   ) async -> [NodeID: Survey.Response?] {
-    let responses = Guarded<[NodeID: Survey.Response?]>([:])
-    await members.forEach(atOnce: 64) { member in
+    let cluster = self.node.metrics.cluster
+    let surveys = members.map { member in
       let survey = Survey(
-        cluster: self.node.metrics.cluster, receiver: member.id, groups: groups,
-        available: available)
-      let response: Survey.Response?
-      do throws(TransportError) {
-        response =
-          member.id == self.node.id
-          ? await self.respond(to: survey)
-          : try await self.transport.call(
-            Survey.call, with: survey, at: member.address, member: member.id, within: limit)
-        if response == nil { return }
-      } catch {
-        guard case .unsupported = error else { return }
-        response = nil
-      }
-      responses.withLock { _ = $0.updateValue(response, forKey: member.id) }
+        cluster: cluster, receiver: member.id, groups: groups, available: available)
+      return (NodeID?(member.id), member.address, survey)
     }
-    return responses.withLock { $0 }
+    let results = await self.transport.ask(
+      Calls.survey, of: surveys, within: limit, own: (self.node.id, { await self.respond(to: $0) }))
+    var responses: [NodeID: Survey.Response?] = [:]
+    for (member, result) in zip(members, results) {
+      if case .success(let response?) = result { responses[member.id] = response }
+      if case .failure(.unsupported) = result { responses[member.id] = .some(nil) }
+    }
+    return responses
   }
 
   /// `nil` if the request is meant for another server.

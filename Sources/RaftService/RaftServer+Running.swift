@@ -2,7 +2,7 @@ public import Raft
 import RaftCluster
 import RaftConcurrency
 
-extension RaftServer: ServiceResponder {
+extension RaftServer {
   /// Takes part in the cluster until the task is cancelled or ``shutdown()`` is called.
   ///
   /// A leader transfers its leadership first. When the method returns, the port and the stores are
@@ -106,7 +106,7 @@ extension RaftServer: ServiceResponder {
     precondition(phase != .running, "a server can run only once: create a new one")
     guard phase == .created else { return }
     self.node.logEvents(to: self.options.logger)
-    lifecycle.responder.withLock { $0 = self }
+    lifecycle.calls.withLock { $0 = self.calls }
     // In tasks of their own, which the caller's cancellation does not reach before their turn.
     let (failure, drained) = (Promise<NodeFailure>(), Promise<Void>())
     let node = Task(executorPreference: self.node.clock.taskExecutor) {
@@ -206,21 +206,6 @@ extension RaftServer: ServiceResponder {
     }
   }
 
-  /// Handles the calls that concern the whole server, and passes the others to its replica.
-  func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    if request.name.hasPrefix(ServiceRequest.operatorPrefix) {
-      return try await self.respond(toOperator: request)
-    }
-    if request.name == ServiceRequest.clientCall {
-      return await self.respond(toClient: request.body, from: request.application)
-    }
-    if request.name == MemberBackupCall.name {
-      return try await self.respond(to: request.body.decoded(as: MemberBackupCall.self))
-    }
-    guard request.name == Survey.call else { return try await self.replica.respond(to: request) }
-    return [UInt8](encoding: await self.respond(to: try request.body.decoded(as: Survey.self)))
-  }
-
   /// Waits until the other voters are a quorum, and has the leader take this server's vote.
   ///
   /// Otherwise several servers with corrupt data could give it up at once, and lose their majority.
@@ -253,7 +238,7 @@ extension RaftServer: ServiceResponder {
   private func close(_ lifecycle: Lifecycle) async {
     self.replica.close()
     await self.transport.close()
-    lifecycle.responder.withLock { $0 = nil }
+    lifecycle.calls.withLock { $0 = nil }
     await self.node.finishLogs()
   }
 }

@@ -183,7 +183,9 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       // A wrapper may not pass the limit on, and a longer command would block the log.
       let node = try makeNode(
         WrappingTransport(wrapped, commandBytesMax: transport.commandBytesMax) { peer, _ in peer })
-      let endpoint = ServerEndpoint(of: node) { try await lifecycle.respond(to: $0) }
+      let endpoint = ServerEndpoint(of: node) {
+        try await lifecycle.respond(to: $0, allowsOperators: options.allowsOperators)
+      }
       let listening = try await options.serve(endpoint, over: transport, logger)
       (self.node, self.shared) = (node, SharedResources(options, transport, endpoint, listening))
       let port = address.port == 0 ? try SocketAddress(parsing: listening).port : address.port
@@ -239,13 +241,17 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   var formation: Formation<Machine>? { self.replica.formation }
 
   /// The host whose directory this server runs, while it does.
-  var host: (any OperatedHost)? {
+  var host: (any GroupHost)? {
     get {
       guard case .standalone(let lifecycle) = self.role else { return nil }
       return lifecycle.host.withLock { $0 }
     }
     set {
-      if case .standalone(let lifecycle) = self.role { lifecycle.host.withLock { $0 = newValue } }
+      guard case .standalone(let lifecycle) = self.role else { return }
+      var table = self.calls
+      newValue?.registerOperatorCalls(in: &table)
+      lifecycle.host.withLock { $0 = newValue }
+      lifecycle.calls.withLock { [table] in if $0 != nil { $0 = table } }
     }
   }
 

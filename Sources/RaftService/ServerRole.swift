@@ -1,4 +1,5 @@
 import Raft
+import RaftCluster
 import RaftConcurrency
 
 /// Who runs the replica of a ``RaftServer``.
@@ -7,6 +8,19 @@ enum ServerRole: Sendable {
   case standalone(Lifecycle)
   /// A host runs the replica as one of its groups.
   case group
+}
+
+/// What the server of a registry needs to know about the groups of its host.
+protocol GroupHost: BackedUpHost {
+  var readiness: ProbeResult { get async }
+  /// The least number of further failures that a group which this server leads tolerates.
+  var groupFailuresTolerated: Int? { get }
+
+  /// The numbers of the groups with a replica on a server, and their names for messages.
+  func groups(on server: NodeID) async -> [(UInt64, String)]
+  func describeGroups(of survey: Survey, in response: inout Survey.Response)
+  func obstacle(toRemoving id: NodeID) async -> String?
+  func registerOperatorCalls(in table: inout ServiceTable)
 }
 
 /// What the server of a host shares with the replicas of its groups.

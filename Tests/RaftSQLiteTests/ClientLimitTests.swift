@@ -88,8 +88,9 @@ struct ClientLimitTests {
 
   @Test("A client's SQL does not reach a machine whose replicas would all run it")
   func everyReplica() async throws {
-    try await TestCluster.run(machine: { SessionMachine(SQLMachine(in: $0)) }, servers: 1) {
-      cluster in
+    try await TestCluster.run {
+      SessionMachine(SQLMachine(in: $0))
+    } body: { cluster in
       let command = SessionMachine<SQLMachine>.Command.plain(SQLCommand(["SELECT 1"]))
       let error = await #expect(throws: ClusterError.self) {
         try await cluster.client().write(command)

@@ -1,3 +1,4 @@
+import Raft
 import RaftCommandLine
 import RaftServing
 import RaftSockets

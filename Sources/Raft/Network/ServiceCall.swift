@@ -32,6 +32,8 @@ package struct ServiceRequest: Sendable {
   package let sender: NodeID?
   /// The name in the sender's certificate, if that is an application's.
   package let application: String?
+  /// The group of a host that is addressed.
+  package var group: UInt64 = 0
 
   package init(name: String, body: [UInt8], sender: NodeID? = nil, application: String? = nil) {
     self.application = application

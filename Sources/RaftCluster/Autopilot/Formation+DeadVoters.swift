@@ -2,8 +2,6 @@ package import Raft
 
 /// Asks a member whether it reaches a server.
 struct ReachQuery: Codable, Equatable {
-  static let call = "reach"
-
   let cluster: ClusterID?
   let receiver: NodeID
   let target: Member
@@ -86,20 +84,15 @@ extension Formation {
 
   /// Whether each of these members reaches the server; one that does not respond is left out.
   func ask(_ members: [Member], about target: Member) async -> [NodeID: Bool] {
-    await withTaskGroup(of: (NodeID, Bool?).self) { group in
-      for member in members {
-        let query = ReachQuery(
-          cluster: self.node.metrics.cluster, receiver: member.id, target: target)
-        group.addTask {
-          guard member.id != self.node.id else { return (member.id, await self.respond(to: query)) }
-          let reaches: Bool?? = try? await self.caller.call(
-            ReachQuery.call, with: query, at: self.identity.located(member).address,
-            member: member.id, within: DiscoveryMessage.timeout * 2)
-          return (member.id, reaches ?? nil)
-        }
-      }
-      return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+    let cluster = self.node.metrics.cluster
+    let queries = members.map { member in
+      let query = ReachQuery(cluster: cluster, receiver: member.id, target: target)
+      return (NodeID?(member.id), self.identity.located(member).address, query)
     }
+    let results = await self.caller.ask(
+      Calls.reach, of: queries, within: DiscoveryMessage.timeout * 2,
+      own: (self.node.id, { await self.respond(to: $0) }))
+    return zip(members, results).reduce(into: [:]) { $0[$1.0.id] = try? $1.1.get() }
   }
 
   /// `nil` if the query is meant for another server, or names one that is no member.

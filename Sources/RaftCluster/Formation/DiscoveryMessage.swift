@@ -1,8 +1,7 @@
-package import Raft
+import Raft
 
 /// The discovery message: the state that servers exchange to form a cluster, or to find one.
 struct DiscoveryMessage: Hashable, Sendable, Codable {
-  static let call = "hello"
   /// How long a discovery message may take.
   static let timeout = Duration.seconds(2)
 
@@ -47,32 +46,10 @@ struct DiscoveryMessage: Hashable, Sendable, Codable {
   func send(to addresses: [String], by caller: any ServiceCaller, within limit: Duration) async
     -> [FormationStep.Response]
   {
-    await withTaskGroup(of: (Int, Result<DiscoveryMessage, TransportError>).self) { group in
-      for (index, address) in addresses.enumerated() {
-        group.addTask {
-          do throws(TransportError) {
-            let message: DiscoveryMessage? = try await caller.call(
-              Self.call, with: self, at: address, member: nil, within: limit)
-            return (index, message.map { .success($0) } ?? .failure(.remote("it is starting")))
-          } catch {
-            return (index, .failure(error))
-          }
-        }
-      }
-      let results = await group.reduce(into: []) { $0.append($1) }
-      return results.sorted { $0.0 < $1.0 }.map { (addresses[$0], $1) }
+    let results = await caller.ask(
+      Calls.hello, of: addresses.map { (nil, $0, self) }, within: limit)
+    return zip(addresses, results).map { address, result in
+      (address, result.flatMap { $0.map { .success($0) } ?? .failure(.remote("it is starting")) })
     }
-  }
-}
-
-extension ServiceCaller {
-  /// Sends a `Codable` request once, and decodes the response.
-  package func call<Response: Decodable>(
-    _ name: String, with request: some Encodable, at address: String, member: NodeID?,
-    within limit: Duration
-  ) async throws(TransportError) -> Response {
-    let bytes = try await self.call(
-      name, [UInt8](message: request), at: address, member: member, within: limit)
-    do { return try bytes.decoded() } catch { throw .malformed("\(error)") }
   }
 }

@@ -10,14 +10,12 @@ extension NodeID {
 }
 
 extension Formation {
-  /// A learner has its own call, since an older leader would make it a voter.
-  private static var joinCalls: (voter: String, learner: String) { ("join", "join-learner") }
-
   /// Asks the leader to add the server; returns the reason if it is no member yet.
   func requestJoin(_ leader: Member, toAdd member: Member) async -> ClusterError? {
     do throws(TransportError) {
+      // An older leader would make a learner a voter.
       return try await self.caller.call(
-        member.staysLearner ? Self.joinCalls.learner : Self.joinCalls.voter, with: member,
+        member.staysLearner ? Calls.joinLearner : Calls.join, with: member,
         at: leader.address, member: leader.id, within: DiscoveryMessage.timeout * 3)
     } catch .unsupported where member.staysLearner {
       return ClusterError(.unsupported, "a learner needs this release on the leader \(leader)")
@@ -26,16 +24,14 @@ extension Formation {
     }
   }
 
-  func respondToJoin(_ request: ServiceRequest) async throws -> [UInt8]? {
-    guard [Self.joinCalls.voter, Self.joinCalls.learner].contains(request.name) else { return nil }
-    let member: Member = try request.body.decoded()
-    guard request.sender ?? member.id == member.id else {
+  func respond(toJoin member: Member, from sender: NodeID?) async throws -> ClusterError? {
+    guard sender ?? member.id == member.id else {
       throw ClusterError(
         .invalid,
         "the certificate does not name node \(member.id): issue one that does, or empty the "
           + "directory and start with the certificate's node ID")
     }
-    return [UInt8](encoding: await self.add(member))
+    return await self.add(member)
   }
 
   /// This server at its present address, if it has peers and is the only member, with another address.

@@ -326,16 +326,15 @@ package final class Formation<Machine: StateMachine>: Sendable {
     await own.send(to: addresses, by: self.caller, within: limit)
   }
 
-  /// Handles the discovery message of another server, its request to join, or a leader's query.
-  package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    if request.name == ReachQuery.call {
-      return [UInt8](
-        encoding: await self.respond(to: try request.body.decoded(as: ReachQuery.self)))
+  func register(in table: inout ServiceTable) {
+    table.handle(Calls.hello) { message, _ in await self.respond(to: message) }
+    table.handle(Calls.reach) { query, _ in await self.respond(to: query) }
+    for call in [Calls.join, Calls.joinLearner] {
+      table.handle(call) { try await self.respond(toJoin: $0, from: $1.sender) }
     }
-    guard request.name == DiscoveryMessage.call else {
-      return try await self.respondToJoin(request)
-    }
-    let message: DiscoveryMessage = try request.body.decoded()
+  }
+
+  private func respond(to message: DiscoveryMessage) async -> DiscoveryMessage? {
     let now = self.node.clock.now()
     if message.cluster != nil {
       self.note(claim: message, at: now)
@@ -347,6 +346,6 @@ package final class Formation<Machine: StateMachine>: Sendable {
     response?.recipient = self.node.member(message.member.id)
     let dead = self.node.metrics.effectiveMembership.membership?.deadVoters ?? []
     if dead.contains(where: { $0.matches(message.member) }) { response?.awaitsReturn = true }
-    return [UInt8](message: response)
+    return response
   }
 }

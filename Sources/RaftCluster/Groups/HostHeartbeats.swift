@@ -60,7 +60,6 @@ package final class HostHeartbeats: Sendable {
     init(failed group: UInt64) { self.numbers = [group, 0, 0, 0, 0, 0] }
   }
 
-  private static let (heartbeatCall, auditCall) = ("pulse", "audit")
   private static let claimsMax = 2000
   /// How often an audit is repeated unprompted; an offer to quiesce can arrive after an audit.
   private static let auditInterval = Duration.seconds(60)
@@ -172,7 +171,7 @@ package final class HostHeartbeats: Sendable {
   private func ask(_ server: Member, isRetry: Bool = false) async -> Heartbeat? {
     do throws(TransportError) {
       let beat: Heartbeat = try await self.caller.call(
-        Self.heartbeatCall, with: 0, at: server.address, member: server.id, within: self.timeout)
+        Calls.pulse, with: 0, at: server.address, member: server.id, within: self.timeout)
       return beat.isWorking && beat.cluster == self.own().cluster ? beat : nil
     } catch {
       // One broken connection is no reason for thousands of elections.
@@ -194,7 +193,7 @@ package final class HostHeartbeats: Sendable {
       let numbers = claims[start...].prefix(Self.claimsMax).flatMap(\.numbers)
       guard
         let leaderless: [UInt64] = try? await self.caller.call(
-          Self.auditCall, with: [self.host.id.rawValue] + numbers, at: server.address,
+          Calls.audit, with: [self.host.id.rawValue] + numbers, at: server.address,
           member: server.id, within: self.timeout)
       else { return false }
       self.host.wake(leaderless)
@@ -204,16 +203,14 @@ package final class HostHeartbeats: Sendable {
 
   // MARK: Responding
 
-  /// Handles the heartbeat or the audit of another server.
-  package func respond(to request: ServiceRequest) throws -> [UInt8]? {
-    if request.name == Self.auditCall {
-      return [UInt8](encoding: self.check(try request.body.decoded()))
+  package func register(in table: inout ServiceTable) {
+    table.handle(Calls.audit) { claims, _ in self.check(claims) }
+    table.handle(Calls.pulse) { _, _ in
+      var beat = self.own()
+      (beat.number, beat.leaderCount) = (self.seed &+ self.host.stopCount, self.host.leaderCount)
+      beat.present = self.host.present
+      return beat
     }
-    guard request.name == Self.heartbeatCall else { return nil }
-    var beat = self.own()
-    (beat.number, beat.leaderCount) = (self.seed &+ self.host.stopCount, self.host.leaderCount)
-    beat.present = self.host.present
-    return [UInt8](message: beat)
   }
 
   /// Returns the groups that this server does not lead, and wakes those whose follower lacks

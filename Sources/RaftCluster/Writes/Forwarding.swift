@@ -215,7 +215,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     repeat {
       do throws(TransportError) {
         let reply = try await self.caller.call(
-          ForwardedBatch.call, body, at: address, member: leader,
+          Calls.write, body, at: address, member: leader,
           within: self.node.configuration.appendTimeout * timeout)
         switch ForwardedBatch.Reply(reply) {
         case .accepted: return nil
@@ -224,13 +224,11 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         }
       } catch {
         waitReason = "the leader, node \(leader): \(error)"
-        switch error {
-        case .unreachable where isFirst: return ClusterError(.unavailable, waitReason)
-        case .tooLarge where isFirst: return ClusterError(.tooLarge, waitReason)
-        case .unsupported where isFirst: return .olderRelease([leader])
-        case .timedOut: timeout = min(2 * timeout, timeoutMax)
-        default: break
+        if isFirst, case let failure = ClusterError(error, waitReason), !failure.mayHaveTakenEffect
+        {
+          return failure.kind == .unsupported ? .olderRelease([leader]) : failure
         }
+        if case .timedOut = error { timeout = min(2 * timeout, timeoutMax) }
       }
       isFirst = false
       self.node.hosting?.wake()

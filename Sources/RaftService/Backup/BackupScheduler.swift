@@ -103,17 +103,22 @@ final class BackupScheduler: Sendable {
   /// Notes the last backups of the others; returns whether one of them is busy.
   private func survey(_ members: [Member], from server: RaftServer<some StateMachine>) async -> Bool
   {
-    let isBusy = Guarded(false)
     self.state.withLock { state in
       state.newest = state.newest.filter { id, _ in members.contains { $0.id == id } }
     }
-    await members.filter { $0.id != server.node.id }.forEach(atOnce: 16) { member in
-      guard let report: Report? = try? await server.call(.report, at: member, within: .seconds(5))
-      else { return }
+    let (cluster, others) = (
+      server.node.metrics.cluster, members.filter { $0.id != server.node.id }
+    )
+    let results = await server.transport.ask(
+      ServiceCall<MemberBackupCall, Report?>(Calls.backups),
+      of: others.map {
+        ($0.id, $0.address, .init(cluster: cluster, receiver: $0.id, request: .report))
+      },
+      within: .seconds(5))
+    for case (let member, .success(let report)) in zip(others, results) {
       self.state.withLock { $0.newest[member.id] = report?.newest }
-      if report?.isBusy == true { isBusy.withLock { $0 = true } }
     }
-    return isBusy.withLock { $0 }
+    return results.contains { (try? $0.get())?.isBusy == true }
   }
 
   /// When the last known backup began; one from the future had a wrong clock, and does not count.

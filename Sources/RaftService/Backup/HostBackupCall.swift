@@ -50,8 +50,6 @@ struct MemberBackupCall: Hashable, Sendable, Codable {
     case step(HostBackupCall.Step, group: UInt64)
   }
 
-  static let name = "backups"
-
   let cluster: ClusterID?
   let receiver: NodeID
   let request: Request
@@ -71,7 +69,7 @@ extension RaftServer {
   /// Whether this is the server of a host, even if that does not run yet.
   var isRegistry: Bool { Machine.self == GroupRegistry.self }
 
-  func call<Response: Decodable>(
+  func call<Response: Codable & Sendable>(
     _ request: MemberBackupCall.Request, at member: Member, within limit: Duration = .seconds(10)
   ) async throws(ClusterError) -> Response {
     let call = MemberBackupCall(
@@ -79,7 +77,8 @@ extension RaftServer {
     do {
       guard member.id != self.node.id else { return try await self.respond(to: call).decoded() }
       return try await self.transport.call(
-        MemberBackupCall.name, with: call, at: member.address, member: member.id, within: limit)
+        ServiceCall(Calls.backups), with: call, at: member.address, member: member.id, within: limit
+      )
     } catch {
       throw ClusterError(.unavailable, "server \(member.id): \(error)")
     }

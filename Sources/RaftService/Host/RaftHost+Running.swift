@@ -38,8 +38,7 @@ extension RaftHost {
   }
 
   private func serve(_ work: (@Sendable () async throws -> Void)?) async throws {
-    self.network.serve(self)
-    self.registry.host = self
+    self.serveCalls()
     self.store.observe { [nodes] group, request in
       switch request {
       case .snapshot: nodes.node(of: group)?.buildSnapshot()
@@ -167,21 +166,6 @@ extension RaftHost {
     self.network.close()
     self.registry.host = nil
     await self.store.close()
-  }
-}
-
-extension RaftHost: GroupResponder, OperatedHost {
-  package func respond(to request: ServiceRequest, in group: UInt64) async throws -> [UInt8]? {
-    guard group != GroupNetwork.hostGroup else { return try self.heartbeats.respond(to: request) }
-    if request.name == ReplicaReport.call { return try await self.report(on: group, request) }
-    guard let server = self.replicas.withLock({ $0.all[group]?.server }) else {
-      throw ClusterError(.unavailable, "there is no group \(group) here")
-    }
-    return try await server.replica.respond(to: request)
-  }
-
-  package func connectionEnded(with server: NodeID) {
-    self.heartbeats.connectionEnded(with: server)
   }
 }
 

@@ -7,6 +7,11 @@ enum OperatorCall: String {
   case canStop = "can-stop"
   case hostBackup = "host-backup"
 
+  var name: String { ServiceRequest.operatorPrefix + self.rawValue }
+  var changesState: Bool {
+    [.transfer, .remove, .recover, .promote, .demote, .rebalance].contains(self)
+  }
+
   /// The body of the calls that concern a member, and of `rebalance`.
   struct Change: Hashable, Codable {
     /// The longest time for which a server retries.
@@ -18,6 +23,13 @@ enum OperatorCall: String {
     var movesPerSecond: Int?
 
     var limit: Duration { .milliseconds(min(self.milliseconds, Self.millisecondsMax)) }
+
+    var member: NodeID {
+      get throws {
+        guard let node else { throw ClusterError(.invalid, "no member is named") }
+        return node
+      }
+    }
   }
 
   /// The response to a ``Change``.
@@ -30,6 +42,14 @@ enum OperatorCall: String {
     case rebalanced(moves: Int, isDone: Bool)
     case failed(ClusterError)
   }
+}
+
+extension Calls {
+  static let groups = ServiceCall<Int, HostStatus?>(OperatorCall.groups.name)
+  static let hostBackup = ServiceCall<HostBackupCall, HostBackupCall.Response>(
+    OperatorCall.hostBackup.name)
+  static let recover = ServiceCall<GroupRecovery.Request, GroupRecovery.Response>(
+    OperatorCall.recover.name)
 }
 
 /// Operates one server through its raft port.
@@ -161,11 +181,10 @@ package struct OperatorClient: Sendable {
   func call(_ call: OperatorCall, _ body: [UInt8], within limit: Duration)
     async throws(ClusterError) -> [UInt8]
   {
-    let changes = [.transfer, .remove, .recover, .promote, .demote, .rebalance].contains(call)
     var retries = call == .backup || call == .hostBackup ? 2 : 0
     while true {
       do {
-        return try await self.send(ServiceRequest.operatorPrefix + call.rawValue, body, limit)
+        return try await self.send(call.name, body, limit)
       } catch .connectionLost where retries > 0 {
         retries -= 1
       } catch .unsupported {
@@ -179,7 +198,7 @@ package struct OperatorClient: Sendable {
       } catch .unreachable(let reason) {
         throw ClusterError(.unavailable, reason)
       } catch {
-        throw ClusterError(changes ? .outcomeUnknown : .unavailable, "\(self.address): \(error)")
+        throw ClusterError(error, "\(self.address): \(error)", changesState: call.changesState)
       }
     }
   }

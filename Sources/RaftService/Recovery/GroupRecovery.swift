@@ -49,8 +49,6 @@ struct ReplicaReport: Hashable, Sendable, Codable {
     let incarnation: Incarnation
   }
 
-  static let call = "replica"
-
   /// `nil` if the replica is corrupt.
   var incarnation: Incarnation?
   /// `nil` if the replica is empty.
@@ -79,19 +77,5 @@ struct ReplicaReport: Hashable, Sendable, Codable {
         return self.counts(voter, other.incarnation) && self.last.isAtLeast(other.last)
           && other.cluster ?? self.cluster == self.cluster
       }.works()
-  }
-}
-
-extension RaftServer {
-  func respondToRecovery(_ body: [UInt8]) async throws -> [UInt8] {
-    let request: GroupRecovery.Request = try body.decoded()
-    do throws(ClusterError) {
-      guard let host else {
-        throw ClusterError(.invalid, "this is no host: stop the server, and recover its directory")
-      }
-      return [UInt8](encoding: GroupRecovery.Response.done(try await host.perform(request)))
-    } catch {
-      return [UInt8](encoding: GroupRecovery.Response.failed(error))
-    }
   }
 }

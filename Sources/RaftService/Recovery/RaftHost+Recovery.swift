@@ -250,33 +250,26 @@ extension RaftHost {
   private func reports(of assignments: [GroupRegistry.ReplicaAssignment], in number: UInt64) async
     -> Reports
   {
-    let reports = Guarded(Reports())
-    await assignments.forEach(atOnce: 16) { assignment in
-      let cluster = self.registry.node.metrics.cluster
-      let body = [UInt8](
-        encoding: ReplicaReport.Request(registry: cluster, incarnation: assignment.incarnation))
-      let response =
-        assignment.server == self.member.id
-        ? try? await self.report(on: number, ServiceRequest(name: ReplicaReport.call, body: body))
-        : try? await self.network.view(of: number).call(
-          ReplicaReport.call, body, at: "", member: assignment.server, within: .seconds(3))
-      let report = try? response?.decoded(as: ReplicaReport.self)
-      reports.withLock { $0[assignment.server] = report }
-    }
-    return reports.withLock { $0 }
+    let cluster = self.registry.node.metrics.cluster
+    let results = await self.network.view(of: number).ask(
+      Calls.replica,
+      of: assignments.map {
+        ($0.server, "", .init(registry: cluster, incarnation: $0.incarnation))
+      },
+      within: .seconds(3), own: (self.member.id, { try await self.report(on: number, $0) }))
+    return zip(assignments, results).reduce(into: [:]) { $0[$1.0.server] = try? $1.1.get() }
   }
 
   /// Responds with the report on the assigned replica; one that does not exist yet is empty.
-  func report(on number: UInt64, _ request: ServiceRequest) async throws -> [UInt8] {
-    let query: ReplicaReport.Request = try request.body.decoded()
+  func report(on number: UInt64, _ query: ReplicaReport.Request) async throws -> ReplicaReport {
     guard query.registry == self.registry.node.metrics.cluster, self.opened.current != nil
     else { throw ClusterError(.unavailable, "the server is starting, or of another cluster") }
     var report = ReplicaReport(incarnation: query.incarnation)
     guard let replica = self.replicas.withLock({ $0.all[number] }),
       replica.log.identity?.incarnation ?? query.incarnation == query.incarnation
-    else { return [UInt8](encoding: report) }
+    else { return report }
     guard !replica.isCorrupt, replica.server?.node.isRepairingAtStart != true else {
-      return [UInt8](encoding: ReplicaReport())
+      return ReplicaReport()
     }
     guard let server = replica.server, replica.failure == nil else {
       throw ClusterError(.unavailable, "the replica has stopped")
@@ -294,6 +287,6 @@ extension RaftHost {
     (report.members, report.configurations) = (
       membership?.members ?? [], membership?.configurations ?? []
     )
-    return [UInt8](encoding: report)
+    return report
   }
 }

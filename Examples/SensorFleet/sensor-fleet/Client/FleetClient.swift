@@ -1,3 +1,4 @@
+import Raft
 import RaftConcurrency
 import RaftHTTP
 import RaftJSON

@@ -83,7 +83,7 @@ final class ForeignServer: Transport, ServiceCaller, PeerConnection, @unchecked 
     }
     guard name == "hello" else { throw self.intrusion("the call '\(name)'") }
     guard
-      let response = try? await server.replica.respond(to: ServiceRequest(name: name, body: body))
+      let response = try? await server.calls.respond(to: ServiceRequest(name: name, body: body))
     else { throw .connectionLost("injected: lost") }
     return response
   }

@@ -5,6 +5,7 @@ import RaftCluster
 final class SimulatedServer: Sendable {
   let replica: ReplicaService<SimulatedMachine>
   let formation: Formation<SimulatedMachine>
+  let calls: ServiceTable
   private let task: Task<Void, Never>
 
   /// Starts it; the node must not run yet.
@@ -34,6 +35,7 @@ final class SimulatedServer: Sendable {
     // Some servers are builds with a newer format, which must change nothing for any feature.
     if seed % 3 == 0 { forwarding.versions[node.id] += 1 }
     (self.replica, self.formation) = (ReplicaService(forwarding, formation: formation), formation)
+    self.calls = self.replica.calls
     self.task = Task {
       await withDiscardingTaskGroup { group in
         group.addTask { await forwarding.run() }
@@ -94,12 +96,6 @@ extension SimulatedTransport: ServiceCaller {
     var description: String { self.bytes.map { "\($0.count) bytes" } ?? "connection lost" }
   }
 
-  /// The body of a call of ``Administration``.
-  private struct Management: Decodable {
-    let cluster: ClusterID?
-    let request: Administration<SimulatedMachine>.Request
-  }
-
   private static func deliver(
     _ request: ServiceRequest, to server: SimulatedServer, _ world: NodeWorld
   ) async -> Response {
@@ -110,19 +106,19 @@ extension SimulatedTransport: ServiceCaller {
       world.coverage.messagesDuplicated += 1
       // A real transport sends a call at most once, so the response says nothing about this copy.
       if request.name == "manage",
-        case .remove(let id)? = try? request.body.decoded(as: Management.self).request
+        case .remove(let id)? = try? request.body.decoded(as: AdministrationCall.self).request
       {
         world.removals[id, default: 0] += 1
       }
       Task {
         await world.sleep(for: world.draw(0...1_500_000_000))
-        _ = try? await server.replica.respond(to: request)
+        _ = try? await server.calls.respond(to: request)
       }
     }
     if happens() { await world.sleep(for: world.draw(0...500_000_000)) }
     if happens() { return Response() }
     do {
-      let bytes = try await server.replica.respond(to: request)
+      let bytes = try await server.calls.respond(to: request)
       if happens() { await world.sleep(for: world.draw(0...500_000_000)) }
       return Response(bytes: happens() ? nil : bytes)
     } catch {

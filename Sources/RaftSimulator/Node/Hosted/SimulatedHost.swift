@@ -54,7 +54,9 @@ final class SimulatedHost: ServiceCaller, @unchecked Sendable {
       if other.host == nil, self.world.happens(500) {
         throw .unreachable("injected: no connection")
       }
-      let response = try? other.host?.heartbeats?.respond(
+      var calls = ServiceTable()
+      other.host?.heartbeats?.register(in: &calls)
+      let response = try? await calls.respond(
         to: ServiceRequest(name: name, body: body))
       if let response, await travel(from: other.id, to: self.server) { return response }
     }

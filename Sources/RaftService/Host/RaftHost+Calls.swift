@@ -1,0 +1,80 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+
+/// Passes the calls for the groups of a host to their handlers.
+private final class GroupCalls: GroupResponder {
+  private let table: ServiceTable
+  private let heartbeats: HostHeartbeats
+
+  init(_ table: ServiceTable, _ heartbeats: HostHeartbeats) {
+    (self.table, self.heartbeats) = (table, heartbeats)
+  }
+
+  func respond(to request: ServiceRequest, in group: UInt64) async throws -> [UInt8]? {
+    var request = request
+    request.group = group
+    return try await self.table.respond(to: request)
+  }
+
+  func connectionEnded(with server: NodeID) { self.heartbeats.connectionEnded(with: server) }
+}
+
+extension RaftHost: GroupHost {
+  /// Begins to handle the calls for groups, and those of operators.
+  func serveCalls() {
+    var table = ReplicaService<Machine>.calls { group in
+      guard let server = self.replicas.withLock({ $0.all[group]?.server }) else {
+        throw ClusterError(.unavailable, "there is no group \(group) here")
+      }
+      return server.replica
+    }
+    table.handle(Calls.replica) { try await self.report(on: $1.group, $0) }
+    self.heartbeats.register(in: &table)
+    self.network.serve(GroupCalls(table, self.heartbeats))
+    self.registry.host = self
+  }
+
+  func registerOperatorCalls(in table: inout ServiceTable) {
+    table.handle(Calls.groups) { limit, _ in
+      var status = await self.status
+      status.groups = Array(status.groups.prefix(max(0, limit)))
+      return status
+    }
+    table.handle(Calls.hostBackup) { call, _ in await self.respond(to: call) }
+    table.handle(Calls.recover) { request, _ in
+      do throws(ClusterError) { return .done(try await self.perform(request)) } catch {
+        return .failed(error)
+      }
+    }
+    self.registry.handle(.remove, in: &table) { change in
+      try await self.registry.remove(change) { try await self.removeServer($0, within: $1) }
+    }
+    self.registry.handle(.promote, in: &table) {
+      try await self.promoteServer($0.member, within: $0.limit)
+      return .changedRole
+    }
+    self.registry.handle(.demote, in: &table) {
+      try await self.demoteServer($0.member, within: $0.limit)
+      return .changedRole
+    }
+    self.registry.handle(.rebalance, in: &table) { try await self.rebalance($0) }
+  }
+
+  private func rebalance(_ change: OperatorCall.Change) async throws(ClusterError)
+    -> OperatorCall.Outcome
+  {
+    var moves = 0
+    do {
+      try await self.rebalance(
+        change.movesAtOnce ?? 4, Double(change.movesPerSecond ?? 10), within: change.limit,
+        where: { _ in true }, counting: &moves)
+    } catch {
+      guard error.kind == .outcomeUnknown || error.kind == .unavailable && moves > 0 else {
+        throw error
+      }
+      return .rebalanced(moves: moves, isDone: false)
+    }
+    return .rebalanced(moves: moves, isDone: true)
+  }
+}

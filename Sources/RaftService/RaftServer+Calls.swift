@@ -1,0 +1,24 @@
+import Raft
+import RaftCluster
+
+extension Calls {
+  static let client = ServiceRequest.clientCall
+  static let survey = ServiceCall<Survey, Survey.Response?>("survey")
+  static let replica = ServiceCall<ReplicaReport.Request, ReplicaReport>("replica")
+  /// The type of its response depends on the ``MemberBackupCall``.
+  static let backups = "backups"
+}
+
+extension RaftServer {
+  /// The handlers of a standalone server; a host replaces those that concern its groups.
+  var calls: ServiceTable {
+    var table = self.replica.calls
+    table.handle(Calls.client) { await self.respond(toClient: $0.body, from: $0.application) }
+    table.handle(Calls.survey) { survey, _ in await self.respond(to: survey) }
+    table.handle(Calls.backups) {
+      try await self.respond(to: $0.body.decoded(as: MemberBackupCall.self))
+    }
+    self.registerOperatorCalls(in: &table)
+    return table
+  }
+}
