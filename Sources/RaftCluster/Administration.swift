@@ -61,7 +61,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
       return await self.executeOnLeader(request, within: min(rest, Self.attempt))
     }
     guard let leader = self.node.leader?.member else {
-      return ClusterError(.unavailable, "no leader is known")
+      return ClusterError(.unavailable, "no leader is known", cause: .noLeader)
     }
     do throws(TransportError) {
       return try await self.caller.call(

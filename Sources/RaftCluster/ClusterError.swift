@@ -33,17 +33,29 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case eventsLost
   }
 
+  /// What the library's own decisions need to know beyond the kind.
+  package enum Cause: String, Sendable {
+    case noLeader, tooLate, slowQuery, encryption
+  }
+
   /// The cause.
   public let kind: Kind
   /// The details, for people.
   public let message: String
   /// It is optional so that other errors are encoded without it.
   private var redirection: [Member]?
+  /// The name of a ``Cause``, which may be one of a newer release.
+  package private(set) var causeName: String?
 
   /// Creates an error.
   public init(_ kind: Kind, _ message: String) {
     self.kind = kind
     self.message = message
+  }
+
+  package init(_ kind: Kind, _ message: String, cause: Cause?) {
+    self.init(kind, message)
+    self.causeName = cause?.rawValue
   }
 
   package init(_ message: String, redirectingTo servers: [Member]) {
@@ -79,6 +91,14 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case .storageFull: 507
     }
   }
+
+  /// Compares the kinds, the messages and the servers.
+  public static func == (left: Self, right: Self) -> Bool {
+    (left.kind, left.message, left.redirection) == (right.kind, right.message, right.redirection)
+  }
+
+  /// Hashes the message.
+  public func hash(into hasher: inout Hasher) { hasher.combine(self.message) }
 
   /// The message, and whether the request may have taken effect.
   public var description: String {

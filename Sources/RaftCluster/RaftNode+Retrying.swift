@@ -47,7 +47,7 @@ extension RaftNode {
           isWaiting
           ? "this server does not have the state of its cluster yet"
           : "no leader confirmed that this server is current"
-        throw ClusterError(.unavailable, "timeout: \(reason)")
+        throw ClusterError(.unavailable, "timeout: \(reason)", cause: isWaiting ? nil : .noLeader)
       }
     }
   }

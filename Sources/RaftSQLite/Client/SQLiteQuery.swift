@@ -47,11 +47,11 @@ extension SQLiteQuery {
       return .success(try Self.bytes(of: await self.result(at: server, consistency, limit)))
     } catch let error as SQLiteError {
       // Another server, or an attempt with more time, may succeed.
-      guard error.kind == .limit, error.message.hasPrefix("timeout") else { return .failure(error) }
+      guard error.isTimeout else { return .failure(error) }
       guard limit < limitMax else {
         return .failure(SQLiteError(.limit, "\(error): raise ServerOptions.clientWorkLimit"))
       }
-      throw ClusterError(.unavailable, error.message)
+      throw ClusterError(.unavailable, error.message, cause: .slowQuery)
     }
   }
 }

@@ -174,7 +174,9 @@ final class Readers: Sendable {
     self.state.withLock { _ in job.isAbandoned.store(true, ordering: .relaxed) }
     self.state.wake()
     try Task.checkCancellation()
-    throw SQLiteError(.limit, "timeout: \(ClusterError.slowQuery) \(limit)")
+    var error = SQLiteError(.limit, "timeout: the query did not end within \(limit)")
+    error.isTimeout = true
+    throw error
   }
 
   private func dispatch(_ state: inout State) {

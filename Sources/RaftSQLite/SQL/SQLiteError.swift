@@ -46,6 +46,10 @@ public struct SQLiteError: Error, Hashable, Sendable, Codable, CustomStringConve
   public let extendedCode: Int32?
   /// The encoded error of a ``SQLiteOperation``.
   var result: [UInt8]?
+  /// Whether a query of this process has run out of time.
+  var isTimeout = false
+
+  private enum CodingKeys: CodingKey { case kind, message, extendedCode, result }
 
   /// Creates an error, which a command can throw.
   public init(_ kind: Kind, _ message: String) { self.init(kind, message, extendedCode: nil) }

@@ -1,7 +1,6 @@
 import Raft
-package import RaftCluster
+import RaftCluster
 import RaftConcurrency
-import RaftSockets
 
 /// Sends the requests of a client to one server after the other, until one has a result.
 ///
@@ -178,7 +177,7 @@ final class ClientRouter: Sendable {
     let body: [UInt8]
     do {
       body = try await self.caller.call(
-        ServiceRequest.clientCall, ClientMessage(header: request, payload: payload).bytes,
+        Calls.client, ClientMessage(header: request, payload: payload).bytes,
         at: address, member: nil, within: limit)
     } catch {
       throw Failure(error, at: address)
@@ -221,12 +220,12 @@ extension ClientRouter {
       case .rejection: self.rejection = failure.error
       case .transient:
         // The last attempt has hardly any time, and must not hide why the others failed.
-        let isLate = failure.error.message.hasSuffix(ClusterError.tooLate.message)
+        let isLate = failure.error.cause == .tooLate
         if !isLate || self.lastResponse == nil { self.lastResponse = failure.error }
       case .redirection, .final: self.lastSilence = self.lastSilence ?? failure.error
       }
       // The query is slow and not the server, so short attempts would only use up its time.
-      if failure.error.message.contains(ClusterError.slowQuery) {
+      if failure.error.cause == .slowQuery {
         self.attemptLimit = ClientRequest.limitMax
       }
       guard time >= self.attemptLimit / 2 else { return }
@@ -256,38 +255,32 @@ extension ClientRouter.Failure {
     let isOfServer = cause == .rejection || cause == .transient
     self.init(
       cause: cause,
-      error: isOfServer ? ClusterError(error.kind, "\(address): \(error.message)") : error,
+      error: isOfServer
+        ? ClusterError(error.kind, "\(address): \(error.message)", cause: error.cause) : error,
       isHarmless: !error.mayHaveTakenEffect)
   }
 
   fileprivate init(_ error: TransportError, at address: String) {
-    let isEncryption = "\(error)".contains(ConnectionSecurity.failurePrefix)
-    var (kind, text) = (ClusterError.Kind.unavailable, "\(address): \(error)")
-    var isHarmless = false
+    let failure = ClusterError(error, "\(address): \(error)")
+    var (kind, text) = (failure.mayHaveTakenEffect ? .unavailable : failure.kind, failure.message)
     switch error {
     case .unsupported(let what):
-      (kind, isHarmless) = (.unsupported, true)
       text =
         "\(address) does not accept \(what.prefix { $0 != ";" }) (an older release accepts no "
         + "clients, and takes their certificates for those of another cluster)"
-    case .tooLarge: (kind, isHarmless) = (.tooLarge, true)
     case .malformed: kind = .unsupported
-    case .unreachable: (kind, isHarmless) = (isEncryption ? .unsupported : .unavailable, true)
-    case .connectionLost where isEncryption: kind = .unsupported
+    case .unreachable, .connectionLost: if failure.cause == .encryption { kind = .unsupported }
     default: break
     }
     self.init(
       cause: kind == .unavailable ? .silence : .rejection, error: ClusterError(kind, text),
-      isHarmless: isHarmless)
+      isHarmless: !failure.mayHaveTakenEffect)
   }
 }
 
 extension ClusterError {
-  /// Part of the message of a query that has run out of time.
-  package static let slowQuery = "the query did not end within"
-
   static let tooLate = ClusterError(
-    .unavailable, "the request came too late, or the server has restarted")
+    .unavailable, "the request came too late, or the server has restarted", cause: .tooLate)
 
   static let otherCluster = ClusterError(
     .unsupported,

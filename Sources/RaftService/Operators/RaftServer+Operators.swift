@@ -64,7 +64,7 @@ extension RaftServer {
   {
     let deadline = self.node.clock.deadline(in: change.limit)
     guard let former = try? await self.node.wait(for: .anyLeader, within: change.limit) else {
-      throw ClusterError(.unavailable, "no leader is known")
+      throw ClusterError(.unavailable, "no leader is known", cause: .noLeader)
     }
     try await self.transferLeadership(
       to: change.node, within: max(.zero, deadline.remaining))

@@ -33,7 +33,7 @@ struct BackupSubcommand: Equatable, Sendable {
             ) { Self.show($0, after: shown) }
             return self.report(info)
           } catch let error as ClusterError {
-            let isMajorityNeeded = !self.isLocal && error.message.contains("no leader")
+            let isMajorityNeeded = !self.isLocal && error.cause == .noLeader
             throw Failure(
               .failed, error.message + (isMajorityNeeded ? "; --local needs no majority" : ""))
           }

@@ -76,7 +76,7 @@ struct StateSubcommand: Equatable, Sendable {
     case .notFound: return Failure(.noMatch, error.message)
     case .invalid, .unsupported: return Failure(.unusable, error.message)
     default:
-      let isMajorityNeeded = self.group == nil && error.message.contains("no leader")
+      let isMajorityNeeded = self.group == nil && error.cause == .noLeader
       return Failure(
         .failed, error.message + (isMajorityNeeded ? "; --local needs no majority" : ""))
     }
