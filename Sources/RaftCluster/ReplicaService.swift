@@ -8,6 +8,7 @@ package import RaftConcurrency
 package final class ReplicaService<Machine: StateMachine>: Sendable {
   package let node: RaftNode<Machine>
   package let forwarding: Forwarding<Machine>
+  package let application: ApplicationRunner<Machine>
   package let administration: Administration<Machine>
   /// `nil` for the replica of a group, whose members the host decides on.
   package let formation: Formation<Machine>?
@@ -22,9 +23,14 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   private let lockHolders = Guarded(0)
 
   /// Creates the replica of the node whose writes are forwarded, before that node runs.
-  package init(_ forwarding: Forwarding<Machine>, formation: Formation<Machine>? = nil) {
+  package init(
+    _ forwarding: Forwarding<Machine>, formation: Formation<Machine>? = nil,
+    on executor: (any TaskExecutor)? = nil
+  ) {
     (self.node, self.forwarding, self.formation) = (forwarding.node, forwarding, formation)
     self.administration = Administration(forwarding.node, caller: forwarding.caller)
+    self.application = ApplicationRunner(forwarding: forwarding)
+    self.application.start(on: executor)
     self.node.observeProblems {
       [outbox = forwarding.outbox, weak application = forwarding.application] in
       outbox.suspend($0.withholding(.requests)?.description)

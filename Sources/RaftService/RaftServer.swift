@@ -214,7 +214,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       keyLifetime: options.keyLifetime,
       keys: KeyService(self.node, caller: caller, keysMax: options.keyCountMax, logger: logger),
       isStateInMemory: options.isStateInMemory, limits: options.applicationLimits)
-    self.replica = ReplicaService(forwarding, formation: formation)
+    self.replica = ReplicaService(
+      forwarding, formation: formation, on: self.shared.transport.executor)
     self.node.setServerRecorder(lifecycle.measures)
     self.allowRepairs(of: logStore)
   }
@@ -231,7 +232,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       Forwarding(
         node, caller: caller, on: host.executor, keyLifetime: host.options.keyLifetime,
         keys: host.forwarding.keys, isStateInMemory: host.options.isStateInMemory,
-        limits: host.options.applicationLimits))
+        limits: host.options.applicationLimits), on: host.executor)
     node.reportWarnings(to: logger)
   }
 

@@ -41,7 +41,7 @@ extension RaftServer<Sum> {
     #expect(await self.readiness.description == problem.description)
     #expect(await self.prometheusText.contains("raft_problem{kind=\"\(kind.rawValue)\"} 1\n"))
     await #expect(throws: error) { try await self.write(Raise()) }
-    await #expect(throws: error) { try await self.forwarding.events(after: .start) }
+    await #expect(throws: error) { try await self.replica.application.events(after: .start) }
     await #expect(throws: ReadError.self) { try await self.node.linearizableRead() }
     for consistency in [ReadConsistency.linearizable] + (kind == .diverged ? [.local] : []) {
       await #expect(throws: error) { try await self.read(consistency) { $0.total } }
@@ -305,7 +305,9 @@ struct ReplicaProblemTests {
       try await cluster.stop(3)
       let server = try await cluster.start(3) { $0.peers = [] }
       try await cluster.wait { server.problemKinds == [.removed] }
-      await expectError(.unavailable) { _ = try await server.forwarding.events(after: .start) }
+      await expectError(.unavailable) {
+        _ = try await server.replica.application.events(after: .start)
+      }
     }
   }
 

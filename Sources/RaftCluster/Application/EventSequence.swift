@@ -51,7 +51,7 @@ public struct EventSequence<Event: Decodable & Sendable>: AsyncSequence, Sendabl
   }
 }
 
-extension Forwarding {
+extension ApplicationRunner {
   /// The position of the last event of all writes that any server has acknowledged.
   package func eventPosition(within limit: Duration) async throws(ClusterError) -> EventPosition {
     let application = try self.requireApplication()

@@ -65,14 +65,6 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     }
     sender.forwarding = self
     if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }
-    self.application?.fireTimers.withLock {
-      $0 = { [weak self] in
-        guard let self, let application = self.application else { return nil }
-        return Task.detached(executorPreference: executor) {
-          await self.fireTimers(of: application)
-        }
-      }
-    }
     if self.application != nil { self.outbox.requireState() }
     node.handleEnvelopes(with: self.applier)
     if isStateInMemory { self.outbox.allowState() }
@@ -137,6 +129,21 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   func mayHaveActions(under version: Int) -> Bool {
     self.application != nil && max(version, self.node.metrics.machineVersion) >= Machine.version
   }
+
+  /// The error for members that are known to have a library without timers, events and effects.
+  func olderReleaseError() async -> ClusterError? {
+    let members = await self.versions.members(lacking: .actions)
+    guard !members.isEmpty else { return nil }
+    return ClusterError(
+      .unsupported,
+      "a RaftApplication needs this release of the library on all members: upgrade or remove "
+        + members.map { "node \($0)" }.joined(separator: ", ")
+        + "; for a rolling upgrade, raise the machine's version and use Step only under that version"
+    )
+  }
+
+  /// The cluster's time if this node knows it, or else that of its own clock.
+  var now: Timestamp { self.node.clusterTime ?? self.node.clock.timestamp() }
 
   /// A client of the locks and the configuration that are replicated beside the machine.
   package var coordination: CoordinationClient {

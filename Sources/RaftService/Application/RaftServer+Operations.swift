@@ -48,8 +48,9 @@ extension RaftServer where Machine: RaftApplication {
   /// The sequence waits while the server has no contact with a majority, and throws a `ClusterError`
   /// when it stops. Resume at any server with the position of the last event that you have handled.
   public func events(after position: EventPosition) -> EventSequence<Machine.Event> {
-    EventSequence(after: position) { [forwarding] position throws(ClusterError) in
-      try await forwarding.events(after: position)
+    EventSequence(after: position) {
+      [application = self.replica.application] position throws(ClusterError) in
+      try await application.events(after: position)
     }
   }
 
@@ -64,7 +65,7 @@ extension RaftServer where Machine: RaftApplication {
   public func eventPosition(within limit: Duration = .seconds(10)) async throws(ClusterError)
     -> EventPosition
   {
-    try await self.forwarding.eventPosition(within: limit)
+    try await self.replica.application.eventPosition(within: limit)
   }
 
   /// Performs the side effects of committed commands, until the server stops or the task is cancelled.
@@ -84,14 +85,15 @@ extension RaftServer where Machine: RaftApplication {
     concurrency: Int = 16, timeout: Duration = .seconds(60),
     _ handler: @escaping @Sendable (Machine.Effect, _ id: String) async throws -> Void
   ) async throws(ClusterError) {
-    try await self.forwarding.performEffects(concurrency: concurrency, timeout: timeout, handler)
+    try await self.replica.application.performEffects(
+      concurrency: concurrency, timeout: timeout, handler)
   }
 
   /// The oldest side effects that are not performed yet, with their failures; call it on any server.
   public func pendingEffects(limit count: Int = 100, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> [PendingEffect<Machine.Effect>]
   {
-    try await self.forwarding.pendingEffects(limit: count, within: limit)
+    try await self.replica.application.pendingEffects(limit: count, within: limit)
   }
 
   /// Gives a side effect up, and returns whether it was pending; call it on any server.
@@ -101,7 +103,7 @@ extension RaftServer where Machine: RaftApplication {
   public func removeEffect(_ id: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> Bool
   {
-    try await self.forwarding.removeEffect(id, within: limit)
+    try await self.replica.application.removeEffect(id, within: limit)
   }
 }
 

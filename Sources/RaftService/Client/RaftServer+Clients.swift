@@ -155,7 +155,7 @@ extension RaftServer: ClientService {
       return try await self.run(name, call, isLocal ? .local : .linearizable, limit)
     case .eventPosition:
       try self.checkFilters(.subscribe, of: call)
-      return [UInt8](encoding: try await self.forwarding.eventPosition(within: limit))
+      return [UInt8](encoding: try await self.replica.application.eventPosition(within: limit))
     case .events(let position):
       try self.checkFilters(.subscribe, of: call)
       return EventBatch.bytes(of: try await self.poll(after: position, within: limit))
@@ -270,7 +270,7 @@ extension RaftServer: ClientService {
     let result = await withTaskGroup(of: Result<[EncodedEvent], ClusterError>?.self) { group in
       group.addTask {
         do throws(ClusterError) {
-          return .success(try await self.forwarding.events(after: position))
+          return .success(try await self.replica.application.events(after: position))
         } catch {
           return .failure(error)
         }

@@ -37,7 +37,7 @@ final class Subscribers: @unchecked Sendable {
       else { continue }
       let isResuming = self.cursors[subscriber].count > 0 && former != host.id
       await withTaskGroup(of: Int.self) { group in
-        group.addTask { await self.read(subscriber, at: server.replica.forwarding) }
+        group.addTask { await self.read(subscriber, at: server.replica.application) }
         group.addTask {
           // In a healed cluster it stays, so that a server which fails to wake it is noticed.
           repeat {
@@ -57,7 +57,8 @@ final class Subscribers: @unchecked Sendable {
   }
 
   /// Reads until an error or a cancellation, and returns the number of events.
-  private func read(_ subscriber: Int, at server: Forwarding<SimulatedMachine>) async -> Int {
+  private func read(_ subscriber: Int, at server: ApplicationRunner<SimulatedMachine>) async -> Int
+  {
     let (first, position) = self.cursors[subscriber]
     let events = EventSequence<UInt64>(after: position) { position throws(ClusterError) in
       try await server.events(after: position)
@@ -83,7 +84,7 @@ final class Subscribers: @unchecked Sendable {
     return count - first
   }
 
-  private func skipAhead(_ subscriber: Int, at server: Forwarding<SimulatedMachine>) async {
+  private func skipAhead(_ subscriber: Int, at server: ApplicationRunner<SimulatedMachine>) async {
     let committed = self.model.events.count
     guard let position = try? await server.eventPosition(within: .seconds(1)) else { return }
     let count = Int(position.stamp.number)
@@ -102,7 +103,8 @@ extension NodeWorld {
   }
 
   /// Performs the side effects at one process, with a handler that sometimes fails or hangs.
-  func performEffects(at server: Forwarding<SimulatedMachine>, of process: NodeProcess) async {
+  func performEffects(at server: ApplicationRunner<SimulatedMachine>, of process: NodeProcess) async
+  {
     let (concurrency, timeout) = (self.pick([1, 3, 16]) ?? 1, Duration.milliseconds(300))
     do {
       try await server.performEffects(concurrency: concurrency, timeout: timeout) {

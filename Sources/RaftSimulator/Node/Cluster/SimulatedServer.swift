@@ -36,13 +36,13 @@ final class SimulatedServer: Sendable {
     if seed % 3 == 0 { forwarding.versions[node.id] += 1 }
     (self.replica, self.formation) = (ReplicaService(forwarding, formation: formation), formation)
     self.calls = self.replica.calls
-    self.task = Task {
+    self.task = Task { [application = self.replica.application] in
       await withDiscardingTaskGroup { group in
         group.addTask { await forwarding.run() }
         group.addTask { await formation.run() }
         if let deadVoters { group.addTask { await formation.removeDeadVoters(by: deadVoters) } }
         guard let process else { return }
-        group.addTask { await process.host.world.performEffects(at: forwarding, of: process) }
+        group.addTask { await process.host.world.performEffects(at: application, of: process) }
       }
     }
   }

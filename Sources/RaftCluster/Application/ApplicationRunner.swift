@@ -1,12 +1,30 @@
-import Raft
+package import Raft
 import RaftCollections
 import RaftConcurrency
 
-// The leader fires timers by entries that name them. Every replica then checks that the timer is
-// pending and due, so an entry that is repeated, late or early does nothing.
-extension Forwarding {
+/// Fires the timers of a ``RaftApplication``, performs its side effects, and serves its events.
+///
+/// The leader fires timers by entries that name them. Every replica then checks that the timer is
+/// pending and due, so an entry that is repeated, late or early does nothing.
+package struct ApplicationRunner<Machine: StateMachine>: Sendable {
+  let forwarding: Forwarding<Machine>
+
+  var node: RaftNode<Machine> { self.forwarding.node }
+
+  /// Lets the replica fire timers whenever it leads; call it before the node runs.
+  func start(on executor: (any TaskExecutor)?) {
+    self.forwarding.application?.fireTimers.withLock {
+      $0 = { [weak forwarding = self.forwarding] in
+        guard let forwarding, let application = forwarding.application else { return nil }
+        return Task.detached(executorPreference: executor) {
+          await Self(forwarding: forwarding).fireTimers(of: application)
+        }
+      }
+    }
+  }
+
   func requireApplication() throws(ClusterError) -> ApplicationService {
-    guard let application else {
+    guard let application = self.forwarding.application else {
       throw ClusterError(.unsupported, "\(Machine.self) is no RaftApplication")
     }
     guard self.node.configuration.role == .replica else {
@@ -18,9 +36,6 @@ extension Forwarding {
   /// How many timers or reports are appended together; on SQLite, they share one entry.
   var batchCountMax: Int { min(max(self.node.entryBytesMax / 2048, 1), 512) }
 
-  /// The cluster's time if this node knows it, or else that of its own clock.
-  var now: Timestamp { self.node.clusterTime ?? self.node.clock.timestamp() }
-
   /// Waits for the signal or until this time, but for a minute at most, since clocks can be set.
   func wait(for signal: Promise<Void>, until time: Timestamp?) async {
     guard let time else { return await signal.value() ?? () }
@@ -29,7 +44,7 @@ extension Forwarding {
     // record the time of a log that is ahead of them.
     if time + .seconds(1) < clock.timestamp() || self.node.isLogAhead { self.node.hosting?.wake() }
     let isGuess = self.node.clusterTime == nil
-    let deadline = clock.deadline(in: min(time - self.now, .seconds(60)))
+    let deadline = clock.deadline(in: min(time - self.forwarding.now, .seconds(60)))
     _ = await signal.race {
       // A new leader goes by its own clock, which may be slow, only until it has compared the others.
       let first = isGuess && self.node.hosting?.isQuiescent != true ? Outbox.tick : .seconds(60)
@@ -44,7 +59,7 @@ extension Forwarding {
   func append(_ envelopes: [WriteEnvelope], version: Int = 1, as leadership: LeaderID) async
     -> ClusterError?
   {
-    if let error = await self.olderReleaseError() { return error }
+    if let error = await self.forwarding.olderReleaseError() { return error }
     var batch = ForwardedBatch(leadership: leadership, origin: 0, number: 0, oldest: 0)
     batch.version = version
     batch.envelopes = envelopes.map { envelope in
@@ -52,23 +67,11 @@ extension Forwarding {
       envelope.write(to: &writer)
       return writer.bytes
     }
-    return await self.append(batch, self.node.metrics)
-  }
-
-  /// The error for members that are known to have a library without timers, events and effects.
-  func olderReleaseError() async -> ClusterError? {
-    let members = await self.versions.members(lacking: .actions)
-    guard !members.isEmpty else { return nil }
-    return ClusterError(
-      .unsupported,
-      "a RaftApplication needs this release of the library on all members: upgrade or remove "
-        + members.map { "node \($0)" }.joined(separator: ", ")
-        + "; for a rolling upgrade, raise the machine's version and use Step only under that version"
-    )
+    return await self.forwarding.append(batch, self.node.metrics)
   }
 
   /// Fires timers while this node leads and has any.
-  func fireTimers(of application: ApplicationService) async {
+  private func fireTimers(of application: ApplicationService) async {
     let clock = self.node.clock
     // These cannot fire for now, and must not hold up the others.
     var held: (timers: Set<Stamp>, until: Instant) = ([], clock.now())
@@ -77,7 +80,7 @@ extension Forwarding {
       let leadership = application.nextRound()
     {
       if held.until <= clock.now() { held = ([], clock.now() + .seconds(60)) }
-      let now = self.now
+      let now = self.forwarding.now
       let (due, next) = application.read { state in
         let timers = state.timers.lazy.filter { !held.timers.contains($0.key) }
         return (

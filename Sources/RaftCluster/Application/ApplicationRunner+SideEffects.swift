@@ -23,7 +23,7 @@ extension ApplicationService {
 
 // The leader performs side effects, and reports the outcomes to the log. An effect stays in the
 // replicated state until such a report removes it, so the next leader repeats what was not reported.
-extension Forwarding {
+extension ApplicationRunner {
   /// What one leadership is doing.
   private struct Attempts {
     /// The effects whose attempt has begun and is not in the state yet.
@@ -68,7 +68,7 @@ extension Forwarding {
     var confirmedUntil = clock.now()
     await withDiscardingTaskGroup { group in
       while !Task.isCancelled {
-        let (signal, now) = (application.signal(for: .effectTask), self.now)
+        let (signal, now) = (application.signal(for: .effectTask), self.forwarding.now)
         // While reports cannot enter the log, few further effects begin.
         let (begun, room, reports) = attempts.withLock { state in
           let reports = Array(state.reports.prefix(state.isReporting ? 0 : self.batchCountMax))
@@ -126,8 +126,10 @@ extension Forwarding {
   ///
   /// Beside an older release it is `false`, since no outcome could be reported.
   private func confirm(_ leadership: LeaderID) async -> Bool {
-    let obstacle = await self.olderReleaseError()
-    if let obstacle { self.keys?.warnOnce("effects are not performed", "reason", obstacle.message) }
+    let obstacle = await self.forwarding.olderReleaseError()
+    if let obstacle {
+      self.forwarding.keys?.warnOnce("effects are not performed", "reason", obstacle.message)
+    }
     let read: Void? = try? await self.node.read(.linearizable, retryingFor: .zero) { _ in }
     if obstacle == nil, read != nil, self.node.metrics.leadership == leadership { return true }
     await self.node.clock.sleep(for: self.node.configuration.electionTimeoutMax)
@@ -196,8 +198,8 @@ extension Forwarding {
     guard let stamp = id.split(separator: "/").last.flatMap(Stamp.init(text:)),
       application.id(of: stamp) == id
     else { return false }
-    if let error = await self.olderReleaseError() { throw error }
+    if let error = await self.forwarding.olderReleaseError() { throw error }
     let envelope = WriteEnvelope(report: EffectReport(stamp, failure: nil))
-    return try await self.write(envelope, within: limit)
+    return try await self.forwarding.write(envelope, within: limit)
   }
 }
