@@ -66,8 +66,6 @@ final class PageRepair: Sendable {
     }
     guard try self.files.read(number, into: Page()) != .intact else { return }
     guard number != state.statePage else { throw Obstacle("it holds this replica's own position") }
-    // The peers could not run while this thread waits.
-    guard TestThread.time == nil else { throw Obstacle("the cluster runs in virtual time") }
     var (request, blank) = try self.scan(
       state, logged: self.files.hashes(ofFrames: committed.frames))
     guard request.pages.count <= PageRequest.pagesMax else {
