@@ -3,7 +3,7 @@ import RaftCluster
 import RaftConcurrency
 public import RaftFileStore
 import RaftPlatform
-public import RaftSockets
+import RaftSockets
 
 /// One server of a replicated service: a node, its stores, its port, its log and their shutdown.
 ///
@@ -76,57 +76,6 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
       options: options)
-  }
-
-  /// Opens the directory and the port; ``run()`` starts the node.
-  ///
-  /// A server that is not run after all is released by ``shutdown()``.
-  ///
-  /// - Parameters:
-  ///   - id: This server's node ID.
-  ///   - machine: The state machine in its initial state.
-  ///   - address: The `host:port` for messages of other servers; port 0 lets the system choose.
-  ///   - directory: The directory of log and snapshots; created if it is missing.
-  ///   - advertised: The `host:port` at which others reach the server, if it is another one. It is
-  ///     needed if `address` means all addresses of the machine, as `0.0.0.0` does.
-  ///   - metadata: What clients and operators need to know of the server, such as an address for
-  ///     clients.
-  ///   - configuration: Timeouts, limits and policies. With the default election timeouts, those of
-  ///     ``ServerOptions/configuration`` apply.
-  ///   - security: How connections to other servers are encrypted; `RaftTLS` creates it.
-  ///   - log: Called with warnings, errors and failed connections; it must not block. Without it,
-  ///     warnings and errors go to standard error.
-  /// - Throws: `StorageError` if the directory cannot be used, `TCPTransportError` if the port cannot
-  ///   be opened, `ConfigurationError` if the configuration breaks a rule. Each says what to do.
-  @inlinable
-  public convenience init(
-    id: NodeID, machine: Machine, at address: String, in directory: String,
-    advertising advertised: String? = nil, metadata: [String: String] = [:],
-    configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
-    log: (@Sendable (String) -> Void)? = nil
-  ) async throws {
-    let store = try await FileStore.open(directory, of: id, repairs: true)
-    try await self.init(
-      id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
-      options: ServerOptions(
-        address, directory, advertised, metadata, configuration, security, log: log))
-  }
-
-  /// Opens the directory and the port, for a machine that applies its commands without waiting.
-  ///
-  /// The parameters and the errors are the same as for other machines.
-  @inlinable
-  public convenience init(
-    id: NodeID, machine: Machine, at address: String, in directory: String,
-    advertising advertised: String? = nil, metadata: [String: String] = [:],
-    configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
-    log: (@Sendable (String) -> Void)? = nil
-  ) async throws where Machine: SynchronousStateMachine {
-    let store = try await FileStore.open(directory, of: id, repairs: true)
-    try await self.init(
-      id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
-      options: ServerOptions(
-        address, directory, advertised, metadata, configuration, security, log: log))
   }
 
   /// Opens the port for a node with these stores; ``run()`` starts the node.
