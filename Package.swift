@@ -238,9 +238,10 @@ let package = Package(
         "RaftTCPTransport", "RaftCollections", "RaftFileStore", .sqlite("RaftSQLite"),
       ],
       in: "Tools"),
+    module("RaftFaultRun", on: ["RaftTesting", .sqlite("RaftSQLite")], in: "Tools"),
     program(
       "raft-sim",
-      on: ["RaftJSON", "RaftSimulator", "Raft", "RaftCommandLine"]),
+      on: ["RaftJSON", "RaftSimulator", "Raft", "RaftCommandLine", "RaftFaultRun"]),
     program(
       "raft-kv",
       on: [
@@ -262,7 +263,7 @@ let package = Package(
       "raft-chaos",
       on: [
         "Raft", "RaftSimulator", "RaftHTTP", "RaftHTTPTransport", "RaftJSON", "RaftFiles",
-        "RaftConcurrency", "RaftCommandLine", "RaftServing", "RaftService", .sqlite("RaftSQLite"),
+        "RaftConcurrency", "RaftCommandLine", "RaftServing", "RaftService", "RaftFaultRun",
       ]),
     program(
       "raftctl",
@@ -324,7 +325,7 @@ let package = Package(
     tests(of: "RaftCodec", with: ["TestNetwork"]),
     tests(of: "RaftStoreCoding", with: ["Raft"]),
     tests(of: "RaftMemoryStore", with: ["RaftStoreTesting", "RaftConcurrency"]),
-    tests(of: "RaftFileStore", with: ["RaftStoreTesting"], besides: ["Fixtures"]),
+    tests(of: "RaftFileStore", with: ["RaftStoreTesting", "TestNodes"], besides: ["Fixtures"]),
     // Empty unless the trait is on.
     tests(
       of: "RaftRocksDBStore",
@@ -355,7 +356,7 @@ let package = Package(
     tests(
       of: "RaftService",
       with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore", "RaftServing", "TestServers"]
-        + ["TestNetwork", "RaftTesting", "RaftStoreTesting"] + ecosystem + [
+        + ["TestNetwork", "TestNodes", "RaftTesting", "RaftStoreTesting"] + ecosystem + [
           .product("UnixSignals", of: "swift-service-lifecycle", with: "ServiceLifecycle"),
           .product("InMemoryLogging", of: "swift-log", with: "SwiftLog"),
           .product("MetricsTestKit", of: "swift-metrics", with: "SwiftMetrics"),

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import raft_chaos
+@testable import RaftFaultRun
 
 @Suite("The check of timers, effects and events")
 struct JournalHistoryTests {

@@ -10,22 +10,6 @@ import Testing
 
 @Suite("Locks and watches say when they fail", .realTime, .timeLimit(.minutes(5)))
 struct FailureTests {
-  /// Advances only on request, and wakes its sleepers only if it is not suspended.
-  private final class ManualClock: NodeClock {
-    private let time = Guarded(Instant(nanoseconds: 0))
-    let isSuspended: Bool
-
-    init(isSuspended: Bool = false) { self.isSuspended = isSuspended }
-    func advance(by pause: Duration) { self.time.withLock { $0 = $0 + pause } }
-    func now() -> Instant { self.time.withLock { $0 } }
-    func timestamp() -> Timestamp { .epoch }
-    func sleep(until deadline: Instant) async {
-      while !Task.isCancelled, self.isSuspended || self.now() < deadline {
-        await SystemClock().sleep(for: .milliseconds(2))
-      }
-    }
-  }
-
   private static func client(
     _ clock: ManualClock, read: @escaping CoordinationClient.Read
   ) -> CoordinationClient {
@@ -35,7 +19,7 @@ struct FailureTests {
 
   @Test("Work that ends after its lease is reported before any timer", arguments: [false, true])
   func suspendedHolder(fails: Bool) async throws {
-    let clock = ManualClock(isSuspended: true)
+    let clock = ManualClock(ending: .never)
     await #expect(throws: CoordinationError.leaseLost) {
       try await Self.client(clock) { _ in .holders([]) }.withLock("a", lease: .seconds(1)) { _ in
         clock.advance(by: .seconds(2))
@@ -48,7 +32,7 @@ struct FailureTests {
   func cutOff() async throws {
     try await InProcessCluster.with(SessionMachine(Coordination())) { cluster in
       cluster.network.isolate(3)
-      let clock = ManualClock()
+      let clock = ManualClock(ending: .whenDue)
       let client = Self.client(clock) { query in
         clock.advance(by: .seconds(3))
         return try await cluster.node(3).read(query.consistency) { $0.machine.answer(query) }
@@ -61,7 +45,7 @@ struct FailureTests {
 
   @Test("A watch of quiet keys outlasts the history and single errors, but no hanging server")
   func quietKeys() async throws {
-    let clock = ManualClock()
+    let clock = ManualClock(ending: .whenDue)
     let trial = Guarded(CoordinationFixture())
     let client = Self.client(clock) { query in
       let index = trial.withLock { $0.index }

@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
+import TestNodes
 import TestPace
 import Testing
 
@@ -12,29 +13,12 @@ struct BackupScheduleTests {
   private static let hour = 3600
   private static let gauge = "raft_backup_last_success_timestamp_seconds"
 
-  /// A clock that only the test moves, for the scheduler alone.
-  private final class Calendar: NodeClock {
-    let state = Guarded((elapsed: 0, time: 1_800_000_000))
-
-    var time: Int { self.state.withLock { $0.time } }
-
-    func advance(_ seconds: Int, jumping jump: Int = 0) {
-      self.state.withLock { $0 = ($0.elapsed + seconds, $0.time + seconds + jump) }
-    }
-
-    func now() -> Instant {
-      Instant(nanoseconds: Int64(self.state.withLock { $0.elapsed }) * 1_000_000_000)
-    }
-    func timestamp() -> Timestamp { Timestamp(nanoseconds: UInt64(self.time) * 1_000_000_000) }
-    func sleep(until deadline: Instant) async { _ = await Promise<Void>().value() }
-  }
-
   /// One server, and a scheduler that the test steps.
   private struct Site {
     let server: RaftServer<Entries>
     let root: String
     let scheduler: BackupScheduler
-    let clock = Calendar()
+    let clock = ManualClock.calendar
 
     var directory: String { "\(self.root)/\(self.server.node.metrics.cluster?.description ?? "")" }
 
@@ -45,7 +29,7 @@ struct BackupScheduleTests {
     /// The numbers of the backups after a step at a later time.
     @discardableResult
     func step(after seconds: Int, jumping jump: Int = 0) async throws -> [Int] {
-      self.clock.advance(seconds, jumping: jump)
+      self.clock.advance(by: .seconds(seconds), jumping: .seconds(jump))
       await self.scheduler.step(on: self.server, by: self.clock)
       return try self.numbers()
     }
@@ -132,14 +116,14 @@ struct BackupScheduleTests {
   @Test("A failed backup deletes no older one, and does not count")
   func failure() async throws {
     try await Hosts.with(1) { hosts in
-      let (clock, registry) = (Calendar(), try hosts[1].registry)
+      let (clock, registry) = (ManualClock.calendar, try hosts[1].registry)
       let scheduler = try BackupScheduler(
         BackupSchedule(in: hosts.directory, every: .seconds(2), keeping: 1))
       await scheduler.step(on: registry, by: clock)
       let directory = try "\(hosts.directory)/\(#require(registry.node.metrics.cluster))"
       let (good, time) = (try Self.files.names(in: directory), clock.time)
       try await hosts[1].createGroup("broken at 1")
-      clock.advance(Self.hour)
+      clock.advance(by: .seconds(Self.hour))
       await scheduler.step(on: registry, by: clock)
       #expect(try good.count == 1 && Self.files.names(in: directory) == good)
       let text = scheduler.prometheusText(at: clock.timestamp())
@@ -263,4 +247,13 @@ struct BackupScheduleTests {
       }
     }
   }
+}
+
+extension ManualClock {
+  /// A clock for the scheduler alone.
+  fileprivate static var calendar: ManualClock {
+    ManualClock(ending: .never, at: .epoch + .seconds(1_800_000_000))
+  }
+
+  fileprivate var time: Int { Int(self.timestamp().nanoseconds / 1_000_000_000) }
 }

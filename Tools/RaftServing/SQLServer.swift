@@ -27,46 +27,32 @@ package struct SQLServer: Sendable {
       "raft-bench serve-sql --id 1 --data d --api-addr [::1]:1 --raft-addr [::1]:2 --peers [::1]:2"
     ])
 
-  private let id: NodeID
-  private let location: ServerLocation
-  private let advertised: String?
-  private let peers: String
-  private let parent: Int32?
+  private let options: TestServerOptions
 
   /// Reads the options of ``help``.
   package init(_ arguments: Arguments) throws(UsageError) {
-    self.id = NodeID(try arguments.number("id", in: 0...UInt64.max) ?? 1)
-    self.location = try ServerLocation(arguments)
-    self.advertised = arguments.value("advertise-raft-addr")
-    self.peers = try arguments.required("peers")
-    self.parent = try arguments.number("parent", in: 1...Int32.max)
+    self.options = try TestServerOptions(arguments, defaultID: 1)
   }
 
   /// Runs the server until a signal arrives, and exits.
   package func run() -> Never {
-    ProgramRun("raft-bench").perform(parent: self.parent, .stopsInOrder) { stop in
-      await LogOptions().report(of: self.id, in: self.location.data) {
-        try await self.serve(logger: $0, until: stop)
-      }
-    }
+    self.options.run(as: "raft-bench") { try await self.serve(logger: $0, until: $1) }
   }
 
   #if SQLite
   private func serve(logger: NodeLogger, until stop: Promise<ExitCode>) async throws {
     let server = try await RaftServer(
-      SQLMachine(in: self.location.data, logger: logger), id: self.id, at: "\(self.location.raft)",
-      in: self.location.data, peers: [self.peers]
-    ) { ($0.logger, $0.advertisedAddress) = (logger, self.advertised) }
-    guard let loop = server.executor as? EventLoop else { return }
-    var settings = HTTPServer.Configuration()
-    settings.handlerExecutor = loop
-    let port = try await HTTPServer.bind(to: self.location.api, on: loop, settings) {
+      SQLMachine(in: self.options.data, logger: logger), id: self.options.id,
+      at: self.options.address,
+      in: self.options.data, peers: self.options.peers
+    ) { ($0.logger, $0.advertisedAddress) = (logger, self.options.advertised) }
+    let port = try await self.options.openPort(on: server.executor) {
       do { return .json(#"{"Ok":\#(try await Self.perform($0, at: server))}"#) } catch {
         return .text("\(error)\n", .serviceUnavailable)
       }
     }
     try await server.run {
-      Announcement(member: server.member, apiAddress: self.location.api).print()
+      Announcement(member: server.member, apiAddress: self.options.location.api).print()
       _ = await stop.value()
       await port.shutdown(within: .seconds(4))
     }

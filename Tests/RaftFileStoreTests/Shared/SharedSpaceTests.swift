@@ -3,22 +3,13 @@ import RaftConcurrency
 import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
+import TestNodes
 import TestPace
 import Testing
 
 @Suite("What a shared log gives back", .longRun)
 struct SharedSpaceTests {
   private static let logs = "\(SharedRun.directory)/log"
-
-  /// Advances only on request.
-  private final class ManualClock: NodeClock {
-    private let time = Guarded(Instant(nanoseconds: 0))
-
-    func advance(by pause: Duration) { self.time.withLock { $0 = $0 + pause } }
-    func now() -> Instant { self.time.withLock { $0 } }
-    func timestamp() -> Timestamp { .epoch }
-    func sleep(until deadline: Instant) async {}
-  }
 
   private let disk = SimulatedFileSystem(capacity: 1 << 30, journal: .nothing)
   private let clock = ManualClock()

@@ -1,4 +1,5 @@
 import RaftConcurrency
+import TestNodes
 import Testing
 
 @testable import Raft
@@ -45,17 +46,9 @@ struct CodableComparisonTests {
     func apply(_ command: Int, in context: ApplyContext) {}
   }
 
-  /// Advances by a millisecond whenever it is read.
-  final class SteppingClock: NodeClock {
-    let time = Guarded(Instant(nanoseconds: 0))
-
-    func now() -> Instant { self.time.withLock { exchange(&$0, with: $0 + .milliseconds(1)) } }
-    func timestamp() -> Timestamp { .epoch }
-    func sleep(until deadline: Instant) async {}
-  }
-
   private static func comparison(
-    of machine: any UntypedMachine, interval: UInt64 = 256, clock: any NodeClock = SteppingClock()
+    of machine: any UntypedMachine, interval: UInt64 = 256,
+    clock: any NodeClock = ManualClock(tick: .milliseconds(1))
   ) async throws -> StateComparison? {
     let states = InitialStates()
     _ = try await states.run { try await machine.recover() }
@@ -130,19 +123,19 @@ struct CodableComparisonTests {
 
   @Test("A digest is followed by a rest of 100 times its cost, and avoids aligned entries")
   func rests() async throws {
-    let (clock, random) = (SteppingClock(), RandomMachine())
+    let (clock, random) = (ManualClock(tick: .milliseconds(1)), RandomMachine())
     let machine = MachineBox(random)
     let comparison = try #require(try await Self.comparison(of: machine, clock: clock))
     random.rolls = Array(0..<1000)
     #expect(comparison.begin(at: 256, of: machine) == nil)
     #expect(comparison.begin(at: 257, of: machine)?.index == 257)
-    clock.time.withLock { $0 = $0 + .milliseconds(95) }
+    clock.advance(by: .milliseconds(95))
     #expect(comparison.begin(at: 258, of: machine) == nil)
-    clock.time.withLock { $0 = $0 + .milliseconds(5) }
+    clock.advance(by: .milliseconds(5))
     #expect(comparison.begin(at: 259, of: machine)?.index == 259)
     // Commands do not wait for a large state that cannot be copied.
     random.rolls = Array(0..<40_000)
-    clock.time.withLock { $0 = $0 + .seconds(1) }
+    clock.advance(by: .seconds(1))
     #expect(comparison.begin(at: 260, of: machine) == nil)
   }
 

@@ -48,16 +48,12 @@ package struct GroupServer: Sendable {
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
   private static let limit = Duration.seconds(4)
 
-  private let id: NodeID?
-  private let location: ServerLocation
-  private let advertised: String?
-  private let peers: [String]
+  private let options: TestServerOptions
   private let clusterName: String?
   private let store: Store
   private let groups: Int
   private let isSmall: Bool
   private let electionTimeout: Duration
-  private let parent: Int32?
   private let autopilot: AutopilotOptions
 
   /// The key with this number, which is in the group `number % groups`.
@@ -68,10 +64,7 @@ package struct GroupServer: Sendable {
 
   /// Reads the options of ``help(of:)``.
   package init(_ arguments: Arguments) throws(UsageError) {
-    self.id = try arguments.number("id", in: 0...UInt64.max).map { NodeID($0) }
-    self.location = try ServerLocation(arguments)
-    self.advertised = arguments.value("advertise-raft-addr")
-    self.peers = [try arguments.required("peers")]
+    self.options = try TestServerOptions(arguments)
     self.clusterName = arguments.value("cluster-name")
     self.store = try arguments.choice("store") ?? .file
     self.groups = try arguments.number("groups", in: 1...1_000_000) ?? 1
@@ -79,31 +72,29 @@ package struct GroupServer: Sendable {
     self.isSmall = arguments.has("small")
     self.electionTimeout = .milliseconds(
       try arguments.number("election-timeout-min", in: 100...60_000) ?? 500)
-    self.parent = try arguments.number("parent", in: 1...Int32.max)
   }
 
   /// Runs the server until a signal arrives, and exits.
   package func run(as program: String) -> Never {
-    ProgramRun(program).perform(parent: self.parent, .stopsInOrder) { stop in
-      await LogOptions().report(of: self.id ?? 0, in: self.location.data) { logger in
-        let (address, data) = ("\(self.location.raft)", self.location.data)
-        switch self.store {
-        case .file:
-          let host = try await RaftHost(
-            id: self.id, at: address, in: data, peers: self.peers, machine: { _ in Registers() },
-            configure: { self.configure(&$0, logger) })
-          try await self.serve(host, until: stop)
-        case .sqlite:
-          #if SQLite
-          let host = try await RaftHost(
-            id: self.id, at: address, in: data, peers: self.peers,
-            machine: { SQLiteMachine<Registers.Command>(in: $0.directory, logger: logger) },
-            configure: { self.configure(&$0, logger) })
-          try await self.serve(host, until: stop)
-          #else
-          throw Failure(.unusable, "--store sqlite needs a build with the trait SQLite")
-          #endif
-        }
+    self.options.run(as: program) { logger, stop in
+      let (address, data) = (self.options.address, self.options.data)
+      switch self.store {
+      case .file:
+        let host = try await RaftHost(
+          id: self.options.id, at: address, in: data, peers: self.options.peers,
+          machine: { _ in Registers() },
+          configure: { self.configure(&$0, logger) })
+        try await self.serve(host, until: stop)
+      case .sqlite:
+        #if SQLite
+        let host = try await RaftHost(
+          id: self.options.id, at: address, in: data, peers: self.options.peers,
+          machine: { SQLiteMachine<Registers.Command>(in: $0.directory, logger: logger) },
+          configure: { self.configure(&$0, logger) })
+        try await self.serve(host, until: stop)
+        #else
+        throw Failure(.unusable, "--store sqlite needs a build with the trait SQLite")
+        #endif
       }
     }
   }
@@ -111,16 +102,11 @@ package struct GroupServer: Sendable {
   private func serve(_ host: RaftHost<some RegisterMachine>, until stop: Promise<ExitCode>)
     async throws
   {
-    guard let loop = host.executor as? EventLoop else { return }
-    var settings = HTTPServer.Configuration()
-    settings.handlerExecutor = loop
-    // A write to each of thousands of new databases can take minutes.
-    settings.handlerTimeout = .seconds(290)
-    let port = try await HTTPServer.bind(to: self.location.api, on: loop, settings) {
+    let port = try await self.options.openPort(on: host.executor) {
       await self.respond(to: $0, host)
     }
     try await host.run {
-      Announcement(member: host.member, apiAddress: self.location.api).print()
+      Announcement(member: host.member, apiAddress: self.options.location.api).print()
       _ = await stop.value()
       await port.shutdown(within: Self.limit)
     }
@@ -128,7 +114,7 @@ package struct GroupServer: Sendable {
 
   private func configure(_ options: inout RaftHostOptions, _ logger: NodeLogger) {
     (options.server.logger, options.server.allowsOperators) = (logger, true)
-    options.server.advertisedAddress = self.advertised
+    options.server.advertisedAddress = self.options.advertised
     options.server.clusterName = self.clusterName
     self.autopilot.apply(to: &options.server)
     guard self.isSmall else { return }

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftConcurrency
+import RaftFaultRun
 import RaftService
 import RaftServing
 
@@ -7,47 +8,33 @@ import RaftServing
 struct JournalRound<Machine: JournalMachine>: Sendable {
   let round: Round
   let history = Guarded(JournalHistory())
-  let tally = Guarded(Tally())
 
   private var cluster: ChaosCluster { self.round.cluster }
 
   /// Runs the round; see ``Round/run()``.
   func run() async throws(Failure) -> Tally {
     let round = self.round
-    try await self.cluster.found(Round.voters)
-    for server in self.cluster.servers { server.disableSyncs() }
+    try await round.begin()
     let writers = (0..<10).map { writer in Task { await self.work { try await self.write(writer) } }
     }
     let subscribers = (0..<3).map { id in Task { await self.work { try await self.subscribe(id) } }
     }
-    let injector = FaultInjector(
-      cluster: self.cluster, seed: round.seed, kinds: round.kinds, duration: round.duration,
-      tally: self.tally, report: { round.timeline.report($0) })
-    var findings: [String] = []
-    do throws(Failure) {
+    defer { for client in writers + subscribers { client.cancel() } }
+    var findings = try await Round.findings { () throws(Failure) in
       // So that the first fault meets timers, and no round passes without any.
       try await self.cluster.wait(for: "the first writes") {
         self.history.withLock { $0.acknowledgedCount } >= 100
       }
-      try await injector.run()
-    } catch {
-      findings.append(error.message)
     }
-    findings += Round.unexpectedEvents(self.cluster)
-    let check = FinalCheck(
-      cluster: self.cluster, history: HistoryLog(), ledger: Ledger(), timeline: round.timeline)
-    if findings.isEmpty { findings = await check.recover() }
+    if findings.isEmpty { findings = try await round.injectFaults() }
+    if findings.isEmpty { findings = await round.check.recover() }
     for writer in writers { writer.cancel() }
     for writer in writers { await writer.value }
     if findings.isEmpty { findings = await self.compare() }
-    if findings.isEmpty, round.options.store == .sqlite {
-      findings = await FinalCheck.databases(of: self.cluster, self.tally)
-    }
+    if findings.isEmpty { findings = await round.checkDatabases() }
     for subscriber in subscribers { subscriber.cancel() }
     for subscriber in subscribers { await subscriber.value }
-    var tally = Round.sum(
-      self.tally.withLock { $0 }, self.cluster, check.history, check.ledger, findings,
-      seed: round.seed, in: round.directory)
+    var tally = round.end(with: findings)
     let history = self.history.withLock { $0 }
     _ = Output.write("\(history)\n", toFile: round.directory + "/history")
     tally.acknowledged = history.acknowledgedCount
@@ -79,7 +66,8 @@ struct JournalRound<Machine: JournalMachine>: Sendable {
       let limit = Duration.milliseconds(Bool.random(using: &random) ? 300 : 10_000)
       var outcome: JournalHistory.Outcome
       do {
-        outcome = .acknowledged(number: try await Machine.append(entry, by: client, within: limit))
+        outcome = .acknowledged(
+          number: try await Machine.number(in: client.write(Machine.command(entry), within: limit)))
       } catch let error as ClusterError where error.isTransient {
         outcome = error.mayHaveTakenEffect ? .inDoubt : .rejected
       }
@@ -97,23 +85,19 @@ struct JournalRound<Machine: JournalMachine>: Sendable {
   /// Subscriber 0 keeps its sequence, 1 often resumes with a new client, and 2 also falls behind.
   private func subscribe(_ id: Int) async throws {
     var position = EventPosition.start
-    self.history.withLock { $0.subscribers[id] = [.init()] }
+    self.history.withLock { $0.subscribe(id, after: .start) }
     while !Task.isCancelled {
       let client = try self.connect()
       do {
         for try await (event, next) in client.events(after: position) {
           position = next
-          self.history.withLock { history in
-            let last = history.subscribers[id, default: []].count - 1
-            history.subscribers[id]?[last].events.append(event)
-          }
+          self.history.withLock { $0.receive(event, at: id) }
           if id > 0, event.number % 50 == 0 { break }
         }
       } catch {
         guard error.kind == .eventsLost else { throw error }
         position = try await client.eventPosition(within: ChaosCluster.stepTimeout)
-        let number = position.description.split(separator: "-").last.flatMap { Int($0) } ?? 0
-        self.history.withLock { $0.subscribers[id]?.append(.init(start: number)) }
+        self.history.withLock { $0.subscribe(id, after: position) }
       }
       await client.close()
       if id == 2, Int.random(in: 0..<8) == 0 { try await ContinuousClock().sleep(for: .seconds(5)) }
@@ -148,7 +132,7 @@ struct JournalRound<Machine: JournalMachine>: Sendable {
     }
     self.round.timeline.report("the journal is checked after \(start.duration(to: .now).forPeople)")
     let (applied, subscriptions) = (Set(journal.map(\.write)), history.subscribers.values.joined())
-    self.tally.withLock { tally in
+    self.round.tally.withLock { tally in
       for (write, outcome) in history.writes {
         switch outcome {
         case .acknowledged: tally.lookups += self.cluster.servers.count

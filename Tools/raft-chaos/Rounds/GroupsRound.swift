@@ -15,12 +15,8 @@ struct GroupsRound: Sendable {
 
   /// Runs the round; see ``Round/run()``.
   func run() async throws(Failure) -> Tally {
-    let (round, tally, history, ledger) = (self.round, Guarded(Tally()), HistoryLog(), Ledger())
-    try await self.cluster.found(Round.voters)
-    try await self.cluster.wait(for: "the groups") {
-      await self.cluster.client.request("/create", .null) != nil
-    }
-    for server in self.cluster.servers { server.disableSyncs() }
+    let (round, history, ledger) = (self.round, self.round.history, self.round.ledger)
+    try await round.begin { await self.cluster.client.request("/create", .null) != nil }
     var load = Workload(
       client: self.cluster.client, history: history, ledger: ledger, seed: round.seed)
     // Most groups are quiescent most of the time, and many requests wait for an election.
@@ -28,29 +24,15 @@ struct GroupsRound: Sendable {
     (load.readsAreStale, load.usesTransactions) = (round.options.readsAreStale, false)
     let loading = Task { [load] in await load.run() }
     defer { loading.cancel() }
-    let injector = FaultInjector(
-      cluster: self.cluster, seed: round.seed, kinds: round.kinds, duration: round.duration,
-      tally: tally, report: { round.timeline.report($0) })
-    var findings: [String] = []
-    do throws(Failure) {
-      try await injector.run()
-      loading.cancel()
-      await loading.value
-      if Round.unexpectedEvents(self.cluster).isEmpty {
-        try await self.recover()
-        findings = try await self.compare(history, ledger, tally)
-        if round.options.store == .sqlite {
-          findings += await FinalCheck.databases(of: self.cluster, tally)
-        }
-      }
-    } catch {
-      guard error.code != .interrupted, !Task.isCancelled else { throw error }
-      findings.append(error.message)
+    var findings = try await round.injectFaults()
+    loading.cancel()
+    await loading.value
+    guard findings.isEmpty else { return round.end(with: findings) }
+    let failures = try await Round.findings { () throws(Failure) in
+      try await self.recover()
+      findings = try await self.compare(history, ledger, round.tally) + round.checkDatabases()
     }
-    findings += FinalCheck.checkLinearizability(history.history)
-    return Round.sum(
-      tally.withLock { $0 }, self.cluster, history, ledger, findings, seed: round.seed,
-      in: round.directory)
+    return round.end(with: findings + failures)
   }
 
   /// Ends all faults, and waits until each group has three replicas, no problem, and is quiescent.

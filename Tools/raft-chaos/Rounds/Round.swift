@@ -21,17 +21,59 @@ struct Round: Sendable {
   let timeline: RaftCommandLine.Timeline
   /// Everything of this round.
   let directory: String
+  let tally = Guarded(Tally())
+  let history = HistoryLog()
+  let ledger = Ledger()
+
+  var check: FinalCheck {
+    FinalCheck(
+      cluster: self.cluster, history: self.history, ledger: self.ledger, timeline: self.timeline)
+  }
+
+  /// Forms the cluster; the preparation is its last work with real syncs.
+  func begin(preparing prepare: () async -> Bool = { true }) async throws(Failure) {
+    try await self.cluster.found(Self.voters)
+    try await self.cluster.wait(for: "the preparation of the cluster") { await prepare() }
+    for server in self.cluster.servers { server.disableSyncs() }
+  }
+
+  /// Injects the faults, and returns what has gone wrong so far.
+  func injectFaults() async throws(Failure) -> [String] {
+    let injector = FaultInjector(
+      cluster: self.cluster, seed: self.seed, kinds: self.kinds, duration: self.duration,
+      tally: self.tally, report: { [timeline = self.timeline] in timeline.report($0) })
+    return try await Self.findings { () throws(Failure) in try await injector.run() }
+      + Self.unexpectedEvents(self.cluster)
+  }
+
+  /// The failure of a step, unless that was interrupted.
+  static func findings(of step: () async throws(Failure) -> Void) async throws(Failure) -> [String]
+  {
+    do { try await step() } catch {
+      guard error.code != .interrupted, !Task.isCancelled else { throw error }
+      return [error.message]
+    }
+    return []
+  }
+
+  func checkDatabases() async -> [String] {
+    self.options.store == .sqlite ? await FinalCheck.databases(of: self.cluster, self.tally) : []
+  }
+
+  /// Checks the history, and adds up the round.
+  func end(with findings: [String]) -> Tally {
+    Self.sum(
+      self.tally.withLock { $0 }, self.cluster, self.history, self.ledger,
+      findings + self.check.checkLinearizability(), seed: self.seed, in: self.directory)
+  }
 
   /// Runs the round.
   ///
   /// - Returns: What it met, with the violations.
   /// - Throws: ``Failure`` if it could not be run.
   func run() async throws(Failure) -> Tally {
-    let tally = Guarded(Tally())
-    let history = HistoryLog()
-    let ledger = Ledger()
-    try await self.cluster.found(Self.voters)
-    for server in self.cluster.servers { server.disableSyncs() }
+    let (tally, history, ledger, check) = (self.tally, self.history, self.ledger, self.check)
+    try await self.begin()
     var load = Workload(
       client: self.cluster.client, history: history, ledger: ledger, seed: self.seed)
     load.readsAreStale = self.options.readsAreStale
@@ -51,24 +93,10 @@ struct Round: Sendable {
         group.addTask { await watcher.run() }
       }
     }
+    defer { loading.cancel() }
     try? await ContinuousClock().sleep(for: Self.prelude)
-    let injector = FaultInjector(
-      cluster: self.cluster, seed: self.seed, kinds: self.kinds, duration: self.duration,
-      tally: tally, report: { [timeline = self.timeline] in timeline.report($0) })
-    var findings: [String] = []
-    do throws(Failure) {
-      try await injector.run()
-    } catch {
-      if error.code == .interrupted || Task.isCancelled {
-        loading.cancel()
-        throw error
-      }
-      findings.append(error.message)
-    }
-    let check = FinalCheck(
-      cluster: self.cluster, history: history, ledger: ledger, timeline: self.timeline)
+    var findings = try await self.injectFaults()
     // A cluster of which something is found already need not become whole.
-    findings += Self.unexpectedEvents(self.cluster)
     if findings.isEmpty { findings += await check.recover() }
     backingUp.cancel()
     await backingUp.value
@@ -78,17 +106,12 @@ struct Round: Sendable {
     if findings.isEmpty { findings += await check.compare(tally) }
     findings += retryingClients.findings
     if findings.isEmpty { findings += await watcher.finish() }
-    if findings.isEmpty, self.options.store == .sqlite {
-      findings += await FinalCheck.databases(of: self.cluster, tally)
-    }
+    if findings.isEmpty { findings += await self.checkDatabases() }
     if findings.isEmpty { findings += await backups?.restore() ?? [] }
     for (effect, count) in retryingClients.counts + watcher.counts {
       tally.withLock { $0.count(effect, count) }
     }
-    findings += check.checkLinearizability()
-    return Self.sum(
-      tally.withLock { $0 }, self.cluster, history, ledger, findings, seed: self.seed,
-      in: self.directory)
+    return self.end(with: findings)
   }
 
   /// Ends and words of servers that no fault explains.

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftConcurrency
+import RaftFaultRun
 
 #if SQLite
 import RaftSQLite

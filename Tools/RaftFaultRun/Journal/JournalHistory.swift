@@ -1,33 +1,62 @@
+package import RaftService
+
 /// What writers, subscribers and the receiver of effects have seen, to be compared with the journal.
-struct JournalHistory: Sendable {
-  enum Outcome: Hashable {
+package struct JournalHistory: Sendable {
+  package enum Outcome: Hashable {
     case acknowledged(number: Int)
     case rejected, inDoubt
   }
 
   /// The events that a subscriber got from its start, or after it was told that events are lost.
-  struct Subscription {
+  package struct Subscription {
     /// The number of the event after which it began.
     var start = 0
-    var events: [JournalEntry] = []
+    package var events: [JournalEntry] = []
 
     var end: Int { self.start + self.events.count }
   }
 
-  var writes: [Int: Outcome] = [:]
-  var subscribers: [Int: [Subscription]] = [:]
-  /// The lines of the receiver: the ID of an effect, a space, and its entry.
-  var effects: [Substring] = []
-  /// What a client could tell by itself.
-  var errors: [String] = []
+  /// A server keeps at least so many events, which take less than 256 bytes each.
+  static let eventsKept = 80
+  package static let eventBytesMax = Self.eventsKept * 256
 
-  var acknowledgedCount: Int { self.writes.values.count { $0 != .rejected && $0 != .inDoubt } }
+  package var writes: [Int: Outcome] = [:]
+  package var subscribers: [Int: [Subscription]] = [:]
+  /// The lines of the receiver: the ID of an effect, a space, and its entry.
+  package var effects: [Substring] = []
+  /// What a client could tell by itself.
+  package var errors: [String] = []
+  /// The entries that reads have returned.
+  var reads: Set<JournalEntry> = []
+  /// The highest number that any response has shown; every later request must see that entry.
+  var highestSeen = 0
+  /// The effects of entries through this number may be missing.
+  var lastOptionalEffect = 0
+
+  package init() {}
+
+  /// Notes where a subscriber begins, or goes on after it was told that events are lost.
+  package mutating func subscribe(_ subscriber: Int, after position: EventPosition) {
+    self.subscribers[subscriber, default: []].append(
+      Subscription(start: Int(position.stamp.number)))
+  }
+
+  package mutating func receive(_ event: JournalEntry, at subscriber: Int) {
+    let last = self.subscribers[subscriber, default: []].count - 1
+    self.subscribers[subscriber]?[last].events.append(event)
+  }
+
+  package var acknowledgedCount: Int {
+    self.writes.values.count { $0 != .rejected && $0 != .inDoubt }
+  }
 
   /// The first violation of each kind, for a journal in which nothing is pending any more.
-  func violations(in journal: [JournalEntry]) -> [String] {
+  package func violations(in journal: [JournalEntry]) -> [String] {
     [
       self.errors.first, self.writeViolation(in: journal), Self.timerViolation(in: journal),
       self.effectViolation(in: journal), self.eventViolation(in: journal),
+      self.reads.subtracting(journal).first.map { "read without a commit: \($0)" },
+      Self.fenceViolation(in: journal),
     ].compactMap { $0 }
   }
 
@@ -40,7 +69,7 @@ struct JournalHistory: Sendable {
       case .rejected where numbers.isEmpty, .inDoubt where numbers.count <= 1: continue
       case let outcome:
         return
-          "write \(write) is \(outcome.map { "\($0)" } ?? "unknown"), but applied as \(numbers)"
+          "write lost or doubled: write \(write) is \(outcome.map { "\($0)" } ?? "unknown"), but applied as \(numbers)"
       }
     }
     return nil
@@ -60,6 +89,12 @@ struct JournalHistory: Sendable {
     return pending.values.min { $0.number < $1.number }.map { "timer lost: \($0) never fired" }
   }
 
+  private static func fenceViolation(in journal: [JournalEntry]) -> String? {
+    let fenced = journal.filter { $0.token > 0 }
+    return zip(fenced, fenced.dropFirst()).first { $0.token > $1.token }
+      .map { "lock held twice: \($1) follows \($0), which has a later token" }
+  }
+
   private func effectViolation(in journal: [JournalEntry]) -> String? {
     let committed = Set(journal.map { "\($0)"[...] })
     var (ids, used) = ([Substring: Substring](), Set<Substring>())
@@ -71,13 +106,15 @@ struct JournalHistory: Sendable {
         return "effect without an ID of its own: \(line)"
       }
     }
-    return journal.first { ids["\($0)"[...]] == nil }.map { "effect lost: \($0)" }
+    return journal.dropFirst(self.lastOptionalEffect).first { ids["\($0)"[...]] == nil }.map {
+      "effect lost: \($0)"
+    }
   }
 
   private func eventViolation(in journal: [JournalEntry]) -> String? {
     for (subscriber, subscriptions) in self.subscribers.sorted(by: { $0.key < $1.key }) {
       for (earlier, later) in zip(subscriptions, subscriptions.dropFirst())
-      where later.start - earlier.end < JournalServer.eventsKept {
+      where later.start - earlier.end < Self.eventsKept {
         return "subscriber \(subscriber) was denied the kept events after #\(earlier.end)"
       }
       for subscription in subscriptions {

@@ -1,24 +1,32 @@
-import RaftService
+package import RaftService
 
 #if SQLite
-import RaftSQLite
+package import RaftSQLite
 #endif
 
 /// One applied operation, which is also published as an event and performed as an effect.
-struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertible {
-  enum Kind: String, Codable { case set, cancel, fire }
+package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertible {
+  package enum Kind: String, Codable { case set, cancel, fire }
 
-  var kind: Kind
+  package var kind: Kind
   /// The client's write; for `fire`, the one that set the timer.
-  var write: Int
+  package var write: Int
   var timer: Int
   /// After how many milliseconds a timer that is set is due.
-  var delay = 0
+  var delay: Int
   /// The position in the journal, from 1, and the time of the log in nanoseconds.
-  var number = 0
+  package var number = 0
   var time: Int64 = 0
+  /// The fencing token under which it is written; 0 without a lock.
+  var token: Int64 = 0
+  /// The version of the machine that it needs.
+  var version = 1
 
-  var description: String { "#\(self.number) (\(self.kind) by write \(self.write))" }
+  package init(kind: Kind, write: Int, timer: Int, delay: Int = 0) {
+    (self.kind, self.write, self.timer, self.delay) = (kind, write, timer, delay)
+  }
+
+  package var description: String { "#\(self.number) (\(self.kind) by write \(self.write))" }
 
   /// Completes the entry, and asks the step for its timer, its event and its effect.
   fileprivate func applied<Application>(
@@ -39,22 +47,26 @@ struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertible {
 }
 
 /// A machine that keeps every entry and rejects none, so that it shows whatever was applied twice.
-protocol JournalMachine: StateMachine, RaftApplication
+package protocol JournalMachine: StateMachine, RaftApplication
 where Event == JournalEntry, Effect == JournalEntry {
-  /// Returns the number of the entry.
-  static func append(_ entry: JournalEntry, by client: RaftClient<Self>, within limit: Duration)
-    async throws -> Int
+  static func make(in directory: String) -> Self
+  static func command(_ entry: JournalEntry) -> Command
+  static func number(in response: Response) throws -> Int
+  static func entries(_ numbers: ClosedRange<Int>, at server: RaftServer<Self>) async throws
+    -> [JournalEntry]
   static func entries(
     _ numbers: ClosedRange<Int>, by client: RaftClient<Self>, _ consistency: ReadConsistency
   ) async throws -> [JournalEntry]
 }
 
-struct Journal: ReplicatedState, JournalMachine {
-  typealias Event = JournalEntry
-  typealias Effect = JournalEntry
+package struct Journal: ReplicatedState, JournalMachine {
+  package typealias Event = JournalEntry
+  package typealias Effect = JournalEntry
 
   struct Append: ReplicatedOperation {
     let entry: JournalEntry
+
+    var requiredVersion: Int { self.entry.version }
 
     func apply(to journal: inout Journal, in step: Step<Journal>) -> Int {
       let number = journal.entries.count + 1
@@ -71,14 +83,28 @@ struct Journal: ReplicatedState, JournalMachine {
     }
   }
 
-  static let operations: Operations<Journal> = ["append": Append.self, "read": Read.self]
+  package static let version = 2
+  package static let operations: Operations<Journal> = ["append": Append.self, "read": Read.self]
   var entries: [JournalEntry] = []
 
-  static func append(_ entry: JournalEntry, by client: RaftClient<Self>, within limit: Duration)
-    async throws -> Int
-  { try await client.write(Append(entry: entry), within: limit) }
+  package init() {}
 
-  static func entries(
+  package static func make(in directory: String) -> Self { Self() }
+  package static func command(_ entry: JournalEntry) -> AnyOperation<Self> {
+    .init(Append(entry: entry))
+  }
+
+  package static func number(in response: OperationResult) throws -> Int {
+    try OperationResult.get(Append.self, from: response)
+  }
+
+  package static func entries(_ numbers: ClosedRange<Int>, at server: RaftServer<Self>) async throws
+    -> [JournalEntry]
+  {
+    try await server.read(Read(numbers: numbers), within: .seconds(2))
+  }
+
+  package static func entries(
     _ numbers: ClosedRange<Int>, by client: RaftClient<Self>, _ consistency: ReadConsistency
   ) async throws -> [JournalEntry] {
     try await client.read(Read(numbers: numbers), consistency: consistency)
@@ -86,23 +112,26 @@ struct Journal: ReplicatedState, JournalMachine {
 }
 
 #if SQLite
-enum SQLiteJournal: SQLiteApplication {
-  typealias Event = JournalEntry
-  typealias Effect = JournalEntry
+package enum SQLiteJournal: SQLiteApplication {
+  package typealias Event = JournalEntry
+  package typealias Effect = JournalEntry
 
   struct Append: SQLiteOperation {
     let entry: JournalEntry
 
+    var requiredVersion: Int { self.entry.version }
+
     func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) throws -> Int {
       try database.migrate([
-        "CREATE TABLE journal (number INTEGER PRIMARY KEY, kind, write, timer, delay, time)"
+        "CREATE TABLE journal (number INTEGER PRIMARY KEY, kind, write, timer, delay, time, token, version)"
       ])
       let number = try database.query("SELECT count(*) + 1 FROM journal", as: Int.self)[0]
       let new = self.entry.applied(as: number, in: step, operation: Self.init(entry:))
       try database.execute(
         """
         INSERT INTO journal VALUES
-        (\(number), \(new.kind.rawValue), \(new.write), \(new.timer), \(new.delay), \(new.time))
+        (\(number), \(new.kind.rawValue), \(new.write), \(new.timer), \(new.delay), \(new.time),
+          \(new.token), \(new.version))
         """)
       return number
     }
@@ -119,17 +148,28 @@ enum SQLiteJournal: SQLiteApplication {
     }
   }
 
-  static let operations: Operations<Self> = ["append": Append.self, "read": Read.self]
+  package static let version = 2
+  package static let operations: Operations<Self> = ["append": Append.self, "read": Read.self]
 }
 
 extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
-  static func append(
-    _ entry: JournalEntry, by client: RaftClient<SQLiteJournal.Machine>, within limit: Duration
-  ) async throws -> Int {
-    try await client.write(SQLiteJournal.Append(entry: entry), within: limit)
+  package static func make(in directory: String) -> Self { Self(in: directory) }
+
+  package static func command(_ entry: JournalEntry) -> AnyOperation<SQLiteJournal> {
+    AnyOperation(SQLiteJournal.Append(entry: entry))
   }
 
-  static func entries(
+  package static func number(in response: SQLiteResponse<OperationResult>) throws -> Int {
+    try OperationResult.get(SQLiteJournal.Append.self, from: response)
+  }
+
+  package static func entries(
+    _ numbers: ClosedRange<Int>, at server: RaftServer<SQLiteJournal.Machine>
+  ) async throws -> [JournalEntry] {
+    try await server.read(SQLiteJournal.Read(first: numbers.lowerBound, last: numbers.upperBound))
+  }
+
+  package static func entries(
     _ numbers: ClosedRange<Int>, by client: RaftClient<SQLiteJournal.Machine>,
     _ consistency: ReadConsistency
   ) async throws -> [JournalEntry] {
