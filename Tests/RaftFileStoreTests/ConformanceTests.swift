@@ -8,7 +8,7 @@ import Testing
 struct ConformanceTests {
   private static let onDisk = SimulatedFileStores(
     configuration: FileStoreConfiguration(
-      segmentSize: 4096, tailSize: 1, sealDelay: nil, scrubRate: nil))
+      segmentSize: 4096, reserveSize: 256 << 10, tailSize: 1, sealDelay: nil, scrubRate: nil))
   private static let shared = SimulatedFileStores(
     configuration: Self.onDisk.configuration, isShared: true)
   private static let byDefault = SystemFileStores(configuration: FileStoreConfiguration())

@@ -7,8 +7,10 @@ import Testing
 struct HTTPServerBatchTests {
   private let loop = LoopPerTest.loop
 
-  private static func request(_ path: String) -> String {
-    "POST \(path) HTTP/1.1\r\nHost: a\r\n\r\n"
+  /// Requests on one connection; the last one closes it.
+  private static func requests(_ paths: [String]) -> String {
+    paths.map { "POST \($0) HTTP/1.1\r\nHost: a\r\n" }.joined(separator: "\r\n")
+      + "Connection: close\r\n\r\n"
   }
 
   /// A server whose batches wait at the gate, and pass `/batch/alone` to the handler.
@@ -38,7 +40,7 @@ struct HTTPServerBatchTests {
         group.addTask {
           let paths = ["/batch/\(client)", "/batch/alone", "/other", "/batch/\(client)/again"]
           let text = try await rawExchange(
-            paths.map(Self.request).joined(), with: server.address, on: self.loop)
+            Self.requests(paths), with: server.address, on: self.loop)
           let bodies = text.split(separator: "\r\n\r\n").dropFirst().map {
             $0.prefix { $0 != "." }
           }
@@ -59,7 +61,7 @@ struct HTTPServerBatchTests {
     }
     for expected in ["not handled in time", "Retry-After"] {
       let text = try await rawExchange(
-        Self.request("/batch/alone"), with: server.address, on: self.loop)
+        Self.requests(["/batch/alone"]), with: server.address, on: self.loop)
       #expect(text.hasPrefix("HTTP/1.1 503") && text.contains(expected))
     }
     gate.open()

@@ -12,9 +12,17 @@ extern void *__libc_memalign(size_t alignment, size_t size);
 
 static uint64_t allocations;
 
-static inline void count_one(void) { __atomic_fetch_add(&allocations, 1, __ATOMIC_RELAXED); }
+// Counting begins with the first reading, since the tests link this file too.
+static int is_counting;
 
-uint64_t raft_allocation_count(void) { return __atomic_load_n(&allocations, __ATOMIC_RELAXED); }
+static inline void count_one(void) {
+  if (__atomic_load_n(&is_counting, __ATOMIC_RELAXED)) __atomic_fetch_add(&allocations, 1, __ATOMIC_RELAXED);
+}
+
+uint64_t raft_allocation_count(void) {
+  __atomic_store_n(&is_counting, 1, __ATOMIC_RELAXED);
+  return __atomic_load_n(&allocations, __ATOMIC_RELAXED);
+}
 
 void *malloc(size_t size) {
   count_one();

@@ -16,17 +16,17 @@ package enum Base64 {
     let length = (bytes.count + 2) / 3 * 4
     return String(unsafeUninitializedCapacity: length) { output in
       var position = 0
-      var rest = bytes
-      while !rest.isEmpty {
-        let group = rest.prefix(3)
-        rest = rest.dropFirst(3)
-        var word: UInt32 = 0
-        for byte in group { word = word << 8 | UInt32(byte) }
-        word <<= UInt32(3 - group.count) * 8
-        for index in 0..<4 {
-          let letter = Self.letters[Int(word >> UInt32(18 - 6 * index) & 63)]
-          output[position + index] = index <= group.count ? letter : Self.padding
-        }
+      var (next, end) = (bytes.startIndex, bytes.endIndex)
+      while next < end {
+        let (hasSecond, hasThird) = (next + 1 < end, next + 2 < end)
+        var word = Int(bytes[next]) << 16
+        if hasSecond { word |= Int(bytes[next + 1]) << 8 }
+        if hasThird { word |= Int(bytes[next + 2]) }
+        output[position] = Self.letters[word >> 18]
+        output[position + 1] = Self.letters[word >> 12 & 63]
+        output[position + 2] = hasSecond ? Self.letters[word >> 6 & 63] : Self.padding
+        output[position + 3] = hasThird ? Self.letters[word & 63] : Self.padding
+        next += 3
         position += 4
       }
       return length

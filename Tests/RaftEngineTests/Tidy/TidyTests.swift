@@ -1,3 +1,4 @@
+import RaftPlatform
 import TestPace
 import Testing
 
@@ -39,7 +40,7 @@ struct TidyTests {
     for file in try Self.everything() {
       for (number, line) in file.lines.enumerated() {
         for mark in marks {
-          #expect(!line.contains(mark), "\(file):\(number + 1): finish it or open an issue")
+          #expect(strstr(line, mark) == nil, "\(file):\(number + 1): finish it or open an issue")
         }
       }
     }
@@ -48,7 +49,7 @@ struct TidyTests {
   @Test("Nothing sleeps: waiting is for a condition, with a deadline")
   func nothingSleeps() throws {
     for file in try Self.swift() {
-      for (number, line) in file.code.enumerated() {
+      for (number, line) in file.code.enumerated() where strstr(line, "sleep") != nil {
         let words = SourceWords(line)
         let sleeps =
           line.contains("Task.sleep") || line.contains("Thread.sleep")

@@ -28,6 +28,8 @@ struct ClockCorrectionTests {
       let start = cluster.now
       let due = try await cluster[1].write(Alarms.Arm(name: "a", seconds: 100))
       #expect(due - start > .seconds(86_400))
+      let gauges = try await cluster.leader.prometheusText
+      #expect(["863", "864"].contains { gauges.contains("\nraft_log_time_ahead_seconds \($0)") })
       for _ in 0..<2 {
         try await cluster.advance(by: .seconds(40))
         if disturbance == .leaderChanges { try await cluster.restart(cluster.crash(.leader)) }

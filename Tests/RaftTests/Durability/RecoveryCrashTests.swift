@@ -12,7 +12,9 @@ struct RecoveryCrashTests {
   private static let end = LogID(term: 1, node: 2, index: 3)
 
   private static func open(_ disk: SimulatedFileSystem) async throws -> FileStore {
-    try await FileStore.open(directory: "/raft", node: 1, fileSystem: disk)
+    try await FileStore.open(
+      directory: "/raft", node: 1, fileSystem: disk,
+      configuration: FileStoreConfiguration(segmentSize: 64 << 10, reserveSize: 64 << 10))
   }
 
   /// Makes the store that of a voter among three, with three commands.
