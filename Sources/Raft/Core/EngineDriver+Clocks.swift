@@ -49,8 +49,8 @@ extension EngineDriver {
   private mutating func updateClocks() {
     let leadership = self.engine.leadershipNow()
     if case let end = self.engine.log.last, end != self.clocks.log.end {
-      // The turn began before the timestamp was taken, so its instant would gain time.
-      let now = self.core.clock.now()
+      // A leader's turn began before the timestamp was taken, so its instant would gain time.
+      let now = leadership == nil ? self.now : self.core.clock.now()
       self.clocks.log.note(
         end, stamped: self.engine.lastTimestamp, at: now, isLeader: leadership != nil)
     }

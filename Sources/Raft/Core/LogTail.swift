@@ -166,7 +166,15 @@ struct LogTail {
   }
 
   /// Finds the item with this index; the search begins at the end, where it almost always is.
+  @inline(__always)
   private func position(of index: LogIndex) -> Int {
+    if case let last = self.items.count - 1, last >= 0, self.items[last].slice.first == index {
+      return last
+    }
+    return self.search(for: index)
+  }
+
+  private func search(for index: LogIndex) -> Int {
     var high = self.items.count
     var step = 1
     while high >= step, self.items[high - step].slice.last >= index {

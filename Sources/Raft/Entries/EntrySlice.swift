@@ -35,6 +35,7 @@ public struct EntrySlice: Sendable {
   public var lastLogID: LogID { LogID(leader: self.chunk.run.leader, index: self.last) }
 
   /// The range of the payloads in the chunk's bytes.
+  @inline(__always)
   public var byteRange: Range<Int> {
     self.chunk.payloadRange(at: self.offsets.lowerBound)
       .lowerBound..<Int(self.chunk.ends[self.offsets.upperBound - 1])
@@ -65,6 +66,7 @@ public struct EntrySlice: Sendable {
   }
 
   /// The part of the slice with indices in this range; `nil` if it is empty.
+  @inline(__always)
   public func clamped(from first: LogIndex, through last: LogIndex) -> EntrySlice? {
     let lower = max(first, self.first)
     let upper = min(last, self.last)

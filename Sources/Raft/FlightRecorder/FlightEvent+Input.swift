@@ -1,8 +1,8 @@
 extension FlightEvent {
   /// The recorded facts of an input.
   @inline(__always)
-  init(of input: borrowing Input) {
-    switch copy input {
+  init(of input: Input) {
+    switch input {
     case .proposed(let count, let byteCount, let timestamp):
       self.init(.proposed)
       self.words[0] = UInt64(count)
@@ -170,9 +170,12 @@ extension FlightEvent {
     self.words[4] = header.committed.nextIndex.rawValue
     var count = 0
     var byteCount = 0
-    for index in runs.indices {
-      count += runs[index].count
-      byteCount += runs[index].byteCount
+    // Through a pointer, since a subscript of the array copies the run.
+    runs.withUnsafeBufferPointer { runs in
+      for index in runs.indices {
+        count += runs[index].count
+        byteCount += runs[index].byteCount
+      }
     }
     self.words[5] =
       UInt64(UInt32(clamping: count)) | UInt64(UInt32(clamping: byteCount)) << 32

@@ -59,7 +59,7 @@ struct FlightRecorder {
   }
 
   /// Records an input before the engine handles it.
-  mutating func begin(_ input: borrowing Input, at time: Instant) {
+  mutating func begin(_ input: Input, at time: Instant) {
     self.begin(FlightEvent(of: input), at: time)
   }
 
