@@ -38,22 +38,23 @@ comma := ,
 space := $() $()
 
 # These have the traits whose libraries are installed, unless the variable names others, or none.
-WITH_TRAITS := verify older-releases build released test examples interface upgrade $(PARTS)
+WITH_TRAITS := verify older-releases build released test test-times examples interface upgrade $(PARTS)
 $(WITH_TRAITS): export SWIFT_RAFT_TRAITS ?= $(shell .ci/installed-traits)
-fuzz fuzz-smoke: export SWIFT_RAFT_TRAITS ?= $(findstring SQLite,$(shell .ci/installed-traits))
+fuzz fuzz-smoke simulate: export SWIFT_RAFT_TRAITS ?= $(findstring SQLite,$(shell .ci/installed-traits))
 
 # Commands for .ci/together. The upgrades use different ports; the other two use the same.
 UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade application-upgrade, \
   "BIN=.build/debug .ci/timed $(name) .ci/check-$(name)")
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
-.PHONY: $(PARTS) prove prove-mutants alerts released plain-test install-packages
+.PHONY: $(PARTS) prove prove-mutants alerts released plain-test test-times install-packages
 .PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves bench-embedded fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
 help:
 	@echo "make test-engine  builds and runs a part of the tests; so do test-core, test-storage, test-network,"
 	@echo "               test-server, test-simulator, test-programs and test-fleet"
+	@echo "make test-times  the CPU time and the duration of each suite, or of those that match FILTER"
 	@echo "make verify    what CI checks, with the traits whose libraries are installed, or SWIFT_RAFT_TRAITS:"
 	@echo "  make lint      the layout of the Swift sources"
 	@echo "  make manifest  no pinned dependencies; every test target is in a part"
@@ -157,6 +158,9 @@ released:
 test:
 	@.ci/timed test $(SWIFT) test
 
+test-times: build
+	@.ci/test-times '$(FILTER)'
+
 plain-test:
 	@SWIFT_RAFT_TRAITS= .ci/timed plain-test $(SWIFT) test
 
@@ -214,13 +218,13 @@ soak:
 fuzz:
 	@.ci/timed fuzz .ci/fuzz $(FUZZ_SECONDS) $(DECODERS)
 
-mutants:
+mutants: install-packages
 	@.ci/timed mutants $(MUTANTS)
 
 prove:
 	@SWIFT="$(SWIFT)" .ci/timed prove .ci/prove $(JOBS)
 
-prove-mutants:
+prove-mutants: install-packages
 	@.ci/timed prove-mutants $(MUTANTS) --traces --jobs $(JOBS)
 
 mutants-check:

@@ -1,5 +1,6 @@
 import Glibc
 import RaftEngine
+import RaftFaultRun
 import RaftSimulator
 
 /// Runs seeds with one mutant switched on, up to the first that finds it, and says what did.
@@ -23,6 +24,7 @@ enum Main {
       let count = UInt64(words[2]), let steps = Int(words[3]), let seconds = Int(words[5])
     else { exit(64) }
     if words[6] == "shared-log" { Self.crashSharedLog(mutant, first..<(first + count)) }
+    if words[6] == "servers" { Self.runServers(mutant, first..<(first + count)) }
     guard let kind = Scenario.Kind(rawValue: words[6]) else { exit(64) }
     if kind != .engines { SimulatedExecutor.install() }
     Mutation.hasPreconditions = words[4] == "on"
@@ -57,6 +59,31 @@ enum Main {
           print("found crash test\n\(error)")
           exit(1)
         }
+      }
+      exit(0)
+    }
+    while true { pause() }
+  }
+
+  /// Runs real servers and hosts; a violation begins with the name of its check.
+  private static func runServers(_ mutant: Int, _ seeds: Range<UInt64>) -> Never {
+    @Sendable func violation(in seed: UInt64, _ mutant: Int) async -> String? {
+      Mutation.active = mutant
+      alarm(600)
+      do { try await FaultRun(seed: seed).run { _ in } } catch { return "\(error)" }
+      return nil
+    }
+    Task.detached {
+      for seed in seeds {
+        print("seed \(seed)")
+        fflush(nil)
+        guard let found = await violation(in: seed, mutant) else { continue }
+        if let unchanged = await violation(in: seed, 0) {
+          print("guilty \(unchanged)")
+          continue
+        }
+        print("found \(found.prefix { $0 != ":" })\n\(found)")
+        exit(1)
       }
       exit(0)
     }

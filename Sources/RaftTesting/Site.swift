@@ -22,6 +22,7 @@ final class Site: Sendable {
   struct Variation: Sendable {
     /// `nil` for the ID that a real server would take, by its disk, its peers or its address.
     let node: NodeID?
+    let store: FileStoreConfiguration?
     let configure: @Sendable (inout ServerOptions) -> Void
   }
 
@@ -171,13 +172,14 @@ final class Site: Sendable {
   }
 
   /// Cuts a server off from its network and its disk at once, and then ends its tasks.
-  func crash(_ id: NodeID) async throws {
+  func crash(_ id: NodeID, _ mode: CrashMode = .dropUnsynced) async throws {
     let (running, disk) = try (self.running(id), self.server(id).disk)
     running.transport.disconnect()
     // The old process keeps a disk that takes no more changes.
     disk.failEverything(with: .crashed)
     let rest = disk.copy()
-    rest.crash(.dropUnsynced)
+    rest.crash(mode)
+    disk.setHanging(false)
     self.servers.withLock {
       $0[id]?.running = nil
       $0[id]?.disk = rest
@@ -265,9 +267,11 @@ extension Site.Start {
   /// `nil` if the server chooses its node ID itself.
   var node: NodeID? { self.variation.map(\.node) ?? self.id }
 
-  /// Applies the variation, and sets what a test cannot change.
+  var store: FileStoreConfiguration { self.variation?.store ?? Site.store }
+
+  /// Sets what a test cannot change, and applies the variation.
   func complete(_ options: inout ServerOptions) {
-    self.variation?.configure(&options)
     options.clock = self.site.clock
+    self.variation?.configure(&options)
   }
 }

@@ -75,7 +75,7 @@ extension Site {
       ) { options in
         start.prepare(&options.server)
         Start.prepare(&options.configuration)
-        (options.store, options.registryStore) = (Self.store, Self.store)
+        (options.store, options.registryStore) = (start.store, start.store)
         try configure?(start.id, &options)
         start.complete(&options.server)
         options.fileSystem = start.disk

@@ -87,7 +87,7 @@ extension Site {
     return { _ in machine }
   }
 
-  fileprivate static func inDirectory<Machine>(
+  static func inDirectory<Machine>(
     _ machine: @escaping @Sendable (String) throws -> Machine
   ) -> Factory<Machine> {
     { start in
@@ -110,7 +110,7 @@ extension Site {
       let machine = try makeMachine(start)
       let id = try start.node ?? FileStore.node(in: "/data", of: start.disk) ?? options.nodeID()
       let store = try await FileStore.open(
-        directory: "/data", node: id, fileSystem: start.disk, configuration: Self.store)
+        directory: "/data", node: id, fileSystem: start.disk, configuration: start.store)
       let server = try await RaftServer(
         id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
         options: options)

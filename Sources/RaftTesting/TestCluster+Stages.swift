@@ -1,5 +1,7 @@
 package import Raft
 import RaftConcurrency
+package import RaftFileStore
+package import RaftMemoryStore
 package import RaftService
 package import RaftStoreTesting
 
@@ -13,6 +15,15 @@ extension TestCluster {
     body: @Sendable (Self) async throws -> Void
   ) async throws where Server == RaftServer<Machine> {
     try await self.runUnstarted(peers, Site.program(Site.copies(of: machine), nil, work), body)
+  }
+
+  /// The same for machines that are created in their directories.
+  package static func stage<Machine: StateMachine>(
+    peers: Int, machine: @escaping @Sendable (String) throws -> Machine,
+    alongside work: @escaping @Sendable (Server) async throws -> Void,
+    body: @Sendable (Self) async throws -> Void
+  ) async throws where Server == RaftServer<Machine> {
+    try await self.runUnstarted(peers, Site.program(Site.inDirectory(machine), nil, work), body)
   }
 
   /// Runs a test with so many hosts as peers, of which none is started.
@@ -29,10 +40,12 @@ extension TestCluster {
   /// Without a node ID it takes one as a real server does.
   @discardableResult
   package func start(
-    _ number: Int, as node: NodeID? = nil,
+    _ number: Int, as node: NodeID? = nil, store: FileStoreConfiguration? = nil,
     _ configure: @escaping @Sendable (inout ServerOptions) -> Void = { _ in }
   ) async throws -> Server {
-    self.change(number) { $0.variation = Site.Variation(node: node, configure: configure) }
+    self.change(number) {
+      $0.variation = Site.Variation(node: node, store: store, configure: configure)
+    }
     try await self.site.start(NodeID(UInt64(number)))
     return try self[number]
   }
@@ -42,6 +55,34 @@ extension TestCluster {
     if let error = try await self.site.shutDown(NodeID(UInt64(number))) { throw error }
     if losingDisk { try self.erase(number) }
   }
+
+  /// Cuts the power of a server, whose disk keeps what this mode keeps.
+  package func crash(_ number: Int, _ mode: CrashMode) async throws {
+    try await self.site.crash(NodeID(UInt64(number)), mode)
+  }
+
+  /// Lets the syncs of one server block while the time goes on, or those of none.
+  package func hangDisk(of number: Int?) {
+    for (id, server) in self.site.servers.withLock({ $0 }) {
+      server.disk.setHanging(Int(id.rawValue) == number)
+    }
+    self.site.clock.setPassesStuckWork(number != nil)
+  }
+
+  /// The error with which a server has ended by itself.
+  package func failure(of number: Int) -> (any Error)? {
+    (try? self.site.running(NodeID(UInt64(number))))?.ended.current ?? nil
+  }
+
+  /// Takes a server that is not running out of the test.
+  package func forget(_ number: Int) {
+    self.site.servers.withLock { $0[NodeID(UInt64(number))] = nil }
+  }
+
+  /// Compares the replicas now, as at the end.
+  package func check() async throws { try await self.site.check() }
+
+  package var network: InProcessNetwork { self.site.network }
 
   /// Empties the disk and the directory of a server that is not running.
   package func erase(_ number: Int) throws { try self.site.erase(NodeID(UInt64(number))) }

@@ -29,6 +29,8 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
     var sleeps: [UInt64: (key: TimerKey, sleeper: Sleeper)] = [:]
     var sleepCount: UInt64 = 0
     var holds = 0
+    /// While a disk hangs: how many holds are taken to wait for it.
+    var stuckHolds: Int?
     /// How many sleeps and calls of the test wait for the time to move.
     var demand = 0
     /// How many writes and reads of the test and the application are under way.
@@ -50,7 +52,7 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
 
     mutating func nextTurn() -> Turn? {
       if let job = self.jobs.popFirst() { return .run(job) }
-      guard self.holds == 0 else { return nil }
+      guard self.holds <= self.stuckHolds ?? 0 else { return nil }
       let mayMove = self.lastSleeps != nil || self.demand > 0 && self.settling.isEmpty
       if let time = self.sleepers.nextTime, time <= self.now || mayMove, self.lastSleeps != 0 {
         self.now = max(self.now, time)
@@ -88,10 +90,12 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
 
   private func serve() {
     while true {
-      switch self.state.wait(for: { $0.nextTurn() }) {
+      let limit: Int64? = self.state.withLock { $0.stuckHolds == nil ? nil : 2_000_000 }
+      switch self.state.wait(atMost: limit, for: { $0.nextTurn() }) {
       case .run(let job): job.runSynchronously(on: self.asUnownedTaskExecutor())
       case .resume(let continuation): continuation.resume()
-      case .end, nil: return
+      case nil: self.state.withLock { state in state.stuckHolds? = state.holds }
+      case .end: return
       }
     }
   }
@@ -161,7 +165,15 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
 
   func hold() { self.change { $0.holds += 1 } }
 
-  func release() { self.change { $0.holds -= 1 } }
+  func release() {
+    self.change { state in
+      state.holds -= 1
+      state.stuckHolds = state.stuckHolds.map { [holds = state.holds] in min($0, holds) }
+    }
+  }
+
+  /// Sets whether the time goes on past work that takes more than two real milliseconds.
+  func setPassesStuckWork(_ passes: Bool) { self.change { $0.stuckHolds = passes ? 0 : nil } }
 
   /// Only the body's own task counts: a subscriber beside it would let the time run all along.
   func beginWait() -> Bool {

@@ -7,8 +7,9 @@ import RaftSimulator
 enum Main {
   /// Not asynchronous: the executor of simulated nodes must be there before any task is.
   static func main() {
-    if isLinux { SimulatedExecutor.install() }
     let invocation = Invocation.parseOrExit()
+    // Real servers have threads, and the executor of their cluster.
+    if case .servers = invocation {} else if isLinux { SimulatedExecutor.install() }
     if invocation.simulatesNodes { requireSimulatedNodes() }
     switch invocation {
     case .run(let options): exit(RunSubcommand(options: options).run())
@@ -18,6 +19,7 @@ enum Main {
     case .replayRecordings(let options): exit(RecordingSubcommand(options: options).run())
     case .soak(let options): exit(SoakSubcommand(options: options).run())
     case .failover(let subcommand): exit(subcommand.run())
+    case .servers(let subcommand): subcommand.run()
     case .explore(let subcommand): exit(subcommand.run())
     case .transcripts(let subcommand): exit(subcommand.run())
     }

@@ -29,6 +29,8 @@ struct Workshop {
     "CRaftPlatform", "CRaftChecksum", "RaftPlatform", "RaftConcurrency", "RaftEngine", "Raft",
     "RaftCodec", "RaftMemoryStore", "RaftSessions", "RaftCoordination", "RaftSimulator",
     "RaftCollections", "RaftJSON", "RaftCluster", "RaftFiles", "RaftFileStore", "RaftStoreTesting",
+    "RaftSockets", "RaftHTTP", "RaftHTTPTransport", "RaftTCPTransport", "RaftService", "CSQLite",
+    "RaftSQLite", "RaftTesting", "RaftFaultRun",
   ]
 
   /// The runner, and the crash test of the shared log.
@@ -119,14 +121,14 @@ struct Workshop {
         operations.append((self.number(of: index), operation))
       }
     }
-    for module in Self.modules {
-      let names = try Self.sources(below: "\(self.root)/Sources/\(module)")
-      let copied = (try? Self.sources(below: "\(self.directory)/Sources/\(module)")) ?? []
+    for module in Self.modules.map({ ($0 == "RaftFaultRun" ? "Tools/" : "Sources/") + $0 }) {
+      let names = try Self.sources(below: "\(self.root)/\(module)")
+      let copied = (try? Self.sources(below: "\(self.directory)/\(module)")) ?? []
       for name in copied where !names.contains(name) && name != "Mutation.swift" {
-        Files.remove("\(self.directory)/Sources/\(module)/\(name)")
+        Files.remove("\(self.directory)/\(module)/\(name)")
       }
       for name in names {
-        let path = "Sources/\(module)/\(name)"
+        let path = "\(module)/\(name)"
         let text = SourceText(path: path, text: try Files.text(of: "\(self.root)/\(path)"))
         try Files.write(
           try Loom.weave(grafts[path] ?? [], into: text), to: "\(self.directory)/\(path)")
@@ -145,7 +147,7 @@ struct Workshop {
 
   private static func sources(below directory: String) throws(MutantError) -> [String] {
     var names: [String] = []
-    for ending in [".swift", ".c", ".h"] {
+    for ending in [".swift", ".c", ".h", ".modulemap"] {
       names += try Files.names(below: directory, ending: ending)
     }
     return names
@@ -156,7 +158,7 @@ struct Workshop {
     let log = "\(self.directory)/build.txt"
     let words = [
       "swift", "build", "--configuration", "release", "--package-path", self.directory, "--jobs",
-      "\(jobs)",
+      "\(jobs)", "--traits", "SQLite", "-debug-info-format", "none",
     ]
     guard try Child.await(try Child.start(words, outputTo: log)).end != .exited(0) else {
       return nil
@@ -172,8 +174,9 @@ struct Workshop {
   private static let manifestEnd = """
     (package.products, package.dependencies) = ([], [])
     package.targets.removeAll { !\(Self.modules).contains($0.name) }
-    package.targets.append(program("mutant-runner", on: ["RaftSimulator", "RaftFileStore", "RaftStoreTesting"], in: "Sources"))
+    package.targets.append(program("mutant-runner", on: ["RaftSimulator", "RaftFileStore", "RaftFaultRun"], in: "Sources"))
     for target in package.targets where target.swiftSettings != nil {
+      target.dependencies.removeAll { if case .productItem = $0 { true } else { false } }
       target.swiftSettings =
         language + [.unsafeFlags(["-enforce-exclusivity=unchecked", "-suppress-warnings"])]
     }

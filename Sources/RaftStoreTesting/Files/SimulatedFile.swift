@@ -8,8 +8,11 @@ final class SimulatedFile: File {
   private let handle: Int
   private let run: Int
   private let disk: Guarded<SimulatedDisk>
+  private let isHanging: Monitor<Bool>
 
-  init(path: String, handle: Int, run: Int, disk: Guarded<SimulatedDisk>) {
+  init(path: String, handle: Int, run: Int, disk: Guarded<SimulatedDisk>, isHanging: Monitor<Bool>)
+  {
+    self.isHanging = isHanging
     self.path = path
     self.spelled = DiskPath(path)
     self.handle = handle
@@ -50,6 +53,7 @@ final class SimulatedFile: File {
   }
 
   func sync() throws(FileError) {
+    _ = self.isHanging.wait { $0 ? nil : true }
     try self.use(.sync) { (disk, handle) throws(FileError) in try disk.sync(handle) }
   }
 

@@ -13,6 +13,7 @@ public import RaftFiles
 /// Paths begin at the root, which always exists. All methods may be called from any thread.
 public final class SimulatedFileSystem: FileSystem {
   let disk: Guarded<SimulatedDisk>
+  private let isHanging = Monitor(false)
 
   /// Creates an empty disk.
   ///
@@ -30,12 +31,19 @@ public final class SimulatedFileSystem: FileSystem {
     self.disk = Guarded(disk)
   }
 
+  /// Sets whether the syncs of files block.
+  package func setHanging(_ isHanging: Bool) {
+    self.isHanging.withLock { $0 = isHanging }
+    self.isHanging.wake()
+  }
+
   /// Opens or creates a file, depending on the mode.
   public func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
     let (handle, run) = try self.disk.withLock { (disk) throws(FileError) in
       (try disk.open(DiskPath(path), mode), disk.run)
     }
-    return SimulatedFile(path: path, handle: handle, run: run, disk: self.disk)
+    return SimulatedFile(
+      path: path, handle: handle, run: run, disk: self.disk, isHanging: self.isHanging)
   }
 
   /// The names in a directory, sorted.

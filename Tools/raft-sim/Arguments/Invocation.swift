@@ -13,6 +13,7 @@ enum Invocation: Command, Equatable {
   case work(RunOptions)
   case transcripts(TranscriptSubcommand)
   case failover(FailoverSubcommand)
+  case servers(ServersSubcommand)
   case explore(ExploreSubcommand)
 
   static let program = "raft-sim"
@@ -25,6 +26,7 @@ enum Invocation: Command, Equatable {
     },
     .init("shrink", .shrink) { try .shrink(Scenario($0)) },
     .init("soak", .soak) { try .soak(SoakOptions($0)) },
+    .init("servers", ServersSubcommand.help) { try .servers(ServersSubcommand($0)) },
     .init("explore", ExploreSubcommand.help) { try .explore(ExploreSubcommand($0)) },
     .init("failover", .failover) { try .failover(FailoverSubcommand($0)) },
     .init("transcript", .transcript) { .transcripts(TranscriptSubcommand($0)) },
@@ -38,7 +40,7 @@ enum Invocation: Command, Equatable {
     case .replay(let options): options.scenario.subject == .nodes
     case .shrink(let scenario): scenario.subject == .nodes
     case .soak: true
-    case .replayRecordings, .transcripts, .failover, .explore: false
+    case .replayRecordings, .transcripts, .failover, .explore, .servers: false
     }
   }
 }

@@ -1,0 +1,233 @@
+import RaftConcurrency
+import RaftService
+import RaftTesting
+
+/// The course of a ``FaultRun``: it forms the cluster, takes the steps under load, and checks the end.
+final class Deployment<Server: DeployedServer> {
+  typealias Load = Workload<Server.Machine>
+  typealias Violation = FaultRun.Violation
+
+  /// A backup, and for each journal what was acknowledged before it began.
+  struct Backup: Sendable {
+    let path: String
+    let before: [(seen: Int, keyed: (entry: JournalEntry, number: Int)?)]
+  }
+
+  let plan: FaultRun
+  let machines: Machines<Server>
+  let loads: [Load]
+  /// The version of the machine in the program that is installed.
+  let version: Guarded<Int>
+  let backup = Guarded<Backup?>(nil)
+  let report: @Sendable (String) -> Void
+  var images: [Int: Machines<Server>.Image] = [:]
+  var lastNumber: Int
+  /// The operator's commands that run beside the faults.
+  var commands: [Task<Void, any Error>] = []
+  private var accesses: [Load.Access] = []
+  private var requests: [Task<Void, any Error>] = []
+  private var subscribers: [Task<Void, any Error>] = []
+
+  var cluster: TestCluster<Server> { self.machines.cluster }
+
+  private init(
+    _ plan: FaultRun, _ machines: Machines<Server>, _ loads: [Load], _ version: Guarded<Int>,
+    report: @escaping @Sendable (String) -> Void
+  ) {
+    (self.plan, self.machines, self.loads, self.version) = (plan, machines, loads, version)
+    (self.report, self.lastNumber) = (report, plan.serverCount)
+  }
+
+  static func run(
+    _ plan: FaultRun, _ showsLogs: Bool, _ output: @escaping @Sendable (String) -> Void
+  )
+    async throws
+  {
+    let loads = zip(Server.groups, 1...).map { Load(plan, group: $0, seed: plan.seed << 8 + $1) }
+    let version = Guarded(1)
+    @Sendable func configure(_ configuration: inout Configuration) {
+      configuration.machineVersionMax = version.withLock { $0 }
+      (configuration.snapshotAfter, configuration.entriesKept) = (plan.snapshotAfter, 10)
+      (configuration.entriesKeptForPeers, configuration.purgeBatch) = (10, 1)
+    }
+    try await Server.stage(
+      peers: plan.serverCount, configure: configure,
+      alongside: { group, server in await loads.first { $0.group == group }?.work(at: server) },
+      body: { cluster in
+        @Sendable func report(_ text: String) {
+          output("\(cluster.clock.now().nanoseconds / 1_000_000) ms: \(text)")
+        }
+        let logger = NodeLogger { record in
+          guard showsLogs else { return }
+          report("  \(record.message)" + record.fields.map { " \($0)=\($1)" }.sorted().joined())
+        }
+        let machines = Machines(cluster, plan, logger: logger, configure: configure)
+        try await Deployment(plan, machines, loads, version, report: report).run()
+      })
+  }
+
+  private func run() async throws {
+    defer {
+      for task in self.requests + self.subscribers + self.commands { task.cancel() }
+      self.cluster.hangDisk(of: nil)
+    }
+    try await self.form()
+    for (load, access) in zip(self.loads, self.accesses) {
+      try await (self.cluster[1] as? RaftHost<Server.Machine>)?.createGroup(load.group)
+      try await self.requireWrite(load, access)
+      load.state.withLock { $0.isWriting = true }
+      self.requests.append(self.cluster.task { await load.run(access) })
+      for number in 0..<(self.plan.uses(.subscribers) ? 3 : 0) {
+        self.subscribers.append(self.cluster.task { await load.subscribe(as: number, access) })
+      }
+    }
+    for (step, number) in zip(self.plan.steps, UInt64(16)...) {
+      var random = SeededGenerator(seed: self.plan.seed << 8 &+ number)
+      if step.needsHealth { try await self.awaitHealth() }
+      await self.beginRequests(for: random.time(upTo: 40))
+      try await self.take(step, &random)
+      await self.beginRequests(for: random.time(upTo: random.pick([100, 3000, 8000])))
+      if let error = self.loads.compactMap({ $0.history.withLock { $0.errors.first } }).first {
+        throw Violation(error)
+      }
+      guard random.happens(oneIn: 2) else { continue }
+      self.report("the faults end")
+      try await self.machines.endFaults()
+    }
+    for load in self.loads { load.state.withLock { $0.isWriting = false } }
+    try await self.awaitHealth()
+    for task in self.requests { try await self.cluster.wait(for: task) }
+    let journals = try await self.finalJournals()
+    if let backup = self.backup.withLock({ $0 }) { try await self.restore(backup, of: journals) }
+  }
+
+  private func form() async throws {
+    for number in 1...self.plan.serverCount { try await self.machines.start(number) }
+    try await self.awaitHealth()
+    self.accesses = self.loads.map { load in
+      Load.Access(clock: self.cluster.clock, client: self.machines.client(of: load.group)) {
+        [cluster] in
+        guard case let ids = cluster.running, !ids.isEmpty else {
+          throw ClusterError(.unavailable, "all servers are down")
+        }
+        return try await cluster[load.state.withLock { $0.random.pick(ids) }].replica(
+          of: load.group)
+      }
+    }
+  }
+
+  /// Lets time pass after some requests have begun, so that faults meet them.
+  func beginRequests(for time: Duration) async {
+    let (load, access) = (self.loads[0], self.accesses[0])
+    for _ in 0..<2 { self.requests.append(self.cluster.task { await load.request(access) }) }
+    await self.cluster.clock.sleep(for: time)
+  }
+
+  // MARK: Checks
+
+  /// Waits until there is no obstacle, and throws the last one after the limit.
+  func wait(within limit: Duration = .seconds(90), while obstacle: () async throws -> String?)
+    async throws
+  {
+    let deadline = self.cluster.clock.deadline(in: limit)
+    var backoff = Backoff(from: .milliseconds(100), upTo: .seconds(1))
+    while let obstacle = try await obstacle() {
+      guard await deadline.pause(for: backoff.next()) else { throw Violation(obstacle) }
+    }
+  }
+
+  /// Ends the faults; the cluster must then get back all its redundancy by itself.
+  func awaitHealth() async throws {
+    self.report("waiting for health")
+    try await self.machines.endFaults()
+    for task in exchange(&self.commands, with: []) { try await self.cluster.wait(for: task) }
+    try await self.wait {
+      try await self.machines.endFaults()
+      for id in self.cluster.ids {
+        if let problem = try await self.problem(of: self.cluster[id]) {
+          return "not healthy: server \(id): \(problem)"
+        }
+      }
+      return nil
+    }
+    self.machines.faultyDisks = []
+  }
+
+  private func problem(of server: Server) async -> String? {
+    if case let readiness = await server.readiness, !readiness.passes { return "\(readiness)" }
+    let voters = server.metrics.committedMembership.membership?.configurations ?? []
+    guard voters == [self.cluster.ids] else { return "the voters are \(voters)" }
+    if let problem = await server.groupProblem { return problem }
+    do {
+      let result = try await server.canStop(server.metrics.id, within: .seconds(2))
+      return result.passes ? nil : "\(result)"
+    } catch {
+      return "\(error)"
+    }
+  }
+
+  private func requireWrite(_ load: Load, _ access: Load.Access) async throws {
+    var reason = ""
+    let number = await load.write(load.nextEntry()) { command in
+      do { return try await access.client.write(command) } catch {
+        reason = "\(error)"
+        throw error
+      }
+    }
+    if number == nil { throw Violation("not healthy: a write fails: \(reason)") }
+  }
+
+  private func journal(by access: Load.Access) async throws -> [JournalEntry] {
+    try await Server.Machine.entries(1...Int.max, by: access.client, .linearizable)
+  }
+
+  /// Waits until no timer, effect or event is outstanding, and compares with what the application saw.
+  private func finalJournals() async throws -> [[JournalEntry]] {
+    self.report("checking the journals")
+    var journals = self.loads.map { _ in [JournalEntry]() }
+    for (index, load) in self.loads.enumerated() {
+      try await self.requireWrite(load, self.accesses[index])
+      try await self.wait {
+        // Before the journal, which then has all that the history has seen.
+        let history = load.history.withLock { $0 }
+        journals[index] = try await self.journal(by: self.accesses[index])
+        return history.violations(in: journals[index]).first
+      }
+    }
+    return journals
+  }
+
+  /// Replaces the cluster by one from the backup, which must continue the journals as they were.
+  private func restore(_ backup: Backup, of originals: [[JournalEntry]]) async throws {
+    try await self.cluster.check()
+    self.report("restoring \(backup.path)")
+    for task in self.subscribers { task.cancel() }
+    for number in self.machines.all {
+      try await self.machines.cutPower(of: number)
+      try self.cluster.erase(number)
+      self.cluster.forget(number)
+    }
+    let histories = self.loads.map { $0.history.withLock { exchange(&$0, with: JournalHistory()) } }
+    self.machines.backupToRestore = backup.path
+    try await self.form()
+    for (index, load) in self.loads.enumerated() {
+      let (access, before) = (self.accesses[index], backup.before[index])
+      let kept = try await zip(self.journal(by: access), originals[index]).prefix { $0 == $1 }.map(
+        \.0)
+      guard kept.count >= before.seen else {
+        throw Violation("wrong backup: it has \(kept.count) of \(before.seen) entries")
+      }
+      let names = Set(kept.map { " \($0)"[...] })
+      load.history.withLock { history in
+        for entry in kept where entry.kind != .fire {
+          history.writes[entry.write] = .acknowledged(number: entry.number)
+        }
+        history.effects += histories[index].effects.filter { names.contains($0.drop { $0 != " " }) }
+        history.lastOptionalEffect = histories[index].lastOptionalEffect
+      }
+      guard let (entry, _) = before.keyed else { continue }
+      await load.write(entry) { try await access.client.write($0, key: "\(entry.write)") }
+    }
+    _ = try await self.finalJournals()
+  }
+}

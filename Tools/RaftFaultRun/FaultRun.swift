@@ -1,0 +1,86 @@
+import RaftService
+
+#if SQLite
+import RaftSQLite
+#endif
+
+/// Real servers or hosts on a `TestCluster`, under the faults and the load that a seed draws.
+///
+/// The seed determines the plan, the order of the steps and their random numbers. It does not determine
+/// election timeouts or the order of the disks' threads, so a failure may need several runs to recur.
+package struct FaultRun: Sendable, CustomStringConvertible {
+  /// What the application and its operator use.
+  enum Feature: CaseIterable {
+    case hosts, sqlite, keys, locks, timers, effects, subscribers, clients, autopilot, latency
+  }
+
+  /// A broken promise; the text begins with the name of its check and a colon.
+  struct Violation: Error, CustomStringConvertible {
+    let description: String
+
+    init(_ description: String) { self.description = description }
+  }
+
+  let seed: UInt64
+  let serverCount: Int
+  let snapshotAfter: Int
+  let steps: [FaultStep]
+  private let features: [Feature]
+
+  package init(seed: UInt64, stepCount: Int = 10) {
+    var random = SeededGenerator(seed: seed)
+    var features: [Feature] = []
+    for feature in Feature.allCases
+    where random.draw(0...5) < ([.hosts, .sqlite].contains(feature) ? 3 : 4) {
+      features.append(feature)
+    }
+    #if !SQLite
+    features.removeAll { $0 == .sqlite }
+    #endif
+    (self.seed, self.features) = (seed, features)
+    (self.serverCount, self.snapshotAfter) = (
+      random.pick([3, 3, 4, 5]), random.pick([20, 100, 5000])
+    )
+    self.steps = (0..<stepCount).map { _ in random.pick(FaultStep.allCases) }
+  }
+
+  func uses(_ feature: Feature) -> Bool { self.features.contains(feature) }
+
+  package var description: String {
+    "seed \(self.seed): \(self.serverCount) servers, a snapshot each \(self.snapshotAfter) entries"
+      + self.features.map { ", \($0)" }.joined()
+  }
+
+  /// Runs it, and throws the first broken promise.
+  ///
+  /// - Parameters:
+  ///   - showsLogs: Whether the servers' logs are reported too.
+  ///   - report: Gets each step when it begins.
+  package func run(showsLogs: Bool = false, report: @escaping @Sendable (String) -> Void)
+    async throws
+  {
+    func run<Machine: JournalMachine>(_: Machine.Type) async throws {
+      if self.uses(.hosts) {
+        try await Deployment<RaftHost<Machine>>.run(self, showsLogs, report)
+      } else {
+        try await Deployment<RaftServer<Machine>>.run(self, showsLogs, report)
+      }
+    }
+    #if SQLite
+    if self.uses(.sqlite) { return try await run(SQLiteJournal.Machine.self) }
+    #endif
+    try await run(Journal.self)
+  }
+}
+
+extension SeededGenerator {
+  mutating func draw(_ range: ClosedRange<Int>) -> Int {
+    range.lowerBound + Int(self.next() % UInt64(range.count))
+  }
+
+  mutating func pick<Value>(_ values: [Value]) -> Value { values[self.draw(0...values.count - 1)] }
+  mutating func happens(oneIn count: Int) -> Bool { self.draw(1...count) == 1 }
+  mutating func time(upTo milliseconds: Int) -> Duration {
+    .milliseconds(self.draw(0...milliseconds))
+  }
+}

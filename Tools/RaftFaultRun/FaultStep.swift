@@ -1,0 +1,183 @@
+import RaftConcurrency
+import RaftFiles
+import RaftMemoryStore
+import RaftService
+import RaftStoreTesting
+import RaftTesting
+
+/// A fault of a machine or the network, or an act of the operator.
+enum FaultStep: CaseIterable {
+  case powerCut, powerCutInWrite, powerCutOfAll, isolation, cutLinks, lostResponses
+  case fullDisk, hangingDisk, wrongClock
+  case transfer, backup, addServer
+  case newDisk, oldDisk, removedFile, removeServer, rollingRestart, upgrade
+
+  /// Whether it waits for full redundancy, so that no more than a minority of the data is ever lost.
+  var needsHealth: Bool {
+    [.newDisk, .oldDisk, .removedFile, .removeServer, .rollingRestart, .upgrade].contains(self)
+  }
+}
+
+extension Deployment {
+  /// Takes a step at some server; a fault lasts until `Machines.endFaults()`.
+  func take(_ step: FaultStep, _ random: inout SeededGenerator) async throws {
+    let (machines, number) = (self.machines, random.pick(self.machines.all))
+    self.report("\(step) at server \(number)")
+    switch step {
+    case .powerCut:
+      try await machines.cutPower(of: number)
+      self.images[number] = try machines.image(of: number)
+    case .powerCutInWrite: try await self.cutPowerInWrite(of: number, after: random.draw(1...12))
+    case .powerCutOfAll:
+      for number in machines.all { try await machines.cutPower(of: number) }
+    case .isolation: self.cluster.network.isolate(address: self.cluster.address(number))
+    case .cutLinks: self.cutLinks(&random)
+    case .lostResponses: machines.network.withLock { $0.isLossy = true }
+    case .fullDisk:
+      let disk = try self.cluster.disk(number)
+      machines.faultyDisks.insert(number)
+      disk.capacity = 1 << 40
+      disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + random.draw(0...2000)
+    case .hangingDisk: self.cluster.hangDisk(of: number)
+    case .wrongClock:
+      let error = Duration.seconds(random.pick([-86400, -3, 3, 86400]))
+      machines.wrongClock.withLock { $0 = [$0.keys.first ?? number: error] }
+      self.report("the clock is off: \(machines.wrongClock.withLock { $0 })")
+    case .transfer: self.transfer(at: number, &random)
+    case .backup: try self.backUp(at: number, named: "backup-\(random.next())")
+    case .addServer:
+      self.lastNumber += 1
+      try await machines.start(self.lastNumber)
+    case .newDisk: try await self.replaceDisk(of: number)
+    case .oldDisk: try await self.rollBackDisk(of: number)
+    case .removedFile: try await self.removeFile(of: number, isDatabase: random.happens(oneIn: 2))
+    case .removeServer: try await self.removeServer(number)
+    case .rollingRestart, .upgrade: try await self.restartAll(upgrading: step == .upgrade)
+    }
+  }
+
+  // MARK: Faults
+
+  private func cutPowerInWrite(of number: Int, after operations: Int) async throws {
+    guard self.machines.running.contains(number) else { return }
+    let disk = try self.cluster.disk(number)
+    self.machines.faultyDisks.insert(number)
+    disk.crashBefore(operation: disk.operationCount + operations)
+    for _ in 0..<4 where !disk.isHalted { await self.beginRequests(for: .milliseconds(30)) }
+    try await self.machines.cutPower(of: number)
+  }
+
+  /// Splits the servers in two, or cuts single directions; clients still reach all of them.
+  private func cutLinks(_ random: inout SeededGenerator) {
+    let (ids, isSplit) = (self.cluster.ids, random.happens(oneIn: 2))
+    let side = ids.filter { _ in random.happens(oneIn: 2) }
+    for from in ids {
+      let targets = ids.filter {
+        $0 != from
+          && (isSplit ? side.contains($0) != side.contains(from) : random.happens(oneIn: 4))
+      }
+      for to in targets { self.cluster.network.cut(from: from, to: to) }
+      if !targets.isEmpty { self.report("server \(from) does not reach \(targets)") }
+    }
+  }
+
+  private func replaceDisk(of number: Int) async throws {
+    try await self.machines.cutPower(of: number)
+    try self.cluster.erase(number)
+    try await self.machines.start(number)
+  }
+
+  /// No other fault overlaps, since only a leader that has known the server can notice a rollback.
+  private func rollBackDisk(of number: Int) async throws {
+    if self.images[number] == nil {
+      try await self.machines.cutPower(of: number)
+      self.images[number] = try self.machines.image(of: number)
+      try await self.awaitHealth()
+      await self.beginRequests(for: .seconds(1))
+    }
+    try await self.machines.cutPower(of: number)
+    await self.beginRequests(for: .seconds(5))
+    if let image = self.images[number] { try self.machines.install(image, at: number) }
+    try await self.awaitHealth()
+  }
+
+  /// The server must go out of service, and the operator then gives it a new disk.
+  private func removeFile(of number: Int, isDatabase: Bool) async throws {
+    let root = "\(try self.cluster.directory)/\(number)"
+    if isDatabase, self.plan.uses(.sqlite), !self.plan.uses(.hosts) {
+      try SystemFileSystem().remove("\(root)/state.sqlite")
+    } else {
+      try self.cluster.disk(number).remove(
+        (self.plan.uses(.hosts) ? "\(root)/groups" : "/data") + "/IDENTITY")
+    }
+    try await self.wait(within: .seconds(5)) {
+      try await self.cluster[number].readiness.passes ? "false readiness: a file is missing" : nil
+    }
+    await self.beginRequests(for: .seconds(1))
+    try await self.replaceDisk(of: number)
+  }
+
+  // MARK: The operator
+
+  /// Moves the leadership of a server, or the replicas of a host's group; faults may prevent that.
+  private func transfer(at number: Int, _ random: inout SeededGenerator) {
+    let (group, ids) = (
+      random.pick(Server.groups), Array(self.cluster.ids.shuffled(using: &random).prefix(3))
+    )
+    guard let server = try? self.cluster[number] else { return }
+    self.commands.append(
+      self.cluster.task {
+        try? await (server as? RaftHost<Server.Machine>)?.moveGroup(
+          group, to: ids, within: .seconds(10))
+        try? await server.replica(of: group).transferLeadership(within: .seconds(3))
+      })
+  }
+
+  private func backUp(at number: Int, named name: String) throws {
+    guard let server = try? self.cluster[number] else { return }
+    let next = Backup(
+      path: "\(try self.cluster.directory)/\(name)",
+      before: self.loads.map {
+        ($0.history.withLock { $0.highestSeen }, $0.state.withLock { $0.keyed })
+      })
+    self.commands.append(
+      self.cluster.task { [backup] in
+        guard (try? await server.writeBackup(to: next.path)) != nil else { return }
+        try await Server.verifyBackup(at: next.path)
+        backup.withLock { $0 = next }
+      })
+  }
+
+  /// New servers find the cluster through the first ones, of which two therefore stay.
+  private func removeServer(_ number: Int) async throws {
+    let others = self.machines.all.filter { $0 != number }
+    guard others.count >= 3, others.count(where: { $0 <= self.plan.serverCount }) >= 2 else {
+      return
+    }
+    let events = try? await self.cluster[number].replica(of: Server.groups[0]).events()
+    let hasEnded = Promise<Void>()
+    let subscriber = self.cluster.task {
+      defer { hasEnded.fulfill(()) }
+      if let events { for try await _ in events {} }
+    }
+    defer { subscriber.cancel() }
+    try await self.cluster[others[0]].remove(NodeID(UInt64(number)))
+    try await self.wait(within: .seconds(20)) {
+      hasEnded.current == nil ? "silent subscription: its server \(number) is removed" : nil
+    }
+    try await self.cluster.stop(number, losingDisk: true)
+    self.cluster.forget(number)
+  }
+
+  private func restartAll(upgrading: Bool) async throws {
+    if upgrading { self.version.withLock { $0 = 2 } }
+    for number in self.machines.all {
+      try await self.cluster.stop(number)
+      try await self.awaitHealth()
+    }
+    guard upgrading else { return }
+    let server = try self.cluster[self.machines.all[0]]
+    try await (server as? RaftHost<Server.Machine>)?.raiseMachineVersion(within: .seconds(30))
+    for load in self.loads { load.state.withLock { $0.version = 2 } }
+  }
+}
