@@ -67,8 +67,12 @@ final class Deployment<Server: DeployedServer> {
   }
 
   private func run() async throws {
+    // The time must also move while the operator waits for a call, and nothing else does.
+    let time = self.cluster.task { [clock = self.cluster.clock] in
+      while !Task.isCancelled { await clock.sleep(for: .seconds(1)) }
+    }
     defer {
-      for task in self.requests + self.subscribers + self.commands { task.cancel() }
+      for task in self.requests + self.subscribers + self.commands + [time] { task.cancel() }
       self.cluster.hangDisk(of: nil)
     }
     try await self.form()
