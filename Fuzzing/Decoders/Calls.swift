@@ -71,7 +71,7 @@ private struct Tenants<Machine: StateMachine>: Sendable {
       message?.header = header
     }
     let body = try message.flatMap { try $0 == Message(bytes) ? nil : $0.bytes } ?? bytes
-    let reply = try await self.host.registry.respond(
+    let reply = try await self.host.registry.calls.respond(
       to: ServiceRequest(name: ServiceRequest.clientCall, body: body, application: "a"))
     let isAccepted = try ClientMessage<ClientReply>(reply ?? []).header.error == nil
     precondition(!isAccepted || message?.header.target.group == "a", "the filter was passed")

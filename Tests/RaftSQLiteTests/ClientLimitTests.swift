@@ -84,6 +84,12 @@ struct ClientLimitTests {
     #expect(throws: ClusterError.self) {
       try RequestLimits.current.withValue(RequestLimits(work: 1), operation: decode)
     }
+    let nested = [UInt8](encoding: [SQLCommand([], workLimit: 2)])
+    #expect(throws: ClusterError.self) {
+      try RequestLimits.current.withValue(RequestLimits(work: 1)) {
+        try nested.decoded(as: [SQLCommand].self)
+      }
+    }
   }
 
   @Test("A client's SQL does not reach a machine whose replicas would all run it")

@@ -1,4 +1,5 @@
 #if SQLite
+import RaftTesting
 import TestPace
 import TestServers
 import Testing
@@ -37,6 +38,15 @@ struct PageRepairClusterTests {
         site.startAll {
           try await RaftServer(SQLMachine(in: $1), at: $0, in: $1, peers: site.addresses)
         })
+    }
+  }
+
+  @Test("The servers of a test cluster repair each other too")
+  func virtualTime() async throws {
+    try await TestCluster.run {
+      SQLMachine(in: $0)
+    } body: { cluster in
+      try await self.corruptAndWrite(cluster.ids.map { try cluster[$0] })
     }
   }
 

@@ -99,7 +99,8 @@ struct SandboxTests {
     await #expect(processExitsWith: .success) {
       #expect(sqlite3_initialize() == SQLITE_OK)
       let sql: SQL = "SELECT hex(zeroblob(4000000)) LIKE '1' || hex(zeroblob(20000))"
-      #expect(try EffectLog().error(sql)?.kind == .invalid)
+      let error = try EffectLog().error(sql)
+      #expect(error?.kind == .invalid)
     }
   }
 

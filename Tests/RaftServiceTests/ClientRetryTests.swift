@@ -84,7 +84,7 @@ extension ClientGreeting {
 struct ClientRetryTests {
   @Test("After a server has run out of time for a query, the next one gets all that is left")
   func slowQuery() async throws {
-    let slow = ClusterError(.unavailable, "timeout: \(ClusterError.slowQuery) 1.5 seconds")
+    let slow = ClusterError(.unavailable, "timeout: the query did not end within 1.5 seconds")
     let servers = ScriptedServers([.fail(slow), .respond(1)])
     #expect(try await servers.client().write(1) == 1)
     #expect(servers.attempts.withLock { $0.map(\.end) } == [.seconds(2), .seconds(10)])

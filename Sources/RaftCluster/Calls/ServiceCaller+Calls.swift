@@ -38,7 +38,7 @@ extension ServiceCaller {
 }
 
 extension ClusterError {
-  /// The error of a service call; it alone decides whether a failed call may have been delivered.
+  /// The error of a service call, which says whether that may have been delivered.
   ///
   /// - Parameter changesState: Whether the call has an effect if it was delivered.
   package init(_ error: TransportError, _ message: String, changesState: Bool = true) {

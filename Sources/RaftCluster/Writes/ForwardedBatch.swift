@@ -2,8 +2,6 @@ import Raft
 
 /// A batch of forwarded writes, which only the addressed leadership appends, and at most once.
 struct ForwardedBatch: Hashable, Sendable {
-  /// The name of the service call.
-
   var cluster = ClusterID(high: 0, low: 0)
   var sender: NodeID = 0
   let leadership: LeaderID

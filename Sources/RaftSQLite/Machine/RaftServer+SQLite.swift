@@ -22,6 +22,15 @@ public struct SQLCommand: SQLiteCommand, Hashable {
     (self.statements, self.migrations, self.workLimit) = (statements, migrations, workLimit)
   }
 
+  /// Decodes a command; that of a client must keep the server's limits, whatever type contains it.
+  public init(from decoder: any Decoder) throws {
+    let fields = try decoder.container(keyedBy: CodingKeys.self)
+    self.migrations = try fields.decodeIfPresent([String].self, forKey: .migrations)
+    self.statements = try fields.decode([SQL].self, forKey: .statements)
+    self.workLimit = try fields.decode(Int.self, forKey: .workLimit)
+    self = try self.admitted()
+  }
+
   /// Rejects a parameter that SQLite would change; see ``SQL/validate()``.
   public func validate() throws {
     for statement in self.statements { try statement.validate() }
