@@ -238,10 +238,17 @@ let package = Package(
         "RaftTCPTransport", "RaftCollections", "RaftFileStore", .sqlite("RaftSQLite"),
       ],
       in: "Tools"),
-    module("RaftFaultRun", on: ["RaftTesting", .sqlite("RaftSQLite")], in: "Tools"),
+    module(
+      "RaftFaultRun",
+      on: [
+        "RaftConcurrency", "RaftFiles", "RaftFileStore", "RaftMemoryStore", "RaftService",
+        "RaftStoreTesting", "RaftTesting", .sqlite("RaftSQLite"),
+      ], in: "Tools"),
     program(
       "raft-sim",
-      on: ["RaftJSON", "RaftSimulator", "Raft", "RaftCommandLine", "RaftFaultRun"]),
+      on: [
+        "RaftJSON", "RaftSimulator", "Raft", "RaftCommandLine", "RaftConcurrency", "RaftFaultRun",
+      ]),
     program(
       "raft-kv",
       on: [
@@ -264,6 +271,7 @@ let package = Package(
       on: [
         "Raft", "RaftSimulator", "RaftHTTP", "RaftHTTPTransport", "RaftJSON", "RaftFiles",
         "RaftConcurrency", "RaftCommandLine", "RaftServing", "RaftService", "RaftFaultRun",
+        .sqlite("RaftSQLite"),
       ]),
     program(
       "raftctl",

@@ -28,6 +28,17 @@ protocol DeployedServer: AnyObject, Sendable {
   static func verifyBackup(at path: String) async throws
 }
 
+extension DeployedServer {
+  /// Those of its running replicas.
+  func incarnations() async -> [Incarnation] {
+    var all: [Incarnation?] = []
+    for group in Self.groups {
+      all.append(try? await self.replica(of: group).node.identity?.incarnation)
+    }
+    return all.compactMap { $0 }
+  }
+}
+
 extension RaftServer: DeployedServer where Machine: JournalMachine {
   static var groups: [String] { [""] }
 

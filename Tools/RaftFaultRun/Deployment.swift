@@ -21,6 +21,8 @@ final class Deployment<Server: DeployedServer> {
   let backup = Guarded<Backup?>(nil)
   let report: @Sendable (String) -> Void
   var images: [Int: Machines<Server>.Image] = [:]
+  /// Those of the replicas on disks that were replaced.
+  var lostIncarnations: Set<Incarnation> = []
   var lastNumber: Int
   /// The operator's commands that run beside the faults.
   var commands: [Task<Void, any Error>] = []
@@ -162,6 +164,9 @@ final class Deployment<Server: DeployedServer> {
     let voters = server.metrics.committedMembership.membership?.configurations ?? []
     guard voters == [self.cluster.ids] else { return "the voters are \(voters)" }
     if let problem = await server.groupProblem { return problem }
+    guard await self.lostIncarnations.isDisjoint(with: server.incarnations()) else {
+      return "a replica votes in the name of one that was lost"
+    }
     do {
       let result = try await server.canStop(server.metrics.id, within: .seconds(2))
       return result.passes ? nil : "\(result)"

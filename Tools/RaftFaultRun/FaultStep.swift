@@ -82,6 +82,7 @@ extension Deployment {
   }
 
   private func replaceDisk(of number: Int) async throws {
+    self.lostIncarnations.formUnion(try await self.cluster[number].incarnations())
     try await self.machines.cutPower(of: number)
     try self.cluster.erase(number)
     try await self.machines.start(number)

@@ -12,7 +12,7 @@ struct TidyTests {
   func filesAreSeen() throws {
     let files = try Self.swift()
     let own = try #require(files.first { $0.name == "TidyTests.swift" })
-    #expect(own.imports == ["TestPace", "Testing"])
+    #expect(own.imports == ["RaftPlatform", "TestPace", "Testing"])
     #expect(files.contains { $0.path == "Sources/RaftEngine/Log/LogIDList.swift" })
     #expect(
       try SourceTree.files(in: "Sources/RaftPlatform").contains { $0.imports.contains("Glibc") })

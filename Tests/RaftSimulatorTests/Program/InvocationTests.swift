@@ -15,7 +15,7 @@ struct InvocationTests {
     arguments: [
       (
         "walk",
-        "unknown subcommand 'walk'; there are run, replay, shrink, soak, explore, failover, transcript, work"
+        "unknown subcommand 'walk'; there are run, replay, shrink, soak, servers, explore, failover, transcript, work"
       ),
       ("run 7", "'7' is one word too many"),
       ("run --seeds", "--seeds needs a value: --seeds FIRST..LAST"),
