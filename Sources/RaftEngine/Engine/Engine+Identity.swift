@@ -86,6 +86,12 @@ extension Engine {
 
   // These functions are mutating only to avoid a copy of the engine; see `EngineStatus.swift`.
 
+  /// The same, at no cost once a later membership than the first is committed.
+  @inline(__always)
+  mutating func neededFounderNow() -> NodeID? {
+    self.membership.isPastFounding ? nil : self.neededFounder
+  }
+
   /// The index of the second membership, while this peer must not get it.
   ///
   /// Others can decide by it without the founder, which must then no longer go by the first one. The

@@ -124,7 +124,7 @@ extension Engine {
   mutating func commit(_ lead: inout Leadership) {
     let durable = self.io.durable
     var held = self.decidedValue(lead, own: durable) { $0.matched(of: $1) }
-    let awaitsNames = self.neededFounder != nil && self.lacksNames(through: held, lead)
+    let awaitsNames = self.neededFounderNow() != nil && self.lacksNames(through: held, lead)
     if awaitsNames { held = held.map { min($0, lead.first.index) } }
     guard let held, held >= lead.first.index, held >= self.committed.nextIndex else { return }
     let committed = LogID(leader: self.vote.leader, index: held)

@@ -251,7 +251,7 @@ extension Engine {
     lead.progress[index].promised(
       until: self.promiseEnd(sent, matched: lead.progress[index].matched))
     self.renewContact(&lead)
-    if self.neededFounder == sent.peer { self.replicate(&lead) }
+    if self.neededFounderNow() == sent.peer { self.replicate(&lead) }
     // Only a match beyond the commit index can advance it.
     if lead.progress[index].matched.nextIndex > self.committed.nextIndex { self.commit(&lead) }
     self.recordIncarnationsIfComplete(&lead)

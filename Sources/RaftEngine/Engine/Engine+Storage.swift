@@ -13,7 +13,7 @@ extension Engine {
     switch self.role {
     case .leading:
       self.withLeaderState { engine, lead in
-        let isFounder = engine.neededFounder == engine.id
+        let isFounder = engine.neededFounderNow() == engine.id
         engine.commit(&lead)
         if lead.hasWitnesses || isFounder { engine.replicate(&lead) }
       }

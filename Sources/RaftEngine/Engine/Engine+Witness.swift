@@ -27,7 +27,7 @@ extension Engine {
   mutating func sendable(to index: Int, _ lead: inout Leadership) -> LogIndex? {
     let last =
       lead.progress[index].role == .witness ? self.sendableToWitnesses(lead) : self.log.last?.index
-    guard let founder = self.neededFounder,
+    guard let founder = self.neededFounderNow(),
       let withheld = self.firstWithheld(from: lead.progress[index].id, founder: founder, lead)
     else { return last }
     return min(last.nextIndex, withheld).previous

@@ -4,6 +4,10 @@
 /// noticing, so it does not count. It counts only where named nodes take part in every decision:
 /// among the new voters of a joint membership, and together with the founder of a new cluster.
 extension MembershipState {
+  /// Whether a leader's membership is committed, so that no node needs the founder.
+  @inline(__always)
+  var isPastFounding: Bool { self.committed.logID?.leader.term ?? 0 > 0 }
+
   /// The founder, while this node can decide nothing without it.
   ///
   /// Others get the second membership only after the founder. But its writer has it earlier, and so
@@ -31,7 +35,7 @@ extension MembershipState {
         membership.incarnation(of: voter) != nil || isAnonymous(voter) ? value(voter) : nil
       }
     }
-    if let founder = self.founder(neededBy: id) {
+    if !self.isPastFounding, let founder = self.founder(neededBy: id) {
       // It stands in for the named majority of the first membership, and adds to that of the second.
       let values = [trusted, value(founder)].compactMap { $0 }
       trusted =
