@@ -39,14 +39,24 @@ struct JournalHistoryTests {
   mutating func writes() {
     #expect(
       self.violations { $0.writes[9] = .acknowledged(number: 1) }
-        == ["write 9 is acknowledged(number: 1), but applied as []"])
+        == ["write lost or doubled: write 9 is acknowledged(number: 1), but applied as []"])
     #expect(
-      self.violations { $0.writes[2] = .rejected } == ["write 2 is rejected, but applied as [2]"])
-    #expect(self.violations { $0.writes[2] = nil } == ["write 2 is unknown, but applied as [2]"])
+      self.violations { $0.writes[2] = .rejected } == [
+        "write lost or doubled: write 2 is rejected, but applied as [2]"
+      ])
+    #expect(
+      self.violations { $0.writes[2] = nil } == [
+        "write lost or doubled: write 2 is unknown, but applied as [2]"
+      ])
     self.entries.append(self.entries[5])
-    #expect(self.violations() == ["write 5 is acknowledged(number: 8), but applied as [6, 8]"])
     #expect(
-      self.violations { $0.writes[5] = .inDoubt } == ["write 5 is inDoubt, but applied as [6, 8]"])
+      self.violations() == [
+        "write lost or doubled: write 5 is acknowledged(number: 8), but applied as [6, 8]"
+      ])
+    #expect(
+      self.violations { $0.writes[5] = .inDoubt } == [
+        "write lost or doubled: write 5 is inDoubt, but applied as [6, 8]"
+      ])
   }
 
   @Test("A timer that never fires is found")

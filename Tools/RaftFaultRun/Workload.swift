@@ -136,6 +136,10 @@ final class Workload<Machine: JournalMachine>: Sendable {
         $0.highestSeen = max($0.highestSeen, last.number)
       }
     } catch let error as ClusterError where Self.mayPass(error) {
+    } catch let error as StorageError
+      where error.kind == .io && self.plan.steps.contains(.removedFile)
+    {
+      // A query can miss its database before the server does.
     } catch {
       if !Task.isCancelled { self.fail("false error: a read: \(error)") }
     }
