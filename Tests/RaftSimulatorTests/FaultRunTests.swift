@@ -18,6 +18,13 @@ struct FaultRunTests {
     }
   }
 
+  @Test("Writes go on while hosts raise the version right after their restarts")
+  func raise() async throws {
+    let run = FaultRun(seed: 82, stepCount: 2)
+    try #require(run.uses(.hosts) && run.steps.last == .upgrade)
+    try await run.run { _ in }
+  }
+
   @Test("A seed fixes its plan, and twenty seeds take every step")
   func plans() {
     let runs = (1...20).map { FaultRun(seed: $0) }

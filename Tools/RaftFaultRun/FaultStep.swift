@@ -105,14 +105,18 @@ extension Deployment {
   /// The server must go out of service, and the operator then gives it a new disk.
   private func removeFile(of number: Int, isDatabase: Bool) async throws {
     let root = "\(try self.cluster.directory)/\(number)"
-    if isDatabase, self.plan.uses(.sqlite), !self.plan.uses(.hosts) {
-      try SystemFileSystem().remove("\(root)/state.sqlite")
-    } else {
-      try self.cluster.disk(number).remove(
-        (self.plan.uses(.hosts) ? "\(root)/groups" : "/data") + "/IDENTITY")
-    }
+    let (files, path): (any FileSystem, String) =
+      isDatabase && self.plan.uses(.sqlite) && !self.plan.uses(.hosts)
+      ? (SystemFileSystem(), "\(root)/state.sqlite")
+      : (
+        try self.cluster.disk(number),
+        (self.plan.uses(.hosts) ? "\(root)/groups" : "/data") + "/IDENTITY"
+      )
+    try files.remove(path)
     try await self.wait(within: .seconds(5)) {
-      try await self.cluster[number].readiness.passes ? "false readiness: a file is missing" : nil
+      // The store writes its identity file anew when it drops segments.
+      let isReady = try await self.cluster[number].readiness.passes
+      return isReady && files.lacks(path) ? "false readiness: a file is missing" : nil
     }
     await self.beginRequests(for: .seconds(1))
     try await self.replaceDisk(of: number)

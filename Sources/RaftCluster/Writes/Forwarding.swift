@@ -191,7 +191,15 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private func sendNextBatch() async {
     if let (batch, serials) = self.outbox.nextBatch() {
       self.outbox.wakeIfNeeded()
-      self.outbox.finishBatch(batch.number, serials, rejection: await self.send(batch, serials))
+      let required = self.versionMin.load(ordering: .relaxed)
+      let isRaising =
+        required > 1 && batch.version <= required && self.node.metrics.machineVersion < required
+      var rejection = await self.send(batch, serials)
+      // All hosts support the required version, but the leader may not have heard that from each yet.
+      if isRaising, let error = rejection, error.kind == .unsupported {
+        rejection = ClusterError(.unavailable, error.message)
+      }
+      self.outbox.finishBatch(batch.number, serials, rejection: rejection)
     } else if let due = self.outbox.takeFlushDeadline() {
       await self.outbox.waitForFlushTimer(at: due)
     }

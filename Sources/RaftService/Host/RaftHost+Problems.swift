@@ -18,6 +18,10 @@ extension RaftHost {
       due.removeLast(next.count)
       for group in lacking.union(next).sorted() {
         let node = self.replicas.withLock { $0.all[group]?.server?.node }
+        // A quiescent replica would go on reporting a disk that has space again.
+        if case .short? = node?.metrics.storageTrouble, self.store.shortage == nil {
+          node?.hosting?.wake()
+        }
         let isLacking = await node?.checkFiles(lacking: shared) == true
         guard isLacking ? lacking.insert(group).inserted : lacking.remove(group) != nil,
           let node, node.metrics.failure == nil
