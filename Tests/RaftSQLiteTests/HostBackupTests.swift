@@ -4,7 +4,7 @@ import RaftSQLite
 import TestPace
 import Testing
 
-@Suite("Backups of hosts on SQLite", .timeLimit(.minutes(5)))
+@Suite("Backups of hosts on SQLite", .realTime, .timeLimit(.minutes(5)))
 struct HostBackupTests {
   private static let insert: SQL = "INSERT INTO t (x) VALUES (randomblob(300000))"
 

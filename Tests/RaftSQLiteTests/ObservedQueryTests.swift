@@ -7,7 +7,7 @@ import Testing
 @testable import RaftSQLite
 @testable import RaftService
 
-@Suite("Observed queries", .timeLimit(.minutes(5)))
+@Suite("Observed queries", .realTime, .timeLimit(.minutes(5)))
 struct ObservedQueryTests {
   @Test("Rows follow the writes, the database sleeps between them, and errors end the sequence")
   func rows() async throws {

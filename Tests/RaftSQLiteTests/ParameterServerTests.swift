@@ -4,7 +4,7 @@ import RaftSQLite
 import TestPace
 import Testing
 
-@Suite("Parameters and errors at a server", .timeLimit(.minutes(5)))
+@Suite("Parameters and errors at a server", .realTime, .timeLimit(.minutes(5)))
 struct ParameterServerTests {
   @Test("A rejected parameter writes nothing, and a retry gets the code of its error")
   func rejection() async throws {

@@ -5,7 +5,7 @@ import TestPace
 import TestServers
 import Testing
 
-@Suite("Restarts on SQLite", .timeLimit(.minutes(5)))
+@Suite("Restarts on SQLite", .realTime, .timeLimit(.minutes(5)))
 struct RestartTests {
   @Test("A server that has stopped releases its database")
   func release() async throws {

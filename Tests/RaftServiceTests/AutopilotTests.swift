@@ -2,7 +2,7 @@ import RaftService
 import TestPace
 import Testing
 
-@Suite("Servers look after their cluster", .serialized, .timeLimit(.minutes(5)))
+@Suite("Servers look after their cluster", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct AutopilotTests {
   /// Runs a test on servers that remove dead voters.
   private static func removing(

@@ -5,7 +5,7 @@ import Testing
 @testable import RaftCluster
 @testable import RaftService
 
-@Suite("Several commands in one call", .serialized, .timeLimit(.minutes(5)))
+@Suite("Several commands in one call", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct BatchTests {
   @Test("Each server and each replica of a group returns the responses in order")
   func order() async throws {

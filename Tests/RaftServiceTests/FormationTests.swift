@@ -6,7 +6,7 @@ import Testing
 @testable import RaftService
 
 @Suite(
-  "Servers with peers form and heal their cluster", .serialized, .timeLimit(.minutes(5)))
+  "Servers with peers form and heal their cluster", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct FormationTests {
   @Test("One cluster forms when the last peer starts, and a further server joins and leaves it")
   func formsAndGrows() async throws {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import RaftService
 
-@Suite("Groups that lose replicas", .serialized, .timeLimit(.minutes(5)))
+@Suite("Groups that lose replicas", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct GroupRecoveryTests {
   /// Repeats the examination while servers start or their absence is not noticed yet.
   private static func examine(_ hosts: Hosts, at id: Int, lost: [NodeID] = []) async throws

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftService
 
-@Suite("What a host does for its application", .serialized, .timeLimit(.minutes(5)))
+@Suite("What a host does for its application", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct HostHookTests {
   /// Responds with the version under which a command is applied; the command is the one that it needs.
   private struct Versions: SynchronousStateMachine, Codable {

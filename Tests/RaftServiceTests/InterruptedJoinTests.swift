@@ -5,7 +5,7 @@ import Testing
 @testable import Raft
 @testable import RaftService
 
-@Suite("A server that restarts while it joins", .serialized, .timeLimit(.minutes(5)))
+@Suite("A server that restarts while it joins", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct InterruptedJoinTests {
   @Test(
     "It is not taken for removed, whether or not its addition commits", arguments: [true, false])

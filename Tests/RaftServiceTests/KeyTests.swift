@@ -35,7 +35,7 @@ private final class Members: ServiceCaller {
   }
 }
 
-@Suite("Idempotency keys on servers", .serialized, .timeLimit(.minutes(5)))
+@Suite("Idempotency keys on servers", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct KeyTests {
   /// The responses to two writes and their retries, before and after a restart from a snapshot.
   private static func responses<Failure: Rejecting>(failing _: Failure.Type) async throws

@@ -6,7 +6,7 @@ import Testing
 @testable import Raft
 @testable import RaftService
 
-@Suite("Observed values, and reads that throw", .timeLimit(.minutes(5)))
+@Suite("Observed values, and reads that throw", .realTime, .timeLimit(.minutes(5)))
 struct ObservingTests {
   private struct Tally: SynchronousStateMachine, Codable {
     /// No server can decode this command once it is in the log.

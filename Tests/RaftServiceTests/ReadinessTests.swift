@@ -7,7 +7,7 @@ import Testing
 @testable import RaftService
 
 @Suite(
-  "Ready servers give their share of redundancy", .serialized, .timeLimit(.minutes(5)))
+  "Ready servers give their share of redundancy", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct ReadinessTests {
   @Test("A server that lacks one entry for seconds is unready, and an empty one reads nothing")
   func catchingUp() async throws {

@@ -7,7 +7,7 @@ import Testing
 @testable import RaftService
 
 @Suite(
-  "Waiters and watches of a group do not poll", .serialized, .timeLimit(.minutes(5)))
+  "Waiters and watches of a group do not poll", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct WaiterTests {
   private static let limit = Duration.seconds(30)
 

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftFaultRun
 
-@Suite("Real servers and hosts under faults")
+@Suite("Real servers and hosts under faults", .serialized)
 struct FaultRunTests {
   @Test(
     "Servers and hosts keep their promises, in memory and on SQLite", arguments: [false, true],

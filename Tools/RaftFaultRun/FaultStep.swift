@@ -114,7 +114,7 @@ extension Deployment {
       )
     try files.remove(path)
     try await self.wait(within: .seconds(5)) {
-      // The store writes its identity file anew when it drops segments.
+      // The store writes its identity file anew with each segment.
       let isReady = try await self.cluster[number].readiness.passes
       return isReady && files.lacks(path) ? "false readiness: a file is missing" : nil
     }
