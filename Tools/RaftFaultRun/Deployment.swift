@@ -11,6 +11,8 @@ final class Deployment<Server: DeployedServer> {
   struct Backup: Sendable {
     let path: String
     let before: [(seen: Int, keyed: (entry: JournalEntry, number: Int)?)]
+    /// How many effects had been received at its end; it must have all others as pending.
+    var effectCounts: [Int] = []
   }
 
   let plan: FaultRun
@@ -100,8 +102,9 @@ final class Deployment<Server: DeployedServer> {
       self.report("the faults end")
       try await self.machines.endFaults()
     }
-    for load in self.loads { load.state.withLock { $0.isWriting = false } }
     try await self.awaitHealth()
+    try await self.requireLockAndBackup()
+    for load in self.loads { load.state.withLock { $0.isWriting = false } }
     for task in self.requests { try await self.cluster.wait(for: task) }
     let journals = try await self.finalJournals()
     if let backup = self.backup.withLock({ $0 }) { try await self.restore(backup, of: journals) }
@@ -175,6 +178,18 @@ final class Deployment<Server: DeployedServer> {
     }
   }
 
+  /// Faults may have prevented both, which would leave nothing to check.
+  private func requireLockAndBackup() async throws {
+    try await self.wait {
+      let isFenced = self.loads[0].history.withLock { $0.reads.contains { $0.token > 0 } }
+      return isFenced || !self.plan.uses(.locks) ? nil : "not healthy: nobody writes under the lock"
+    }
+    guard self.plan.steps.contains(.backup), self.backup.withLock({ $0 == nil }) else { return }
+    try self.backUp(at: self.machines.all[0], named: "last-backup")
+    try await self.awaitHealth()
+    if self.backup.withLock({ $0 == nil }) { throw Violation("not healthy: a backup fails") }
+  }
+
   private func requireWrite(_ load: Load, _ access: Load.Access) async throws {
     var reason = ""
     let number = await load.write(load.nextEntry()) { command in
@@ -219,6 +234,7 @@ final class Deployment<Server: DeployedServer> {
     let histories = self.loads.map { $0.history.withLock { exchange(&$0, with: JournalHistory()) } }
     self.machines.backupToRestore = backup.path
     try await self.form()
+    var laterEffects: [[Substring]] = []
     for (index, load) in self.loads.enumerated() {
       let (access, before) = (self.accesses[index], backup.before[index])
       let kept = try await zip(self.journal(by: access), originals[index]).prefix { $0 == $1 }.map(
@@ -227,15 +243,26 @@ final class Deployment<Server: DeployedServer> {
         throw Violation("wrong backup: it has \(kept.count) of \(before.seen) entries")
       }
       let names = Set(kept.map { " \($0)"[...] })
+      let (effects, count) = (histories[index].effects, backup.effectCounts[index])
+      func isKept(_ line: Substring) -> Bool { names.contains(line.drop { $0 != " " }) }
+      laterEffects.append(effects[count...].filter(isKept))
       load.history.withLock { history in
         for entry in kept where entry.kind != .fire {
           history.writes[entry.write] = .acknowledged(number: entry.number)
         }
-        history.effects += histories[index].effects.filter { names.contains($0.drop { $0 != " " }) }
+        history.effects += effects[..<count].filter(isKept)
         history.lastOptionalEffect = histories[index].lastOptionalEffect
       }
       guard let (entry, _) = before.keyed else { continue }
-      await load.write(entry) { try await access.client.write($0, key: "\(entry.write)") }
+      let number = await load.write(entry) {
+        try await access.client.write($0, key: "\(entry.write)")
+      }
+      if number == nil { throw Violation("wrong backup: a retry with its key fails") }
+    }
+    _ = try await self.finalJournals()
+    // Both clusters must have performed these under the same IDs.
+    for (load, effects) in zip(self.loads, laterEffects) {
+      load.history.withLock { $0.effects += effects }
     }
     _ = try await self.finalJournals()
   }

@@ -112,11 +112,14 @@ extension Deployment {
         try self.cluster.disk(number),
         (self.plan.uses(.hosts) ? "\(root)/groups" : "/data") + "/IDENTITY"
       )
+    let isReal = files is SystemFileSystem
+    self.loads[0].state.withLock { $0.lacksDatabase = isReal }
+    defer { self.loads[0].state.withLock { $0.lacksDatabase = false } }
     try files.remove(path)
     try await self.wait(within: .seconds(5)) {
       // The store writes its identity file anew with each segment.
       let isReady = try await self.cluster[number].readiness.passes
-      return isReady && files.lacks(path) ? "false readiness: a file is missing" : nil
+      return isReady && (isReal || files.lacks(path)) ? "false readiness: a file is missing" : nil
     }
     await self.beginRequests(for: .seconds(1))
     try await self.replaceDisk(of: number)
@@ -138,7 +141,7 @@ extension Deployment {
       })
   }
 
-  private func backUp(at number: Int, named name: String) throws {
+  func backUp(at number: Int, named name: String) throws {
     guard let server = try? self.cluster[number] else { return }
     let next = Backup(
       path: "\(try self.cluster.directory)/\(name)",
@@ -146,10 +149,12 @@ extension Deployment {
         ($0.history.withLock { $0.highestSeen }, $0.state.withLock { $0.keyed })
       })
     self.commands.append(
-      self.cluster.task { [backup] in
+      self.cluster.task { [backup, loads] in
         guard (try? await server.writeBackup(to: next.path)) != nil else { return }
-        try await Server.verifyBackup(at: next.path)
-        backup.withLock { $0 = next }
+        var done = next
+        done.effectCounts = loads.map { $0.history.withLock { $0.effects.count } }
+        try await Server.verifyBackup(at: done.path)
+        backup.withLock { [done] in $0 = done }
       })
   }
 
@@ -162,8 +167,8 @@ extension Deployment {
     let events = try? await self.cluster[number].replica(of: Server.groups[0]).events()
     let hasEnded = Promise<Void>()
     let subscriber = self.cluster.task {
-      defer { hasEnded.fulfill(()) }
-      if let events { for try await _ in events {} }
+      guard let events else { return hasEnded.fulfill(()) }
+      do { for try await _ in events {} } catch { hasEnded.fulfill(()) }
     }
     defer { subscriber.cancel() }
     try await self.cluster[others[0]].remove(NodeID(UInt64(number)))

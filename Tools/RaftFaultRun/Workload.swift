@@ -17,6 +17,8 @@ final class Workload<Machine: JournalMachine>: Sendable {
     /// The version of the machine that further writes need.
     var version = 1
     var isWriting = false
+    /// Whether the database of a running server is removed.
+    var lacksDatabase = false
     /// The last acknowledged write with a key.
     var keyed: (entry: JournalEntry, number: Int)?
   }
@@ -96,7 +98,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
       let number = try Machine.number(in: await send(Machine.command(entry)))
       if case .acknowledged(let first) = former, first != number {
         self.fail("key ignored: write \(entry.write) is both #\(first) and #\(number)")
-      } else if former == nil, number <= seen {
+      } else if former ?? .rejected == .rejected, number <= seen {
         self.fail("not linearizable: write \(entry.write) is #\(number), but began after #\(seen)")
       }
       self.history.withLock {
@@ -137,7 +139,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
       }
     } catch let error as ClusterError where Self.mayPass(error) {
     } catch let error as StorageError
-      where error.kind == .io && self.plan.steps.contains(.removedFile)
+      where error.kind == .io && self.state.withLock({ $0.lacksDatabase })
     {
       // A query can miss its database before the server does.
     } catch {

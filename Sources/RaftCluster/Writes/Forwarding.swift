@@ -196,7 +196,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         required > 1 && batch.version <= required && self.node.metrics.machineVersion < required
       var rejection = await self.send(batch, serials)
       // All hosts support the required version, but the leader may not have heard that from each yet.
-      if isRaising, let error = rejection, error.kind == .unsupported {
+      // The outbox first splits a rejected batch, so that one bad command holds up no other.
+      if isRaising, serials.count == 1, let error = rejection, error.kind == .unsupported {
         rejection = ClusterError(.unavailable, error.message)
       }
       self.outbox.finishBatch(batch.number, serials, rejection: rejection)
