@@ -181,7 +181,7 @@ final class Deployment<Server: DeployedServer> {
   /// Faults may have prevented both, which would leave nothing to check.
   private func requireLockAndBackup() async throws {
     try await self.wait {
-      let isFenced = self.loads[0].history.withLock { $0.reads.contains { $0.token > 0 } }
+      let isFenced = try await self.journal(by: self.accesses[0]).contains { $0.token > 0 }
       return isFenced || !self.plan.uses(.locks) ? nil : "not healthy: nobody writes under the lock"
     }
     guard self.plan.steps.contains(.backup), self.backup.withLock({ $0 == nil }) else { return }
