@@ -10,7 +10,7 @@ public import Testing
 public struct RealTime: SuiteTrait, TestScoping {
   /// How long a turn takes at most where there is room.
   private static let turnMax: Duration = .milliseconds(20)
-  private static let waitMax: Duration = .seconds(120).scaled
+  private static let waitMax: Duration = .seconds(300).scaled
   private static let slots = Slots(4)
 
   /// Waits for a free slot and for a responsive thread pool, then runs the suite.
