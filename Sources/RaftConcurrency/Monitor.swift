@@ -41,6 +41,18 @@ package final class Monitor<Value>: @unchecked Sendable {
     return try body(&self.value.pointee)
   }
 
+  /// Like ``withLock(_:)``, for a lock whose holder may wait for tasks.
+  package func withLongLock<Result, Failure: Error>(
+    _ body: (inout Value) throws(Failure) -> Result
+  ) throws(Failure) -> Result {
+    if pthread_mutex_trylock(self.mutex) != 0 {
+      TestThread.time?.willBlock()
+      pthread_mutex_lock(self.mutex)
+    }
+    defer { pthread_mutex_unlock(self.mutex) }
+    return try body(&self.value.pointee)
+  }
+
   /// Wakes all waiting threads.
   package func wake() {
     pthread_cond_broadcast(self.condition)

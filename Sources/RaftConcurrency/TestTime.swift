@@ -12,6 +12,9 @@ package protocol TestTime: AnyObject, Sendable {
   func beginWait() -> Bool
   func endWait()
 
+  /// Notes that the calling thread is about to block until other tasks have run.
+  func willBlock()
+
   /// Waits for this much virtual time, or until the task is cancelled.
   func pause(for duration: Duration) async
 }

@@ -1,6 +1,7 @@
 import Raft
 import RaftCollections
 import RaftConcurrency
+import RaftPlatform
 
 /// The clock of one test cluster, and the thread that runs all its tasks.
 ///
@@ -28,6 +29,8 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
     var sleepers = TimerQueue<UInt64>()
     var sleeps: [UInt64: (key: TimerKey, sleeper: Sleeper)] = [:]
     var sleepCount: UInt64 = 0
+    /// The thread that takes the next turn; `nil` while it starts.
+    var thread: pthread_t?
     var holds = 0
     /// While a disk hangs: how many holds are taken to wait for it.
     var stuckHolds: Int?
@@ -81,23 +84,34 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
   private let ended = Promise<Void>()
 
   /// Starts the thread, which runs until ``end()``.
-  init() throws {
-    try SystemThread.start(named: "raft-test") {
-      TestThread.run(for: self) { self.serve() }
-      self.ended.fulfill(())
-    }.detach()
+  init() throws { try self.startThread() }
+
+  private func startThread() throws {
+    try SystemThread.start(named: "raft-test") { TestThread.run(for: self) { self.serve() } }
+      .detach()
   }
 
   private func serve() {
-    while true {
+    self.state.withLock { $0.thread = pthread_self() }
+    while self.isOnThread {
       let limit: Int64? = self.state.withLock { $0.stuckHolds == nil ? nil : 2_000_000 }
       switch self.state.wait(atMost: limit, for: { $0.nextTurn() }) {
       case .run(let job): job.runSynchronously(on: self.asUnownedTaskExecutor())
       case .resume(let continuation): continuation.resume()
       case nil: self.state.withLock { state in state.stuckHolds? = state.holds }
-      case .end: return
+      case .end: return self.ended.fulfill(())
       }
     }
+    self.release()
+  }
+
+  private var isOnThread: Bool { self.state.withLock { $0.thread == pthread_self() } }
+
+  /// Leaves the turns to a new thread; this one holds the time until its job ends.
+  func willBlock() {
+    guard self.isOnThread else { return }
+    self.change { ($0.thread, $0.holds) = (nil, $0.holds + 1) }
+    do { try self.startThread() } catch { fatalError("\(error)") }
   }
 
   /// Lets the remaining tasks finish their sleeps, and ends the thread.

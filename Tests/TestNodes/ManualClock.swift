@@ -7,6 +7,7 @@ package final class ManualClock: NodeClock {
   package enum Sleep { case atOnce, whenDue, never }
 
   private let state: Guarded<(now: Instant, time: Timestamp)>
+  private let nextAdvance = Guarded(Promise<Void>())
   private let sleep: Sleep
   private let tick: Duration
 
@@ -18,6 +19,7 @@ package final class ManualClock: NodeClock {
   /// Lets time pass, and sets the wall clock by `jump`.
   package func advance(by pause: Duration, jumping jump: Duration = .zero) {
     self.state.withLock { $0 = ($0.now + pause, $0.time + (pause + jump)) }
+    self.nextAdvance.withLock { exchange(&$0, with: Promise()) }.fulfill(())
   }
 
   package func now() -> Instant {
@@ -27,9 +29,10 @@ package final class ManualClock: NodeClock {
   package func timestamp() -> Timestamp { self.state.withLock { $0.time } }
 
   package func sleep(until deadline: Instant) async {
-    while !Task.isCancelled, self.sleep == .never || self.sleep == .whenDue && self.now() < deadline
-    {
-      await SystemClock().sleep(for: .milliseconds(2))
+    while !Task.isCancelled, self.sleep != .atOnce {
+      let advance = self.nextAdvance.withLock { $0 }
+      if self.sleep == .whenDue, self.now() >= deadline { return }
+      await advance.value()
     }
   }
 }

@@ -87,10 +87,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   func beginShutdown() { self.outbox.reject("this server is shutting down") }
 
   /// Fails all present and future writes.
-  func close() {
-    let hosted = "this replica has stopped, for example because its group was moved or removed"
-    self.close(self.node.hosting == nil ? "this server has stopped" : hosted)
-  }
+  func close() { self.close(self.node.stopReason) }
 
   private func close(_ reason: String) {
     self.outbox.close(reason)
@@ -251,5 +248,14 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       await self.node.clock.sleep(for: Outbox.tick)
     } while !Task.isCancelled && self.outbox.shouldResend(batch.number, serials, after: waitReason)
     return nil
+  }
+}
+
+extension RaftNode {
+  /// Why requests fail after the node has stopped.
+  package var stopReason: String {
+    self.hosting == nil
+      ? "this server has stopped"
+      : "this replica has stopped, for example because its group was moved or removed"
   }
 }

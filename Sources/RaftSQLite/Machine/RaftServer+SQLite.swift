@@ -77,11 +77,9 @@ extension RaftServer {
   ) async throws -> Value where Machine == SQLiteMachine<Command> {
     let store = try await self.read(consistency, within: limit) { $0.store }
     do { return try await store.query(within: limit, body) } catch let error as StorageError
-      where self.node.hosting != nil && error == .storeClosed
+      where error == .storeClosed
     {
-      throw ClusterError(
-        .unavailable, "this replica has stopped, for example because its group was moved or removed"
-      )
+      throw ClusterError(.unavailable, self.node.stopReason)
     }
   }
 

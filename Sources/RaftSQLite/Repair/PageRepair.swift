@@ -36,16 +36,16 @@ final class PageRepair: Sendable {
 
   /// Runs the body while no repair runs.
   func excluded<Value>(_ body: () throws(StorageError) -> Value) throws(StorageError) -> Value {
-    try self.lock.withLock { (_) throws(StorageError) in try body() }
+    try self.lock.withLongLock { (_) throws(StorageError) in try body() }
   }
 
   /// Waits for a running repair, and allows no other until a database is opened.
-  func close() { self.lock.withLock { _ in self.files.committed.withLock { $0 = nil } } }
+  func close() { self.lock.withLongLock { _ in self.files.committed.withLock { $0 = nil } } }
 
   /// Repairs this page and all other corrupt ones; blocks, and returns whether to read it again.
   func repair(pageAt offset: Int) -> Bool {
     let start = ContinuousClock.now
-    return self.lock.withLock { _ in
+    return self.lock.withLongLock { _ in
       // Reads that have waited for a repair share its outcome.
       if let time = self.failure.withLock({ $0?.time }), time > start { return false }
       do { try self.repair(offset / Page.size + 1) } catch {
@@ -93,7 +93,7 @@ final class PageRepair: Sendable {
   /// - Returns: `false` if the page needs a repair now.
   func checkBlankEnd(ofPageAt offset: Int) throws -> Bool {
     let number = offset / Page.size + 1
-    return try self.lock.withLock { _ in
+    return try self.lock.withLongLock { _ in
       guard let committed = self.files.committed.withLock({ $0 }), let state = committed.state,
         state.has(number), try self.files.read(number, into: Page()) == .blankEnd,
         case let logged = try self.files.hashes(ofFrames: committed.frames), logged[number] == nil
@@ -138,6 +138,7 @@ final class PageRepair: Sendable {
     var writer = PayloadWriter()
     writer.encode(request)
     let (bytes, deadline) = (writer.bytes, ContinuousClock.now + self.timeout.withLock { $0 })
+    TestThread.time?.willBlock()
     while true {
       let result = Monitor<Responses?>(nil)
       Task.detached {
