@@ -25,7 +25,13 @@ struct EventMessages {
       self.membership = now.committedMembership
     case .leader(let next):
       if next?.node == self.node { message.text = "became leader" }
-      if next == nil, self.leader == self.node { message.text = "stepped down" }
+      if self.leader == self.node, next?.node != self.node {
+        if next == nil {
+          message.text = "stepped down"
+        } else {
+          self.logger.log(.notice, "stepped down")
+        }
+      }
       self.leader = next?.node
     case .trouble(let peer, .failing):
       // One warning for each server that is gone, although the way in which it fails may change.

@@ -1,10 +1,11 @@
 #if SQLite
 import RaftConcurrency
-import RaftSQLite
 @testable import RaftService
 import RaftSessions
 import RaftTesting
 import Testing
+
+@testable import RaftSQLite
 
 private struct Forest: ReplicatedState {
   typealias Event = Int
@@ -103,6 +104,30 @@ struct ClientLimitTests {
       }
       #expect(error?.kind == .invalid && error?.message.contains("every replica") == true)
       try await cluster.leader.write(command)
+    }
+  }
+
+  @Test("A machine without a database takes a client's SQL as any other value")
+  func withoutDatabase() async throws {
+    struct Jobs: SynchronousStateMachine, Codable {
+      func apply(_ job: SQLCommand, in context: ApplyContext) -> Int { job.statements.count }
+    }
+    try await TestCluster.run(Jobs()) { cluster in
+      let count = try await cluster.client().write(SQLCommand(["SELECT 1"]))
+      #expect(count == 1)
+    }
+  }
+
+  @Test("A query that meets a stopping server may be repeated at another")
+  func stoppingServer() async throws {
+    try await TestCluster.run {
+      SQLMachine(in: $0)
+    } body: { cluster in
+      try await cluster[1].read { $0.store.readers.reject(with: .storeClosed) }
+      let error = await #expect(throws: ClusterError.self) {
+        try await cluster[1].query("SELECT 1", as: Int.self)
+      }
+      #expect(error?.kind == .unavailable)
     }
   }
 

@@ -1,4 +1,5 @@
 import RaftCluster
+import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
 import TestPace
@@ -174,6 +175,42 @@ struct ReplicaProblemTests {
     #expect(isOutvoted(by: [7, 7]) == nil && isOutvoted(by: [7, 7, 0, 6]) == nil)
     #expect(isOutvoted(by: [7, 7, 7]) == true && isOutvoted(by: [7, 7, 7], diverged: 2) == nil)
     #expect(isOutvoted(by: [7, 7, 0, 0], diverged: 4) == false)
+  }
+
+  @Test("Witnesses do not count among the voters that must agree")
+  func verdictWithWitnesses() throws {
+    let membership = try Membership(
+      voters: (1...5).map {
+        Member(id: NodeID($0), address: "a:\($0)", role: $0 > 3 ? .witness : .replica)
+      })
+    let own = StateAudit.Report(node: 1, digests: [8: 0])
+    let others = [2, 3].map { StateAudit.Report(node: $0, digests: [8: 7]) }
+    #expect(StateAudit.verdict(on: own, by: others, in: membership)?.divergence != nil)
+    #expect(StateAudit.verdict(on: own, by: [others[0]], in: membership) == nil)
+  }
+
+  @Test("An idle group stops reporting a full disk when space is freed")
+  func fullDiskOfIdleGroup() async throws {
+    try await Hosts.with(3) {
+      $0.store.reserveSize = 128 << 10
+    } body: { hosts in
+      for name in ["a", "b"] { try await hosts[1].createGroup(name) }
+      try await hosts[3].write(1, to: "a")
+      try await hosts.untilWellAndQuiescent()
+      let node = try await hosts[3].group("a").node
+      let disk = try hosts.disk(3)
+      disk.capacity = 1 << 40
+      disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + 1000
+      try await hosts.wait {
+        // Only a write notices the lack of space, and only a replica that is awake reports it.
+        _ = try? await hosts[1].write(1, to: "b")
+        node.hosting?.wake()
+        return node.problems[.diskFull] != nil
+      }
+      try await hosts.wait { node.hosting?.isQuiescent == true }
+      disk.capacity = nil
+      try await hosts.wait { node.problems.isEmpty }
+    }
   }
 
   @Test(

@@ -30,6 +30,11 @@ struct Trio: Sendable {
     var configuration = Configuration()
     // A write without a quorum delays the end of the work that waits for it.
     configuration.abandonWritesAfter = .milliseconds(600)
+    // A busy machine must not move the leadership, which the tests expect on the first server.
+    (configuration.electionTimeoutMin, configuration.electionTimeoutMax) = (
+      .seconds(5), .seconds(6)
+    )
+    configuration.appendTimeout = .seconds(5)
     var servers: [RaftServer<RecordingMachine>] = []
     for (index, logger) in self.loggers.enumerated() {
       servers.append(
@@ -57,8 +62,13 @@ struct Trio: Sendable {
   /// Founds the cluster of all three, which run, on the first one.
   func found() async throws {
     let leader = self.servers[0].node
+    for server in self.servers { _ = try await server.node.withState { $0.id } }
     try await leader.bootstrap(with: self.servers.map(\.member))
     try await leader.wait(for: .servingLeader, within: Self.limit)
+    // The others can go on alone only when the membership has the incarnations of both.
+    _ = await leader.metricsUpdates.first {
+      $0.committedMembership.membership?.members.allSatisfy { $0.incarnation != nil } == true
+    }
     for server in self.servers {
       try await server.node.wait(for: .leader(leader.id), within: Self.limit)
     }

@@ -23,8 +23,8 @@ final class Deployment<Server: DeployedServer> {
   let backup = Guarded<Backup?>(nil)
   let report: @Sendable (String) -> Void
   var images: [Int: Machines<Server>.Image] = [:]
-  /// Those of the replicas on disks that were replaced.
-  var lostIncarnations: Set<Incarnation> = []
+  /// For each server, those of the replicas on its disks that were replaced.
+  var lostIncarnations: [Int: [Incarnation]] = [:]
   var lastNumber: Int
   /// The operator's commands that run beside the faults.
   var commands: [Task<Void, any Error>] = []
@@ -104,6 +104,7 @@ final class Deployment<Server: DeployedServer> {
     }
     try await self.awaitHealth()
     try await self.requireLockAndBackup()
+    try await self.requireService()
     for load in self.loads { load.state.withLock { $0.isWriting = false } }
     for task in self.requests { try await self.cluster.wait(for: task) }
     let journals = try await self.finalJournals()
@@ -167,7 +168,8 @@ final class Deployment<Server: DeployedServer> {
     let voters = server.metrics.committedMembership.membership?.configurations ?? []
     guard voters == [self.cluster.ids] else { return "the voters are \(voters)" }
     if let problem = await server.groupProblem { return problem }
-    guard await self.lostIncarnations.isDisjoint(with: server.incarnations()) else {
+    guard await Set(self.lostIncarnations.values.joined()).isDisjoint(with: server.incarnations())
+    else {
       return "a replica votes in the name of one that was lost"
     }
     do {
@@ -188,6 +190,37 @@ final class Deployment<Server: DeployedServer> {
     try self.backUp(at: self.machines.all[0], named: "last-backup")
     try await self.awaitHealth()
     if self.backup.withLock({ $0 == nil }) { throw Violation("not healthy: a backup fails") }
+  }
+
+  /// Makes the calls that may fail under faults; on a healthy cluster they must succeed.
+  private func requireService() async throws {
+    let (load, ids) = (self.loads[0], Array(self.cluster.ids.suffix(3)))
+    let server = try self.cluster[ids[0]]
+    if self.plan.steps.contains(.transfer) {
+      try await (server as? RaftHost<Server.Machine>)?.moveGroup(load.group, to: ids)
+      try await self.awaitHealth()
+      try await self.require("a transfer") { try await $0.transferLeadership() }
+    }
+    let entry = load.nextEntry()
+    try await self.require("a write and a read at a server") { replica in
+      guard
+        let number = await load.write(
+          entry, by: { try await replica.write($0, key: "\(entry.write)") }),
+        try await !Server.Machine.entries(number...number, at: replica).isEmpty
+      else { throw Violation("its entry is missing") }
+    }
+  }
+
+  /// Repeats a call at random servers, since a host may have no replica.
+  private func require(_ name: String, _ call: (RaftServer<Server.Machine>) async throws -> Void)
+    async throws
+  {
+    try await self.wait {
+      do { try await call(self.accesses[0].replica()) } catch {
+        return "not healthy: \(name) fails: \(error)"
+      }
+      return nil
+    }
   }
 
   private func requireWrite(_ load: Load, _ access: Load.Access) async throws {

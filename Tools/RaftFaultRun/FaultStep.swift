@@ -82,7 +82,7 @@ extension Deployment {
   }
 
   private func replaceDisk(of number: Int) async throws {
-    self.lostIncarnations.formUnion(try await self.cluster[number].incarnations())
+    self.lostIncarnations[number, default: []] += try await self.cluster[number].incarnations()
     try await self.machines.cutPower(of: number)
     try self.cluster.erase(number)
     try await self.machines.start(number)
@@ -99,6 +99,8 @@ extension Deployment {
     try await self.machines.cutPower(of: number)
     await self.beginRequests(for: .seconds(5))
     if let image = self.images[number] { try self.machines.install(image, at: number) }
+    // The image may be that of a replaced disk, whose replicas may then join anew.
+    self.lostIncarnations[number] = nil
     try await self.awaitHealth()
   }
 
@@ -162,9 +164,13 @@ extension Deployment {
   private func removeServer(_ number: Int) async throws {
     let others = self.machines.all.filter { $0 != number }
     guard others.count >= 3, others.count(where: { $0 <= self.plan.serverCount }) >= 2 else {
-      return
+      return self.report("server \(number) is needed, and stays")
     }
-    let events = try? await self.cluster[number].replica(of: Server.groups[0]).events()
+    var replica: RaftServer<Server.Machine>?
+    do { replica = try await self.cluster[number].replica(of: Server.groups[0]) } catch let error
+      as ClusterError where error.kind == .misdirected
+    {}
+    let events = try await replica?.events()
     let hasEnded = Promise<Void>()
     let subscriber = self.cluster.task {
       guard let events else { return hasEnded.fulfill(()) }

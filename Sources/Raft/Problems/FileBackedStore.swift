@@ -17,8 +17,8 @@ extension ReplicaProblem {
   fileprivate init(lost error: StorageError) {
     self.init(
       .filesMissing,
-      "\(error): if a majority has lost files, first make a local backup; then restart the server "
-        + "with the file back in place, or with an empty directory")
+      "\(error): unless the other servers have a leader, first make a local backup; then restart "
+        + "the server with the file back in place, or with an empty directory")
   }
 }
 

@@ -1,6 +1,6 @@
 import RaftConcurrency
 
-/// Finds out whether a majority of the voters contradicts this replica's state, or confirms it.
+/// Finds out whether a majority of the voting replicas contradicts this replica's state, or confirms it.
 ///
 /// A leader that sees different digests only names suspects. Each of them collects the digests of the
 /// voters itself, so a late or wrong suspicion costs one round of calls and nothing else.
@@ -23,12 +23,18 @@ package struct StateAudit: Hashable, Sendable, Codable {
   static func verdict(on own: Report, by others: [Report], in membership: Membership)
     -> (index: LogIndex, divergence: StateDivergence?)?
   {
+    // Witnesses have no state.
+    let replicas = membership.configurations.map {
+      $0.filter { membership.member($0)?.role == .replica }
+    }
     for (index, digest) in own.digests.sorted(by: { $0.key > $1.key }) {
       for expected in [digest] + others.compactMap({ $0.digests[index] }) {
         let agreeing = ([own] + others).filter {
           $0.digests[index] == expected && (expected == digest || !$0.isDiverged)
         }.map(\.node)
-        guard membership.isQuorum(where: agreeing.contains) else { continue }
+        guard replicas.allSatisfy({ 2 * $0.count(where: agreeing.contains) > $0.count }) else {
+          continue
+        }
         let divergence = StateDivergence(
           node: own.node, index: LogIndex(index), digest: digest, expected: expected,
           verdict: .outvoted(by: agreeing.sorted()))

@@ -4,7 +4,7 @@ extension Engine {
   /// Records the incarnations at once if those of all members are known; an incomplete set waits
   /// for the next heartbeat interval, which saves entries.
   mutating func recordIncarnationsIfComplete(_ lead: inout Leadership) {
-    guard lead.hasUnrecordedIncarnations, self.committed.isAtLeast(lead.first),
+    guard lead.hasUnrecordedIncarnations, self.canMaintain(lead),
       let current = self.effective
     else { return }
     lead.hasUnrecordedIncarnations = false

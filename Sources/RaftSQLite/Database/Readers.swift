@@ -339,7 +339,11 @@ final class Readers: Sendable {
   }
 
   private func awaitIdle(atMost nanoseconds: Int64?) -> Bool {
-    self.state.wait(atMost: nanoseconds) { $0.running.isEmpty ? true : nil } ?? false
+    // A query may wait for the repair of a page.
+    if nanoseconds == nil, !self.state.withLock({ $0.running.isEmpty }) {
+      TestThread.time?.willBlock()
+    }
+    return self.state.wait(atMost: nanoseconds) { $0.running.isEmpty ? true : nil } ?? false
   }
 }
 #endif

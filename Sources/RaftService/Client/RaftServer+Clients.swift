@@ -186,6 +186,7 @@ extension RaftServer: ClientService {
     let limits = RequestLimits(
       work: self.options.clientWorkLimit,
       runsOnEveryReplica: self.forwarding.runsCommandsOnEveryReplica
+        && Machine.self is any DurableStateMachine.Type
         && !(Machine.self is any DatabaseMachine.Type))
     do {
       return try RequestLimits.current.withValue(limits) {

@@ -99,6 +99,17 @@ struct IdentityTests {
     #expect(leader.engine.log.last == Self.own.at(1))
   }
 
+  @Test("A member that responds while the others are being named is named right after them")
+  func lateBinding() {
+    var leader = Fixture.livingLeader(of: .voters(1, 2, 3).naming(1), silent: [3])
+    _ = leader.beat()
+    _ = leader.flush()
+    #expect(leader.engine.effective == .voters(1, 2, 3).naming(1, 2))
+    _ = leader.acknowledge(3, as: .usual(of: 3))
+    _ = leader.acknowledge(2, as: .usual(of: 2))
+    #expect(leader.engine.effective == Self.three)
+  }
+
   @Test("Of an unnamed member, only the incarnation that responded first counts")
   func firstCounts() {
     var leader = Fixture.livingLeader(of: .voters(1, 2, 3).naming(1, 3))

@@ -314,6 +314,9 @@ struct API: Sendable {
 
   func leadersLinearizer() async throws(FollowerReadError) -> Linearizer {
     let metrics = self.node.metrics
+    if let problem = metrics.problems.withholding(.subscribers) {
+      throw FollowerReadError(problem.description)
+    }
     guard let leader = metrics.leader else {
       throw FollowerReadError("no leader is known here: try again")
     }

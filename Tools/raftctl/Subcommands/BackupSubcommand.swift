@@ -24,16 +24,18 @@ struct BackupSubcommand: Equatable, Sendable {
       let (shown, client) = (Guarded(ContinuousClock.now), client(options.servers[0]))
       let result = await stop.race {
         await outcome {
+          var mayBeHost = true
           do {
             if !self.isLocal, let info = try await client.backUpHost(to: self.path) {
               return self.report(info, listingGroups: false)
             }
+            mayBeHost = false
             let info = try await client.backUp(
               to: self.path, consistency: self.isLocal ? .local : .linearizable
             ) { Self.show($0, after: shown) }
             return self.report(info)
           } catch let error as ClusterError {
-            let isMajorityNeeded = !self.isLocal && error.cause == .noLeader
+            let isMajorityNeeded = !self.isLocal && !mayBeHost && error.cause == .noLeader
             throw Failure(
               .failed, error.message + (isMajorityNeeded ? "; --local needs no majority" : ""))
           }
