@@ -110,7 +110,7 @@ struct JournalHistoryTests {
 
   @Test("A reported gap is valid only if the servers need not have kept its events")
   mutating func reportedGap() {
-    let kept = JournalHistory.eventsKept
+    let kept = JournalHistory().eventsKept
     self.entries = (1...kept).map { JournalEntry(kind: .cancel, write: $0, timer: 1) }
     #expect(self.violations { $0.subscribers[1] = [.init(), .init(start: kept)] } == [])
     #expect(

@@ -264,7 +264,9 @@ final class Deployment<Server: DeployedServer> {
       try self.cluster.erase(number)
       self.cluster.forget(number)
     }
-    let histories = self.loads.map { $0.history.withLock { exchange(&$0, with: JournalHistory()) } }
+    let histories = self.loads.map {
+      $0.history.withLock { exchange(&$0, with: FaultRun.emptyHistory) }
+    }
     self.machines.backupToRestore = backup.path
     try await self.form()
     var laterEffects: [[Substring]] = []

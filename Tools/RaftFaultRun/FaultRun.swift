@@ -21,6 +21,9 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     init(_ description: String) { self.description = description }
   }
 
+  /// The servers keep so few events that a slow subscriber loses some.
+  static let emptyHistory = JournalHistory(eventsKept: 16)
+
   let seed: UInt64
   let serverCount: Int
   let snapshotAfter: Int

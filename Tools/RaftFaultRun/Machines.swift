@@ -63,7 +63,7 @@ final class Machines<Server: DeployedServer> {
     try await self.cluster.start(number, as: id, store: store) {
       [plan, logger, network, configure, backupToRestore] options in
       (options.clock, options.logger, options.restore) = (clock, logger, backupToRestore)
-      options.eventBytesMax = JournalHistory.eventBytesMax
+      options.eventBytesMax = FaultRun.emptyHistory.eventBytesMax
       if let make = options.makeTransport {
         options.makeTransport = {
           FaultyTransport(base: try make(), clock: base, conditions: network)

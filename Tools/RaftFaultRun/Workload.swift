@@ -24,7 +24,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
   }
 
   let group: String
-  let history = Guarded(JournalHistory())
+  let history = Guarded(FaultRun.emptyHistory)
   let state: Guarded<State>
   private let plan: FaultRun
   /// An idle group must have the time to become quiescent.

@@ -17,8 +17,8 @@ package struct JournalHistory: Sendable {
   }
 
   /// A server keeps at least so many events, which take less than 256 bytes each.
-  static let eventsKept = 80
-  package static let eventBytesMax = Self.eventsKept * 256
+  let eventsKept: Int
+  package var eventBytesMax: Int { self.eventsKept * 256 }
 
   package var writes: [Int: Outcome] = [:]
   package var subscribers: [Int: [Subscription]] = [:]
@@ -33,7 +33,7 @@ package struct JournalHistory: Sendable {
   /// The effects of entries through this number may be missing.
   var lastOptionalEffect = 0
 
-  package init() {}
+  package init(eventsKept: Int = 80) { self.eventsKept = eventsKept }
 
   /// Notes where a subscriber begins, or goes on after it was told that events are lost.
   package mutating func subscribe(_ subscriber: Int, after position: EventPosition) {
@@ -114,7 +114,7 @@ package struct JournalHistory: Sendable {
   private func eventViolation(in journal: [JournalEntry]) -> String? {
     for (subscriber, subscriptions) in self.subscribers.sorted(by: { $0.key < $1.key }) {
       for (earlier, later) in zip(subscriptions, subscriptions.dropFirst())
-      where later.start - earlier.end < Self.eventsKept {
+      where later.start - earlier.end < self.eventsKept {
         return "subscriber \(subscriber) was denied the kept events after #\(earlier.end)"
       }
       for subscription in subscriptions {

@@ -46,7 +46,9 @@ struct JournalServer: Sendable {
       machine, id: self.options.id, at: self.options.address, in: self.options.data,
       peers: self.options.peers
     ) {
-      ($0.logger, $0.allowsClients, $0.eventBytesMax) = (logger, true, JournalHistory.eventBytesMax)
+      ($0.logger, $0.allowsClients, $0.eventBytesMax) = (
+        logger, true, JournalHistory().eventBytesMax
+      )
       $0.configuration.electionTimeoutMin = .milliseconds(500)
       $0.configuration.electionTimeoutMax = .milliseconds(900)
       ($0.configuration.snapshotAfter, $0.configuration.entriesKept) = (200, 50)
