@@ -1,6 +1,8 @@
-import RaftService
 import TestPace
 import Testing
+
+@testable import RaftCluster
+@testable import RaftService
 
 @Suite("Servers look after their cluster", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct AutopilotTests {
@@ -96,6 +98,22 @@ struct AutopilotTests {
       try await cluster[1].removeMember(id)
       try await cluster[1].read { _ in }
       #expect(try cluster[1].node.metrics.committedMembership.membership?.deadVoters == [])
+    }
+  }
+
+  @Test("A dead voter returns although its log ends before its addition")
+  func deadBeforeCatchingUp() async throws {
+    try await Self.removing { cluster in
+      let before = try cluster[1].node.metrics.effectiveMembership.membership
+      try await cluster.start(4)
+      try await cluster.until(voters: [1, 2, 3, 4])
+      try await cluster.stop(4)
+      try await cluster.until(voters: [1, 2, 3])
+      // Without peers, it does not ask by its own log.
+      let formation = try #require(await cluster.start(4) { $0.peers = [] }.formation)
+      try await cluster.advance(by: .seconds(1))
+      await formation.returnIfTakenForDead(by: before)
+      try await cluster.until(voters: [1, 2, 3, 4])
     }
   }
 

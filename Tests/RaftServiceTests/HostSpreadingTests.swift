@@ -1,3 +1,4 @@
+import RaftMemoryStore
 import TestPace
 import Testing
 
@@ -77,6 +78,26 @@ struct HostSpreadingTests {
       try await hosts[1].demoteServer(spare)
       try await hosts.until { $0.map(\.replicaCount) == [6, 6, 6, 0] }
       #expect(try await hosts.read("g1", at: 3) == [7])
+    }
+  }
+
+  @Test(
+    "A host that was taken for dead takes replicas as soon as it is ready again",
+    arguments: [0, 250, 500, 750])
+  func returningHost(afterMilliseconds delay: Int) async throws {
+    try await Hosts.with(4) {
+      $0.server.deadVoters = DeadVoterPolicy(after: .seconds(5))
+    } body: { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 3])
+      hosts.network.isolate(address: hosts.address(4))
+      try await hosts.wait {
+        (try? await hosts[1].registry.read { $0.profile(of: 4).isExcluded }) == true
+      }
+      try await hosts.advance(by: .milliseconds(delay))
+      hosts.network.heal()
+      try await hosts.wait { hosts.count(ofMessage: "joined again") > 0 }
+      try await hosts[4].waitUntilReady()
+      try await hosts[1].drainServer(1)
     }
   }
 

@@ -121,11 +121,10 @@ extension Formation {
 
   /// Finds out whether this server, which knows that it was removed, was taken for dead.
   func returnIfTakenForDead(by membership: Membership?) async {
-    // A leader's rejection can tell a server of its removal, without the entry that has the reason.
-    guard let membership, let own = await self.discoveryMessage(), own.isHeld != true,
-      membership.isMember(own.member.id)
-        || membership.deadVoters.contains(where: { $0.matches(own.member) })
-    else { return }
+    // Its own log may end before the entry that has the reason, and even before its last addition.
+    guard let membership, let own = await self.discoveryMessage(), own.isHeld != true else {
+      return
+    }
     // The message of an empty server makes no claim on the others.
     let responses = await self.probePeers(
       membership.members.map(\.address), DiscoveryMessage(member: own.member, peers: []))

@@ -85,6 +85,11 @@ extension RaftHost {
     if !hasRegistry, await !self.hasWorkingGroup() {
       return await self.registry.replica.notReadyReason()
     }
+    if hasRegistry, registry.profile(of: self.member.id).isExcluded,
+      self.newProfile(of: self.member.id, in: registry)?.isExcluded == false
+    {
+      return "the server takes no replicas yet"
+    }
     let suspects = self.suspects(in: registry, since: state.firstRevision)
     guard let suspect = await self.findLaggingReplica(among: suspects) else { return nil }
     return "the replica of '\(suspect.name)' \(suspect.notCurrentReason ?? "is catching up")"

@@ -175,7 +175,7 @@ extension RaftHost {
   }
 
   /// What the membership says about a server, if the registry has to be told that.
-  private func newProfile(of id: NodeID, in registry: GroupRegistry) -> GroupRegistry.Profile? {
+  func newProfile(of id: NodeID, in registry: GroupRegistry) -> GroupRegistry.Profile? {
     let membership = self.registry.node.metrics.committedMembership.membership
     let known = registry.profile(of: id)
     var wanted = known
