@@ -168,9 +168,10 @@ struct LogTail {
   /// Finds the item with this index; the search begins at the end, where it almost always is.
   @inline(__always)
   private func position(of index: LogIndex) -> Int {
-    if case let last = self.items.count - 1, last >= 0, self.items[last].slice.first == index {
-      return last
-    }
+    // A follower learns of a commit with the next entries, so it applies the item before the last.
+    let count = self.items.count
+    if count > 0, self.items[count - 1].slice.first == index { return count - 1 }
+    if count > 1, self.items[count - 2].slice.first == index { return count - 2 }
     return self.search(for: index)
   }
 

@@ -67,7 +67,7 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
       envelope.write(to: &writer)
       return writer.bytes
     }
-    return await self.forwarding.append(batch, self.node.metrics)
+    return await self.forwarding.append(batch)
   }
 
   /// Fires timers while this node leads and has any.

@@ -20,7 +20,7 @@ extension Forwarding {
         }.value : Self.check(batch, metrics)
       if rejection == nil {
         self.node.expectWrites(forwardedBy: batch.sender)
-        rejection = await self.append(batch, metrics)
+        rejection = await self.append(batch)
       }
       reply.fulfill(rejection.map { .rejected($0) } ?? .accepted)
     }
@@ -48,12 +48,12 @@ extension Forwarding {
   }
 
   /// Appends a batch; returns the reason if it never enters the log.
-  func append(_ batch: ForwardedBatch, _ metrics: Metrics) async -> ClusterError? {
+  func append(_ batch: ForwardedBatch) async -> ClusterError? {
     if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
       return error
     }
     do throws(WriteError) {
-      if metrics.committedMembership.membership?.terms.hasEnvelopes != true {
+      if !self.allowsEnvelopes {
         let lacking = try await self.node.allowEnvelopes(as: batch.leadership)
         guard lacking.isEmpty else { return .olderRelease(lacking) }
       }
@@ -69,6 +69,12 @@ extension Forwarding {
     } catch {
       return error == .outcomeUnknown ? nil : ClusterError(error)
     }
+  }
+
+  /// It is not inlined, since a copy of the metrics would cost the appending task an allocation.
+  @inline(never)
+  private var allowsEnvelopes: Bool {
+    self.node.metrics.committedMembership.membership?.terms.hasEnvelopes == true
   }
 
   /// Whether the replicas still run commands themselves, although all of them could apply effects.

@@ -188,10 +188,10 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private func sendNextBatch() async {
     if let (batch, serials) = self.outbox.nextBatch() {
       self.outbox.wakeIfNeeded()
-      let required = self.versionMin.load(ordering: .relaxed)
-      let isRaising =
-        required > 1 && batch.version <= required && self.node.metrics.machineVersion < required
-      var rejection = await self.send(batch, serials)
+      let isRaising = self.isRaising(to: batch.version)
+      var rejection =
+        await batch.leadership.node == self.node.id
+        ? self.append(batch) : self.send(batch, serials)
       // All hosts support the required version, but the leader may not have heard that from each yet.
       // The outbox first splits a rejected batch, so that one bad command holds up no other.
       if isRaising, serials.count == 1, let error = rejection, error.kind == .unsupported {
@@ -203,10 +203,18 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Whether this version is required, but not in force yet.
+  ///
+  /// It is not inlined, since a copy of the metrics would cost the sending task another allocation.
+  @inline(never)
+  private func isRaising(to version: Int) -> Bool {
+    let required = self.versionMin.load(ordering: .relaxed)
+    return required > 1 && version <= required && self.node.metrics.machineVersion < required
+  }
+
   /// Sends a batch until the leader replies; returns the reason if it never enters the log.
   private func send(_ batch: ForwardedBatch, _ serials: [UInt64]) async -> ClusterError? {
     let (metrics, leader) = (self.node.metrics, batch.leadership.node)
-    guard leader != self.node.id else { return await self.append(batch, metrics) }
     // An older leader would not check this.
     if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
       return error

@@ -223,14 +223,14 @@ extension Engine {
 
   /// Whether the candidate's log is at least as up to date as this node's, and this node may adopt
   /// its vote (§3.6.1); a rolled-back node cannot check either, so it normally rejects.
-  func isEligible(_ request: VoteRequest) -> Bool {
+  mutating func isEligible(_ request: VoteRequest) -> Bool {
     request.lastLogID.isAtLeast(self.log.last) && self.allows(request.vote, after: self.vote)
       && (!self.isRolledBack || self.isSafeAfterRollback(toGrant: request))
   }
 
   /// Whether this node must reject the candidate because of a live leader: it leads with quorum
   /// contact, has given a promise to another node, or still expects its leader.
-  func isInLease(against candidate: NodeID) -> Bool {
+  mutating func isInLease(against candidate: NodeID) -> Bool {
     self.isLeader
       ? self.hasQuorumContact
       : self.isPromised(to: candidate) || self.expectsLeader(besides: candidate)

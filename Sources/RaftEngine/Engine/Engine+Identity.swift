@@ -31,12 +31,13 @@ extension Engine {
   /// The membership with the incarnations of all members that have responded to this leader.
   ///
   /// Known incarnations are never replaced, so every peer that counted toward a quorum still does.
-  func withKnownIncarnations(_ membership: Membership, _ lead: Leadership) -> Membership {
+  mutating func withKnownIncarnations(_ membership: Membership, _ lead: Leadership) -> Membership {
     var bound = membership
-    for member in membership.members where member.incarnation == nil {
+    for index in membership.members.indices where membership.members[index].incarnation == nil {
+      let id = membership.members[index].id
       let incarnation =
-        member.id == self.id ? self.incarnation : lead.progress(of: member.id)?.reportedIncarnation
-      if let incarnation { bound = bound.binding(member.id, to: incarnation) }
+        id == self.id ? self.incarnation : lead.progress(of: id)?.reportedIncarnation
+      if let incarnation { bound = bound.binding(id, to: incarnation) }
     }
     return bound
   }
@@ -49,7 +50,7 @@ extension Engine {
   }
 
   /// Whether these votes or pre-votes elect this node.
-  func isElected(by granted: [NodeID], anonymous: [NodeID]) -> Bool {
+  mutating func isElected(by granted: [NodeID], anonymous: [NodeID]) -> Bool {
     self.membership.decidedValue(
       at: self.id,
       isAnonymous: { $0 == self.id ? self.incarnation == nil : anonymous.contains($0) },
@@ -73,7 +74,7 @@ extension Engine {
 
   /// Whether this node may have granted the same vote to another incarnation of the candidate,
   /// which would then share its leadership.
-  func mayHaveGranted(_ vote: Vote, toOtherThan sender: Sender) -> Bool {
+  mutating func mayHaveGranted(_ vote: Vote, toOtherThan sender: Sender) -> Bool {
     vote == self.vote && sender.incarnation != nil
       && sender.incarnation != self.effective?.incarnation(of: sender.node)
   }

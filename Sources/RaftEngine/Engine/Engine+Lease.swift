@@ -57,7 +57,7 @@ extension Engine {
   /// The membership with this leader's configured promise, if that is longer than the agreed one.
   ///
   /// Until that membership is committed, the leader asks for the shorter promise.
-  func withConfiguredPromise(_ membership: Membership) -> Membership {
+  mutating func withConfiguredPromise(_ membership: Membership) -> Membership {
     guard let agreed = membership.terms.largestPromise, agreed < self.configuration.promise else {
       return membership
     }

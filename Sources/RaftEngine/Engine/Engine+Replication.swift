@@ -6,16 +6,16 @@ extension Engine {
   /// logs match.
   mutating func trackNewPeers(_ lead: inout Leadership, next: LogIndex) {
     let members = self.effective?.members ?? []
-    lead.progress.removeAll { progress in
-      guard let member = members.first(where: { $0.id == progress.id }) else { return false }
-      return progress.pendingRemoval != nil || progress.role != member.role
-        || progress.address != member.address
-        || progress.differs(from: member.incarnation)
-    }
     for member in members where member.id != self.id {
-      if let index = lead.progress.firstIndex(where: { $0.id == member.id }) {
-        lead.progress[index].memberIncarnation = member.incarnation
-        continue
+      if let index = lead.index(of: member.id) {
+        if lead.progress[index].pendingRemoval == nil, lead.progress[index].role == member.role,
+          lead.progress[index].address == member.address,
+          !lead.progress[index].differs(from: member.incarnation)
+        {
+          lead.progress[index].memberIncarnation = member.incarnation
+          continue
+        }
+        lead.progress.remove(at: index)
       }
       self.lastSessionNumber += 1
       lead.progress.append(

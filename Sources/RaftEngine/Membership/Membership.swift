@@ -71,7 +71,9 @@ public struct Membership: Hashable, Sendable {
       let ids = members.map(\.id)
       self.voters = ids.filter { id in configurations.contains { $0.contains(id) } }
       self.learners = ids.filter { id in !configurations.contains { $0.contains(id) } }
-      let named = members.count { $0.incarnation != nil && configurations[0].contains($0.id) }
+      let named = members.indices.count {
+        members[$0].incarnation != nil && configurations[0].contains(ids[$0])
+      }
       self.isPartlyNamed = named > 0 && named < configurations[0].count
     }
 
