@@ -26,5 +26,22 @@ struct MissingDatabaseTests {
       #expect(try await server.query("SELECT x FROM t", as: Int.self) == [1, 2])
     }
   }
+
+  @Test("A query that misses the file first is unavailable, so that its client goes elsewhere")
+  func query() async throws {
+    try await TestCluster.run {
+      SQLMachine(in: $0)
+    } body: { cluster in
+      let server = try await cluster.leader
+      try await server.execute("CREATE TABLE t (x)")
+      let store = try await server.read { $0.store }
+      try SystemFileSystem().rename(store.path, to: store.path + ".moved")
+      let error = await #expect(throws: ClusterError.self) {
+        try await store.query { try $0.query("SELECT x FROM t", as: Int.self) }
+      }
+      #expect(error?.kind == .unavailable && error?.message.contains(store.path) == true)
+      try SystemFileSystem().rename(store.path + ".moved", to: store.path)
+    }
+  }
 }
 #endif

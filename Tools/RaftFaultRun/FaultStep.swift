@@ -115,8 +115,6 @@ extension Deployment {
         (self.plan.uses(.hosts) ? "\(root)/groups" : "/data") + "/IDENTITY"
       )
     let isReal = files is SystemFileSystem
-    self.loads[0].state.withLock { $0.lacksDatabase = isReal }
-    defer { self.loads[0].state.withLock { $0.lacksDatabase = false } }
     try files.remove(path)
     try await self.wait(within: .seconds(5)) {
       // The store writes its identity file anew with each segment.

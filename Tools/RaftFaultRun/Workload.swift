@@ -17,8 +17,6 @@ final class Workload<Machine: JournalMachine>: Sendable {
     /// The version of the machine that further writes need.
     var version = 1
     var isWriting = false
-    /// Whether the database of a running server is removed.
-    var lacksDatabase = false
     /// The last acknowledged write with a key.
     var keyed: (entry: JournalEntry, number: Int)?
   }
@@ -138,10 +136,6 @@ final class Workload<Machine: JournalMachine>: Sendable {
         $0.highestSeen = max($0.highestSeen, last.number)
       }
     } catch let error as ClusterError where Self.mayPass(error) {
-    } catch let error as StorageError
-      where error.kind == .io && self.state.withLock({ $0.lacksDatabase })
-    {
-      // A query can miss its database before the server does.
     } catch {
       if !Task.isCancelled { self.fail("false error: a read: \(error)") }
     }

@@ -61,7 +61,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// more than once: a snapshot, or 256 MiB of writes, interrupt it and let it begin again.
   ///
   /// - Throws: What the body throws; ``SQLiteError`` after the limit; `StorageError`; `ClusterError` if
-  ///   this server's SQLite is too old for the schema.
+  ///   this server's SQLite is too old for the schema, or its database was removed.
   public func query<Value: Sendable>(
     within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
@@ -69,9 +69,12 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     if let obstacle = self.effects.status.withLock({ $0.obstacle }) {
       throw ClusterError(.unavailable, obstacle)
     }
-    do { return try await self.readers.query(within: limit, body) } catch {
-      if let error = error as? StorageError, error.kind == .corrupted { self.fail(error) }
-      throw error
+    do { return try await self.readers.query(within: limit, body) } catch let error as StorageError
+    {
+      if error.kind == .corrupted { self.fail(error) }
+      // A query can miss the file before the server does.
+      guard error.kind == .io, let path = self.lostPath else { throw error }
+      throw ClusterError(.unavailable, StorageError.lostFile(path).message)
     }
   }
 
