@@ -265,51 +265,6 @@ struct IdentityTests {
     }
   }
 
-  @Test("A recovered server stays ready when the majority that it left behind returns")
-  func leftBehind() async throws {
-    try await TestCluster.run(Entries()) { cluster in
-      for id in 1...3 { try await cluster.stop(id) }
-      try await cluster.recoverFirst()
-      try await cluster.start(1).write(1)
-      for id in 2...3 { try await cluster.start(id) }
-      try await cluster[2].write(2)
-      let formation = try #require(try cluster[1].formation)
-      try await cluster.wait { formation.claims.contains { $0.leader != nil } }
-      await formation.watch(formation.node.metrics)
-      #expect(try await cluster[1].readiness.passes)
-      #expect(cluster.count(ofMessage: "another cluster claims this server") > 0)
-    }
-  }
-
-  @Test("Servers without peers are ready again when the recovery that left them behind is given up")
-  func abandonedRecovery() async throws {
-    try await TestCluster.run(Entries()) { cluster in
-      for id in 1...3 { try await cluster.stop(id) }
-      try await cluster.recoverFirst()
-      try await cluster.start(1)
-      try await cluster.start(2, alone: 2)
-      try await cluster.expect(2, isNotReady: "left behind")
-      try await cluster.stop(1)
-      try await cluster.start(3, alone: 3)
-      try await cluster.waitUntilReady()
-    }
-  }
-
-  @Test(
-    "A server that a recovery left behind says so, and rejoins with an empty directory",
-    arguments: [true, false])
-  func returnsAfterRecovery(hasPeers: Bool) async throws {
-    try await TestCluster.run(Entries()) { cluster in
-      for id in 1...3 { try await cluster.stop(id) }
-      try await cluster.recoverFirst()
-      try await cluster.start(1).write(1)
-      try await cluster.start(2) { if !hasPeers { $0.peers = [] } }
-      try await cluster.expect(2, isNotReady: "left behind")
-      try await cluster.stop(2, losingDisk: true)
-      #expect(try await cluster.start(2).write(2) == 2)
-    }
-  }
-
   @Test("A recovered server begins a cluster with another name")
   func renamedByRecovery() async throws {
     try await TestCluster.run(Entries()) {

@@ -37,7 +37,8 @@ extension TestCluster {
     let recovery = try await UnsafeRecovery.examine(
       1, logStore: store.log, snapshotStore: store.snapshots)
     try await recovery.perform(
-      acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "Ann")
+      acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "Ann",
+      at: self.clock.timestamp())
     await store.close()
   }
 }

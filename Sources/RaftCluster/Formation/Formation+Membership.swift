@@ -66,6 +66,7 @@ extension Formation {
               var message = own
               message.recipient = member
               let response = try? await self.probePeers([member.address], message)[0].result.get()
+              if let response { self.checkRecovery(response, at: member.address, against: own) }
               let isRecovered = own.leader == nil && response?.hasLeftBehind(own) == true
               recovered.withLock { $0[member.id] = isRecovered ? response?.member : nil }
               pending.withLock { $0[member.id] = nil }

@@ -1,6 +1,7 @@
 import Raft
 
-// A server that has lost its disk may bootstrap a second cluster before its first one reaches it.
+// A server that has lost its disk may bootstrap a second cluster before its first one reaches it, and
+// servers that an unsafe recovery has given up may return.
 extension Formation {
   /// Whether another cluster counts on another disk of this server, which would have joined it.
   func isRival(_ other: DiscoveryMessage, of own: DiscoveryMessage) -> Bool {
@@ -33,6 +34,24 @@ extension Formation {
       ReplicaProblem(.rivalCluster, text, evidence: .rival(cluster: cluster, addresses: addresses)))
   }
 
+  /// Takes this member out of service if another one has continued the cluster while this one was down.
+  ///
+  /// A server that was running then, or has stored entries since, may belong to a healthy majority
+  /// whose recovery was a mistake. Only a member's address counts, since a copy can be recovered anywhere.
+  func checkRecovery(_ other: DiscoveryMessage, at address: String, against own: DiscoveryMessage) {
+    guard let cluster = other.cluster, other.hasLeftBehind(own), other.leader != nil,
+      let time = other.recoveredAt.map(Timestamp.init(nanoseconds:)),
+      let downtime = self.node.identity?.downtime, downtime.from <= time, time <= downtime.through,
+      self.node.problems[.rivalCluster] == nil
+    else { return }
+    let text =
+      WaitReason.leftBehind(by: other.member).text
+      + "; to give the recovery up instead, start its servers with empty directories"
+    let addresses = Set([address] + (other.addresses ?? [])).sorted()
+    self.node.report(
+      ReplicaProblem(.rivalCluster, text, evidence: .rival(cluster: cluster, addresses: addresses)))
+  }
+
   /// Ends the problem of a rival when that has given up this server, or has lost its own servers.
   ///
   /// All must have other data, or most of them that of this cluster.
@@ -49,18 +68,21 @@ extension Formation {
       let own = self.member
       let messages = await self.probePeers(addresses, DiscoveryMessage(member: own, peers: []))
         .compactMap { try? $0.result.get() }
+      let ownCluster = self.node.metrics.cluster
       let rivals = messages.filter {
         $0.cluster?.high == cluster.high && $0.cluster?.low == cluster.low
+          && $0.cluster != ownCluster
       }
       // Only a server of the rival can tell its learners apart.
       let ownCount = messages.count { message in
-        message.cluster == self.node.metrics.cluster
-          && rivals.allSatisfy { $0.voters.contains(message.member.id) }
+        message.cluster == ownCluster && rivals.allSatisfy { $0.voters.contains(message.member.id) }
       }
       if let leader = rivals.first(where: { $0.leader?.id == $0.member.id }) {
         problem.evidence = .rival(cluster: cluster, addresses: leader.addresses ?? addresses)
         // A cluster may remove a silent voter by itself, but only an operator changes its peers.
-        let isClaimed = leader.recipient != nil || leader.peers.contains(own.address.lowercased())
+        let isClaimed =
+          leader.recipient != nil || leader.peers.contains(own.address.lowercased())
+          || ownCluster?.admits(cluster) == true
         if isClaimed { self.node.report(problem) } else { self.node.resolve(.rivalCluster) }
       } else if rivals.isEmpty && messages.count == addresses.count
         || 2 * ownCount > addresses.count

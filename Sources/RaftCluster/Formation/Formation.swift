@@ -275,6 +275,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     let membership = metrics.effectiveMembership.membership
     discoveryMessage.name = self.identity.name ?? membership?.name
     discoveryMessage.addresses = membership?.members.map(\.address)
+    discoveryMessage.recoveredAt = membership?.unsafeRecovery?.at.nanoseconds
     (discoveryMessage.hadData, discoveryMessage.isHeld) = (self.hadData, metrics.isHeld)
     discoveryMessage.hasLog = metrics.lastLogID != nil
     discoveryMessage.hasHistory = metrics.lastLogID.nextIndex > 1

@@ -1,0 +1,130 @@
+import RaftMemoryStore
+import RaftStoreTesting
+import TestPace
+import Testing
+
+@testable import RaftCluster
+@testable import RaftService
+
+@Suite("Servers that an unsafe recovery left behind", .realTime, .timeLimit(.minutes(5)))
+struct LeftBehindTests {
+  private typealias Cluster = TestCluster<RaftServer<Entries>>
+
+  /// Stops all servers, and continues with the first one and a write of 1.
+  private static func recover(_ cluster: Cluster) async throws {
+    try await cluster.stopAll()
+    try await cluster.recoverFirst()
+    try await cluster.start(1).write(1)
+  }
+
+  @Test(
+    "A returning majority serves nothing, also after a restart while the recovered server is down",
+    arguments: [true, false])
+  func returningMajority(hasPeers: Bool) async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      try await Self.recover(cluster)
+      for isRecoveredDown in [false, true] {
+        if isRecoveredDown { try await cluster.stopAll() }
+        for id in 2...3 { try await cluster.start(id) { if !hasPeers { $0.peers = [] } } }
+        await cluster.clock.sleep(for: .seconds(10))
+        for id in 2...3 {
+          try await cluster.expect(id, isNotReady: "left behind")
+          await expectError(.unavailable) { try await cluster[id].write(9) }
+          await expectError(.unavailable) { _ = try await cluster[id].read { $0.numbers } }
+        }
+      }
+      try await cluster[2].backUp(to: cluster.directory + "/backup", consistency: .local)
+      #expect(try await cluster.start(1).write(2) == 2)
+      try await cluster.abandon()
+    }
+  }
+
+  @Test("A majority that returns behind a partition gives way when that ends")
+  func partition() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      try await Self.recover(cluster)
+      cluster.network.isolate(address: cluster.address(1))
+      for id in 2...3 { try await cluster.start(id) }
+      try await cluster[2].write(9)
+      cluster.network.heal()
+      for id in 2...3 { try await cluster.expect(id, isNotReady: "left behind") }
+      await expectError(.unavailable) { try await cluster[2].write(9) }
+      #expect(try await cluster[1].write(2) == 2)
+      try await cluster.abandon()
+    }
+  }
+
+  @Test("A recovery beside a running majority stops neither, also when that restarts")
+  func mistake() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      await cluster.clock.sleep(for: .seconds(1))
+      try await cluster.stop(1)
+      try await cluster.recoverFirst()
+      try await cluster.start(1).write(1)
+      for (number, id) in [(1, 2), (2, 3)] {
+        await cluster.clock.sleep(for: .seconds(10))
+        #expect(try await cluster[id].write(9) == number)
+        try await cluster.stop(id)
+        try await cluster.start(id).waitUntilReady()
+      }
+      await cluster.clock.sleep(for: .seconds(10))
+      for id in 1...3 {
+        let readiness = try await cluster[id].readiness
+        #expect(readiness.passes, "\(readiness)")
+      }
+      #expect(cluster.count(ofMessage: "replica is out of service") == 0)
+      #expect(cluster.count(ofMessage: "another cluster claims this server") > 0)
+      try await cluster.abandon()
+    }
+  }
+
+  @Test("They are ready again when the recovery is given up", arguments: [true, false])
+  func abandonedRecovery(hasPeers: Bool) async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      try await cluster[1].write(7)
+      try await Self.recover(cluster)
+      for id in 2...3 {
+        try await cluster.start(id) { if !hasPeers { $0.peers = [] } }
+        try await cluster.expect(id, isNotReady: "to give the recovery up")
+      }
+      try await cluster.stop(1, losingDisk: true)
+      try await cluster.start(1)
+      try await cluster.waitUntilReady()
+      #expect(try await cluster[1].read { $0.numbers } == [7])
+    }
+  }
+
+  @Test("One says so, and rejoins with an empty directory", arguments: [true, false])
+  func returnsAfterRecovery(hasPeers: Bool) async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      try await Self.recover(cluster)
+      try await cluster.start(2) { if !hasPeers { $0.peers = [] } }
+      try await cluster.expect(2, isNotReady: "left behind")
+      try await cluster.stop(2, losingDisk: true)
+      #expect(try await cluster.start(2).write(2) == 2)
+    }
+  }
+
+  @Test("The groups of returning hosts wait until their old registry is moved aside")
+  func hosts() async throws {
+    try await Hosts.with { hosts in
+      try await hosts[1].createGroup("a")
+      try await hosts.write(1, to: "a", at: 2)
+      try await hosts.stopAll()
+      try await hosts.recoverFirst(in: hosts.directory(1) + "/directory")
+      for id in 1...3 { try await hosts.start(id) }
+      for id in 2...3 {
+        try await hosts.wait { try await hosts[id].group("a").problemKinds == [.rivalCluster] }
+        #expect(try await hosts[id].readiness.description.contains("left behind"))
+      }
+      for id in 2...3 {
+        try await hosts.stop(id)
+        let former = try hosts.directory(id) + "/directory"
+        try hosts.disk(id).renameDirectory(former, to: former + ".old")
+        try await hosts.start(id)
+      }
+      try await hosts.waitUntilReady()
+      #expect(try await hosts.read("a", at: 3) == [1])
+    }
+  }
+}
