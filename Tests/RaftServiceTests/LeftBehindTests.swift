@@ -1,4 +1,3 @@
-import RaftMemoryStore
 import RaftStoreTesting
 import TestPace
 import Testing
@@ -39,40 +38,41 @@ struct LeftBehindTests {
     }
   }
 
-  @Test("A majority that returns behind a partition gives way when that ends")
-  func partition() async throws {
+  @Test("They stay out although they were joined with their old data, and the successor stops")
+  func joinedWithOldData() async throws {
     try await TestCluster.run(Entries()) { cluster in
       try await Self.recover(cluster)
-      cluster.network.isolate(address: cluster.address(1))
-      for id in 2...3 { try await cluster.start(id) }
-      try await cluster[2].write(9)
-      cluster.network.heal()
-      for id in 2...3 { try await cluster.expect(id, isNotReady: "left behind") }
-      await expectError(.unavailable) { try await cluster[2].write(9) }
-      #expect(try await cluster[1].write(2) == 2)
+      for id in 2...3 {
+        let member = try await cluster.start(id).member
+        try await cluster.expect(id, isNotReady: "left behind")
+        _ = try await cluster[1].node.changeMembership(.addLearners([member]))
+      }
+      await cluster.clock.sleep(for: .seconds(3))
+      try await cluster.stop(1)
+      await cluster.clock.sleep(for: .seconds(10))
+      for id in 2...3 { #expect(try cluster[id].problemKinds.contains(.rivalCluster)) }
       try await cluster.abandon()
     }
   }
 
-  @Test("A recovery beside a running majority stops neither, also when that restarts")
-  func mistake() async throws {
+  @Test(
+    "A recovery beside an idle majority stops neither, also during a rolling restart",
+    arguments: [true, false])
+  func mistake(hasPeers: Bool) async throws {
     try await TestCluster.run(Entries()) { cluster in
       await cluster.clock.sleep(for: .seconds(1))
       try await cluster.stop(1)
       try await cluster.recoverFirst()
       try await cluster.start(1).write(1)
-      for (number, id) in [(1, 2), (2, 3)] {
+      for id in [2, 3, 2] {
         await cluster.clock.sleep(for: .seconds(10))
-        #expect(try await cluster[id].write(9) == number)
         try await cluster.stop(id)
-        try await cluster.start(id).waitUntilReady()
+        await cluster.clock.sleep(for: .seconds(10))
+        try await cluster.start(id) { if !hasPeers { $0.peers = [] } }.waitUntilReady()
       }
       await cluster.clock.sleep(for: .seconds(10))
-      for id in 1...3 {
-        let readiness = try await cluster[id].readiness
-        #expect(readiness.passes, "\(readiness)")
-      }
-      #expect(cluster.count(ofMessage: "replica is out of service") == 0)
+      for id in 1...3 { #expect(try await cluster[id].readiness.passes) }
+      #expect(try await cluster[2].write(9) == 1)
       #expect(cluster.count(ofMessage: "another cluster claims this server") > 0)
       try await cluster.abandon()
     }
@@ -85,7 +85,7 @@ struct LeftBehindTests {
       try await Self.recover(cluster)
       for id in 2...3 {
         try await cluster.start(id) { if !hasPeers { $0.peers = [] } }
-        try await cluster.expect(id, isNotReady: "to give the recovery up")
+        try await cluster.expect(id, isNotReady: "left behind")
       }
       try await cluster.stop(1, losingDisk: true)
       try await cluster.start(1)

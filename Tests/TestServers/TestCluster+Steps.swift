@@ -37,8 +37,7 @@ extension TestCluster {
     let recovery = try await UnsafeRecovery.examine(
       1, logStore: store.log, snapshotStore: store.snapshots)
     try await recovery.perform(
-      acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "Ann",
-      at: self.clock.timestamp())
+      acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "Ann")
     await store.close()
   }
 }

@@ -219,7 +219,7 @@ final class RaftCore: Sendable {
       return self.exitUnsupported(error)
     }
     let (recovery, position) = start
-    let identity = NodeIdentity(of: self.id, recovery, at: self.clock.timestamp())
+    let identity = NodeIdentity(of: self.id, recovery)
     let runner: TurnRunner
     do throws(StorageError) {
       let problems = try await self.logStore.storedProblems(of: recovery)

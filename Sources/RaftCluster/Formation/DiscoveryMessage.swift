@@ -41,8 +41,8 @@ struct DiscoveryMessage: Hashable, Sendable, Codable {
   var isHeld: Bool?
   /// Whether its cluster has removed the receiver as a dead voter, and would admit it again.
   var awaitsReturn: Bool?
-  /// The time of its cluster's last unsafe recovery, in nanoseconds since 1970.
-  var recoveredAt: UInt64?
+  /// Whether it has seen its cluster work since its start, or has met a member that has.
+  var hasSeenWork: Bool?
 
   /// Sends the greeting to these addresses at once; the responses are in the same order.
   func send(to addresses: [String], by caller: any ServiceCaller, within limit: Duration) async

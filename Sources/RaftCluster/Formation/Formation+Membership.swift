@@ -87,6 +87,7 @@ extension Formation {
       return []
     }
     guard await self.node.hasLeaderContact else { return others }
+    self.state.withLock { $0.hasSeenWork = true }
     let faulty = metrics.replication.filter { $0.trouble != nil || $0.replacedBy != nil }
     return others.filter { member in faulty.contains { $0.id == member.id } }
   }

@@ -1,4 +1,5 @@
 import Raft
+import RaftConcurrency
 
 // A server that has lost its disk may bootstrap a second cluster before its first one reaches it, and
 // servers that an unsafe recovery has given up may return.
@@ -34,22 +35,25 @@ extension Formation {
       ReplicaProblem(.rivalCluster, text, evidence: .rival(cluster: cluster, addresses: addresses)))
   }
 
-  /// Takes this member out of service if another one has continued the cluster while this one was down.
+  /// Keeps a cluster that was down as a whole from starting again beside its recovered successor.
   ///
-  /// A server that was running then, or has stored entries since, may belong to a healthy majority
-  /// whose recovery was a mistake. Only a member's address counts, since a copy can be recovered anywhere.
+  /// One that works goes on, also through rolling restarts, since the recovery may have been a mistake.
+  /// Only the response at a member's address counts, since a copy can be recovered anywhere.
   func checkRecovery(_ other: DiscoveryMessage, at address: String, against own: DiscoveryMessage) {
-    guard let cluster = other.cluster, other.hasLeftBehind(own), other.leader != nil,
-      let time = other.recoveredAt.map(Timestamp.init(nanoseconds:)),
-      let downtime = self.node.identity?.downtime, downtime.from <= time, time <= downtime.through,
-      self.node.problems[.rivalCluster] == nil
-    else { return }
-    let text =
-      WaitReason.leftBehind(by: other.member).text
-      + "; to give the recovery up instead, start its servers with empty directories"
-    let addresses = Set([address] + (other.addresses ?? [])).sorted()
-    self.node.report(
-      ReplicaProblem(.rivalCluster, text, evidence: .rival(cluster: cluster, addresses: addresses)))
+    guard let cluster = other.cluster else { return }
+    let problem = self.node.problems[.rivalCluster]
+    // A member of an earlier release cannot tell.
+    if cluster == own.cluster, other.hasSeenWork != false {
+      self.state.withLock { $0.hasSeenWork = true }
+      guard case .rival(let rival, _)? = problem?.evidence, cluster.admits(rival) else { return }
+      self.node.resolve(.rivalCluster)
+    } else if other.hasLeftBehind(own), problem == nil, !self.state.withLock({ $0.hasSeenWork }) {
+      let addresses = Set([address] + (other.addresses ?? [])).sorted()
+      self.node.report(
+        ReplicaProblem(
+          .rivalCluster, WaitReason.leftBehind(by: other.member).text,
+          evidence: .rival(cluster: cluster, addresses: addresses)))
+    }
   }
 
   /// Ends the problem of a rival when that has given up this server, or has lost its own servers.
@@ -69,6 +73,8 @@ extension Formation {
       let messages = await self.probePeers(addresses, DiscoveryMessage(member: own, peers: []))
         .compactMap { try? $0.result.get() }
       let ownCluster = self.node.metrics.cluster
+      // A successor needs no claim, and its members may still have the old data.
+      let isSuccessor = ownCluster?.admits(cluster) == true
       let rivals = messages.filter {
         $0.cluster?.high == cluster.high && $0.cluster?.low == cluster.low
           && $0.cluster != ownCluster
@@ -79,13 +85,15 @@ extension Formation {
       }
       if let leader = rivals.first(where: { $0.leader?.id == $0.member.id }) {
         problem.evidence = .rival(cluster: cluster, addresses: leader.addresses ?? addresses)
+        // A member may have ended the problem meanwhile.
+        guard self.node.problems[.rivalCluster] != nil else { continue }
         // A cluster may remove a silent voter by itself, but only an operator changes its peers.
         let isClaimed =
           leader.recipient != nil || leader.peers.contains(own.address.lowercased())
-          || ownCluster?.admits(cluster) == true
+          || isSuccessor
         if isClaimed { self.node.report(problem) } else { self.node.resolve(.rivalCluster) }
       } else if rivals.isEmpty && messages.count == addresses.count
-        || 2 * ownCount > addresses.count
+        || !isSuccessor && 2 * ownCount > addresses.count
       {
         self.node.resolve(.rivalCluster)
       }

@@ -20,6 +20,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
     /// Whether the server responds to discovery messages.
     var isRunning = false
     var wasMember = false
+    /// See ``DiscoveryMessage/hasSeenWork``.
+    var hasSeenWork = false
     /// Whether the data is an old copy, of an incarnation that another one at this address has
     /// replaced.
     var isSuperseded = false
@@ -275,7 +277,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     let membership = metrics.effectiveMembership.membership
     discoveryMessage.name = self.identity.name ?? membership?.name
     discoveryMessage.addresses = membership?.members.map(\.address)
-    discoveryMessage.recoveredAt = membership?.unsafeRecovery?.at.nanoseconds
+    discoveryMessage.hasSeenWork = state.hasSeenWork
     (discoveryMessage.hadData, discoveryMessage.isHeld) = (self.hadData, metrics.isHeld)
     discoveryMessage.hasLog = metrics.lastLogID != nil
     discoveryMessage.hasHistory = metrics.lastLogID.nextIndex > 1
