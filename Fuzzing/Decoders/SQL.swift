@@ -29,7 +29,21 @@ extension Decoder {
         write: { try? SQLValue(encoding: $0).text },
         read: { try? RowDecoder(columns: ["c"], values: [.text($0)]).decode(Column.self) }),
     ]
-    return [Decoder("sql-columns", oneOf: choices), Self.effects, Self.commands, Self.pageRequests]
+    return [
+      Decoder("sql-columns", oneOf: choices), Self.effects, Self.commands, Self.pageRequests,
+      Self.pageHashes,
+    ]
+  }
+
+  /// The bytes stay as they are, since the encoder writes only to a file.
+  private static var pageHashes: Decoder {
+    let words: [UInt64] = [1, 2, 9, 1, 4_103_162_493, 5, 6]
+    return Decoder(
+      "sql-page-hashes", [words.map(\.littleEndian).withUnsafeBytes(Array.init)], write: { $0 },
+      read: { bytes in
+        guard PageHashes.table(in: bytes) != nil else { throw Rejected() }
+        return bytes
+      })
   }
 
   /// A replica looks for the requested pages in an empty database, and its response is checked.

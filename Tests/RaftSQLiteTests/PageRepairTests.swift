@@ -91,6 +91,41 @@ struct PageRepairTests {
   }
 
   @Test(
+    "A page whose last write was lost is fetched, also after a restart",
+    arguments: [Finder.query, .evaluation, .apply, .copy], [false, true])
+  func lostWrite(finder: Finder, restarts: Bool) async throws {
+    try await self.run { log in
+      let (replica, peer) =
+        finder == .evaluation ? (log.leader, log.follower) : (log.follower, log.leader)
+      let old = try replica.machine.store.page(Self.leaf)
+      try log.execute(Self.update)
+      for replica in [replica, peer] { replica.machine.store.fallAsleep() }
+      try replica.machine.store.write(old, as: Self.leaf)
+      if restarts { try replica.reopen() } else { try replica.machine.store.wakeUp() }
+      self.connect(replica) { [weak peer] in await peer?.machine.store.respond(toRepair: $0) }
+      switch finder {
+      case .query: #expect(try await replica.query("SELECT DISTINCT n FROM t", as: Int.self) == [3])
+      case .copy: _ = try await Replica.content(of: replica.machine.freeze())
+      default: try log.execute(Self.update)
+      }
+      #expect(self.repairs.withLock { $0 } == [1])
+      try await log.rows()
+    }
+  }
+
+  @Test("The pages of a truncated file are fetched")
+  func truncated() async throws {
+    try await self.run { log in
+      try log.follower.machine.store.layer.repair.files.withFile {
+        try $0.truncate(to: $0.size() - 2 * Page.size + 100)
+      }
+      _ = try await Replica.content(of: log.follower.machine.freeze())
+      #expect(self.repairs.withLock { $0 } == [2])
+      try await log.rows()
+    }
+  }
+
+  @Test(
     "Pages of zeros without checksums, as sqlite3 leaves them, neither need nor prevent a repair",
     arguments: [false, true])
   func missingTrailers(hasCorruptPage: Bool) async throws {
@@ -101,13 +136,12 @@ struct PageRepairTests {
       let state = try #require(store.layer.repair.files.committed.withLock { $0?.state })
       for number in 3...state.pageCount {
         let page = Array(try store.page(number).dropLast(8)) + [UInt8](repeating: 0, count: 8)
-        if page.withUnsafeBytes(ChecksumVFS.hasBlankEnd) { try store.write(page, as: number) }
+        if page.suffix(512).allSatisfy({ $0 == 0 }) { try store.write(page, as: number) }
       }
-      if hasCorruptPage { try store.corrupt(page: Self.leaf, at: Page.size - 1) }
+      if hasCorruptPage { try store.corrupt(page: Self.leaf) }
       try store.wakeUp()
       #expect(try await log.rows("SELECT x = zeroblob(300000) FROM other") == [[1.sqlValue]])
-      // The page that is being read is fetched too.
-      #expect(self.repairs.withLock { $0 } == (hasCorruptPage ? [2] : []))
+      #expect(self.repairs.withLock { $0 } == (hasCorruptPage ? [1] : []))
     }
   }
 
@@ -116,7 +150,7 @@ struct PageRepairTests {
     try await self.run { log in
       let (first, second) = (log.leader.machine.store, log.follower.machine.store)
       for number in 9...11 { try first.write([UInt8](repeating: 0, count: Page.size), as: number) }
-      for number in 12...13 { try second.corrupt(page: number, at: Page.size - 7) }
+      for number in 12...13 { try second.corrupt(page: number, at: Page.contentSize - 1) }
       let queries = [first, second, first, second].map { store in
         Task { try await store.query(within: .seconds(100)) { try $0.execute(Self.select).rows } }
       }
@@ -154,7 +188,8 @@ struct PageRepairTests {
       let old = try store.page(Self.leaf)
       try log.execute(Self.update)
       store.fallAsleep()
-      try store.write(Array(store.page(Self.leaf)[..<2048] + old[2048...]), as: Self.leaf)
+      try store.write(old, as: Self.leaf)
+      try store.corrupt(page: Self.leaf)
       self.connect(log.follower) { _ in Array(old[..<Page.contentSize]) }
       try await self.expectStop(of: log.follower, because: "a version that fits")
     }
@@ -194,39 +229,6 @@ struct PageRepairTests {
         #expect(await store.respond(toRepair: writer.bytes) == [])
       }
     }
-  }
-
-  @Test("Whichever sector a power cut loses, a zeroed page is whole or still corrupt")
-  func powerCut() throws {
-    let (file, page) = (SyncedStates(), Page())
-    page.start.initializeMemory(as: UInt8.self, repeating: 7, count: Page.contentSize)
-    try PageFiles.replace([(1, page)], in: file)
-    #expect(file.states.last == Array(page.bytes))
-    for (old, new) in zip(file.states, file.states.dropFirst()) {
-      for start in stride(from: 0, to: Page.size, by: 512) {
-        var torn = new
-        torn[start..<start + 512] = old[start..<start + 512]
-        #expect(torn.withUnsafeBytes { !ChecksumVFS.isIntact($0, at: 0) })
-      }
-    }
-  }
-
-  /// A file of one page that records its content at each sync.
-  private final class SyncedStates: File, @unchecked Sendable {
-    let path = ""
-    private(set) var states = [[UInt8](repeating: 0, count: Page.size)]
-    private lazy var content = self.states[0]
-
-    func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) {
-      self.content.replaceSubrange(offset..<offset + bytes.count, with: bytes)
-    }
-
-    func sync() { self.states.append(self.content) }
-    func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) -> Int { 0 }
-    func size() -> Int { Page.size }
-    func truncate(to size: Int) {}
-    func preallocate(to size: Int, _ allocation: FileAllocation) {}
-    func close() {}
   }
 }
 

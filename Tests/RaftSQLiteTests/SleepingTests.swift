@@ -26,7 +26,7 @@ struct SleepingTests {
     }
   }
 
-  @Test("It leaves one file, and has its digest, size and durability without waking")
+  @Test("It leaves no log, and has its digest, size and durability without waking")
   func closed() async throws {
     let log = try Self.log()
     let (machine, effects) = (log.follower.machine, try log.follower.effects)
@@ -38,7 +38,8 @@ struct SleepingTests {
     #expect(machine.digest == digest && effects.takesEffects && !effects.status.takesCommands)
     #expect(try Int(machine.store.byteCount) == Self.files.status(of: machine.store.path)?.size)
     #expect(!machine.store.isAwake && machine.store.file == nil)
-    #expect(try Self.files.names(in: log.follower.directory.path) == ["state.sqlite"])
+    let names = try Self.files.names(in: log.follower.directory.path)
+    #expect(names.sorted() == ["state.sqlite", "state.sqlite-hashes"])
   }
 
   @Test("It stays awake during a batch")

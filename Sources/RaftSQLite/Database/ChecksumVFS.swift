@@ -111,19 +111,21 @@ final class ChecksumVFS: @unchecked Sendable {
     self.logChecksums.withLock { $0[offset] = checksum }
   }
 
-  /// Whether a page has its checksum, or has none and is not all zeros.
+  /// Whether a page has the trailer of its content.
+  static func hasTrailer(_ page: UnsafeRawBufferPointer, at offset: Int) -> Bool {
+    page.loadUnaligned(fromByteOffset: Page.contentSize, as: UInt64.self)
+      == Self.pageTrailer(of: page, at: offset)
+  }
+
+  /// Whether a page has its trailer, or has none and is not all zeros.
   ///
   /// Pages in the write-ahead log have none, and `sqlite3` copies them to the file as they are.
   static func isIntact(_ page: UnsafeRawBufferPointer, at offset: Int) -> Bool {
-    let seal = page.loadUnaligned(fromByteOffset: page.count - Self.reservedSize, as: UInt64.self)
-    guard seal == 0 else { return seal == Self.pageTrailer(of: page, at: offset) }
+    guard page.loadUnaligned(fromByteOffset: Page.contentSize, as: UInt64.self) == 0 else {
+      return Self.hasTrailer(page, at: offset)
+    }
     // SQLite never writes the page at 1 GiB, where it puts its locks.
     return offset == 1 << 30 || page.contains { $0 != 0 }
-  }
-
-  /// Whether the last sector of a page is all zeros: it was lost, or `sqlite3` has written the page.
-  static func hasBlankEnd(_ page: UnsafeRawBufferPointer) -> Bool {
-    page.suffix(512).reversed().allSatisfy { $0 == 0 }
   }
 
   // MARK: Frozen states
@@ -207,21 +209,24 @@ final class ChecksumVFS: @unchecked Sendable {
       let code = methods.system.pointee.xRead(file, bytes, count, offset)
       return code == SQLITE_OK ? check : code
     }
-    var code = methods.system.pointee.xRead(file, bytes, count, offset)
+    let (repair, number) = (
+      (unretained(methods.owner) as ChecksumVFS).repair, Int(offset) / Self.pageSize + 1
+    )
     let page = UnsafeMutableRawBufferPointer(start: bytes, count: Self.pageSize)
-    if code == SQLITE_OK, Self.hasBlankEnd(UnsafeRawBufferPointer(page)) {
-      let repair = (unretained(methods.owner) as ChecksumVFS).repair
-      guard (try? repair.checkBlankEnd(ofPageAt: Int(offset))) != nil else { return SQLITE_IOERR }
-      code = methods.system.pointee.xRead(file, bytes, count, offset)
+    func readChecked() -> Int32 {
+      switch methods.system.pointee.xRead(file, bytes, count, offset) {
+      case SQLITE_OK where repair.hashes.matches(.init(page), as: number): SQLITE_OK
+      case SQLITE_OK: raft_sqlite_bad_checksum
+      // SQLite would take the pages of a truncated file for zeros.
+      case raft_sqlite_short_read where repair.hashes.has(number): raft_sqlite_bad_checksum
+      case let code: code
+      }
     }
-    guard code == SQLITE_OK else { return code }
-    if !Self.isIntact(UnsafeRawBufferPointer(page), at: Int(offset)) {
-      guard (unretained(methods.owner) as ChecksumVFS).repair.repair(pageAt: Int(offset)),
-        methods.system.pointee.xRead(file, bytes, count, offset) == SQLITE_OK,
-        Self.isIntact(UnsafeRawBufferPointer(page), at: Int(offset))
-      else { return raft_sqlite_bad_checksum }
+    var code = readChecked()
+    if code != SQLITE_OK, code != raft_sqlite_short_read, repair.repair(pageAt: Int(offset)) {
+      code = readChecked()
     }
-    page.storeBytes(of: 0, toByteOffset: page.count - Self.reservedSize, as: UInt64.self)
+    page.storeBytes(of: 0, toByteOffset: Page.contentSize, as: UInt64.self)
     return code
   }
 
@@ -238,14 +243,16 @@ final class ChecksumVFS: @unchecked Sendable {
     UnsafeMutableRawBufferPointer(start: page.start, count: Self.pageSize)
       .copyMemory(from: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
     Self.addTrailer(to: page.start, at: Int(offset))
-    return methods.system.pointee.xWrite(file, page.start, count, offset)
+    let code = methods.system.pointee.xWrite(file, page.start, count, offset)
+    if code == SQLITE_OK { layer.repair.hashes.note(page.bytes, as: Int(offset) / Page.size + 1) }
+    return code
   }
 
   private static func truncate(_ file: File, _ size: Int64) -> Int32 {
     let methods = Self.extended(file)
-    for observer in (unretained(methods.owner) as ChecksumVFS).observers.withLock({ $0 }) {
-      observer.file?.save(pagesFrom: Int(size))
-    }
+    let layer: ChecksumVFS = unretained(methods.owner)
+    for observer in layer.observers.withLock({ $0 }) { observer.file?.save(pagesFrom: Int(size)) }
+    layer.repair.hashes.truncate(toPages: Int(size) / Page.size)
     return methods.system.pointee.xTruncate(file, size)
   }
 

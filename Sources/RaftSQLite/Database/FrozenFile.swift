@@ -42,7 +42,15 @@ final class FrozenFile: FrozenState {
 
   /// Copies a page that is about to change; a failure ends only this frozen state.
   func save(pageAt offset: Int) {
-    self.save(at: offset) { try self.file.read(upTo: Page.size, at: offset) }
+    self.save(at: offset) {
+      var bytes = try self.file.read(upTo: Page.size, at: offset)
+      bytes += repeatElement(0, count: Page.size - bytes.count)
+      guard bytes.withUnsafeMutableBytes({ self.stamp($0, at: offset) }) else {
+        // The new content ends the corruption.
+        throw StorageError(.io, "the page at byte \(offset) of \(self.path) was corrupt")
+      }
+      return bytes
+    }
   }
 
   /// Copies the pages that are about to be cut off.
@@ -56,6 +64,15 @@ final class FrozenFile: FrozenState {
     self.save(at: offset) { Array(page.bytes) }
   }
 
+  /// Gives a page of the file its trailer, unless it is corrupt.
+  private func stamp(_ page: UnsafeMutableRawBufferPointer, at offset: Int) -> Bool {
+    guard let start = page.baseAddress,
+      self.repair.hashes.matches(.init(page), as: offset / Page.size + 1)
+    else { return false }
+    ChecksumVFS.addTrailer(to: start, at: offset)
+    return true
+  }
+
   private func save(at offset: Int, _ read: () throws -> [UInt8]) {
     guard offset < self.size else { return }
     self.state.withLock { state in
@@ -65,8 +82,7 @@ final class FrozenFile: FrozenState {
           let copies = try state.copies ?? createUnnamedFile(at: self.path + "-frozen")
           let index = state.indices.count * ChecksumVFS.pageSize
           state.copies = copies
-          let page = try read()
-          try copies.write(page + repeatElement(0, count: Page.size - page.count), at: index)
+          try copies.write(try read(), at: index)
           state.indices[offset] = index
         }
       } catch {
@@ -96,17 +112,11 @@ final class FrozenFile: FrozenState {
 
   private func piece(at start: Int) async throws(StorageError) -> [UInt8] {
     let range = start..<min(start + Self.pieceSize, self.size)
-    var piece = try self.read(range)
-    let blank = ChecksumVFS.pagesWithBlankEnd(in: piece, at: start)
-    if !blank.isEmpty {
-      guard await PageRepair.onThread({ try blank.allSatisfy(self.repair.checkBlankEnd) }) != nil
-      else { throw StorageError(.io, "the pages of \(self.path) could not be checked") }
-      piece = try self.read(range)
-    }
-    guard let first = ChecksumVFS.firstCorruptPage(in: piece, at: start) else { return piece }
+    var (piece, wrong) = try self.read(range)
+    guard let first = wrong else { return piece }
     let isRepaired = await PageRepair.onThread { self.repair.repair(pageAt: first) }
-    piece = try self.read(range)
-    guard let offset = ChecksumVFS.firstCorruptPage(in: piece, at: start) else { return piece }
+    (piece, wrong) = try self.read(range)
+    guard let offset = wrong else { return piece }
     if isRepaired == true {
       self.repair.noteFailure(
         of: "the page at byte \(offset)", because: "it has changed since the copy began")
@@ -117,52 +127,46 @@ final class FrozenFile: FrozenState {
     throw error
   }
 
-  private func read(_ range: Range<Int>) throws(StorageError) -> [UInt8] {
+  /// Reads whole pages, and finds the offset of the first corrupt one in the file.
+  private func read(_ range: Range<Int>) throws(StorageError) -> (pages: [UInt8], wrong: Int?) {
     try self.state.withLock { (state) throws(StorageError) in
       if let failure = state.failure { throw failure }
       return try onDisk {
         // Pages beyond the end of the file have copies.
         var bytes = try self.file.read(upTo: range.count, at: range.lowerBound)
         bytes += repeatElement(0, count: range.count - bytes.count)
-        for start in stride(from: 0, to: range.count, by: ChecksumVFS.pageSize) {
-          guard let index = state.indices[range.lowerBound + start], let copies = state.copies
-          else {
-            continue
+        let wrong = try bytes.withUnsafeMutableBytes { bytes in
+          try stride(from: range.lowerBound, to: range.upperBound, by: Page.size).first { offset in
+            let start = offset - range.lowerBound
+            let page = UnsafeMutableRawBufferPointer(rebasing: bytes[start..<start + Page.size])
+            guard let index = state.indices[offset], let copies = state.copies else {
+              return !self.stamp(page, at: offset)
+            }
+            guard try copies.read(into: page, at: index) == Page.size,
+              ChecksumVFS.hasTrailer(.init(page), at: offset)
+            else {
+              throw StorageError(.io, "a temporary copy of a page of \(self.path) is corrupt")
+            }
+            return false
           }
-          let page = try copies.read(exactly: ChecksumVFS.pageSize, at: index)
-          bytes.replaceSubrange(start..<start + page.count, with: page)
         }
-        return bytes
+        return (bytes, wrong)
       }
     }
   }
 }
 
 extension ChecksumVFS {
-  /// Checks whole pages of a file.
+  /// Checks the trailers of whole pages of a file.
   static func verify(_ pages: [UInt8], at offset: Int, of name: String) throws(StorageError) {
-    guard let wrong = Self.firstCorruptPage(in: pages, at: offset) else { return }
-    throw .corruption(name, "the page at byte \(wrong) has a wrong checksum")
-  }
-
-  /// The offsets in the file of the pages with a blank end.
-  fileprivate static func pagesWithBlankEnd(in pages: [UInt8], at offset: Int) -> [Int] {
-    pages.withUnsafeBytes { bytes in
-      stride(from: offset, to: offset + bytes.count, by: Self.pageSize).filter {
-        Self.hasBlankEnd(.init(rebasing: bytes[($0 - offset)...].prefix(Self.pageSize)))
-      }
-    }
-  }
-
-  /// The offset in the file of the first page that is not intact.
-  fileprivate static func firstCorruptPage(in pages: [UInt8], at offset: Int) -> Int? {
     let wrong = pages.withUnsafeBytes { bytes in
       stride(from: 0, to: bytes.count, by: Self.pageSize).first {
         $0 + Self.pageSize > bytes.count
           || !Self.isIntact(.init(rebasing: bytes[$0..<$0 + Self.pageSize]), at: offset + $0)
       }
     }
-    return wrong.map { offset + $0 }
+    guard let wrong else { return }
+    throw .corruption(name, "the page at byte \(offset + wrong) has a wrong checksum")
   }
 }
 

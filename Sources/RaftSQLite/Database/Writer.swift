@@ -104,6 +104,27 @@ final class Writer {
       notes: notes)
   }
 
+  /// Lets all further reads be checked against the hashes, also of the pages that were read without them.
+  func checkPages(_ committed: PageFiles.Committed) throws {
+    try self.layer.repair.loadHashes(
+      committed, statePage: self.connection.statePage(), position: self.position)
+    sqlite3_db_release_memory(self.connection.handle)
+    if self.pages == nil { try self.reloadSchema() }
+  }
+
+  /// Stores the hashes of the pages in the file.
+  ///
+  /// - Parameters:
+  ///   - isComplete: Whether the file has all batches.
+  ///   - isClosed: Whether the write-ahead log is empty, and stays so.
+  func saveHashes(isComplete: Bool = false, isClosed: Bool = false) {
+    guard self.pages == nil else { return self.layer.repair.hashes.save(nil) }
+    self.layer.repair.hashes.save { origin in
+      if isComplete { origin.nextIndex = self.position.nextIndex.rawValue }
+      origin.isClosed = isClosed
+    }
+  }
+
   // MARK: Commands
 
   /// Opens the batch's transaction if it is not open.
@@ -326,6 +347,9 @@ final class Writer {
       let code = sqlite3_wal_checkpoint_v2(self.connection.handle, "main", mode, &pages, &copied)
       let frames = try self.log.uncopiedFrames()
       self.layer.repair.files.committed.withLock { $0?.frames = frames }
+      let isComplete = code == SQLITE_OK && pages == copied
+      self.saveHashes(
+        isComplete: isComplete, isClosed: isComplete && mode == SQLITE_CHECKPOINT_TRUNCATE)
       return code
     }
     guard code != SQLITE_BUSY else { return false }

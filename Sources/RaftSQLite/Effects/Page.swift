@@ -35,9 +35,11 @@ final class Page {
   }
 
   /// What the page adds to the checksum of the database.
-  func hash(as number: Int) -> UInt64 {
+  func hash(as number: Int) -> UInt64 { Self.hash(of: self.bytes, as: number) }
+
+  static func hash(of page: UnsafeRawBufferPointer, as number: Int) -> UInt64 {
     var hash = ContentHash()
-    hash.update(with: UnsafeRawBufferPointer(start: self.start, count: Self.contentSize))
+    hash.update(with: UnsafeRawBufferPointer(start: page.baseAddress, count: Self.contentSize))
     // The factor is odd, so the product depends on all bits of the hash.
     return hash.value &* (UInt64(number) &* 2 &+ 1)
   }
@@ -64,6 +66,13 @@ struct PageState: Equatable {
   /// Whether a page counts in the checksum; the changes of any other are those to a page of zeros.
   func has(_ number: Int) -> Bool {
     number <= self.pageCount && number != self.statePage && number != Page.lockNumber
+  }
+
+  /// What the checksum has beyond these hashes of its pages; 0 if they are all right.
+  func remainder(after hash: (Int) -> UInt64?) -> UInt64 {
+    stride(from: 1, through: self.pageCount, by: 1).reduce(self.checksum) {
+      self.has($1) ? $0 &- (hash($1) ?? 0) : $0
+    }
   }
 
   /// The sum of the hashes of the pages that the next state no longer has.

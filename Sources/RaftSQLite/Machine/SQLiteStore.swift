@@ -140,6 +140,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     let committed = PageFiles.Committed(
       state: writer.pages?.state, frames: try writer.log.uncopiedFrames())
     self.layer.repair.files.committed.withLock { $0 = committed }
+    if self.layer.repair.hashes.table == nil { try writer.checkPages(committed) }
+    try self.layer.repair.excluded { writer.saveHashes() }
     self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
     return writer
   }
@@ -169,7 +171,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   func removeDatabase() throws(StorageError) {
     self.disconnect()
     try onDisk {
-      for suffixes in [[""], ["-wal", "-shm", "-journal", PartsFile.suffix, BaseImage.suffix]] {
+      let others = [
+        "-wal", "-shm", "-journal", PartsFile.suffix, BaseImage.suffix, PageHashes.suffix,
+      ]
+      for suffixes in [[""], others] {
         for suffix in suffixes { try self.remove(suffix) }
         try self.files.syncDirectory(FilePath.parent(of: self.path))
       }

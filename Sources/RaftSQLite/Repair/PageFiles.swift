@@ -15,9 +15,6 @@ final class PageFiles: Sendable {
     var frames: Range<Int>
   }
 
-  /// What the trailer of a page says about it; with a blank end it says nothing.
-  enum Condition { case intact, corrupt, blankEnd }
-
   /// `nil` while the database is closed, but not while it sleeps.
   let committed = Guarded<Committed?>(nil)
   /// The only descriptor of the file beside SQLite's: closing any releases the locks of all connections.
@@ -36,12 +33,9 @@ final class PageFiles: Sendable {
     }
   }
 
-  /// Reads a page of the database file.
-  func read(_ number: Int, into page: Page) throws -> Condition {
-    let offset = (number - 1) * Page.size
-    guard try self.withFile({ try page.fill(from: $0, at: offset) }) else { return .corrupt }
-    if ChecksumVFS.hasBlankEnd(page.bytes) { return .blankEnd }
-    return ChecksumVFS.isIntact(page.bytes, at: offset) ? .intact : .corrupt
+  /// Reads a page of the database file; returns `false` if the file ends before the page does.
+  func read(_ number: Int, into page: Page) throws -> Bool {
+    try self.withFile { try page.fill(from: $0, at: (number - 1) * Page.size) }
   }
 
   /// Passes the number and content of each frame's page to the body, until that returns `false`.
@@ -65,23 +59,12 @@ final class PageFiles: Sendable {
     return hashes
   }
 
-  /// Writes the trailer of a page's content, or one that fits no content.
-  func writeTrailer(of number: Int, isRight: Bool) throws {
-    let (page, offset) = (Page(), (number - 1) * Page.size)
-    _ = try self.read(number, into: page)
-    ChecksumVFS.addTrailer(to: page.start, at: offset)
-    let trailer = page.bytes[Page.contentSize...].map { isRight ? $0 : 0xFF }
-    try self.withFile { try $0.write(trailer, at: offset + Page.contentSize) }
-  }
-
-  /// Overwrites corrupt pages; after a crash, each is whole or still has a wrong checksum.
-  static func replace(_ pages: [(number: Int, page: Page)], in file: any File) throws {
-    // A part of the content before a zeroed trailer would count as intact, so trailers go first.
-    for range in [Page.contentSize..<Page.size, 0..<Page.contentSize] {
+  /// Overwrites corrupt pages; after a crash, each is whole or still has a wrong hash.
+  func replace(_ pages: [(number: Int, page: Page)]) throws {
+    try self.withFile { file in
       for (number, page) in pages {
-        let offset = (number - 1) * Page.size
-        ChecksumVFS.addTrailer(to: page.start, at: offset)
-        try file.write(Array(page.bytes[range]), at: offset + range.lowerBound)
+        ChecksumVFS.addTrailer(to: page.start, at: (number - 1) * Page.size)
+        try file.write(page.bytes, at: (number - 1) * Page.size)
       }
       try file.sync()
     }

@@ -2,6 +2,7 @@
 import CSQLite
 package import Raft
 import RaftConcurrency
+import RaftFiles
 
 /// Replaces corrupt pages of the database file by those of a peer, while the read that found one waits.
 ///
@@ -18,13 +19,14 @@ final class PageRepair: Sendable {
   }
 
   let files: PageFiles
+  let hashes: PageHashes
   let peers = Guarded<RepairPeers?>(nil)
   /// For how long a request is repeated, since peers may be starting or behind.
   let timeout = Guarded(Duration.seconds(5))
   private let failure = Guarded<(finding: String, time: ContinuousClock.Instant)?>(nil)
   private let lock = Monitor(())
 
-  init(of path: String) { self.files = PageFiles(at: path) }
+  init(of path: String) { (self.files, self.hashes) = (PageFiles(at: path), PageHashes(of: path)) }
 
   /// Which page was last found corrupt, and why it was not repaired.
   var finding: String? { self.failure.withLock { $0?.finding } }
@@ -40,7 +42,42 @@ final class PageRepair: Sendable {
   }
 
   /// Waits for a running repair, and allows no other until a database is opened.
-  func close() { self.lock.withLongLock { _ in self.files.committed.withLock { $0 = nil } } }
+  func close() {
+    self.lock.withLongLock { _ in
+      self.files.committed.withLock { $0 = nil }
+      self.hashes.replace(with: nil)
+    }
+  }
+
+  /// Finds the hashes of a database that was just opened: in their file if that fits, or else in all pages.
+  func loadHashes(_ committed: PageFiles.Committed, statePage: Int, position: LogID?) throws {
+    let (logged, page) = (try self.files.hashes(ofFrames: committed.frames), Page())
+    let hasStatePage = try self.files.read(statePage, into: page)
+    if let stored = self.hashes.stored() {
+      var fits = hasStatePage && stored[statePage] == page.hash(as: statePage)
+      if let state = committed.state {
+        fits = fits && state.remainder { logged[$0] ?? stored[$0] } == 0
+      } else if position.nextIndex.rawValue < stored.origin.nextIndex {
+        throw StorageError.corruption(self.files.path, "it has lost writes that were synced")
+      } else {
+        // Each batch changes the state page, also in earlier releases, which leave the hashes alone.
+        fits = fits && (stored.origin.isClosed || !logged.isEmpty)
+      }
+      if fits { return self.hashes.replace(with: stored, isSaved: true) }
+    }
+    let (hashes, request) = try self.scan(committed, logged) { number, page in
+      let offset = (number - 1) * Page.size
+      guard try self.files.read(number, into: page) else { return false }
+      // A page without a trailer may have lost its end, which only a checksum of the state can tell.
+      return committed.state?.has(number) == true
+        ? ChecksumVFS.hasTrailer(page.bytes, at: offset)
+        : ChecksumVFS.isIntact(page.bytes, at: offset)
+    }
+    guard request?.pages.isEmpty != true else {
+      throw StorageError.corruption(self.files.path, "its pages do not add up to its checksum")
+    }
+    self.hashes.replace(with: .init(hashes: hashes))
+  }
 
   /// Repairs this page and all other corrupt ones; blocks, and returns whether to read it again.
   func repair(pageAt offset: Int) -> Bool {
@@ -57,79 +94,62 @@ final class PageRepair: Sendable {
   }
 
   private func repair(_ number: Int) throws {
-    guard let peers = self.peers.withLock({ $0 }) else { throw Obstacle("repairs are turned off") }
-    guard let committed = self.files.committed.withLock({ $0 }) else {
+    guard let committed = self.files.committed.withLock({ $0 }), var table = self.hashes.table
+    else {
       throw Obstacle("the database cannot be opened without it")
     }
+    func read(_ number: Int, into page: Page) -> Bool {
+      (try? self.files.read(number, into: page)) == true && page.hash(as: number) == table[number]
+    }
+    guard !read(number, into: Page()) else { return }
     guard let state = committed.state else {
       throw Obstacle("the replicas' files differ as long as each runs the commands itself")
     }
-    guard try self.files.read(number, into: Page()) != .intact else { return }
     guard number != state.statePage else { throw Obstacle("it holds this replica's own position") }
-    var (request, blank) = try self.scan(
-      state, logged: self.files.hashes(ofFrames: committed.frames))
+    let found = try self.scan(committed, self.files.hashes(ofFrames: committed.frames), read)
+    guard let request = found.request else {
+      // The pages are right, so another program has made a checkpoint.
+      table.hashes = found.hashes
+      return self.hashes.replace(with: table)
+    }
+    guard let peers = self.peers.withLock({ $0 }) else { throw Obstacle("repairs are turned off") }
     guard request.pages.count <= PageRequest.pagesMax else {
       throw Obstacle("more than \(PageRequest.pagesMax) pages are corrupt")
-    }
-    // If there are too many of these, a response fits only if all of them are intact.
-    if request.pages.count + blank.pages.count <= PageRequest.pagesMax {
-      request.pages += exchange(&blank.pages, with: [])
-      request.checksum &+= blank.checksum
     }
     guard request.pages.contains(UInt32(number)) else {
       throw Obstacle("it has changed since the read began")
     }
     let (peer, pages) = try self.fetch(request, from: peers)
-    try self.files.withFile { try PageFiles.replace(pages, in: $0) }
-    for number in blank.pages { try self.files.writeTrailer(of: Int(number), isRight: true) }
+    try self.files.replace(pages)
+    for (number, page) in pages { self.hashes.note(page.bytes, as: number) }
     let what = pages.count == 1 ? "page \(number)" : "\(pages.count) pages"
     peers.didRepair("\(what) of \(self.files.path)", peer, pages.count * Page.size)
   }
 
-  /// Gives all pages with a blank end their trailers if the state is intact, and else makes this one corrupt.
+  /// Hashes all pages of the file, and asks for the doubtful ones unless the state's checksum confirms them.
   ///
-  /// It blocks, and does nothing unless the checksum of the state covers the page in the database file.
-  ///
-  /// - Returns: `false` if the page needs a repair now.
-  func checkBlankEnd(ofPageAt offset: Int) throws -> Bool {
-    let number = offset / Page.size + 1
-    return try self.lock.withLongLock { _ in
-      guard let committed = self.files.committed.withLock({ $0 }), let state = committed.state,
-        state.has(number), try self.files.read(number, into: Page()) == .blankEnd,
-        case let logged = try self.files.hashes(ofFrames: committed.frames), logged[number] == nil
-      else { return true }
-      let (corrupt, blank) = try self.scan(state, logged: logged)
-      guard corrupt.pages.isEmpty, corrupt.checksum == 0 else {
-        try self.files.writeTrailer(of: number, isRight: false)
-        return false
-      }
-      for number in blank.pages { try self.files.writeTrailer(of: Int(number), isRight: true) }
-      return true
-    }
-  }
-
-  /// Reads all pages of a state; the checksum of the corrupt ones assumes that all others are intact.
-  private func scan(_ state: PageState, logged: [Int: UInt64]) throws
-    -> (corrupt: PageRequest, blank: PageRequest)
-  {
-    var corrupt = PageRequest(pages: [], checksum: state.checksum)
-    var blank = PageRequest(pages: [], checksum: 0)
-    let page = Page()
-    for number in 1...state.pageCount where state.has(number) {
-      if let hash = logged[number] {
-        corrupt.checksum &-= hash
-        continue
-      }
-      switch try self.files.read(number, into: page) {
-      case .intact: corrupt.checksum &-= page.hash(as: number)
-      case .corrupt: corrupt.pages.append(UInt32(number))
-      case .blankEnd:
-        blank.pages.append(UInt32(number))
-        blank.checksum &+= page.hash(as: number)
+  /// - Parameter read: Reads a page, and returns whether it looks intact.
+  private func scan(
+    _ committed: PageFiles.Committed, _ logged: [Int: UInt64], _ read: (Int, Page) throws -> Bool
+  ) throws -> (hashes: [UInt64], request: PageRequest?) {
+    let fileCount = try self.files.withFile { try $0.size() } / Page.size
+    var (hashes, doubtful, page): ([UInt64], [Int: UInt64], Page) = ([], [:], Page())
+    for number in stride(from: 1, through: max(fileCount, committed.state?.pageCount ?? 0), by: 1) {
+      let (isIntact, hash) = (try read(number, page), page.hash(as: number))
+      hashes.append(isIntact ? hash : 0)
+      if !isIntact, committed.state?.has(number) == true, logged[number] == nil {
+        doubtful[number] = hash
       }
     }
-    corrupt.checksum &-= blank.checksum
-    return (corrupt, blank)
+    guard let state = committed.state else { return (hashes, nil) }
+    let remainder = state.remainder { logged[$0] ?? hashes[$0 - 1] }
+    guard remainder == doubtful.values.reduce(0, &+) else {
+      return (
+        hashes, PageRequest(pages: doubtful.keys.sorted().map(UInt32.init), checksum: remainder)
+      )
+    }
+    for (number, hash) in doubtful { hashes[number - 1] = hash }
+    return (hashes, nil)
   }
 
   private func fetch(_ request: PageRequest, from peers: RepairPeers) throws
