@@ -236,6 +236,7 @@ let package = Package(
         "RaftPlatform", "Raft", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON",
         "RaftSockets", "RaftTLS", "RaftCommandLine", "RaftConcurrency", "RaftService",
         "RaftTCPTransport", "RaftCollections", "RaftFileStore", .sqlite("RaftSQLite"),
+        .rocksDB("RaftRocksDBStore"),
       ],
       in: "Tools"),
     module(
@@ -390,7 +391,7 @@ let package = Package(
       of: "raftctl", named: "RaftControlTests",
       with: [
         "Raft", "RaftCommandLine", "RaftFileStore", "RaftFiles", "RaftJSON", "RaftConcurrency",
-        "RaftHTTP", "RaftService", "RaftServing", "TestServers",
+        "RaftHTTP", "RaftService", "RaftServing", "TestServers", .sqlite("RaftSQLite"),
       ]),
     tests(
       of: "raft-bench", named: "RaftBenchTests",

@@ -67,7 +67,7 @@ struct InvocationTests {
     let operand =
       [
         "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR",
-        "backup": "FILE", "can-stop": "ID ADDR", "recover": "GROUP ADDR", "promote": "ID ADDR",
+        "backup": "FILE", "can-stop": "ID ADDR", "recover": "[GROUP] [ADDR]", "promote": "ID ADDR",
         "demote": "ID ADDR", "rebalance": "ADDR", "state": "SOURCE",
       ][words[0]]
     #expect(

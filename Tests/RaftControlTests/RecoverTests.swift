@@ -3,11 +3,16 @@ import RaftConcurrency
 import RaftService
 import RaftServing
 import TestPace
+import TestServers
 import Testing
 
 @testable import raftctl
 
-@Suite("raftctl recovers a group", .realTime, .timeLimit(.minutes(5)))
+#if SQLite
+import RaftSQLite
+#endif
+
+@Suite("raftctl recovers groups and directories", .realTime, .timeLimit(.minutes(5)))
 struct RecoverTests {
   private static let limit = Duration.seconds(30).scaled
 
@@ -47,4 +52,37 @@ struct RecoverTests {
       #expect(try await server.read(within: Self.limit) { $0.value } == 7)
     }
   }
+
+  @Test(
+    "The options of a directory and of a group do not mix",
+    arguments: [
+      [], ["a"], ["--id", "1"], ["--data", "n1"], ["a", "h:1", "--data", "n1"],
+      ["--id", "1", "--data", "n1", "--lost", "2"],
+    ])
+  func mixed(words: [String]) {
+    #expect(throws: UsageError.self) { try Invocation(["recover"] + words) }
+  }
+
+  #if SQLite
+  @Test("The directory of an application on SQLite continues alone")
+  func directory() async throws {
+    try await LoopbackCluster<RaftServer<SQLMachine>>.run(addresses: 3) { cluster in
+      func open(_ address: String, _ directory: String) async throws -> RaftServer<SQLMachine> {
+        try await RaftServer(
+          SQLMachine(in: directory), at: address, in: directory, peers: cluster.addresses
+        ) { $0.logger = cluster.logger }
+      }
+      try await cluster.startAll(open)[0].execute("CREATE TABLE t (x); INSERT INTO t VALUES (7)")
+      await cluster.stopAll()
+      let data = "\(cluster.directory)/0"
+      let output = try await Invocation(["recover", "--id", "1", "--data", data]).perform().output
+      let command = try #require(output.split(separator: "raftctl ").last).split(separator: " ")
+      let done = try await Invocation(command.prefix(9).map(String.init) + ["Ann"]).perform()
+      #expect(done.output.hasPrefix("unsafe recovery 1 at "))
+      cluster.launch(try await open(cluster.addresses[0], data), as: 0)
+      try await cluster.waitUntilReady()
+      #expect(try await cluster[0].query("SELECT x FROM t", as: Int.self) == [7])
+    }
+  }
+  #endif
 }

@@ -20,7 +20,7 @@ struct RecoverTests {
     }
     #expect(look.order == nil)
     #expect(look.id == 1 && look.data == "n1")
-    #expect(order.order == .init(last: "T1-N1.4", reason: "why"))
+    #expect(order.order?.last == "T1-N1.4" && order.order?.reason == "why")
     for words in [
       ["--id", "1"], ["--data", "n1"], ["--id", "1", "--data", "n1", "--unsafe"],
       ["--id", "1", "--data", "n1", "--last", "T1-N1.4"],

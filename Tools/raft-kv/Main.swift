@@ -78,8 +78,8 @@ enum Main {
         try await client.allowLogReversion(of: id)
         return Report(output: "server \(id) may receive the lost entries again\n")
       }
-    case .recover(let options):
-      return try await RecoverSubcommand(options: options).recover()
+    case .recover(let recovery):
+      return try await recovery.perform()
     case .relocate(let subcommand):
       return try await subcommand.relocate { directory, id throws(StorageError) in
         let stores = try await NodeStores.open(

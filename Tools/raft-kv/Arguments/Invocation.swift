@@ -16,7 +16,7 @@ enum Invocation: Command {
   case transfer(to: NodeID?, ClientOptions)
   case refill(NodeID, ClientOptions)
   case backup(BackupSubcommand)
-  case recover(RecoverOptions)
+  case recover(DirectoryRecovery)
   case relocate(RelocateSubcommand)
   case steer(SteeringSubcommand)
   case load(path: String, concurrency: Int, ClientOptions)
@@ -63,7 +63,9 @@ enum Invocation: Command {
     },
     .init("refill", .refill) { try .refill($0.nodeID($0.operands[0]), ClientOptions($0)) },
     .init("backup", .backup) { try .backup(BackupSubcommand($0)) },
-    .init("recover", .recover) { try .recover(RecoverOptions($0)) },
+    .init("recover", .recover) {
+      try .recover(DirectoryRecovery($0, of: Self.program, format: $0.choice("format") ?? .text))
+    },
     .init("relocate", .relocate(of: program)) { try .relocate(RelocateSubcommand($0)) },
     .init("trigger", .trigger) { try .steer(SteeringSubcommand($0)) },
     .init("switch", .switch) { try .steer(SteeringSubcommand($0)) },

@@ -2,6 +2,7 @@ import Raft
 import RaftFileStore
 import RaftMemoryStore
 import RaftPlatform
+import RaftServing
 import RaftSessions
 
 #if RocksDB
@@ -63,17 +64,7 @@ struct NodeStores: Sendable {
     return NodeStores(
       log: store.log, snapshots: store.snapshots, machine: KVReplica(keptIn: store.machine))
     #else
-    throw Self.missing("RocksDB", library: "librocksdb-dev")
-    #endif
-  }
-
-  /// The map of a directory without its sessions, if it has a database of its own in SQLite.
-  static func database(in directory: String) throws(StorageError) -> (any DurableStateMachine)? {
-    guard Self.kind(of: directory) == .sqlite else { return nil }
-    #if SQLite
-    return SQLiteMap(in: directory)
-    #else
-    return try Self.sqlite(in: directory)
+    throw .missingTrait("RocksDB", library: "librocksdb-dev", of: "raft-kv")
     #endif
   }
 
@@ -81,14 +72,7 @@ struct NodeStores: Sendable {
     #if SQLite
     KVReplica(in: SessionMachine(SQLiteMap(in: directory)))
     #else
-    throw Self.missing("SQLite", library: "libsqlite3-dev")
+    throw .missingTrait("SQLite", library: "libsqlite3-dev", of: "raft-kv")
     #endif
-  }
-
-  private static func missing(_ trait: String, library: String) -> StorageError {
-    StorageError(
-      .foreign,
-      "this raft-kv was built without \(trait): install \(library), and build it with 'swift "
-        + "build --traits \(trait) --product raft-kv'")
   }
 }

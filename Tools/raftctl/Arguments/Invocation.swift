@@ -1,6 +1,7 @@
 import Raft
 import RaftCommandLine
 import RaftConcurrency
+import RaftServing
 
 /// A parsed command line.
 enum Invocation: Command, Equatable {
@@ -18,6 +19,7 @@ enum Invocation: Command, Equatable {
   case rebalance(atOnce: Int?, perSecond: Int?, OperatorOptions)
   case canStop(NodeID, OperatorOptions)
   case recover(RecoverSubcommand)
+  case recoverDirectory(DirectoryRecovery)
   case backUp(BackupSubcommand, OperatorOptions)
   case restoreBackup(BackupSubcommand, OperatorOptions)
   case verifyBackup(BackupSubcommand)
@@ -44,7 +46,14 @@ enum Invocation: Command, Equatable {
         OperatorOptions($0))
     },
     .init("can-stop", .canStop) { try .canStop(Self.id($0), OperatorOptions($0)) },
-    .init("recover", .recover) { try .recover(RecoverSubcommand($0)) },
+    .init("recover", .recover) { arguments throws(UsageError) in
+      guard arguments.operands.isEmpty else { return try .recover(RecoverSubcommand(arguments)) }
+      guard arguments.has("data") else { throw arguments.error("GROUP or --data is missing") }
+      guard !arguments.has("lost") else { throw arguments.error("--lost is only for a group") }
+      let isJSON = try arguments.choice("format", of: DirectoryOptions.Format.self) == .json
+      return try .recoverDirectory(
+        DirectoryRecovery(arguments, of: Self.program, format: isJSON ? .json : .text))
+    },
     .init("backup verify", .verifyBackup) { try .verifyBackup(BackupSubcommand($0)) },
     .init("backup extract", .extractBackup) {
       try .extractBackup(BackupSubcommand($0), to: $0.operands[1])
@@ -92,6 +101,7 @@ enum Invocation: Command, Equatable {
       try await MemberSubcommands(options: options).rebalance(atOnce, perSecond, until: stop)
     case .canStop(let id, let options): try await MemberSubcommands(options: options).canStop(id)
     case .recover(let subcommand): try await subcommand.perform()
+    case .recoverDirectory(let recovery): try await recovery.perform()
     case .backUp(let subcommand, let options): try await subcommand.take(options, until: stop)
     case .restoreBackup(let subcommand, let options): try await subcommand.restore(options)
     case .verifyBackup(let subcommand): try await subcommand.verify()

@@ -8,12 +8,15 @@ import RaftServing
 struct RecoverSubcommand: Equatable, Sendable {
   private let group: String
   private var lost: [NodeID] = []
-  /// The confirmed end of the log; `nil` to examine the group only.
-  private var last: String?
-  private var reason = ""
+  /// `nil` to examine the group only.
+  private let order: DirectoryRecovery.Confirmation?
   private let options: OperatorOptions
 
   init(_ arguments: Arguments) throws(UsageError) {
+    guard arguments.operands.count == 2 else { throw arguments.error("ADDR is missing") }
+    if let name = ["id", "data", "backup"].first(where: arguments.has) {
+      throw arguments.error("--\(name) is for a directory, and GROUP ADDR for a running host")
+    }
     self.group = arguments.operands[0]
     self.options = try OperatorOptions(arguments)
     for word in arguments.value("lost")?.split(separator: ",") ?? [] {
@@ -22,13 +25,11 @@ struct RecoverSubcommand: Equatable, Sendable {
       }
       self.lost.append(NodeID(id))
     }
-    if arguments.has("unsafe") {
-      (self.last, self.reason) = try (arguments.required("last"), arguments.required("reason"))
-    } else if let name = ["last", "reason"].first(where: arguments.has) {
-      throw arguments.error("--\(name) requires --unsafe; without it nothing is changed")
-    }
+    self.order = try DirectoryRecovery.Confirmation(arguments)
     // An operator's request has at most 1 KiB.
-    guard self.reason.utf8.count <= 500 else { throw arguments.error("--reason exceeds 500 bytes") }
+    guard self.order?.reason.utf8.count ?? 0 <= 500 else {
+      throw arguments.error("--reason exceeds 500 bytes")
+    }
   }
 
   func perform() async throws(Failure) -> Report {
@@ -36,25 +37,24 @@ struct RecoverSubcommand: Equatable, Sendable {
       let client = client(self.options.servers[0])
       var request = GroupRecovery.Request(group: self.group, lost: self.lost)
       let found = try await client.recover(request)
-      guard let last = self.last else { return self.report(found) }
-      guard last == "\(found.lastLogID)" else {
+      guard let order = self.order else { return self.report(found) }
+      guard order.last == "\(found.lastLogID)" else {
         throw Failure(.failed, "\(UnsafeRecoveryError.notAcknowledged(last: found.lastLogID))")
       }
-      (request.last, request.reason) = (found.lastLogID, self.reason)
+      (request.last, request.reason) = (found.lastLogID, order.reason)
       return self.report(try await client.recover(request))
     }
   }
 
   private func report(_ recovery: GroupRecovery) -> Report {
     guard self.options.format == .json else {
-      guard self.last == nil else { return Report(output: "\(recovery)\nIt is recovered.\n") }
+      guard self.order == nil else { return Report(output: "\(recovery)\nIt is recovered.\n") }
       let lost = self.lost.map { "\($0)" }.joined(separator: ",")
-      let name = self.group.split(separator: "'", omittingEmptySubsequences: false)
       return Report(
         output: """
           \(recovery)
           Nothing was changed. The command that recovers it:
-            raftctl recover '\(name.joined(separator: #"'\''"#))' \(recovery.survivor.address) \
+            raftctl recover \(self.group.quotedForShell) \(recovery.survivor.address) \
           \(lost.isEmpty ? "" : "--lost \(lost) ")--unsafe --last \(recovery.lastLogID) \
           --reason 'who decided, and why'
 
@@ -67,7 +67,7 @@ struct RecoverSubcommand: Equatable, Sendable {
       writer.member("last", "\(recovery.lastLogID)")
       writer.member("unapplied_entries", UInt64(recovery.unappliedCount))
       writer.member("left_behind") { $0.array(recovery.leftBehind) { $0.write($1) } }
-      writer.member("performed", self.last != nil)
+      writer.member("performed", self.order != nil)
     }
     return Report(output: line)
   }
@@ -75,18 +75,19 @@ struct RecoverSubcommand: Equatable, Sendable {
 
 extension Help {
   static let recover = Help(
-    summary: "Recovers a group of a host after the permanent loss of its majority.",
-    operands: ["GROUP", "ADDR"],
-    options: [
+    summary: "Recovers a cluster or a group after the permanent loss of its majority.",
+    operands: ["[GROUP]", "[ADDR]"],
+    options: DirectoryRecovery.options + [
       Option("lost", "IDS", "The group's servers that are gone for good, separated by commas.")
-        .commandLineOnly,
-      Option("unsafe", nil, "Perform the recovery. Without this option nothing is changed.")
-        .commandLineOnly,
-      Option("last", "LOG_ID", "The end of the log, as printed by a call without --unsafe.")
-        .commandLineOnly,
-      Option("reason", "TEXT", "Who decided, and why; recorded permanently.").commandLineOnly,
+        .commandLineOnly
     ] + connecting,
     text: """
+      With --id and --data, it recovers a cluster of servers, or the registry of hosts, from the directory
+      of one that is stopped.
+
+      \(DirectoryRecovery.text)
+
+      With GROUP and ADDR, it recovers a group while its hosts run.
       Without --unsafe, any server names the replica with the latest log, and prints the command for
       its server. That replica continues with all its entries; writes that only the others had are
       lost, and their replicas are replaced. The request is rejected while the group has a majority,
@@ -95,6 +96,8 @@ extension Help {
       \(access)
       """,
     examples: [
+      "raftctl recover --id 1 --data n1",
+      "raftctl recover --id 1 --data n1 --unsafe --last T3-N1.42 --reason 'Ann: 2 and 3 burned'",
       "raftctl recover acme 10.0.0.1:7000",
       "raftctl recover acme 10.0.0.1:7000 --lost 4,5 --unsafe --last T3-N1.42 --reason 'Ann: fire'",
     ])
