@@ -53,6 +53,20 @@ struct CorruptDirectory: Sendable {
     }
   }
 
+  /// Records corruption that opening the store may not find.
+  func note(_ error: StorageError) {
+    try? SystemFileSystem().replaceFile(at: self.path + "/CORRUPT", with: Array(error.message.utf8))
+  }
+
+  /// Removes and returns the recorded corruption.
+  func takeNote() -> StorageError? {
+    guard let text = try? SystemFileSystem().readFile(at: self.path + "/CORRUPT") else {
+      return nil
+    }
+    try? SystemFileSystem().remove(self.path + "/CORRUPT")
+    return StorageError(.corrupted, String(decoding: text, as: UTF8.self))
+  }
+
   /// Records that the server has rejoined the cluster.
   func endRebuilding() {
     for mark in self.marks where access(mark, F_OK) == 0 {

@@ -131,7 +131,9 @@ extension RaftServer {
     maintenance.cancel()
     _ = await (maintenance.value, application.value)
     await self.close(lifecycle)
-    if let failure = failure.current { throw failure }
+    guard let failure = failure.current else { return }
+    self.options.rebuilder?.note(failure)
+    throw failure
   }
 
   /// Returns when the replica begins to stop, the task is cancelled, or the process is asked to end.
@@ -182,6 +184,7 @@ extension RaftServer {
         }
       }
       group.addTask { await self.settleRelocation() }
+      group.addTask { await self.options.rebuilder?.rejoin(self) }
       group.addTask {
         while !Task.isCancelled {
           await self.node.checkFiles()

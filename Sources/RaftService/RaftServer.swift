@@ -37,7 +37,9 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
 
   /// Opens the directory and the port of a server that forms a cluster with its peers, or joins theirs.
   ///
-  /// All servers can run the same program with the same peers, and start in any order.
+  /// All servers can run the same program with the same peers, and start in any order. If the directory
+  /// has corruption that was not repaired, and the peers are a working majority within 15 seconds, it is
+  /// moved aside as a ``Rebuilder`` does, and the server joins them again.
   ///
   /// - Parameters:
   ///   - machine: The state machine in its initial state.
@@ -55,9 +57,9 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     _ machine: Machine, id: NodeID? = nil, at address: String, in directory: String,
     peers: [String], configure: (inout ServerOptions) throws -> Void = { _ in }
   ) async throws {
-    let options = try ServerOptions(address, directory, peers: peers, configure)
+    var options = try ServerOptions(address, directory, peers: peers, configure)
     let id = try id ?? options.nodeID(in: directory)
-    let store = try await FileStore.open(directory, of: id, repairs: options.repairsCorruption)
+    let store = try await FileStore.open(directory, of: id, for: &options)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
       options: options)
@@ -70,9 +72,9 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     _ machine: Machine, id: NodeID? = nil, at address: String, in directory: String,
     peers: [String], configure: (inout ServerOptions) throws -> Void = { _ in }
   ) async throws where Machine: SynchronousStateMachine {
-    let options = try ServerOptions(address, directory, peers: peers, configure)
+    var options = try ServerOptions(address, directory, peers: peers, configure)
     let id = try id ?? options.nodeID(in: directory)
-    let store = try await FileStore.open(directory, of: id, repairs: options.repairsCorruption)
+    let store = try await FileStore.open(directory, of: id, for: &options)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
       options: options)

@@ -1,5 +1,6 @@
 public import Raft
 import RaftConcurrency
+import RaftFileStore
 import RaftFiles
 
 /// Replaces the corrupt file store of a server with a copy from the cluster, without an operator.
@@ -16,6 +17,8 @@ import RaftFiles
 ///   try await server.runUntilTerminated()
 /// }
 /// ```
+///
+/// A server with peers that opens its directory itself needs none: it does the same at its next start.
 ///
 /// The new data is another incarnation, which counts for no quorum until it has caught up. So the server
 /// keeps its data, and waits, until the other voters of its cluster confirm that they are a working
@@ -90,17 +93,61 @@ public struct Rebuilder: Sendable {
         try await waiting { [error] in
           guard try await self.waitForMajority(asking: $0) else { throw error }
         }
-        self.state.withLock { $0.hasStaleMarker = false }
-        let path = try self.directory.setAside()
-        self.logger.log(.warning, "corrupt data moved aside", ["directory": path])
+        try self.setAside()
       }
     }
   }
 
-  /// Returns `false` if the task is cancelled first.
-  private func waitForMajority(asking further: (@Sendable () async -> [String])?) async throws
-    -> Bool
+  /// Opens the store of a server that cannot start again within its process, and so waits only briefly.
+  ///
+  /// Without a majority, corruption that the former process has noted is given another chance of a repair.
+  func openReplacingCorruption(
+    for options: inout ServerOptions, by open: () async throws -> FileStore
+  )
+    async throws -> FileStore
   {
+    func replace(after cause: StorageError) async throws -> Bool {
+      // A corrupt database outside of the directory would be found again at each start.
+      guard !self.isRebuilding || self.directory.setAsidePaths.count < 3 else { return false }
+      self.logger.log(.error, "rebuilding after corruption", ["reason": cause])
+      guard try await self.waitForMajority(asking: nil, until: .now + .seconds(15)) else {
+        return false
+      }
+      try self.setAside()
+      return true
+    }
+    let stops = options.stopsOnCorruption
+    self.prepare(&options)
+    defer {
+      self.prepare(&options)
+      (options.stopsOnCorruption, options.rebuilder) = (stops, self)
+    }
+    do {
+      let store = try await open()
+      guard let cause = self.directory.takeNote() else { return store }
+      await store.close()
+      _ = try await replace(after: cause)
+    } catch let error as StorageError where error.kind == .corrupted {
+      guard try await replace(after: error) else { throw error }
+    }
+    return try await open()
+  }
+
+  /// Lets the next start replace the data if corruption has stopped the server.
+  func note(_ failure: NodeFailure) {
+    if case .storage(let error) = failure, error.kind == .corrupted { self.directory.note(error) }
+  }
+
+  private func setAside() throws {
+    self.state.withLock { $0.hasStaleMarker = false }
+    let path = try self.directory.setAside()
+    self.logger.log(.warning, "corrupt data moved aside", ["directory": path])
+  }
+
+  /// Returns `false` if the task is cancelled or the time is over first.
+  private func waitForMajority(
+    asking further: (@Sendable () async -> [String])?, until end: ContinuousClock.Instant? = nil
+  ) async throws -> Bool {
     var check = MajorityCheck(
       directory: self.directory.path, options: self.state.withLock { $0.options })
     var lock: (any FileLock)?
@@ -108,7 +155,7 @@ public struct Rebuilder: Sendable {
       lock?.release()
       self.state.withLock { $0.waitReason = nil }
     }
-    while !Task.isCancelled {
+    while !Task.isCancelled, end.map({ $0 > .now }) ?? true {
       switch try await check.run(asking: further?()) {
       case .confirmed: return true
       case .impossible:

@@ -122,7 +122,7 @@ public struct ServerOptions: Sendable {
   /// other members.
   ///
   /// At its start it waits for them, and ``RaftServer/readiness`` says why. It supplies the other
-  /// members in either case.
+  /// members in either case. With `false`, a server with peers does not replace its directory either.
   public var repairsCorruption = true
   /// Whether the server stops with `NodeFailure.storage` as soon as it finds corruption that it does
   /// not repair, so that a ``Rebuilder`` can replace the data; otherwise it only logs an error.
@@ -133,6 +133,8 @@ public struct ServerOptions: Sendable {
   public var raisesDescriptorLimit = true
   /// Whether the server is empty only because a ``Rebuilder`` has moved its data aside.
   var isRebuilding = false
+  /// That of a server which has opened its directory itself, and has peers.
+  var rebuilder: Rebuilder?
 
   /// The default settings for a server that listens at this `host:port`.
   public init(address: String) {

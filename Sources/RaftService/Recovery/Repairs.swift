@@ -13,6 +13,20 @@ extension FileStore {
     configuration.correctsIdentity = repairs
     return try await self.open(directory: directory, node: node, configuration: configuration)
   }
+
+  /// Opens the directory of a server that can be rebuilt from its peers.
+  @usableFromInline
+  static func open(_ directory: String, of node: NodeID, for options: inout ServerOptions)
+    async throws -> FileStore
+  {
+    guard options.repairsCorruption, try options.peerAddresses().count > 1 else {
+      return try await self.open(directory, of: node, repairs: options.repairsCorruption)
+    }
+    return try await Rebuilder(directory: directory, logger: options.logger.of(node))
+      .openReplacingCorruption(for: &options) {
+        try await self.open(directory, of: node, repairs: true)
+      }
+  }
 }
 
 extension RaftServer {

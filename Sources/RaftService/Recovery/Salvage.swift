@@ -154,7 +154,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
       try Self.files.removeAll(self.directory)
       try Self.files.createDirectoryDurably(self.directory)
       for name in CorruptDirectory.order(try Self.files.names(in: self.source))
-      where !["log", "snapshots", "IDENTITY", "RESERVE", "SYNCED"].contains(name) {
+      where !["log", "snapshots", "IDENTITY", "RESERVE", "SYNCED", "CORRUPT"].contains(name) {
         try Self.files.copy("\(self.source)/\(name)", to: "\(self.directory)/\(name)")
       }
     }
