@@ -46,9 +46,13 @@ package struct PeerSurvey: Sendable {
   package func finding(
     in cluster: ClusterID?, named name: String?, without id: NodeID?, peers: [String]
   ) -> Finding {
+    // Only an operator can choose between a cluster that still runs and its successor.
+    let isRunning = self.discoveryMessages.contains {
+      cluster != nil && $0.cluster == cluster && $0.hasSeenWork == true
+    }
     func isOwn(_ other: DiscoveryMessage) -> Bool {
-      other.cluster.map { cluster?.admits($0) ?? true } == true && other.member.id != id
-        && (name == nil || other.name ?? name == name)
+      other.cluster.map { isRunning ? $0 == cluster : cluster?.admits($0) ?? true } == true
+        && other.member.id != id && (name == nil || other.name ?? name == name)
     }
     for leader in self.discoveryMessages
     where isOwn(leader) && leader.leader?.id == leader.member.id {

@@ -107,8 +107,13 @@ public struct Rebuilder: Sendable {
     async throws -> FileStore
   {
     func replace(after cause: StorageError) async throws -> Bool {
-      // A corrupt database outside of the directory would be found again at each start.
-      guard !self.isRebuilding || self.directory.setAsidePaths.count < 3 else { return false }
+      // A bad disk must not fill up with copies.
+      if case let copies = self.directory.setAsidePaths, copies.count >= 3 {
+        let reason =
+          "it was rebuilt three times: check the disk, and delete the copies to allow more"
+        self.logger.log(.error, "corrupt data stays", ["reason": reason, "copy": copies[0]])
+        return false
+      }
       self.logger.log(.error, "rebuilding after corruption", ["reason": cause])
       guard try await self.waitForMajority(asking: nil, until: .now + .seconds(15)) else {
         return false

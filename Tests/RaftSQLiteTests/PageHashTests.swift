@@ -1,4 +1,5 @@
 #if SQLite
+import CSQLite
 import Raft
 import RaftCommandLine
 import RaftFiles
@@ -122,7 +123,8 @@ struct PageHashTests {
     try log.follower.reopen()
     let old = try #require(try self.content(of: log.follower)["state.sqlite"])
     try self.change(log, row: 8)
-    log.follower.machine.store.fallAsleep()
+    // It is killed after a start without any write.
+    try log.follower.reopen()
     var content = try self.content(of: log.follower)
     let start = isStatePage ? Page.size : old.count - Page.size
     content["state.sqlite"]?[start..<start + Page.size] = old[start..<start + Page.size]
@@ -156,12 +158,51 @@ struct PageHashTests {
     #expect(try await rows == log.leader.query(Self.select, as: String.self))
   }
 
+  @Test("A VACUUM of another program raises no alarm where the replicas' files differ")
+  func vacuum() async throws {
+    let log = try self.log(inFormat: 1)
+    try log.append(.command("DELETE FROM t WHERE rowid < 5"))
+    let path = log.follower.machine.store.path
+    try log.follower.reopen {
+      var handle: OpaquePointer?
+      defer { sqlite3_close(handle) }
+      sqlite3_open(path, &handle)
+      #expect(sqlite3_exec(handle, "VACUUM", nil, nil, nil) == SQLITE_OK)
+    }
+    #expect(try await log.follower.query(Self.select, as: String.self).count == 4)
+  }
+
+  @Test("A write-ahead log that was cut is corruption")
+  func cutLog() async throws {
+    let log = try self.log(inFormat: 1)
+    _ = try await log.follower.query("SELECT 1 FROM sqlite_master", as: Int.self)
+    try self.files.open(log.follower.machine.store.path + "-wal", .readWrite).truncate(to: 9000)
+    let error = await #expect(throws: StorageError.self) {
+      try await log.follower.machine.store.query { try $0.execute(Self.select) }
+    }
+    #expect(error?.kind == .corrupted)
+  }
+
+  @Test("An examination without a node leaves a corrupt page to be repaired later")
+  func examination() async throws {
+    let log = try self.log(inFormat: 2)
+    log.follower.machine.store.fallAsleep()
+    try log.follower.machine.store.corrupt(page: 10)
+    try log.follower.reopen()
+    log.follower.machine.store.close()
+    let machine = SQLMachine(in: log.follower.directory.path)
+    _ = try machine.recover()
+    await #expect(throws: StorageError.self) { try await Replica.content(of: machine.freeze()) }
+    machine.store.close()
+    #expect(try log.follower.reopen() != nil)
+  }
+
   @Test("The file has the bytes of version 1")
   func format() throws {
     let replica = try Replica()
     let hashes = PageHashes(of: replica.directory.path + "/other")
     hashes.replace(with: .init(hashes: [5, 6]))
-    hashes.save { $0 = .init(nextIndex: 9, isClosed: true) }
+    hashes.save { $0 = .init(nextIndex: 9, isLogEmpty: true) }
     let bytes = try self.files.readFile(at: replica.directory.path + "/other-hashes")
     let words = bytes.withUnsafeBytes { Array($0.bindMemory(to: UInt64.self)) }
     #expect(words.map(\.littleEndian) == [1, 2, 9, 1, 4_103_162_493, 5, 6])

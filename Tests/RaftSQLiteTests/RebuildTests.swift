@@ -56,15 +56,20 @@ struct RebuildTests {
   }
 
   @Test(
-    "It keeps its data without a majority of others, or with repairs off", arguments: [true, false])
-  func keepsData(repairs: Bool) async throws {
+    "It keeps its data if it must not be rebuilt",
+    arguments: ["no majority", "repairs off", "three copies"])
+  func keepsData(reason: String) async throws {
     try await self.run(zeroing: "IDENTITY") { cluster in
-      if repairs { try await cluster.stop(1) }
+      if reason == "no majority" { try await cluster.stop(1) }
+      for number in 1...3 where reason == "three copies" {
+        try self.files.createDirectory("\(cluster.directory)/0.damaged-\(number)")
+      }
+      let names = try self.files.names(in: cluster.directory).sorted()
       let error = await #expect(throws: StorageError.self) {
-        try await self.open(0, of: cluster, repairs: repairs)
+        try await self.open(0, of: cluster, repairs: reason != "repairs off")
       }
       #expect(error?.kind == .corrupted)
-      #expect(try self.files.names(in: cluster.directory).sorted() == ["0", "1", "2"])
+      #expect(try self.files.names(in: cluster.directory).sorted() == names)
     }
   }
 }

@@ -28,6 +28,7 @@ final class Replica: @unchecked Sendable {
   init() throws {
     self.directory = try TemporaryDirectory(prefix: "raft-sqlite-tests-")
     self.machine = SQLMachine(in: self.directory.path, logger: Self.logger)
+    self.machine.store.observeFailures { _ in }
     _ = try self.machine.recover()
   }
 
@@ -77,6 +78,7 @@ final class Replica: @unchecked Sendable {
     self.machine.store.close()
     try meanwhile()
     self.machine = SQLMachine(in: self.directory.path, logger: Self.logger)
+    self.machine.store.observeFailures { _ in }
     let position = try self.machine.recover()
     self.index = position?.index.rawValue ?? self.index
     return position

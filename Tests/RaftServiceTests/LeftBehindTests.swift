@@ -74,6 +74,11 @@ struct LeftBehindTests {
       for id in 1...3 { #expect(try await cluster[id].readiness.passes) }
       #expect(try await cluster[2].write(9) == 1)
       #expect(cluster.count(ofMessage: "another cluster claims this server") > 0)
+      // Nor would a corrupt member be rebuilt from the successor.
+      let own = try cluster[3].node.metrics.cluster
+      let survey = await PeerSurvey(
+        of: cluster.addresses(1...2), as: try cluster[3].member, by: try cluster[3].transport)
+      #expect(survey.finding(in: own, named: nil, without: 3, peers: []) != .majority)
       try await cluster.abandon()
     }
   }

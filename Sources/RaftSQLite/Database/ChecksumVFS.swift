@@ -261,7 +261,7 @@ final class ChecksumVFS: @unchecked Sendable {
   ) -> Int32 {
     let methods = Self.extended(file)
     let code = methods.system.pointee.xRead(file, bytes, count, offset)
-    guard code == SQLITE_OK, count == Self.pageSize,
+    guard code == SQLITE_OK || code == raft_sqlite_short_read, count == Self.pageSize,
       let checksum = (unretained(methods.owner) as ChecksumVFS).logChecksums.withLock({ $0[offset] }
       ),
       checksum != CRC32C.checksum(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))

@@ -386,7 +386,8 @@ extension StorageError {
   static func corruption(_ path: String, _ what: String) -> StorageError {
     StorageError(
       .corrupted,
-      "\(path) is corrupt: \(what); move the directory aside, and the server refills from its peers"
+      "\(path) is corrupt: \(what); if the other servers work, move the directory aside, and the server "
+        + "refills from its peers; otherwise keep it for a recovery"
     )
   }
 }

@@ -40,6 +40,8 @@ final class Writer {
   private var committedSum: UInt64 = 0
   private var isChecked = false
   private var hasDeferredKeys = false
+  /// Whether the file of the hashes may say that the write-ahead log is empty.
+  private var isLogKnownEmpty = true
   private var logPages = 0
   /// The pages that the last checkpoint has left in the log, and after how many more the next is tried.
   private var (logPagesLeft, checkpointPages) = (0, 8192)
@@ -112,24 +114,31 @@ final class Writer {
     if self.pages == nil { try self.reloadSchema() }
   }
 
-  /// Stores the hashes of the pages in the file.
+  /// Stores the hashes of the pages in the file, while no repair runs.
   ///
-  /// - Parameters:
-  ///   - isComplete: Whether the file has all batches.
-  ///   - isClosed: Whether the write-ahead log is empty, and stays so.
-  func saveHashes(isComplete: Bool = false, isClosed: Bool = false) {
+  /// - Parameter isComplete: Whether the file has all batches.
+  private func saveHashes(isComplete: Bool, isLogEmpty: Bool) {
     guard self.pages == nil else { return self.layer.repair.hashes.save(nil) }
+    self.isLogKnownEmpty = isLogEmpty
     self.layer.repair.hashes.save { origin in
       if isComplete { origin.nextIndex = self.position.nextIndex.rawValue }
-      origin.isClosed = isClosed
+      origin.isLogEmpty = isLogEmpty
     }
+  }
+
+  /// Precedes a write in format 1.
+  private func willWrite() throws(StorageError) {
+    guard self.isLogKnownEmpty else { return }
+    try self.layer.repair.excluded { self.saveHashes(isComplete: false, isLogEmpty: false) }
   }
 
   // MARK: Commands
 
   /// Opens the batch's transaction if it is not open.
   func begin() throws(StorageError) {
-    if !self.connection.isInTransaction { try self.connection.runInternal("BEGIN IMMEDIATE") }
+    guard !self.connection.isInTransaction else { return }
+    try self.willWrite()
+    try self.connection.runInternal("BEGIN IMMEDIATE")
   }
 
   /// Runs a command, which has no effect if it fails.
@@ -293,6 +302,7 @@ final class Writer {
       return
     }
     let last = index?.rawValue ?? UInt64(Int64.max)
+    try self.willWrite()
     try self.connection.runInternal("DELETE FROM _raft_notes WHERE log_index <= \(last)")
   }
 
@@ -348,8 +358,7 @@ final class Writer {
       let frames = try self.log.uncopiedFrames()
       self.layer.repair.files.committed.withLock { $0?.frames = frames }
       let isComplete = code == SQLITE_OK && pages == copied
-      self.saveHashes(
-        isComplete: isComplete, isClosed: isComplete && mode == SQLITE_CHECKPOINT_TRUNCATE)
+      self.saveHashes(isComplete: isComplete, isLogEmpty: isComplete && pages == 0)
       return code
     }
     guard code != SQLITE_BUSY else { return false }

@@ -141,7 +141,6 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       state: writer.pages?.state, frames: try writer.log.uncopiedFrames())
     self.layer.repair.files.committed.withLock { $0 = committed }
     if self.layer.repair.hashes.table == nil { try writer.checkPages(committed) }
-    try self.layer.repair.excluded { writer.saveHashes() }
     self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
     return writer
   }
@@ -215,7 +214,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
     guard isFirst else { return }
     self.readers.reject(with: error)
-    if error.kind == .corrupted {
+    // Without a node, the database is only examined, and a node may still repair it.
+    if error.kind == .corrupted, handler != nil {
       try? self.files.replaceFile(at: self.path + "-corrupt", with: Array(error.message.utf8))
     }
     handler?(error)

@@ -12,8 +12,8 @@ final class PageHashes: Sendable {
   struct Origin: Equatable {
     /// The index after the last entry that a checkpoint has completely copied.
     var nextIndex: UInt64 = 0
-    /// Whether the database was closed, and so had no write-ahead log that another program could copy.
-    var isClosed = false
+    /// Whether the write-ahead log is empty, so that no other program can have copied it.
+    var isLogEmpty = false
   }
 
   struct Table {
@@ -28,7 +28,7 @@ final class PageHashes: Sendable {
     /// The words before the hashes in the file.
     fileprivate var header: [UInt64] {
       let words = [
-        1, UInt64(self.hashes.count), self.origin.nextIndex, self.origin.isClosed ? 1 : 0,
+        1, UInt64(self.hashes.count), self.origin.nextIndex, self.origin.isLogEmpty ? 1 : 0,
       ]
       let checksum = words.map(\.littleEndian).withUnsafeBytes { CRC32C.checksum(of: $0) }
       return words + [self.hashes.reduce(UInt64(checksum), &+)]
@@ -107,7 +107,7 @@ final class PageHashes: Sendable {
     guard words.count >= Self.headerWords else { return nil }
     let table = Table(
       hashes: Array(words.dropFirst(Self.headerWords).prefix(Int(clamping: words[1]))),
-      origin: Origin(nextIndex: words[2], isClosed: words[3] == 1))
+      origin: Origin(nextIndex: words[2], isLogEmpty: words[3] == 1))
     return words.starts(with: table.header) ? table : nil
   }
 

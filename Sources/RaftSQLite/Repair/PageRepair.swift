@@ -61,7 +61,13 @@ final class PageRepair: Sendable {
         throw StorageError.corruption(self.files.path, "it has lost writes that were synced")
       } else {
         // Each batch changes the state page, also in earlier releases, which leave the hashes alone.
-        fits = fits && (stored.origin.isClosed || !logged.isEmpty)
+        fits = fits && (stored.origin.isLogEmpty || !logged.isEmpty)
+        // Another process may have kept the index, which hides what a crashed checkpoint has copied.
+        fits = fits && committed.frames.lowerBound == 1
+        // A `VACUUM` of `sqlite3` leaves page 1 without a trailer.
+        fits =
+          try fits && self.files.read(1, into: page)
+          && (stored[1] == page.hash(as: 1) || ChecksumVFS.hasTrailer(page.bytes, at: 0))
       }
       if fits { return self.hashes.replace(with: stored, isSaved: true) }
     }

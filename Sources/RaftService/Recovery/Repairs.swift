@@ -19,7 +19,9 @@ extension FileStore {
   static func open(_ directory: String, of node: NodeID, for options: inout ServerOptions)
     async throws -> FileStore
   {
-    guard options.repairsCorruption, try options.peerAddresses().count > 1 else {
+    let own = "\(try options.announcedAddress())".lowercased()
+    guard options.repairsCorruption, try options.peerAddresses().contains(where: { $0 != own })
+    else {
       return try await self.open(directory, of: node, repairs: options.repairsCorruption)
     }
     return try await Rebuilder(directory: directory, logger: options.logger.of(node))
