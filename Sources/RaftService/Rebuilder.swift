@@ -110,7 +110,7 @@ public struct Rebuilder: Sendable {
       // A bad disk must not fill up with copies.
       if case let copies = self.directory.setAsidePaths, copies.count >= 3 {
         let reason =
-          "it was rebuilt three times: check the disk, and delete the copies to allow more"
+          "three copies of corrupt data exist: check the disk, and delete them to allow a rebuild"
         self.logger.log(.error, "corrupt data stays", ["reason": reason, "copy": copies[0]])
         return false
       }

@@ -123,8 +123,9 @@ struct PageHashTests {
     try log.follower.reopen()
     let old = try #require(try self.content(of: log.follower)["state.sqlite"])
     try self.change(log, row: 8)
-    // It is killed after a start without any write.
+    // It is killed after a start whose only batch has changed nothing.
     try log.follower.reopen()
+    if format == 1 { try log.follower.commit() }
     var content = try self.content(of: log.follower)
     let start = isStatePage ? Page.size : old.count - Page.size
     content["state.sqlite"]?[start..<start + Page.size] = old[start..<start + Page.size]

@@ -4,6 +4,8 @@ extension MachineWorker {
   /// Lets the machine open the state that it persisted itself.
   func recover() async throws(NodeFailure) -> (kept: LogID?, objection: (any Error)?) {
     await self.joinDatabaseBudget()
+    // Errors of the start are thrown, but a store remembers corruption only if a node observes it.
+    self.durability?.store.observeFailures { _ in }
     let time = TestThread.time
     time?.hold()
     defer { time?.release() }

@@ -32,6 +32,8 @@ final class ChecksumVFS: @unchecked Sendable {
   var wasDiskFull = false
   /// Unless it is `nil`, collects the pages that the writing connection writes; only its thread uses this.
   var changedPages: Set<Int>?
+  /// Is called before each write to the write-ahead log; set while nothing is written.
+  var willWriteLog: (() -> Void)?
   let temporaryFiles = TemporaryFiles()
   let repair: PageRepair
   /// The checksums of the pages in the write-ahead log by their offsets, as far as this process
@@ -275,6 +277,7 @@ final class ChecksumVFS: @unchecked Sendable {
     _ file: File, _ bytes: UnsafeRawPointer?, _ count: Int32, _ offset: Int64
   ) -> Int32 {
     let layer: ChecksumVFS = unretained(Self.extended(file).owner)
+    layer.willWriteLog?()
     if count == Self.pageSize {
       layer.noteLogPage(UnsafeRawBufferPointer(start: bytes, count: Self.pageSize), at: offset)
     } else if count == WriteAheadLog.frameHeaderSize, let bytes {

@@ -73,6 +73,7 @@ final class Writer {
       }, Unmanaged.passUnretained(self).toOpaque())
     if isEmpty { try self.connection.runInternal(SQL(text: "BEGIN; \(Self.schema); COMMIT")) }
     try self.load()
+    layer.willWriteLog = self.pages == nil ? { [weak self] in self?.willWriteLog() } : nil
   }
 
   var digest: UInt64 { self.pages?.state.checksum ?? self.changeSum }
@@ -126,19 +127,17 @@ final class Writer {
     }
   }
 
-  /// Precedes a write in format 1.
-  private func willWrite() throws(StorageError) {
+  /// Precedes each write to the write-ahead log in format 1; a transaction may have none.
+  private func willWriteLog() {
     guard self.isLogKnownEmpty else { return }
-    try self.layer.repair.excluded { self.saveHashes(isComplete: false, isLogEmpty: false) }
+    try? self.layer.repair.excluded { self.saveHashes(isComplete: false, isLogEmpty: false) }
   }
 
   // MARK: Commands
 
   /// Opens the batch's transaction if it is not open.
   func begin() throws(StorageError) {
-    guard !self.connection.isInTransaction else { return }
-    try self.willWrite()
-    try self.connection.runInternal("BEGIN IMMEDIATE")
+    if !self.connection.isInTransaction { try self.connection.runInternal("BEGIN IMMEDIATE") }
   }
 
   /// Runs a command, which has no effect if it fails.
@@ -302,7 +301,6 @@ final class Writer {
       return
     }
     let last = index?.rawValue ?? UInt64(Int64.max)
-    try self.willWrite()
     try self.connection.runInternal("DELETE FROM _raft_notes WHERE log_index <= \(last)")
   }
 
