@@ -37,6 +37,7 @@ extension Decoder {
           if bytes.count == 64 { bytes.store(CRC32C.checksum(of: bytes, in: 0..<60), at: 60) }
           return try DirectoryIdentity(decoding: bytes)
         }),
+      Decoder("stripes", [stripe], write: { $0 }, read: Self.restored),
       Decoder("stored-values", oneOf: storedValues),
       Decoder(
         "payloads",
@@ -48,6 +49,24 @@ extension Decoder {
       // Nothing writes a recording but a running node, so it is read and shown.
       Decoder("recordings", [recording], write: { $0 }, read: Self.shown),
     ]
+  }
+
+  private static var stripe: [UInt8] {
+    var (encoder, writer) = (StripeEncoder(), ByteWriter())
+    encoder.append([1, 2, 3])
+    encoder.encode(syncedEnd: 2, salt: 0, into: &writer)
+    return writer.bytes
+  }
+
+  /// Decodes a stripe, and restores a file of zeros from it.
+  private static func restored(_ input: [UInt8]) throws -> [UInt8] {
+    var bytes = input
+    if let length = Stripe.length(at: 0, of: bytes), length <= bytes.count {
+      let salt = CRC32C.checksum(of: UInt64(0))
+      bytes.store(CRC32C.checksum(of: bytes, in: 8..<length, after: salt), at: 4)
+    }
+    _ = try Stripe(at: 0, of: bytes, salt: 0).lostBlock { [UInt8](repeating: 0, count: $0.count) }
+    return bytes
   }
 
   // MARK: The log

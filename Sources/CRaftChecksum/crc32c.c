@@ -152,3 +152,14 @@ uint32_t raft_crc32c(uint32_t seed, const void *bytes, size_t count) {
   return accelerated ? by_instruction(seed, bytes, count)
                      : raft_crc32c_portable(seed, bytes, count);
 }
+
+void raft_xor(void *sum, const void *bytes, size_t count) {
+  typedef uint8_t lanes __attribute__((vector_size(128), aligned(1), may_alias));
+  uint8_t *target = sum;
+  const uint8_t *source = bytes;
+  size_t done = 0;
+  for (; done + sizeof(lanes) <= count; done += sizeof(lanes)) {
+    *(lanes *)(target + done) ^= *(const lanes *)(source + done);
+  }
+  for (; done < count; done++) target[done] ^= source[done];
+}

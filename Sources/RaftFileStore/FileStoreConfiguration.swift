@@ -38,7 +38,7 @@ public struct FileStoreConfiguration: Hashable, Sendable {
   /// An existing directory keeps its own. Only tests have a reason to set it: two incarnations of a
   /// node must never have the same number.
   public var newIncarnation: Incarnation?
-  /// Whether a changed byte of the identity file is corrected, instead of failing to open.
+  /// Whether a corrupt identity file or snapshot is restored while the store opens, if that is possible.
   ///
   /// Turn it on if you open the store for a server that repairs corruption, which reports the correction.
   public var correctsIdentity = false

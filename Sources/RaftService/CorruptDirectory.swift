@@ -137,8 +137,8 @@ struct CorruptDirectory: Sendable {
 
   /// The names of the corrupt data, in an order in which no remainder looks like a valid store.
   ///
-  /// A new store would adopt snapshots that lie there alone. A log without its identity is rejected,
-  /// and so is an identity without its log: these two move last.
+  /// A new store would adopt snapshots that lie there alone. An identity without its log is
+  /// rejected, so these two move last.
   static func order(_ names: [String]) -> [String] {
     let last = ["log", "IDENTITY"]
     let staying = ["LOCK", "lost+found", "rebuilding", "salvage.new", "salvage.done"]

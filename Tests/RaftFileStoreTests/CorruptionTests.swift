@@ -11,11 +11,13 @@ struct CorruptionTests {
   private static let log = "/data/node/log/"
   private static let first = log + "00000000000000000001.log"
 
-  /// A disk with a log after these steps, as a process that ended left it, and what it must hold.
+  /// A disk with a log after these steps, as a killed process of 0.4.0 left it, and what it must hold.
   private static func disk(
     after steps: [Step], segmentSize: Int = 1 << 20
   ) async throws -> (SimulatedFileSystem, StoreModel) {
-    try await OpenStore.disk(after: steps, segmentSize: segmentSize, isClosed: false)
+    let left = try await OpenStore.disk(after: steps, segmentSize: segmentSize, isClosed: false)
+    try left.0.removeAllButRecords()
+    return left
   }
 
   /// What the disk holds, or how the store rejects it.
@@ -88,11 +90,12 @@ struct CorruptionTests {
     let open = try await OpenStore.open(gated)
     let steps: [Step] = (1...3).map { _ in .append(term: 1, sizes: [40]) }
     let slices = try (0...2).map { try #require(steps[$0].slice(from: LogIndex(UInt64($0)))) }
+    try await open.take(.vote(1), next: 0, after: StoreModel())
     let syncs = gated.syncs.count
     gated.syncs.shut()
     _ = open.store.log.append(slices[0], completion: .ignored)
     await gated.syncs.arrival(syncs + 1)
-    let end = try #require(try gated.simulated.status(of: Self.first)).size
+    let end = try #require(try gated.simulated.records().last).record.header.end.offset
     _ = open.store.log.append(slices[1], completion: .ignored)
     try await open.flush { completion in
       defer { gated.syncs.open() }
@@ -101,6 +104,7 @@ struct CorruptionTests {
     let disk = gated.simulated.copy()
     await open.store.close()
 
+    try disk.removeAllButRecords()
     let torn = try disk.open(Self.first, .readWrite)
     try torn.write([0xFF], at: end + 64 + 48 + 4 + 20)
     try torn.sync()
@@ -206,7 +210,7 @@ struct CorruptionTests {
     try await open.take(purge, next: model.next, after: model)
     try await open.take(.vote(3), next: model.next, after: model)
     await open.store.close()
-    let left = try disk.names(in: "/data/node/log")
+    let left = try disk.dataNames(in: "/data/node/log")
     #expect(left.first.map { $0 > "00000000000000000002" } == true, "\(left)")
     try disk.replaceFile(at: Self.first, with: bytes)
     let found = try await Self.contents(disk).get()

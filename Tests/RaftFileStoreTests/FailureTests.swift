@@ -92,8 +92,8 @@ struct FailureTests {
     let disk = SimulatedFileSystem(journal: .nothing)
     let open = try await OpenStore.open(disk)
     #expect(await Self.failure(of: .append(term: 1, sizes: [8]), next: 0, on: open) == nil)
-    disk.capacity = 1200
-    let error = await Self.failure(of: .append(term: 1, sizes: [2000]), next: 1, on: open)
+    disk.capacity = 16_000
+    let error = await Self.failure(of: .append(term: 1, sizes: [20_000]), next: 1, on: open)
     #expect(error?.kind == .full)
     #expect(await Self.failure(of: .vote(1), next: 2, on: open) != nil)
     await open.store.close()
@@ -119,8 +119,8 @@ struct FailureTests {
       model = model.after(step)
       marks.append(try #require(disk.journal.sequence(ofNote: "ack \(number)")))
     }
-    await open.store.close()
     let journal = disk.journal
+    await open.store.close()
     var judged = 0
     for (before, acknowledged) in zip(marks, marks.dropFirst()) {
       for event in journal.events where event.sequence > before && event.sequence < acknowledged {
@@ -128,6 +128,8 @@ struct FailureTests {
           continue
         }
         let name = path.hasSuffix(".new") ? String(path.dropLast(4)) : path
+        // A complete segment is cut off behind its records.
+        if let size = try disk.status(of: name)?.size, range.lowerBound >= size { continue }
         let coverage = journal.coverage(of: range, in: name, before: acknowledged)
         #expect(coverage == .covered, "\(event)")
         judged += 1

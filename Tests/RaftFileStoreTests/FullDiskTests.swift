@@ -9,7 +9,7 @@ import Testing
 @Suite("A full disk is reported in time, and the log goes on when there is space again")
 struct FullDiskTests {
   private static let reserve = "/data/node/RESERVE"
-  private static let reserveSize = 20_000
+  private static let reserveSize = 80_000
 
   private static func open(
     _ disk: any FileSystem, _ allocation: SegmentAllocation,
@@ -46,7 +46,7 @@ struct FullDiskTests {
     "Entries are rejected in time; votes, truncations and purges are written; space is found again",
     arguments: [SegmentAllocation.prewritten, .asWritten])
   func goesOn(_ allocation: SegmentAllocation) async throws {
-    let disk = SimulatedFileSystem(capacity: 90_000, journal: .nothing)
+    let disk = SimulatedFileSystem(capacity: 300_000, journal: .nothing)
     let open = try await Self.open(disk, allocation)
     var model = StoreModel()
     #expect(open.store.log.shortage == nil)
@@ -85,7 +85,7 @@ struct FullDiskTests {
 
   @Test("A node starts on a full disk, by the space that it had set aside")
   func startsOnFullDisk() async throws {
-    let disk = SimulatedFileSystem(capacity: 60_000, journal: .nothing)
+    let disk = SimulatedFileSystem(capacity: 240_000, journal: .nothing)
     let open = try await Self.open(disk, .prewritten)
     var model = StoreModel()
     try await Self.fill(open, &model)
@@ -97,7 +97,7 @@ struct FullDiskTests {
     #expect(again.store.log.shortage != nil)
     try await again.take(.vote(9), updating: &model)
     await again.store.close()
-    disk.capacity = 200_000
+    disk.capacity = 800_000
     let last = try await Self.open(disk, .prewritten)
     #expect(try await last.contents() == model)
     #expect(last.store.log.shortage == nil)

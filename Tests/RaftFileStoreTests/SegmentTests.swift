@@ -31,10 +31,10 @@ struct SegmentTests {
     let disk = SimulatedFileSystem(journal: .nothing)
     let open = try await OpenStore.open(disk, segmentSize: 4096, allocation: .prewritten)
     var model = try await Self.fill(open, from: StoreModel(), count: 200, keeping: 20)
-    let before = try disk.names(in: Self.log)
+    let before = try disk.dataNames(in: Self.log)
     let created = disk.journal.count
     model = try await Self.fill(open, from: model, count: 400, keeping: 20)
-    let after = try disk.names(in: Self.log)
+    let after = try disk.dataNames(in: Self.log)
     #expect(before.count == after.count)
     #expect(after.filter { $0.hasSuffix(".spare") }.count <= 16)
     #expect(disk.journal.count > created)
@@ -43,7 +43,7 @@ struct SegmentTests {
     #expect(try await reopened.readAndClose() == model)
     let grown = try await OpenStore.open(disk, segmentSize: 4096, allocation: .asWritten)
     #expect(try await grown.contents() == model)
-    #expect(try disk.names(in: Self.log).allSatisfy { $0.hasSuffix(".log") })
+    #expect(try disk.dataNames(in: Self.log).allSatisfy { $0.hasSuffix(".log") })
     await grown.store.close()
   }
 
@@ -146,7 +146,7 @@ struct SegmentTests {
   func startsQuickly() async throws {
     let (disk, model) = try await OpenStore.disk(
       after: Self.longLog, segmentSize: 8192, allocation: .prewritten)
-    let segments = try disk.names(in: Self.log).count
+    let segments = try disk.dataNames(in: Self.log).count
     #expect(segments > 20)
     let counted = CountedFileSystem(base: disk)
     let again = try await OpenStore.open(counted, segmentSize: 8192, allocation: .prewritten)
@@ -161,7 +161,7 @@ struct SegmentTests {
   func outlinesQuickly() async throws {
     let (disk, model) = try await OpenStore.disk(
       after: Self.longLog, segmentSize: 8192, allocation: .prewritten)
-    let segments = try disk.names(in: Self.log).count
+    let segments = try disk.dataNames(in: Self.log).count
     let counted = CountedFileSystem(base: disk)
     let again = try await OpenStore.open(counted, segmentSize: 8192, allocation: .prewritten)
     let last = try #require(model.last)
@@ -241,8 +241,8 @@ struct SegmentTests {
     let disk = SimulatedFileSystem(journal: .nothing)
     let open = try await OpenStore.open(disk, segmentSize: 4096, allocation: .prewritten)
     var model = StoreModel()
-    // The rest of the directory takes less than the half of a file.
-    disk.capacity = 4096 + 2048
+    // That leaves room for the stripes behind the records of one file, but not of two.
+    disk.capacity = 34_000
     var failure: StorageError?
     for _ in 0..<60 {
       let step = Step.append(term: 1, sizes: [300])

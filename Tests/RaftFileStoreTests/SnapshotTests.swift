@@ -32,13 +32,14 @@ struct SnapshotTests {
     for index in [5, 9, 7, 3, 12] as [UInt64] { try await Self.take(index, in: open) }
     #expect(
       try self.disk.names(in: Self.directory) == [
-        "00000000000000000002.snapshot", "00000000000000000005.snapshot",
+        "00000000000000000002.snapshot", "00000000000000000002.snapshot.parity",
+        "00000000000000000005.snapshot", "00000000000000000005.snapshot.parity",
       ])
     await open.store.close()
     let again = try await OpenStore.open(self.disk)
     #expect(try await again.contents().snapshot == Self.position(12))
     try await Self.take(12, in: again)
-    #expect(try self.disk.names(in: Self.directory).count == 2)
+    #expect(try self.disk.names(in: Self.directory).count == 4)
     await again.store.close()
   }
 
@@ -50,7 +51,7 @@ struct SnapshotTests {
     try await writer.write([UInt8](repeating: 1, count: 600_000))
     self.disk.crash(.keepAll)
     await open.store.close()
-    #expect(try self.disk.names(in: Self.directory).count == 1)
+    #expect(try self.disk.names(in: Self.directory).count == 2)
     let again = try await OpenStore.open(self.disk)
     #expect(try self.disk.names(in: Self.directory).isEmpty)
     #expect(try await again.store.snapshots.latest() == nil)
@@ -129,7 +130,10 @@ struct SnapshotTests {
         #expect((error as? StorageError)?.kind == .full)
       }
       #expect(try await open.contents().snapshot == Self.position(4))
-      #expect(try self.disk.names(in: Self.directory) == ["00000000000000000001.snapshot"])
+      #expect(
+        try self.disk.names(in: Self.directory) == [
+          "00000000000000000001.snapshot", "00000000000000000001.snapshot.parity",
+        ])
     }
     try await Self.take(9, in: open)
     #expect(try await open.contents().snapshot == Self.position(9))
@@ -142,10 +146,10 @@ struct SnapshotTests {
     for index in [4, 5] as [UInt64] { try await Self.take(index, in: open) }
     self.disk.failNext(.remove)
     try await Self.take(6, in: open)
-    #expect(try self.disk.names(in: Self.directory).count == 3)
+    #expect(try self.disk.dataNames(in: Self.directory).count == 3)
     await open.store.close()
     let again = try await OpenStore.open(self.disk)
-    #expect(try self.disk.names(in: Self.directory).count == 2)
+    #expect(try self.disk.names(in: Self.directory).count == 4)
     await again.store.close()
   }
 

@@ -66,9 +66,10 @@ struct StallTests {
     let disk = GatedFileSystem()
     let open = try await OpenStore.open(disk)
     let log = open.store.log
+    var model = StoreModel()
+    try await open.take(.append(term: 1, sizes: [300_000]), updating: &model)
     let (arrived, syncs) = (disk.writes.count, disk.syncs.count)
     disk.writes.shut()
-    var model = StoreModel()
     for size in [300_000, 10, 20] {
       let step = Step.append(term: 1, sizes: [size])
       let slice = try #require(step.slice(from: model.next))

@@ -50,7 +50,7 @@ struct ViewTests {
   func newestRemoved(_ count: Int) async throws {
     let steps = (0..<30).map { _ in Step.append(term: 1, sizes: [100]) }
     let (disk, _) = try await Self.disk(after: steps)
-    let names = try disk.names(in: Self.log).sorted()
+    let names = try disk.dataNames(in: Self.log)
     #expect(names.count > 4)
     for name in names.suffix(count) { try disk.remove(Self.log + name) }
     let view = try FileStoreView.open(directory: OpenStore.directory, fileSystem: disk)
@@ -68,10 +68,12 @@ struct ViewTests {
     let open = try await OpenStore.open(closed, segmentSize: 4000, allocation: .prewritten)
     let step = Step.append(term: 4, sizes: [300])
     let end = try Self.end(of: closed.copy())
+    let note = try closed.readFile(at: OpenStore.directory + "/SYNCED")
     try await open.take(step, next: model.next, after: model)
     // The end of the last write never reached the disk.
     let disk = closed.copy()
     await open.store.close()
+    try disk.replaceFile(at: OpenStore.directory + "/SYNCED", with: note)
     let active = Self.log + (try disk.names(in: Self.log).last { $0.hasSuffix(".log") } ?? "")
     let file = try disk.open(active, .readWrite)
     try file.write([UInt8](repeating: 0, count: 100), at: end + 200)
@@ -213,10 +215,10 @@ struct ViewTests {
   @Test("Any flipped byte of a file with records is found by a full scan, and the rest is shown")
   func findsAnyCorruption() async throws {
     let (disk, model) = try await Self.disk(after: FixtureTests.steps)
-    for name in try disk.names(in: Self.log) {
+    for name in try disk.dataNames(in: Self.log) {
       let path = Self.log + name
       let size = try #require(try disk.status(of: path)).size
-      let isLast = name == (try disk.names(in: Self.log).last)
+      let isLast = name == (try disk.dataNames(in: Self.log).last)
       for offset in stride(from: 0, to: size, by: 7) {
         let copy = disk.copy()
         try copy.flip(bit: offset % 8, at: offset, in: path)

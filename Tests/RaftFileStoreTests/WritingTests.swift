@@ -1,4 +1,5 @@
 import Raft
+import RaftCodec
 import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
@@ -10,9 +11,30 @@ struct WritingTests {
 
   private let disk = GatedFileSystem()
 
+  /// Each batch writes its records, their stripe, and the file `SYNCED`.
+  private static let writesOfBatch = 3
+
+  /// Opens a log whose first batch, which costs further syncs, is written and truncated.
+  private func open(sealDelay: Duration? = nil, size: Int = 30) async throws -> OpenStore {
+    let open = try await OpenStore.open(self.disk, sealDelay: sealDelay)
+    try await open.take(.append(term: 1, sizes: [size]), next: 0, after: StoreModel())
+    open.store.log.truncate(after: nil)
+    try await open.take(.vote(1), next: 0, after: StoreModel())
+    return open
+  }
+
+  /// Waits until the log has so many entries and then a seal.
+  private func seal(after count: Int) async throws {
+    while case let kinds = try self.disk.simulated.records().map(\.record.kind),
+      kinds.count(where: { $0 == .entries }) < count || kinds.last != .seal
+    {
+      await Task.yield()
+    }
+  }
+
   @Test("A hundred appends that arrive during a sync share one sync and one report")
   func commitsInGroups() async throws {
-    let open = try await OpenStore.open(self.disk)
+    let open = try await self.open(size: 50_000)
     let log = open.store.log
     let step = Step.append(term: 1, sizes: [16])
     let slices = (0...100).compactMap { step.slice(from: LogIndex(UInt64($0))) }
@@ -38,7 +60,7 @@ struct WritingTests {
     }
     #expect(seen == [0, 100])
     #expect(self.disk.syncs.count - before.syncs == 2)
-    #expect(self.disk.writes.count - before.writes == 2)
+    #expect(self.disk.writes.count - before.writes == 2 * Self.writesOfBatch)
     await open.store.close()
   }
 
@@ -68,7 +90,7 @@ struct WritingTests {
     log.note(committed: LogID(term: 1, node: 1, index: 0))
     #expect(self.disk.writes.count == writes)
     try await open.take(.vote(2), next: 3, after: StoreModel())
-    #expect(self.disk.writes.count == writes + 1)
+    #expect(self.disk.writes.count == writes + Self.writesOfBatch)
     let left = self.disk.simulated.copy()
     log.note(committed: LogID(term: 1, node: 1, index: 2))
     await open.store.close()
@@ -84,13 +106,12 @@ struct WritingTests {
   func sealsWhenIdle() async throws {
     let open = try await OpenStore.open(self.disk, sealDelay: .milliseconds(1))
     let slice = try #require(Step.append(term: 1, sizes: [30]).slice(from: 0))
-    let writes = self.disk.writes.count
     _ = open.store.log.append(slice, completion: .ignored)
-    await self.disk.writes.arrival(writes + 2)
+    try await self.seal(after: 1)
     let left = self.disk.simulated.copy()
     left.crash(.keepAll)
+    try left.removeAllButRecords()
     let size = try #require(try left.status(of: Self.segment)).size
-    try left.open(Self.segment, .readWrite).sync()
     // In the payload before the seal of 64 bytes.
     try left.flip(bit: 3, at: size - 64 - 10, in: Self.segment)
     await #expect {
@@ -103,15 +124,15 @@ struct WritingTests {
 
   @Test("The seal brings the last commit mark to the file of a process that is then killed")
   func marksWhenIdle() async throws {
-    let open = try await OpenStore.open(self.disk, sealDelay: .milliseconds(1))
+    let open = try await self.open(sealDelay: .milliseconds(1))
     let slice = try #require(Step.append(term: 1, sizes: [30]).slice(from: 0))
-    let (writes, syncs) = (self.disk.writes.count, self.disk.syncs.count)
+    let syncs = self.disk.syncs.count
     self.disk.syncs.shut()
     _ = open.store.log.append(slice, completion: .ignored)
     await self.disk.syncs.arrival(syncs + 1)
     open.store.log.note(committed: LogID(term: 1, node: 1, index: 0))
     self.disk.syncs.open()
-    await self.disk.writes.arrival(writes + 2)
+    try await self.seal(after: 2)
     let left = self.disk.simulated.copy()
     left.crash(.keepAll)
     let again = try await OpenStore.open(left)
@@ -126,9 +147,8 @@ struct WritingTests {
     let open = try await OpenStore.open(self.disk, segmentSize: 200, sealDelay: .milliseconds(1))
     let first = try #require(Step.append(term: 1, sizes: [100]).slice(from: 0))
     let second = try #require(Step.append(term: 1, sizes: [10]).slice(from: 1))
-    let writes = self.disk.writes.count
     try await open.flush { open.store.log.append(first, completion: $0) }
-    await self.disk.writes.arrival(writes + 2)
+    try await self.seal(after: 1)
     try await open.flush { open.store.log.append(second, completion: $0) }
     self.disk.simulated.crash(.dropUnsynced)
     await open.store.close()

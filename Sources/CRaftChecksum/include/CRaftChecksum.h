@@ -12,3 +12,6 @@ uint32_t raft_crc32c(uint32_t seed, const void *_Nullable bytes, size_t count);
 
 /// The same by tables, eight bytes at a step: for processors without the instruction.
 uint32_t raft_crc32c_portable(uint32_t seed, const void *_Nullable bytes, size_t count);
+
+/// Replaces each byte of `sum` by its exclusive or with that of `bytes`; they must not overlap.
+void raft_xor(void *_Nullable sum, const void *_Nullable bytes, size_t count);

@@ -38,13 +38,34 @@ struct DirectoryOpening: Sendable {
     return Opened(lock: lock, identity: found, isCorrected: isCorrected)
   }
 
+  /// Whether corrupt files are restored from what else is on the disk.
+  var corrects: Bool { self.isShared || self.configuration.correctsIdentity }
+
+  /// Restores the identity file by its checksum, or else from the header of the newest segment.
   private func correctIdentity() throws(StorageError) -> Bool {
-    guard self.isShared || self.configuration.correctsIdentity,
-      let found = try? self.fileSystem.readFile(at: self.layout.identity),
-      (try? DirectoryIdentity(decoding: found)) == nil,
-      let identity = try? DirectoryIdentity(decoding: ChangedByte.undone(in: found))
+    guard self.corrects else { return false }
+    func read() -> [UInt8]? { try? self.fileSystem.readFile(at: self.layout.identity) }
+    let found = read() ?? read() ?? []
+    do {
+      _ = try DirectoryIdentity(decoding: found)
+      return false
+    } catch {
+      if let identity = try? DirectoryIdentity(decoding: ChangedByte.undone(in: found)) {
+        try self.write(identity)
+        return true
+      }
+      guard !error.isFromNewerFormat else { return false }
+    }
+    guard let number = SegmentNames((try? self.fileSystem.names(in: self.layout.log)) ?? [])
+      .consecutive.last,
+      let header = try? SegmentChain.open(number, .readOnly, in: self.layout, self.fileSystem, nil)
+        .header,
+      header.node == self.node
     else { return false }
-    try self.write(identity)
+    try self.write(
+      DirectoryIdentity(
+        node: header.node, incarnation: header.incarnation, cluster: header.cluster, stage: .ready,
+        newestSegment: number, isShared: self.isShared))
     return true
   }
 

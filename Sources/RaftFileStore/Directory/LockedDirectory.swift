@@ -11,7 +11,7 @@ final class LockedDirectory: Sendable {
   let identity: DirectoryIdentity
   /// The thread that opens the directory and later serves the snapshots.
   let thread: WorkerThread
-  private let isIdentityCorrected: Bool
+  let corrections: Corrections
   private let lock: any FileLock
   private let expectedCluster: ClusterID?
 
@@ -30,12 +30,12 @@ final class LockedDirectory: Sendable {
 
   private init(
     _ opened: DirectoryOpening.Opened, layout: DirectoryLayout, fileSystem: any FileSystem,
-    cluster: ClusterID?, thread: WorkerThread
+    cluster: ClusterID?, thread: WorkerThread, corrections: Corrections
   ) {
     self.layout = layout
     self.fileSystem = fileSystem
     self.identity = opened.identity
-    self.isIdentityCorrected = opened.isCorrected
+    self.corrections = corrections
     self.lock = opened.lock
     self.expectedCluster = cluster
     self.thread = thread
@@ -52,15 +52,19 @@ final class LockedDirectory: Sendable {
       configuration: configuration, isShared: isShared)
     let thread = try WorkerThread(name: "raft-snapshots")
     let opened = try await thread.run { () throws(StorageError) in try opening.open() }
+    let corrections = Corrections(on: fileSystem, areAllowed: opening.corrects)
+    if opened.isCorrected {
+      corrections.note(StorageError(.corrupted, "\(layout.identity) was corrupt, and is restored"))
+    }
     return LockedDirectory(
-      opened, layout: layout, fileSystem: fileSystem, cluster: cluster, thread: thread)
+      opened, layout: layout, fileSystem: fileSystem, cluster: cluster, thread: thread,
+      corrections: corrections)
   }
 
   /// Reads the log; blocks.
   func recoverLog(
     _ configuration: FileStoreConfiguration, correcting report: SegmentSurvey.Report?
   ) throws(StorageError) -> RecoveredLog {
-    if self.isIdentityCorrected { report?(0, .corrected(self.layout.identity, at: 0)) }
     let recovery = LogRecovery(
       directory: self.segments(configuration), identity: self.identity,
       reserve: self.reserve(configuration), report: report)

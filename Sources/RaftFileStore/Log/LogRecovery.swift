@@ -38,7 +38,8 @@ struct LogRecovery {
     let row = try SegmentChain(self.directory, self.identity, correcting: self.report)
     var suspects: [UInt64] = []
     let last = row.segments[row.segments.count - 1]
-    let (tail, verdict) = try self.readLast(last, &suspects)
+    let known = try self.end(of: last)
+    let (tail, verdict) = try self.readLast(last, known, &suspects)
     let (parts, highest) = try self.parts(of: row, tail.index, &suspects)
     let purged = tail.state.purged
     let base = row.segments[0].header.previousLogID
@@ -57,7 +58,7 @@ struct LogRecovery {
       lastIndex: tail.index, encoder: SegmentEncoder(last.header),
       preludeEnd: tail.preludeEnd?.offset ?? 0, isSealed: tail.lastKind == .seal, suspects: suspects
     )
-    try self.repairTail(last, tail, verdict, &recovered)
+    try self.repairTail(last, tail, verdict, known, &recovered)
     return recovered
   }
 
@@ -132,35 +133,58 @@ struct LogRecovery {
   private func removePurgedSegments(_ row: SegmentChain) throws(StorageError) {
     guard !row.forgotten.isEmpty else { return }
     try onDisk { () throws(FileError) in
-      for path in row.forgotten { try self.directory.fileSystem.remove(path) }
+      for path in row.forgotten {
+        try ParityFile(of: path, self.directory.fileSystem).remove()
+        try self.directory.fileSystem.remove(path)
+      }
       try self.directory.fileSystem.syncDirectory(self.directory.layout.log)
     }
   }
 
   // MARK: The last segment
 
+  /// Finds the stripes behind the last segment's records, and clears a block there that cannot be read.
+  private func end(of segment: SegmentFile) throws(StorageError) -> LogEnd {
+    let end = try LogEnd(
+      of: try onDisk { () throws(FileError) in try segment.file() }, salt: segment.header.salt,
+      in: self.directory.layout, self.directory.fileSystem)
+    // If it had records, the stripe restores them.
+    if let report, end.badBlocks.count == 1, !end.tail.isEmpty {
+      try segment.overwrite([UInt8](repeating: 0, count: Stripe.blockSize), at: end.badBlocks[0])
+      report(0, .unreadable(segment.path, at: end.badBlocks))
+    }
+    return end
+  }
+
   /// Reads the last segment, which begins with the state of the log.
   private func readLast(
-    _ segment: SegmentFile, _ suspects: inout [UInt64]
+    _ segment: SegmentFile, _ known: LogEnd, _ suspects: inout [UInt64], after former: Int = 0
   ) throws(StorageError) -> (tail: LastSegmentReplay, SegmentVerdict) {
     var tail = LastSegmentReplay(segment.header)
     let verdict: SegmentVerdict
-    let note = SyncedEnd(in: self.directory.layout, self.directory.fileSystem)
-    let synced = try note.read(salt: segment.header.salt)
+    let stripes = known.tail.map(\.stripe)
     if let report {
-      let survey = SegmentSurvey(segment: segment, end: nil, syncedEnd: synced, report: report)
+      let survey = SegmentSurvey(
+        segment: segment, end: nil, syncedEnd: known.synced, tail: stripes, report: report)
       let (replay, end) = try GapReplay.last(survey, isShared: self.identity.isShared)
       (tail, verdict) = (replay.tail, end)
-      if replay.hasHoles { suspects.append(segment.header.number) }
+      if replay.hasHoles, former == 0 { suspects.append(segment.header.number) }
     } else {
       verdict = try SegmentScan.run(segment, through: nil) {
         (scanned) throws(CodecError) in try tail.take(scanned)
       }
     }
-    let end = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
-    guard end.offset >= synced else {
-      throw .corrupt(segment.path, SyncedEnd.shortfall(end.offset, synced: synced))
+    let end = try SegmentScan.end(of: segment, verdict, after: tail.state.last).offset
+    // Nothing tells whether the last batch has lost a block or has never had it, so it is no corruption.
+    let restorer = BlockRestorer(path: segment.path, fileSystem: segment.fileSystem, tail: stripes) {
+      _ in
     }
+    if end >= known.synced, end > former, end < stripes.first?.range.upperBound ?? 0,
+      try restorer.restore(end..<Int.max)
+    {
+      return try self.readLast(segment, known, &suspects, after: end)
+    }
+    if let loss = try known.loss(ifEndingAt: end, of: segment) { throw .corrupt(segment.path, loss) }
     // The prelude was synced before the file got the name of a segment.
     guard tail.preludeEnd != nil else {
       throw .corrupt(segment.path, LastSegmentReplay.stateIsLost(verdict))
@@ -175,7 +199,7 @@ struct LogRecovery {
   /// created again for the same reason: its name may not be durable.
   private func repairTail(
     _ segment: SegmentFile, _ tail: LastSegmentReplay, _ verdict: SegmentVerdict,
-    _ recovered: inout RecoveredLog
+    _ known: LogEnd, _ recovered: inout RecoveredLog
   ) throws(StorageError) {
     let end = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
     guard end != tail.preludeEnd else {
@@ -186,7 +210,9 @@ struct LogRecovery {
       if case .torn(_, let leftoverEnd) = verdict {
         try file.writeZeros(end.offset..<max(end.offset, leftoverEnd))
       }
-      if self.directory.allocation == .asWritten { try file.truncate(to: end.offset) }
+      for (stripe, range) in known.tail where stripe.range.upperBound > end.offset {
+        try file.writeZeros(range)
+      }
       let unsure = min(tail.syncedEnd, end.offset)..<end.offset
       let bytes = try file.read(exactly: unsure.count, at: unsure.lowerBound)
       try file.write(bytes, at: unsure.lowerBound)

@@ -4,6 +4,40 @@ internal import RaftFiles
 
 // Finds space on a disk that is nearly full.
 extension LogWriter {
+  /// Makes sure that there is space for `size` bytes of records, and for a seal or index and the stripe
+  /// behind them.
+  ///
+  /// Zeros are written ahead and covered by the next sync. A sync of bytes that were written before
+  /// is several times cheaper, since the file system has no metadata to write. Large writes only
+  /// reserve space; otherwise all their bytes would be written twice. In both cases a full disk is
+  /// noticed before any byte of the batch is written.
+  mutating func prepare(for size: Int) throws(StorageError) {
+    let start = self.encoder.position.offset
+    let room = self.tail.room(behindBatchOf: start + size - self.encoder.synced.offset)
+    try self.allocate(for: size, through: start + size + min(Self.margin, self.segmentSize / 4) + room)
+    try self.clearWay(through: start + size)
+  }
+
+  private mutating func allocate(for size: Int, through end: Int) throws(StorageError) {
+    let start = self.encoder.position.offset
+    guard self.directory.allocation == .prewritten else {
+      return try self.prepareToGrow(for: end - start)
+    }
+    guard end > self.preparedEnd else { return }
+    let goal = max(end, min(start + SegmentDirectory.preparedSize, self.segmentSize))
+    let isLarge = size >= SegmentDirectory.preparedSize / 2
+    try self.withReserve { (writer) throws(FileError) in
+      let file = try writer.current.file()
+      if isLarge {
+        try file.preallocate(to: end, .reserved)
+      } else {
+        try file.writeZeros(max(start, writer.preparedEnd)..<goal)
+      }
+    }
+    if !isLarge { self.preparedEnd = goal }
+    try self.updateFreeSpace()
+  }
+
   /// Whether a purge through this position covers the oldest segment.
   func freesSegment(_ purged: LogID?) -> Bool {
     guard let purged, self.segments.count > 1 else { return false }

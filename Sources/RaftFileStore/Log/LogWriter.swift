@@ -53,7 +53,7 @@ struct LogWriter: Sendable {
   var directory: SegmentDirectory
   var reserve: DiskReserve
   let freeSpace: FreeSpace
-  private let segmentSize: Int
+  let segmentSize: Int
   private(set) var identity: DirectoryIdentity
   private(set) var state: LogState
   var encoder: SegmentEncoder
@@ -65,14 +65,16 @@ struct LogWriter: Sendable {
   var isIndexPartial: Bool
   /// Where the vote was last repeated, so that it is known after a hole; `nil` if it never is.
   private var voteOffset: Int?
-  /// `nil` unless the log allows repairs.
-  private var syncedEnd: SyncedEnd?
+  var syncedEnd: SyncedEnd
+  /// The stripes of the last segment.
+  var parity: ParityFile
+  var tail = TailPlacement()
   /// The marks that the entry index has.
   private var knownMarks: SegmentMarks
   /// Where the prelude of the last segment ends.
   private var preludeEnd: Int
   /// All bytes of the last segment before this offset have been written once.
-  private(set) var preparedEnd: Int
+  var preparedEnd: Int
   /// All bytes before this offset are synced, or the device was asked to write them.
   private var aheadEnd: Int
   /// Encoded records that are not yet in the file; they end at the encoder's position.
@@ -98,14 +100,17 @@ struct LogWriter: Sendable {
       $0 == recovered.segments.last?.file.header.number
     }
     self.voteOffset = repeatsVote ? recovered.preludeEnd : nil
-    if repeatsVote || self.identity.isShared {
-      self.syncedEnd = SyncedEnd(in: self.directory.layout, self.directory.fileSystem)
-    }
+    self.syncedEnd = SyncedEnd(in: self.directory.layout, self.directory.fileSystem)
+    self.parity = try ParityFile(
+      continuing: self.segments[self.segments.count - 1].file,
+      through: self.encoder.position.offset, hasHoles: self.isIndexPartial)
     self.knownMarks = recovered.lastIndex.marks
     self.preludeEnd = recovered.preludeEnd
     self.preparedEnd = recovered.encoder.position.offset
     self.aheadEnd = self.preparedEnd
     self.isSealed = recovered.isSealed
+    // The stripes that the former process has left behind the records will be overwritten.
+    try self.pin(self.encoder.synced.offset)
     try self.checkFreeSpace()
   }
 
@@ -192,11 +197,18 @@ struct LogWriter: Sendable {
   /// Appends a seal, syncs it, and closes the files.
   mutating func close() throws(StorageError) {
     defer { for segment in self.segments { segment.file.release() } }
-    self.syncedEnd.take()?.close()
+    defer { self.syncedEnd.close() }
     try self.removeSurplus { true }
-    guard !self.isSealed else { return }
-    try self.seal()
-    try self.sync()
+    // The loss of the seal is none.
+    let end = self.encoder.synced.offset
+    if !self.isSealed {
+      try self.seal()
+      try self.sync()
+    }
+    guard self.tail.synced != nil else { return }
+    try self.parity.cut(isLast: true)
+    try self.pin(end)
+    try self.trim()
   }
 
   /// The segment that is being written, with the index of its records.
@@ -230,6 +242,7 @@ struct LogWriter: Sendable {
     let indexOffset = self.encoder.position.offset
     try self.write(.index(self.index))
     try self.sync()
+    try self.parity.cut(isLast: true)
     let seal = CommitResult.Seal(segment: self.current, indexOffset: indexOffset)
     let number = self.current.header.number + 1
     // A log that is never idle also gets rid of surplus files.
@@ -242,9 +255,13 @@ struct LogWriter: Sendable {
       return (directory, made)
     }
     self.directory = directory
+    try self.trim()
     self.current.release()
     self.segments.append(Segment(file: made.file))
     self.encoder = made.encoder
+    self.parity = ParityFile(of: made.file.path, self.directory.fileSystem)
+    self.parity.stripe.append(made.prelude)
+    self.tail.synced = nil
     self.index = SegmentIndex(continuing: self.state.last)
     self.knownMarks = SegmentMarks()
     self.preludeEnd = made.encoder.position.offset
@@ -315,6 +332,8 @@ struct LogWriter: Sendable {
   private mutating func flush(_ flushing: FlushMode = .last) throws(StorageError) {
     guard self.buffer.count > 0 else { return }
     let end = self.encoder.position.offset
+    try self.clearWay(through: end)
+    self.parity.stripe.append(self.buffer.bytes)
     try onDisk { () throws(FileError) in
       let file = try self.current.file()
       try file.write(self.buffer.bytes, at: end - self.buffer.count)
@@ -328,45 +347,17 @@ struct LogWriter: Sendable {
 
   mutating func sync() throws(StorageError) {
     try self.flush()
-    try onDisk { () throws(FileError) in try self.current.file().sync() }
+    try self.syncWithStripe(after: self.encoder.position.offset)
     // The sync of a file without a name succeeds, but makes nothing durable.
     if let error = self.lostSegment { throw error }
     self.encoder.noteSynced(through: self.encoder.position)
     self.aheadEnd = self.encoder.position.offset
-    self.preparedEnd = max(self.preparedEnd, self.encoder.position.offset)
-  }
-
-  /// Makes sure that there is space for `size` bytes of records, and for a seal or index behind
-  /// them.
-  ///
-  /// Zeros are written ahead and covered by the next sync. A sync of bytes that were written before
-  /// is several times cheaper, since the file system has no metadata to write. Large writes only
-  /// reserve space; otherwise all their bytes would be written twice. In both cases a full disk is
-  /// noticed before any byte of the batch is written.
-  mutating func prepare(for size: Int) throws(StorageError) {
-    let start = self.encoder.position.offset
-    let end = start + size + min(Self.margin, self.segmentSize / 4)
-    guard self.directory.allocation == .prewritten else {
-      return try self.prepareToGrow(for: end - start)
-    }
-    guard end > self.preparedEnd else { return }
-    let goal = max(end, min(start + SegmentDirectory.preparedSize, self.segmentSize))
-    let isLarge = size >= SegmentDirectory.preparedSize / 2
-    try self.withReserve { (writer) throws(FileError) in
-      let file = try writer.current.file()
-      if isLarge {
-        try file.preallocate(to: end, .reserved)
-      } else {
-        try file.writeZeros(max(start, writer.preparedEnd)..<goal)
-      }
-    }
-    if !isLarge { self.preparedEnd = goal }
-    try self.updateFreeSpace()
+    try self.parity.cut()
   }
 
   /// Notes the synced end, and writes a new cluster or segment number to the identity file.
   private mutating func recordEnd() throws(StorageError) {
-    try self.syncedEnd?.write(self.encoder.synced.offset, salt: self.encoder.salt)
+    try self.syncedEnd.write(self.encoder.synced.offset, salt: self.encoder.salt, isGuarded: true)
     let newest = self.current.header.number
     guard self.identity.cluster != self.state.cluster || self.identity.newestSegment != newest
     else { return }

@@ -83,8 +83,10 @@ struct RecordReader {
   private mutating func load(_ index: Int, count: Int) throws(StorageError) -> Int {
     let end = self.offset + self.bytes.count
     if index >= self.offset, index + count <= end { return index - self.offset }
-    self.bytes = try onDisk { () throws(FileError) in
-      try self.segment.file().read(upTo: max(count, self.lookahead), at: index)
+    let file = try onDisk { () throws(FileError) in try self.segment.file() }
+    do { self.bytes = try file.read(upTo: max(count, self.lookahead), at: index) } catch {
+      // The bad block may be one that nobody needs.
+      self.bytes = try file.read(upTo: count, at: index, restoring: nil)
     }
     self.offset = index
     return 0

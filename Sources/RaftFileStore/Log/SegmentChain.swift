@@ -75,9 +75,14 @@ struct SegmentChain {
   ) throws(StorageError) -> SegmentFile {
     let path = layout.segment(number)
     let file = try onDisk { () throws(FileError) in try fileSystem.open(path, mode) }
-    let found = try onDisk { () throws(FileError) in
-      try file.read(upTo: SegmentHeader.size, at: 0)
+    if let report,
+      (try? SegmentHeader(decoding: file.read(upTo: SegmentHeader.size, at: 0))) == nil
+    {
+      let tail = try LogEnd(of: file, salt: nil, in: layout, fileSystem).tail.map(\.stripe)
+      let restorer = BlockRestorer(path: path, fileSystem: fileSystem, tail: tail) { report(0, $0) }
+      _ = try restorer.restore(0..<SegmentHeader.size)
     }
+    let found = try file.read(upTo: SegmentHeader.size, at: 0, restoring: nil)
     let bytes = report == nil ? found : ChangedByte.undone(in: found)
     let header: SegmentHeader
     do throws(CodecError) {

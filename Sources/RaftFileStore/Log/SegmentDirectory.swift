@@ -19,6 +19,8 @@ struct SegmentDirectory: Sendable {
   struct NewSegment {
     let file: SegmentFile
     let encoder: SegmentEncoder
+    /// The bytes before the encoder's position.
+    let prelude: [UInt8]
     /// All bytes before this offset have been written once.
     let preparedEnd: Int
   }
@@ -76,7 +78,7 @@ struct SegmentDirectory: Sendable {
     encoder.noteSynced(through: encoder.position)
     return NewSegment(
       file: SegmentFile(header, file: file, path: path, fileSystem: self.fileSystem),
-      encoder: encoder, preparedEnd: preparedEnd)
+      encoder: encoder, prelude: prelude, preparedEnd: preparedEnd)
   }
 
   /// Removes segments from the log, durably.
@@ -87,6 +89,7 @@ struct SegmentDirectory: Sendable {
   mutating func reclaim(_ segments: inout [SegmentFile]) throws(FileError) {
     for index in segments.indices {
       let path = segments[index].path
+      try ParityFile(of: path, self.fileSystem).remove()
       // A reader keeps the file open, and its bytes must not change.
       guard isKnownUniquelyReferenced(&segments[index]) else {
         try self.fileSystem.remove(path)

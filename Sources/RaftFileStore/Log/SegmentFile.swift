@@ -17,7 +17,7 @@ final class SegmentFile: Sendable {
   let header: SegmentHeader
   /// The path of the segment's file.
   let path: String
-  private let fileSystem: any FileSystem
+  let fileSystem: any FileSystem
   private let content: Monitor<Content>
 
   /// Creates a segment whose file is open already.

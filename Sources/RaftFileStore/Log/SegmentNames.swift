@@ -8,7 +8,7 @@ struct SegmentNames: Hashable, Sendable {
   let forgotten: [UInt64]
   /// The names of spares.
   let spares: [String]
-  /// The names of unfinished files.
+  /// The names of unfinished files, and of parity files without a segment.
   let unfinished: [String]
 
   /// Sorts the names in the directory.
@@ -18,6 +18,6 @@ struct SegmentNames: Hashable, Sendable {
     self.consecutive = Array(numbers[start...])
     self.forgotten = Array(numbers[..<start])
     self.spares = names.filter(DirectoryLayout.isSpare)
-    self.unfinished = names.filter(DirectoryLayout.isUnfinished)
+    self.unfinished = names.filter(DirectoryLayout.isUnfinished) + ParityFile.orphans(among: names)
   }
 }

@@ -11,13 +11,14 @@ enum SegmentScan {
   ///   - start: Where to begin; `nil` for the first record.
   ///   - end: Where it ends, as its successor states; `nil` for the last one.
   ///   - stretch: About how many bytes are read at once.
+  ///   - restorer: Restores blocks that the device cannot read.
   ///   - skipping: Whether to continue after a synced record of which only this header is intact.
   ///   - read: Called before each read with its number of bytes. An error from it ends the scan.
   ///   - body: Takes a record.
   /// - Throws: `StorageError` if the file cannot be read, or if the body throws.
   static func run(
     _ segment: SegmentFile, from start: SegmentPosition? = nil, through end: SegmentPosition?,
-    stretch: Int = 1 << 20,
+    stretch: Int = 1 << 20, restorer: BlockRestorer? = nil,
     skipping: (RecordHeader) -> Bool = { _ in false },
     before read: (Int) throws(StorageError) -> Void = { (_) throws(StorageError) in },
     _ body: (ScannedRecord) throws(CodecError) -> Void
@@ -25,17 +26,19 @@ enum SegmentScan {
     let file = try onDisk { () throws(FileError) in try segment.file() }
     let length = try onDisk { () throws(FileError) in try file.size() }
     var scanner = SegmentScanner(
-      segment.header, length: length, sealedEnd: end, stretch: stretch)
+      segment.header, length: min(length, end?.offset ?? .max), sealedEnd: end, stretch: stretch)
     if let start { scanner.begin(at: start) }
     while true {
       switch scanner.next() {
       case .wants(let range):
         try read(range.count)
+        let bytes = try file.read(upTo: range.count, at: range.lowerBound, restoring: restorer)
         // The file was longer before: a short read is a failure, not the end of the file.
-        scanner.supply(
-          try onDisk { () throws(FileError) in
-            try file.read(exactly: range.count, at: range.lowerBound)
-          })
+        guard bytes.count == range.count else {
+          throw StorageError(
+            FileError(.read, segment.path, .tooShort(missing: range.count - bytes.count)))
+        }
+        scanner.supply(bytes)
       case .record(let record):
         do throws(CodecError) {
           try body(record)

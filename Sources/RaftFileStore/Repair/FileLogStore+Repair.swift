@@ -5,6 +5,7 @@ internal import RaftConcurrency
 extension FileLogStore: RepairableLogStore {
   package func allowRepairs(reportingTo report: @escaping @Sendable (CorruptionFinding) -> Void) {
     self.shared.withLock { $0.repairs.report = report }
+    self.directory.corrections.allow { report(.corrected($0)) }
     self.scrubber?.allowRepairs { [weak self] subject, error, isNew in
       guard let self else { return }
       switch subject {

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftCodec
+internal import RaftConcurrency
 internal import RaftFiles
 
 /// Synced bytes of a segment that cannot be read or corrected.
@@ -13,7 +14,7 @@ struct Hole: Sendable {
   var isVerified = false
 }
 
-/// Reads all records of a segment, corrects single bytes in place, and continues after holes.
+/// Reads all records of a segment, restores blocks and single bytes in place, and continues after holes.
 ///
 /// It changes only records that are known to have been synced.
 struct SegmentSurvey {
@@ -30,6 +31,8 @@ struct SegmentSurvey {
   let end: SegmentPosition?
   /// All records before this offset were synced, even if no later record says so.
   var syncedEnd = 0
+  /// The stripes behind the records, at a start.
+  var tail: [Stripe] = []
   let report: Report
 
   /// Passes each record and hole to the body, and returns how the records end.
@@ -37,9 +40,14 @@ struct SegmentSurvey {
   /// - Throws: `StorageError` if the records cannot be followed to their end, or the body throws.
   @discardableResult
   func run(_ body: (Item) throws(CodecError) -> Void) throws(StorageError) -> SegmentVerdict {
-    var (start, repeated): (SegmentPosition?, SegmentPosition?)
+    var (start, repeated, restored): (SegmentPosition?, SegmentPosition?, Range<Int>?)
+    let restorer = BlockRestorer(
+      path: self.segment.path, fileSystem: self.segment.fileSystem, tail: self.tail
+    ) { [report] in report(0, $0) }
     while true {
-      let verdict = try SegmentScan.run(self.segment, from: start, through: self.end) {
+      let verdict = try SegmentScan.run(
+        self.segment, from: start, through: self.end, restorer: restorer
+      ) {
         (scanned) throws(CodecError) in
         try body(.record(scanned))
       }
@@ -51,6 +59,14 @@ struct SegmentSurvey {
         position = try SegmentScan.end(of: self.segment, verdict, after: nil)
         guard position.offset < self.syncedEnd else { return verdict }
         reason = SyncedEnd.shortfall(position.offset, synced: self.syncedEnd)
+      }
+      var reader = RecordReader(self.segment, lookahead: RecordHeader.size)
+      let end = reader.header(at: position.offset)?.end.offset ?? position.offset + RecordHeader.size
+      if exchange(&restored, with: position.offset..<end) != position.offset..<end,
+        try restorer.restore(position.offset..<end)
+      {
+        start = position
+        continue
       }
       guard position != repeated, let (hole, next) = try self.examine(position) else {
         throw .corrupt(self.segment.path, reason)

@@ -168,6 +168,7 @@ package final class SharedStore: Sendable {
     let report: SegmentSurvey.Report = { group, error in
       corrections.withLock { $0.append((group, error)) }
     }
+    self.directory.corrections.allow { [weak log] in log?.noteCorrection(0, $0) }
     var recovered = try self.directory.recoverLog(configuration, correcting: report)
     // Unlike that of a single group, this log frees one segment for each that it needs.
     recovered.directory.spareLimit = 2

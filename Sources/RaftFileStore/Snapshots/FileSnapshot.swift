@@ -10,17 +10,18 @@ struct FileSnapshot: StoredSnapshot {
   /// `nil` in the catalog of a group, since there may be more groups than descriptors.
   private var file: (any File)?
   private let thread: WorkerThread
+  private let corrections: Corrections
 
-  init(_ meta: SnapshotMeta, file: any File, path: String, thread: WorkerThread) {
+  init(_ meta: SnapshotMeta, file: any File, path: String, in directory: LockedDirectory) {
     self.meta = meta
     self.file = file
     self.path = path
-    self.thread = thread
+    (self.thread, self.corrections) = (directory.thread, directory.corrections)
   }
 
   func read() async throws(StorageError) -> any SnapshotReader {
     guard let file else { throw .storeClosed }
-    return FileSnapshotReader(SnapshotScan(file: file, path: self.path), thread: self.thread)
+    return FileSnapshotReader(SnapshotScan(file: file, path: self.path, self.corrections), thread: self.thread)
   }
 
   /// The same without its reference to the file.
@@ -37,7 +38,7 @@ struct FileSnapshot: StoredSnapshot {
   func scrub(after next: (_ piece: Int) throws(StorageError) -> Void) throws(StorageError) {
     guard let file else { return }
     file.dropCache()
-    var scan = SnapshotScan(file: file, path: self.path)
+    var scan = SnapshotScan(file: file, path: self.path, self.corrections)
     while let piece = try scan.nextPiece() { try next(piece.count) }
   }
 }
@@ -48,7 +49,7 @@ extension FileSnapshot {
     let file = try onDisk { () throws(FileError) in
       try directory.fileSystem.open(path, .readOnly)
     }
-    var scan = SnapshotScan(file: file, path: path)
-    self.init(try scan.readMeta(), file: file, path: path, thread: directory.thread)
+    var scan = SnapshotScan(file: file, path: path, directory.corrections)
+    self.init(try scan.readMeta(), file: file, path: path, in: directory)
   }
 }

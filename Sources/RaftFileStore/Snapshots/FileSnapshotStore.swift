@@ -104,7 +104,7 @@ public final class FileSnapshotStore: SnapshotStore {
     let directory = self.directory
     let meta = try draft.finish()
     let file = try draft.publish(in: self.layout.snapshots)
-    let snapshot = FileSnapshot(meta, file: file, path: draft.path, thread: directory.thread)
+    let snapshot = FileSnapshot(meta, file: file, path: draft.path, in: directory)
     let superseded = self.catalog.withLock { catalog in
       catalog.list.add(self.replica == nil ? snapshot : snapshot.closed)
       return catalog.retire(keeping: self.snapshotCount)
@@ -115,7 +115,10 @@ public final class FileSnapshotStore: SnapshotStore {
 
   /// Removes superseded files; if that fails, the next opening removes them.
   private static func remove(_ paths: [String], from directory: LockedDirectory) {
-    for path in paths { try? directory.fileSystem.remove(path) }
+    for path in paths {
+      try? directory.fileSystem.remove(path)
+      try? ParityFile(of: path, directory.fileSystem).remove()
+    }
   }
 }
 

@@ -42,7 +42,7 @@ extension SnapshotCatalog {
       // Renames of an earlier process may not be durable yet.
       try dir.fileSystem.syncDirectory(directory)
       let names = try dir.fileSystem.names(in: directory)
-      for name in names where DirectoryLayout.isUnfinished(name) {
+      for name in names.filter(DirectoryLayout.isUnfinished) + ParityFile.orphans(among: names) {
         try dir.fileSystem.remove(FilePath.joining(directory, name))
       }
       return names

@@ -19,6 +19,7 @@ struct SnapshotDraft: SnapshotDraftProtocol {
   private let file: any File
   private var encoder: SnapshotFileEncoder
   private var buffer: ByteWriter
+  private var parity: ParityFile
   /// How many bytes have been written to the file.
   private var offset = 0
   /// How many of them are synced.
@@ -35,6 +36,7 @@ struct SnapshotDraft: SnapshotDraftProtocol {
     self.path = path
     self.announced = meta
     self.fileSystem = fileSystem
+    self.parity = ParityFile(of: path, fileSystem)
     self.buffer = ByteWriter(reserving: Self.pieceSize + 1024)
     self.encoder = SnapshotFileEncoder(SnapshotDescription(meta: meta), into: &self.buffer)
     self.file = try onDisk { () throws(FileError) in
@@ -68,6 +70,7 @@ struct SnapshotDraft: SnapshotDraftProtocol {
     try meta.requireContent(announcedBy: self.announced)
     try self.flush()
     try onDisk { () throws(FileError) in try self.file.sync() }
+    try self.parity.cut(isLast: true)
     return meta
   }
 
@@ -91,6 +94,7 @@ struct SnapshotDraft: SnapshotDraftProtocol {
     self.file.close()
     // If this fails, the next opening removes the file.
     try? self.fileSystem.remove(self.unfinished)
+    try? self.parity.remove()
   }
 
   private mutating func write(pieces range: Range<Int>) throws(StorageError) {
@@ -109,6 +113,8 @@ struct SnapshotDraft: SnapshotDraftProtocol {
       try self.file.write(self.buffer.bytes, at: self.offset)
     }
     self.offset += self.buffer.count
+    self.parity.stripe.append(self.buffer.bytes)
+    try self.parity.cut()
     self.buffer.removeAll()
     guard self.offset - self.syncedEnd >= Self.unsyncedMax else { return }
     try onDisk { () throws(FileError) in try self.file.sync() }

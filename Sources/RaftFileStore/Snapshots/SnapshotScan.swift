@@ -6,12 +6,15 @@ internal import RaftFiles
 struct SnapshotScan: Sendable {
   private let file: any File
   private let path: String
+  private let restorer: BlockRestorer?
   private var decoder = SnapshotFileDecoder()
   private var offset = 0
   /// The error in the file's bytes; `nil` if none was found.
   private(set) var failure: CodecError?
 
-  init(file: any File, path: String) {
+  /// - Parameter corrections: If they are allowed, lost blocks are restored.
+  init(file: any File, path: String, _ corrections: Corrections? = nil) {
+    self.restorer = corrections?.restorer(of: path)
     self.file = file
     self.path = path
   }
@@ -36,17 +39,23 @@ struct SnapshotScan: Sendable {
     do throws(CodecError) {
       return try self.decoder.meta(fromEnd: end, at: start)
     } catch {
+      if try self.restorer?.restore(0..<Int.max) == true { return try self.readMeta() }
       self.failure = error
       throw StorageError(error, in: self.path)
     }
   }
 
   private mutating func step() throws(StorageError) -> SnapshotFileDecoder.Step {
+    let before = self.restorer == nil ? nil : (self.decoder, self.offset)
     while true {
       let step: SnapshotFileDecoder.Step
       do throws(CodecError) {
         step = try self.decoder.next()
       } catch {
+        if let before, try self.restorer?.restore(before.1..<Int.max) == true {
+          (self.decoder, self.offset) = before
+          continue
+        }
         self.failure = error
         throw StorageError(error, in: self.path)
       }
@@ -58,6 +67,6 @@ struct SnapshotScan: Sendable {
   }
 
   private func read(_ count: Int, at offset: Int) throws(StorageError) -> [UInt8] {
-    try onDisk { () throws(FileError) in try self.file.read(upTo: count, at: offset) }
+    try self.file.read(upTo: count, at: offset, restoring: self.restorer)
   }
 }

@@ -149,9 +149,8 @@ struct LogInspector {
         self.note(StoreDamage(error, segment.path, at: offset))
       }
     }
-    let synced = try SyncedEnd(in: self.layout, self.fileSystem).read(salt: segment.header.salt)
     let (tail, verdict) = try self.scan(segment, through: end, row)
-    try self.judge(verdict, tail, segment, row, before: next, synced: synced)
+    try self.judge(verdict, tail, segment, row, before: next)
     self.take(tail, of: segment, row)
     guard self.skipsCorruption, case .damaged(let position, _, _)? = verdict else { return }
     // A later purge would hide entries that are needed if its snapshot is corrupt too.
@@ -198,13 +197,18 @@ struct LogInspector {
 
   private mutating func judge(
     _ verdict: SegmentVerdict?, _ tail: LastSegmentReplay, _ segment: SegmentFile, _ row: Int,
-    before next: SegmentFile?, synced: Int
+    before next: SegmentFile?
   ) throws(StorageError) {
     guard let verdict else { return }
+    if next == nil, let end = try? SegmentScan.end(of: segment, verdict, after: nil).offset,
+      let loss = try LogEnd(
+        of: try onDisk { () throws(FileError) in try segment.file() }, salt: segment.header.salt,
+        in: self.layout, self.fileSystem
+      ).loss(ifEndingAt: end, of: segment)
+    {
+      return self.note(StoreDamage(segment.path, at: end, after: tail.state.last, loss))
+    }
     switch verdict {
-    case .clean(let end) where end.offset < synced, .torn(let end, _) where end.offset < synced:
-      let reason = SyncedEnd.shortfall(end.offset, synced: synced)
-      return self.note(StoreDamage(segment.path, at: end.offset, after: tail.state.last, reason))
     case .clean: break
     case .torn(_, let leftover):
       if next == nil { self.inspection.segments[row].unfinishedEnd = leftover }

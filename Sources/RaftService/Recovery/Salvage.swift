@@ -245,10 +245,10 @@ public struct Salvage: Sendable, CustomStringConvertible {
   private static func completeInstallation(in target: CorruptDirectory) throws(StorageError) {
     let copy = target.path + "/salvage.done"
     guard let names = try? Self.files.names(in: copy) else { return }
-    if names.contains("log") { _ = try target.moveContentsAside() }
+    if names.contains("IDENTITY") { _ = try target.moveContentsAside() }
     try Backup.onDisk {
       let moved = CorruptDirectory.order(names)
-      for name in moved.filter({ $0 == "log" }) + moved.filter({ $0 != "log" }) {
+      for name in moved.filter({ $0 == "IDENTITY" }) + moved.filter({ $0 != "IDENTITY" }) {
         try Self.files.renameDirectory("\(copy)/\(name)", to: "\(target.path)/\(name)")
         try Self.files.syncDirectory(target.path)
       }

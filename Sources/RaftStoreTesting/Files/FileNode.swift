@@ -8,6 +8,8 @@ struct FileNode {
   private(set) var durable: [UInt8] = []
   /// The changes that the next sync makes durable, in order.
   private(set) var unsynced: [Change] = []
+  /// The bytes that the device fails to read.
+  var badBlock: Range<Int>?
 
   enum Change {
     case write([UInt8], at: Int)
@@ -27,6 +29,7 @@ struct FileNode {
   mutating func make(_ change: Change) {
     change.apply(to: &self.cached)
     self.unsynced.append(change)
+    if self.badBlock?.lowerBound ?? -1 >= self.cached.count { self.badBlock = nil }
   }
 
   mutating func sync() {

@@ -26,6 +26,14 @@ extension SimulatedDisk {
     // As in a real system, the bytes that fit are written before the disk is full.
     let room = max(0, self.sizeLimit(of: handle.node) - offset)
     let count = min(bytes.count, room, fault == nil ? bytes.count : bytes.count / 2)
+    if let bad = self.files[handle.node]!.badBlock, bad.overlaps(offset..<offset + count) {
+      // The system must read a block in order to change a part of it.
+      let end = min(bad.upperBound, self.files[handle.node]!.cached.count)
+      guard offset <= bad.lowerBound, offset + count >= end else {
+        throw self.rejection(.write, handle.path, .ioError, file: handle.node)
+      }
+      self.files[handle.node]!.badBlock = nil
+    }
     if count > 0 {
       self.files[handle.node]!.make(.write(Array(bytes.prefix(count)), at: offset))
       self.journal.record(
@@ -43,7 +51,11 @@ extension SimulatedDisk {
     try self.admit(.reads, .read, handle.path, file: handle.node)
     self.reads += 1
     let fault = self.faults.reads.removeValue(forKey: self.reads)
-    if fault == .failed { throw self.rejection(.read, handle.path, .ioError, file: handle.node) }
+    if fault == .failed
+      || self.files[handle.node]!.badBlock?.overlaps(offset..<offset + buffer.count) == true
+    {
+      throw self.rejection(.read, handle.path, .ioError, file: handle.node)
+    }
     let bytes = self.files[handle.node]!.cached
     let whole = max(0, min(buffer.count, bytes.count - offset))
     let count = fault == .short ? whole / 2 : whole

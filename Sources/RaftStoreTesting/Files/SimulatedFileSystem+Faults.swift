@@ -81,6 +81,14 @@ extension SimulatedFileSystem {
     self.disk.withLock { $0.faults.reads[number] = fault }
   }
 
+  /// Lets all reads of a file's block of 4 KiB fail until all of it is written, also after a crash.
+  package func failReads(ofBlock number: Int, in path: String) throws(FileError) {
+    try self.disk.withLock { (disk) throws(FileError) in
+      let node = try disk.findFile(.read, DiskPath(path))
+      disk.files[node]?.badBlock = number * 4096..<(number + 1) * 4096
+    }
+  }
+
   /// Plans an error for the next operation of a kind, on one path or on any; several such plans are
   /// used one after the other.
   ///

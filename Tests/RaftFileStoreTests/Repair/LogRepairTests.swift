@@ -90,6 +90,7 @@ struct LogRepairTests {
     let first = try await RepairRun(disk, isShared: isShared)
     let model = try await first.take([.append(term: 1, sizes: [50])], after: before)
     let (changed, lost) = (disk.copy(), disk.copy())
+    let (path, last) = try #require(try disk.records().last)
     await first.close()
     try changed.change(ofEntry: 6)
     let run = try await RepairRun(changed, isShared: isShared)
@@ -112,11 +113,10 @@ struct LogRepairTests {
       await store.close()
     }
 
-    let logs = OpenStore.directory + "/log"
-    let segment = try lost.readFile(at: "\(logs)/\(lost.names(in: logs).max() ?? "")")
     let note = try lost.readFile(at: OpenStore.directory + "/SYNCED")
     let fields: [UInt8] =
-      withUnsafeBytes(of: segment.count.littleEndian) { [UInt8]($0) } + segment[24..<32]
+      try withUnsafeBytes(of: (last.header.end.offset - 1).littleEndian) { [UInt8]($0) }
+      + lost.readFile(at: path)[24..<32]
     #expect(
       note == fields + withUnsafeBytes(of: CRC32C.checksum(of: fields).littleEndian) { [UInt8]($0) }
     )
@@ -388,6 +388,7 @@ struct LogRepairTests {
     #expect(error?.kind == .corrupted)
     for (number, copy) in copies.all {
       copy.crash(number % 2 == 0 ? .keepAll : .sectors(seed: UInt64(number)))
+      for path in try copy.segments() { try copy.removeParity(of: path) }
       let run = try await RepairRun(copy, isShared: true)
       #expect(try await run.check(model).map(\.logID.index) == [2, 3])
       await run.close()

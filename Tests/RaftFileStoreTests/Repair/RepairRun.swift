@@ -181,6 +181,38 @@ extension SimulatedFileSystem {
     return found
   }
 
+  /// Removes the parity file of a segment or snapshot, and the stripes behind a segment's records.
+  func removeParity(of path: String) throws {
+    if !self.lacks(path + ".parity") {
+      try self.remove(path + ".parity")
+      try self.syncDirectory(FilePath.parent(of: path))
+    }
+    let (bytes, file) = try (self.readFile(at: path), self.open(path, .readWrite))
+    defer { file.close() }
+    for offset in stride(from: 0, to: bytes.count, by: Stripe.blockSize) {
+      guard let length = Stripe.length(at: offset, of: bytes) else { continue }
+      try file.write([UInt8](repeating: 0, count: length), at: offset)
+    }
+  }
+
+  /// Leaves a log that grows as it is written as release 0.4.0 does without repairs.
+  func removeAllButRecords() throws {
+    let records = try self.records()
+    for path in try self.segments() {
+      try self.removeParity(of: path)
+      let file = try self.open(path, .readWrite)
+      defer { file.close() }
+      try file.truncate(to: try #require(records.last { $0.path == path }).record.header.end.offset)
+      try file.sync()
+    }
+    try self.remove(OpenStore.directory + "/SYNCED")
+  }
+
+  /// The names in a directory, without those of parity files.
+  func dataNames(in directory: String) throws -> [String] {
+    try self.names(in: directory).filter { !$0.hasSuffix(".parity") }
+  }
+
   /// Changes bytes of the last record that begins with this entry; by default one of its payloads.
   func change(_ range: Range<Int> = 125..<126, ofEntry index: LogIndex) throws {
     let (path, record) = try #require(
@@ -189,7 +221,9 @@ extension SimulatedFileSystem {
     try self.change(start..<(start + range.count), in: path)
   }
 
+  /// Changes bytes of a file that, like one of release 0.4.0, has no parity to restore them from.
   func change(_ range: Range<Int>, in path: String, to value: UInt8? = nil) throws {
+    try self.removeParity(of: path)
     let file = try self.open(path, .readWrite)
     let bytes = zip(range, try file.read(upTo: range.count, at: range.lowerBound))
     try file.write(bytes.map { value ?? $1 ^ UInt8($0 % 255 + 1) }, at: range.lowerBound)

@@ -120,7 +120,7 @@ struct SharedSpaceTests {
     run = try await self.open()
     try await self.settle(run)
     #expect(run.models == [1: live])
-    #expect(try self.disk.names(in: Self.logs) == names)
+    #expect(try self.disk.dataNames(in: Self.logs) == names)
     await run.store.close()
   }
 

@@ -1,4 +1,5 @@
 import Raft
+import RaftCodec
 import RaftConcurrency
 import RaftFileStore
 import RaftFiles
@@ -29,8 +30,12 @@ struct SharedStoreTests {
   }
 
   private static func size(of disk: SimulatedFileSystem) throws -> Int {
-    try disk.names(in: Self.logs).reduce(0) {
-      $0 + (try disk.status(of: "\(Self.logs)/\($1)")?.size ?? 0)
+    let names = try disk.dataNames(in: Self.logs)
+    #expect(try disk.names(in: Self.logs).count <= 2 * names.count)
+    // The last segment also has the stripes behind its records.
+    let last = try #require(try disk.records().last)
+    return try names.map { "\(Self.logs)/\($0)" }.reduce(0) {
+      $0 + ($1 == last.path ? last.record.header.end.offset : try disk.status(of: $1)?.size ?? 0)
     }
   }
 
