@@ -19,6 +19,19 @@ static inline sqlite3_destructor_type raft_sqlite_transient(void) { return SQLIT
 
 static inline long raft_sqlite_stack_position(void) { return (long)__builtin_frame_address(0); }
 
+// Whether `words` has each half of a word of `known` that is not 0; the count is a multiple of 32.
+static inline _Bool raft_sqlite_includes(const unsigned *words, const unsigned *known, long count) {
+  typedef short lanes __attribute__((vector_size(128), aligned(4), may_alias));
+  lanes differences = {0};
+  for (long index = 0; index < count; index += 32) {
+    lanes expected = *(const lanes *)(known + index);
+    differences |= (expected != 0) & (*(const lanes *)(words + index) ^ expected);
+  }
+  short any = 0;
+  for (int lane = 0; lane < 64; lane++) any |= differences[lane];
+  return any == 0;
+}
+
 static const int raft_sqlite_bad_checksum = SQLITE_IOERR_DATA;
 static const int raft_sqlite_short_read = SQLITE_IOERR_SHORT_READ;
 static const int raft_sqlite_failed_write = SQLITE_IOERR_WRITE;

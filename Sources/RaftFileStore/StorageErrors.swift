@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 internal import RaftCodec
 internal import RaftFiles
 
@@ -34,6 +34,14 @@ extension StorageError {
   static func corrected(_ path: String, at offset: Int) -> StorageError {
     StorageError(.corrupted, "\(path) had a changed byte in the header or record at byte \(offset)")
   }
+
+  /// The finding for bytes that were restored from what else is on the disk.
+  static func restored(_ what: String) -> StorageError { StorageError(.corrupted, what + Self.restoredEnd) }
+
+  /// Whether this is such a finding.
+  package var isRestored: Bool { self.message.hasSuffix(Self.restoredEnd) }
+
+  private static let restoredEnd = ", now restored"
 
   /// The finding for records that may be repaired.
   static func unreadable(_ path: String, at offsets: [Int]) -> StorageError {

@@ -78,6 +78,8 @@ struct CorruptDirectory: Sendable {
   ///
   /// After an interruption the directory is still rejected as corrupt, and the next call continues.
   func setAside() throws(StorageError) -> String {
+    // All of it may be what is missing.
+    try Self.durably { files throws(FileError) in try files.createDirectory(self.path) }
     let location = self.realPath
     if !Self.holdsWorkingDirectory(location), let renamed = try self.renameAside(location) {
       return renamed

@@ -186,8 +186,9 @@ extension RaftServer {
       group.addTask { await self.settleRelocation() }
       group.addTask { await self.options.rebuilder?.rejoin(self) }
       group.addTask {
+        var watch = LossWatch()
         while !Task.isCancelled {
-          await self.node.checkFiles()
+          if let error = await watch.check(self.node.checkFiles(), at: self) { return fail(error) }
           await self.node.clock.sleep(for: .seconds(1))
         }
       }

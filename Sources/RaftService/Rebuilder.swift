@@ -75,7 +75,7 @@ public struct Rebuilder: Sendable {
     open: () async throws -> Store, serve: (Store) async throws -> Void,
     waiting: (@escaping Wait) async throws -> Void
   ) async throws {
-    var attempts = 0
+    var (attempts, restarts) = (0, 0)
     while true {
       var isOpen = false
       do {
@@ -89,6 +89,11 @@ public struct Rebuilder: Sendable {
         guard let cause, cause.kind == .corrupted, attempts <= 3, !Task.isCancelled else {
           throw error
         }
+        if isOpen, restarts < 3, self.isMendedByStart(cause) {
+          restarts += 1
+          self.logger.log(.error, "starting again after corruption", ["reason": cause])
+          continue
+        }
         self.logger.log(.error, "rebuilding after corruption", ["reason": cause])
         try await waiting { [error] in
           guard try await self.waitForMajority(asking: $0) else { throw error }
@@ -101,11 +106,10 @@ public struct Rebuilder: Sendable {
   /// Opens the store of a server that cannot start again within its process, and so waits only briefly.
   ///
   /// Without a majority, corruption that the former process has noted is given another chance of a repair.
-  func openReplacingCorruption(
-    for options: inout ServerOptions, by open: () async throws -> FileStore
-  )
-    async throws -> FileStore
-  {
+  func openReplacingCorruption<Store>(
+    for options: inout ServerOptions, by open: () async throws -> Store,
+    closing close: (Store) async -> Void
+  ) async throws -> Store {
     func replace(after cause: StorageError) async throws -> Bool {
       // A bad disk must not fill up with copies.
       if case let copies = self.directory.setAsidePaths, copies.count >= 3 {
@@ -130,7 +134,7 @@ public struct Rebuilder: Sendable {
     do {
       let store = try await open()
       guard let cause = self.directory.takeNote() else { return store }
-      await store.close()
+      await close(store)
       _ = try await replace(after: cause)
     } catch let error as StorageError where error.kind == .corrupted {
       guard try await replace(after: error) else { throw error }
@@ -140,7 +144,17 @@ public struct Rebuilder: Sendable {
 
   /// Lets the next start replace the data if corruption has stopped the server.
   func note(_ failure: NodeFailure) {
-    if case .storage(let error) = failure, error.kind == .corrupted { self.directory.note(error) }
+    guard case .storage(let error) = failure, error.kind == .corrupted,
+      !self.isMendedByStart(error)
+    else { return }
+    self.directory.note(error)
+  }
+
+  /// Records that the server needs nothing more in order to rejoin.
+  func end() { self.directory.endRebuilding() }
+
+  private func isMendedByStart(_ error: StorageError) -> Bool {
+    error.isOfDatabase && self.state.withLock { $0.options?.repairsCorruption == true }
   }
 
   private func setAside() throws {
@@ -182,7 +196,8 @@ public struct Rebuilder: Sendable {
     let waitReason = """
       the data in \(self.directory.path) is corrupt, and stays until the other voters are a working \
       majority (\(reason)): start them with their data. If the majority is lost for good, stop all \
-      servers, and either perform an unsafe recovery, or empty all directories and restore a backup
+      servers, and either begin an unsafe recovery with 'raftctl recover --id ID --data \
+      \(self.directory.path)', or empty all directories and restore a backup
       """
     guard self.state.withLock({ exchange(&$0.waitReason, with: waitReason) }) != waitReason,
       !Task.isCancelled
@@ -223,7 +238,7 @@ public struct Rebuilder: Sendable {
     while self.isRebuilding, !Task.isCancelled {
       do {
         try await join()
-        self.directory.endRebuilding()
+        self.end()
         return self.logger.log(.notice, "rebuilt, and a voter again")
       } catch {
         if "\(error)" != reason, !Task.isCancelled {

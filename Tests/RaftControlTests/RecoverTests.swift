@@ -1,3 +1,4 @@
+import RaftFiles
 import RaftCommandLine
 import RaftConcurrency
 import RaftService
@@ -61,6 +62,42 @@ struct RecoverTests {
     ])
   func mixed(words: [String]) {
     #expect(throws: UsageError.self) { try Invocation(["recover"] + words) }
+  }
+
+  @Test("A shared log is inspected, and what is intact of it comes back through a backup")
+  func sharedLog() async throws {
+    try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 1) { cluster in
+      var host = try await cluster.startHosts { _ in Sum() }[0]
+      for name in ["a", "b"] { try await host.createGroup(name, within: Self.limit) }
+      for _ in 0..<120 { try await host.group("b").write(1, within: Self.limit) }
+      try await host.group("a").write(7, within: Self.limit)
+      await cluster.stopAll()
+      let (data, files) = ("\(cluster.directory)/0/groups", SystemFileSystem())
+      let intact = try await Invocation(["log", "verify", data, "--format", "json"]).perform()
+      #expect(intact.code == .done && intact.output.contains(#""name":"b""#))
+      try files.open(data + "/log/00000000000000000001.log", .readWrite)
+        .write([UInt8](repeating: 0, count: 8192), at: 8192)
+      await #expect(throws: StorageError.self) { try await cluster.startHosts { _ in Sum() } }
+
+      let before = try files.readFile(at: data + "/log/00000000000000000001.log")
+      let list = try await Invocation(["log", "inspect", data]).perform()
+      #expect(list.code == .failed && list.output.contains("of a group is missing"), "\(list.output)")
+      try await Self.run(["log", "dump", data], until: "name one with --group")
+      try await Self.run(["log", "dump", data, "--group", "c"], until: "no replica")
+      try await Self.run(["log", "dump", data, "--group", "b", "--from", "100"], until: "holds entries 0 to")
+      let look = try await Self.run(["recover", "--id", "1", "--data", data], until: "Nothing was changed")
+      #expect(try files.readFile(at: data + "/log/00000000000000000001.log") == before)
+      let command = try #require(look.split(separator: "raftctl ").last).split(separator: " ")
+      try await Self.run(command.prefix(9).map(String.init) + ["Ann"], until: "groups.damaged-1")
+
+      host = try await cluster.startHosts { _ in Sum() }[0]
+      try await LoopbackSite.until {
+        cluster.count(ofMessage: "set-aside replica can be restored or discarded") == 2
+      }
+      try await host.removeGroup("a", within: Self.limit)
+      try await host.restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")
+      #expect(try await host.group("a").read(within: Self.limit) { $0.value } == 7)
+    }
   }
 
   #if SQLite

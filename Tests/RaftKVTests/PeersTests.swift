@@ -114,8 +114,9 @@ struct PeersTests {
       for isCorrupt in [false, true] {
         try await third.stop(within: .seconds(30).scaled)
         if isCorrupt {
-          #expect(
-            Output.write(String(repeating: "x", count: 200), toFile: "\(third.data)/IDENTITY"))
+          for name in ["IDENTITY", "log/00000000000000000001.log"] {
+            #expect(Output.write(String(repeating: "x", count: 200), toFile: "\(third.data)/\(name)"))
+          }
         } else {
           third.data += "-new"
         }

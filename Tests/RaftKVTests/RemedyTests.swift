@@ -1,3 +1,4 @@
+import TestServers
 import Raft
 import RaftCommandLine
 import RaftFiles
@@ -139,6 +140,23 @@ struct RemedyTests {
     }
   }
 
+  #if SQLite
+  @Test("A map that another program has changed after a kill is replaced, and never served")
+  func otherProgram() async throws {
+    try await Trio.withKeys(store: "sqlite") { trio in
+      let first = trio.servers[0]
+      await first.kill()
+      let shell = try await ChildProcess.start(
+        "/usr/bin/env", ["sqlite3", first.data + "/state.sqlite", "UPDATE kv SET value = 'w'"],
+        standardError: "/dev/null")
+      #expect(await shell.end(within: .seconds(30).scaled) == .exited(0))
+      try await first.start()
+      try await trio.expect(["early", "middle", "late"], at: first)
+      #expect(access(first.data + "/corrupt.sqlite", F_OK) == 0)
+    }
+  }
+  #endif
+
   @Test("What an earlier rebuild has left is not taken for the data of an emptied directory")
   func formerEvidence() async throws {
     try await Trio.withKeys(store: "file") { trio in
@@ -152,15 +170,17 @@ struct RemedyTests {
     }
   }
 
-  @Test("An interrupted installation is completed by the next call")
-  func interrupted() async throws {
+  @Test(
+    "An interrupted installation is completed by the next call, also one of release 0.4.0",
+    arguments: ["log", "IDENTITY"])
+  func interrupted(before last: String) async throws {
     try await Trio.withKeys { trio in
       try await trio.stop()
       let (first, data) = (trio.servers[0], trio.servers[0].data)
       try trio.corrupt("late", at: first)
       _ = try await trio.recover(data)
       try trio.files.createDirectory(data + "/salvage.done")
-      for name in ["IDENTITY", "snapshots"] {
+      for name in [last, "snapshots"] {
         try trio.files.rename("\(data)/\(name)", to: "\(data)/salvage.done/\(name)")
       }
       let again = try await trio.run("recover", "--id", "1", "--data", data, ending: 1)
@@ -253,8 +273,9 @@ extension Trio {
 
   /// Changes a byte of the entry that sets this key.
   fileprivate func corrupt(_ key: String, at server: ServerProcess<Int>) throws {
-    for name in try self.files.names(in: server.data + "/log") {
+    for name in try self.files.names(in: server.data + "/log") where name.hasSuffix(".log") {
       let path = "\(server.data)/log/\(name)"
+      try self.files.removeParity(of: path)
       var bytes = try self.files.readFile(at: path)
       guard let range = bytes.firstRange(of: "\"\(key)\"".utf8) else { continue }
       bytes[range.lowerBound + 1] ^= 1

@@ -32,9 +32,7 @@ struct EffectFileTests {
     for part in [effects[1], changed] {
       let replica = try log.follower.crashed()
       let error = #expect(throws: StorageError.self) { try replica.apply(part: part) }
-      #expect(error?.kind == .corrupted)
-      replica.machine.store.close()
-      try self.files.remove(replica.machine.store.path + "-corrupt")
+      #expect(error?.kind == .corrupted && error?.isOfDatabase == false)
       try replica.reopen()
       #expect(try await replica.query(Self.count, as: Int.self) == [0])
     }

@@ -7,10 +7,23 @@ import TestPace
 import Testing
 
 @testable import RaftSQLite
+@testable import RaftService
 
 @Suite("No corruption of the files of a database gives wrong rows", .timeLimit(.minutes(5)))
 struct PageHashTests {
   enum Fault: CaseIterable { case zeros, zeroedEnd, garbage, formerContent, truncation, removal }
+
+  private struct Stored: StoredSnapshot {
+    let meta: SnapshotMeta
+    let content: [UInt8]
+
+    init(_ content: [UInt8], at position: LogID) {
+      self.content = content
+      self.meta = SnapshotMeta(lastLogID: position, membership: .none, byteCount: UInt64(content.count))
+    }
+
+    func read() -> any SnapshotReader { PieceReader(self.content, size: 10_000) }
+  }
 
   private typealias Files = [String: [UInt8]]
 
@@ -137,6 +150,58 @@ struct PageHashTests {
         _ = try await log.follower.query(Self.select, as: String.self)
       }
       #expect(error?.kind == .corrupted)
+    }
+  }
+
+  @Test(
+    "In format 1, a lost write is found after a kill, also with the state page or after sqlite3",
+    arguments: [false, true])
+  func lostWriteBesideLog(isStatePage: Bool) async throws {
+    let log = try self.log(inFormat: 1)
+    try log.follower.reopen()
+    let old = try #require(try self.content(of: log.follower)["state.sqlite"])
+    try self.change(log, row: 8)
+    try log.follower.reopen()
+    try self.change(log, row: 1)
+    let (killed, path) = (try self.content(of: log.follower), log.follower.machine.store.path)
+    let error = await #expect(throws: StorageError.self) {
+      try log.follower.reopen {
+        for (name, bytes) in killed {
+          try self.files.replaceFile(at: "\(log.follower.directory.path)/\(name)", with: bytes)
+        }
+        var handle: OpaquePointer?
+        if !isStatePage { sqlite3_open(path, &handle) }
+        sqlite3_exec(handle, "SELECT 1 FROM t", nil, nil, nil)
+        sqlite3_close(handle)
+        for start in [old.count - Page.size] + (isStatePage ? [Page.size] : []) {
+          try self.files.open(path, .readWrite).write(Array(old[start..<start + Page.size]), at: start)
+        }
+      }
+      _ = try await log.follower.query(Self.select, as: String.self)
+    }
+    #expect(error?.kind == .corrupted)
+  }
+
+  @Test("A backup whose database has an old page with a valid trailer is rejected")
+  func backup() async throws {
+    let log = try self.log(inFormat: 2)
+    let old = try await Replica.content(of: log.follower.machine.freeze())
+    try self.change(log, row: 8)
+    let intact = try await Replica.content(of: log.follower.machine.freeze())
+    for content in [intact, intact.dropLast(Page.size) + old.suffix(Page.size)] {
+      let path = "\(log.leader.directory.path)/\(content == intact).backup"
+      var source = try await BackupSource(
+        Stored(content, at: log.follower.position),
+        BackupHeader(isLocal: true, node: 1, createdAt: .epoch, machine: "SQLMachine"))
+      var file: [UInt8] = []
+      while case let piece = try await source.next(), !piece.isEmpty { file += piece }
+      try self.files.replaceFile(at: path, with: file)
+      do throws(StorageError) {
+        try await BackupInfo.verify(path)
+        #expect(content == intact)
+      } catch {
+        #expect(content != intact && error.message.contains("contradicts its checksum"), "\(error)")
+      }
     }
   }
 

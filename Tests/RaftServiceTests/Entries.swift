@@ -110,7 +110,8 @@ extension Hosts {
   /// Flips a bit of this text in the log files of a stopped host.
   func corrupt(_ text: String, at id: Int) throws {
     let (files, logs) = try (self.disk(id), "\(self.directory(id))/groups/log")
-    for path in try files.names(in: logs).map({ "\(logs)/\($0)" }) {
+    for path in try files.names(in: logs).map({ "\(logs)/\($0)" }) where path.hasSuffix(".log") {
+      try files.removeParity(of: path)
       var bytes = try files.readFile(at: path)
       guard let range = bytes.firstRange(of: text.utf8) else { continue }
       bytes[range.lowerBound] ^= 1

@@ -1,3 +1,4 @@
+import TestServers
 import RaftFiles
 import RaftStoreTesting
 import TestPace
@@ -237,6 +238,7 @@ struct RepairTests {
       await site.stopAll()
       let logs = "\(site.directory)/0/groups/log"
       let path = "\(logs)/\(try #require(files.names(in: logs).min()))"
+      try files.removeParity(of: path)
       let file = try files.open(path, .readWrite)
       let text = try #require(file.read(upTo: 1 << 16, at: 0).firstRange(of: line.utf8.prefix(15)))
       try file.write([0, 0], at: text.lowerBound)
@@ -274,6 +276,7 @@ extension TestCluster where Server == RaftServer<RepairTests.Lines> {
     let disk = try self.disk(id)
     for path in try disk.names(in: "/data/\(directory)").map({ "/data/\(directory)/\($0)" }) {
       guard let range = try disk.readFile(at: path).firstRange(of: text.utf8) else { continue }
+      try disk.removeParity(of: path)
       let file = try disk.open(path, .readWrite)
       defer { file.close() }
       try file.write([0], at: range.lowerBound)

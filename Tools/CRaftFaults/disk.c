@@ -40,8 +40,31 @@ static off_t take_room(off_t wanted) {
   return granted;
 }
 
+// Whether an access meets the bad block; a write that needs no read of it replaces it instead.
+static bool meets_bad_block(int descriptor, size_t count, off_t offset, bool is_write) {
+  int64_t word = raft_faults_word(RAFT_FAULTS_BAD_BLOCK);
+  off_t start = (word & 0xFFFFF) * 4096, end = offset + (off_t)count;
+  struct stat status;
+  if (word == 0 || end <= start || offset >= start + 4096 || fstat(descriptor, &status) != 0
+      || status.st_ino != (ino_t)(word >> 20))
+    return false;
+  if (status.st_size <= start
+      || (is_write && offset <= start && (end >= start + 4096 || end >= status.st_size))) {
+    raft_faults_set(RAFT_FAULTS_BAD_BLOCK, 0);
+    return false;
+  }
+  errno = EIO;
+  return true;
+}
+
+ssize_t pread(int descriptor, void *bytes, size_t count, off_t offset) {
+  if (meets_bad_block(descriptor, count, offset, false)) return -1;
+  return system_pread(descriptor, bytes, count, offset);
+}
+
 ssize_t pwrite(int descriptor, const void *bytes, size_t count, off_t offset) {
   off_t size;
+  if (meets_bad_block(descriptor, count, offset, true)) return -1;
   if (!medium_is_file(descriptor, &size)) return system_pwrite(descriptor, bytes, count, offset);
   wait_for_disk();
   if (takes_failure(RAFT_FAULTS_FAIL_WRITES)) {
@@ -94,6 +117,10 @@ int ftruncate(int descriptor, off_t size) {
 // The names that SQLite calls.
 ssize_t pwrite64(int descriptor, const void *bytes, size_t count, off64_t offset) {
   return pwrite(descriptor, bytes, count, offset);
+}
+
+ssize_t pread64(int descriptor, void *bytes, size_t count, off64_t offset) {
+  return pread(descriptor, bytes, count, offset);
 }
 
 int ftruncate64(int descriptor, off64_t size) { return ftruncate(descriptor, size); }

@@ -89,7 +89,7 @@ static void bring(struct file *file, int descriptor) {
   off_t end = file->to < status.st_size ? file->to : status.st_size;
   for (off_t offset = file->from; offset < end;) {
     off_t wanted = end - offset < (off_t)sizeof(buffer) ? end - offset : (off_t)sizeof(buffer);
-    ssize_t count = pread(descriptor, buffer, wanted, offset);
+    ssize_t count = system_pread(descriptor, buffer, wanted, offset);
     if (count <= 0) break;
     if (system_pwrite(file->object, buffer, count, offset) != count)
       give_up("cannot write to", medium);

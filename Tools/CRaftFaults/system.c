@@ -15,6 +15,9 @@
 SYSTEM(
   ssize_t, pwrite, (int descriptor, const void *bytes, size_t count, off_t offset),
   (descriptor, bytes, count, offset))
+SYSTEM(
+  ssize_t, pread, (int descriptor, void *bytes, size_t count, off_t offset),
+  (descriptor, bytes, count, offset))
 SYSTEM(int, fsync, (int descriptor), (descriptor))
 SYSTEM(int, fdatasync, (int descriptor), (descriptor))
 SYSTEM(int, ftruncate, (int descriptor, off_t size), (descriptor, size))

@@ -6,6 +6,7 @@
 
 // The system's own functions, behind those of this library that have their names.
 
+ssize_t system_pread(int descriptor, void *bytes, size_t count, off_t offset);
 ssize_t system_pwrite(int descriptor, const void *bytes, size_t count, off_t offset);
 int system_fsync(int descriptor);
 int system_fdatasync(int descriptor);

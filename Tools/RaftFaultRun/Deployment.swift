@@ -160,7 +160,7 @@ final class Deployment<Server: DeployedServer> {
       }
       return nil
     }
-    self.machines.faultyDisks = []
+    (self.machines.faultyDisks, self.machines.rebuildable) = ([], nil)
   }
 
   private func problem(of server: Server) async -> String? {

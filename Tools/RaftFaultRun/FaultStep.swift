@@ -11,10 +11,12 @@ enum FaultStep: CaseIterable {
   case fullDisk, hangingDisk, wrongClock
   case transfer, backup, addServer
   case newDisk, oldDisk, removedFile, removeServer, rollingRestart, upgrade
+  case badFile, badBlocks
 
   /// Whether it waits for full redundancy, so that no more than a minority of the data is ever lost.
   var needsHealth: Bool {
-    [.newDisk, .oldDisk, .removedFile, .removeServer, .rollingRestart, .upgrade].contains(self)
+    [.newDisk, .oldDisk, .removedFile, .removeServer, .rollingRestart, .upgrade, .badFile, .badBlocks]
+      .contains(self)
   }
 }
 
@@ -51,6 +53,8 @@ extension Deployment {
     case .newDisk: try await self.replaceDisk(of: number)
     case .oldDisk: try await self.rollBackDisk(of: number)
     case .removedFile: try await self.removeFile(of: number, isDatabase: random.happens(oneIn: 2))
+    case .badFile: try await self.corruptFile(of: number, &random)
+    case .badBlocks: try await self.corruptAllServers(&random)
     case .removeServer: try await self.removeServer(number)
     case .rollingRestart, .upgrade: try await self.restartAll(upgrading: step == .upgrade)
     }

@@ -20,6 +20,8 @@ final class Machines<Server: DeployedServer> {
   let wrongClock = Guarded<[Int: Duration]>([:])
   /// The servers that may end by themselves because of their disks.
   var faultyDisks: Set<Int> = []
+  /// The server that gets an empty disk if it fails with corruption which it cannot repair.
+  var rebuildable: Int?
   var backupToRestore: String?
   private let plan: FaultRun
   private let logger: NodeLogger
@@ -102,9 +104,22 @@ final class Machines<Server: DeployedServer> {
     for number in self.all {
       try self.cluster.disk(number).capacity = nil
       // As a service manager does.
-      if self.cluster.failure(of: number) != nil { try await self.cutPower(of: number) }
-      if !self.running.contains(number) { try await self.start(number) }
+      if let failure = self.cluster.failure(of: number) {
+        try await self.cutPower(of: number)
+        if self.needsRebuild(number, after: failure) { try self.cluster.erase(number) }
+      }
+      do { if !self.running.contains(number) { try await self.start(number) } } catch {
+        guard self.needsRebuild(number, after: error) else { throw error }
+        try self.cluster.erase(number)
+        try await self.start(number)
+      }
     }
+  }
+
+  private func needsRebuild(_ number: Int, after error: any Error) -> Bool {
+    var cause = error as? StorageError
+    if case NodeFailure.storage(let stored) = error { cause = stored }
+    return number == self.rebuildable && cause?.kind == .corrupted && cause?.isOfDatabase == false
   }
 
   /// The paths of the real files of a server.

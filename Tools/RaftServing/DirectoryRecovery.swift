@@ -56,14 +56,17 @@ package struct DirectoryRecovery: Equatable, Sendable {
     Of a corrupt directory, and of one that was set aside as DIR.damaged-N, the intact part is used:
     the newest good snapshot, and the entries after it up to the first corrupt one. The output says
     what is lost. This needs room for a copy; the corrupt files stay as evidence.
+
+    Of a host, pass its 'directory' to recover the registry. Pass its 'groups' if their shared log is so
+    corrupt that the host does not start: what is intact of each replica is then set aside.
     """
 
-  private let program: String
+  let program: String
   package let id: NodeID
   package let data: String
   /// Whether the directory is a backup, which needs a recovery even if its server is the only voter.
   private let isBackup: Bool
-  private let format: OutputFormat
+  let format: OutputFormat
   /// `nil` to examine the directory only.
   package let order: Confirmation?
 
@@ -78,6 +81,9 @@ package struct DirectoryRecovery: Equatable, Sendable {
 
   /// Examines the directory, and changes it only if `--unsafe` is given.
   package func perform() async throws(Failure) -> Report {
+    if SharedStore.exists(in: self.data) {
+      return try await HostSalvage.with(self.data, self.recoverGroups)
+    }
     let salvage = try await self.salvage()
     // After an installation there is nothing left to discard.
     defer { salvage?.discard() }

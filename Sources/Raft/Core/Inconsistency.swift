@@ -21,7 +21,7 @@ enum Inconsistency {
   /// The error with which the node fails to start.
   var error: StorageError { StorageError(.corrupted, "\(self.finding): \(self.advice)") }
 
-  private var finding: String {
+  var finding: String {
     switch self {
     case .snapshotMissing(let purged):
       "the log is purged through \(purged), but there is no snapshot"

@@ -5,7 +5,7 @@ extension RaftCore {
     var stored: StoredLog
     do { stored = try await self.logStore.load() } catch { throw .storage(error) }
     while true {
-      if let repairer { stored = try await repairer.repairAtStart(stored) }
+      if let repairer { stored = try await repairer.repairAtStart(stored, kept: kept) }
       do { return try await self.restore(stored, kept, objection) } catch {
         guard case .storage(let cause) = error, cause.kind == .corrupted,
           await self.repairer?.canRetryStart() == true

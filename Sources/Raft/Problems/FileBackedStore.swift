@@ -48,22 +48,22 @@ extension RaftNode {
   /// Looks for the files of the stores, and reports or ends the problem that one is missing.
   ///
   /// - Parameter shared: A missing file of the log that this replica shares with others.
-  /// - Returns: Whether a file is missing.
+  /// - Returns: The error that names a missing file.
   @discardableResult
-  package func checkFiles(lacking shared: String? = nil) async -> Bool {
+  package func checkFiles(lacking shared: String? = nil) async -> StorageError? {
     let core = self.core
-    guard self.identity != nil, self.metrics.failure == nil else { return false }
+    guard self.identity != nil, self.metrics.failure == nil else { return nil }
     var missing = shared
     for store in [core.logStore, core.worker.durability?.store] as [(any Sendable)?]
     where missing == nil {
       missing = await (store as? any FileBackedStore)?.missingFile()
     }
     if missing == nil { missing = await core.replaceMissingSnapshot() }
-    guard !Task.isCancelled else { return false }
+    guard !Task.isCancelled else { return nil }
     let problem = missing.map { ReplicaProblem(lost: .lostFile($0)) }
     if problem != self.metrics.reportedProblems[.filesMissing] {
       core.set(.filesMissing, to: problem)
     }
-    return problem != nil
+    return missing.map(StorageError.lostFile)
   }
 }

@@ -51,7 +51,7 @@ extension GapSurvey: CustomStringConvertible {
       } + self.failures.map { "\($0.peer) does not respond (\($0.error))" }
     let remedy =
       self.failures.isEmpty
-      ? "If that lasts, restore a backup, or see the manual on recovery"
+      ? "If that lasts, restore a backup, or stop all servers and begin a recovery with 'raftctl recover --id ID --data DIR'"
       : "Start the other servers with their data"
     return "\(states.sorted().joined(separator: ", ")). \(remedy)"
   }

@@ -38,6 +38,15 @@ package final class RepairHistory: Sendable {
   package init() {}
 
   package var totals: Totals { self.state.withLock { $0 } }
+
+  /// Counts a repair.
+  package func note(_ what: String, by method: String, byteCount: Int = 0) {
+    self.state.withLock { totals in
+      totals.count += 1
+      totals.byteCount += byteCount
+      totals.last = "\(what), \(method)"
+    }
+  }
 }
 
 extension RaftNode {

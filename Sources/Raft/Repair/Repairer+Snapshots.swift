@@ -19,12 +19,16 @@ extension Repairer {
     for _ in 0..<16 {
       guard let snapshot = try await self.latestSnapshot() else { return nil }
       guard try await self.core.isCorrupt(snapshot) else { return snapshot }
-      self.state.withLock {
-        $0.setAsideMembership = $0.setAsideMembership ?? snapshot.meta.membership.membership
-      }
-      await self.core.snapshotStore.setAside(snapshot)
+      await self.setAside(snapshot)
     }
     throw self.failure(toRepair: "a snapshot")
+  }
+
+  func setAside(_ snapshot: any StoredSnapshot) async {
+    self.state.withLock {
+      $0.setAsideMembership = $0.setAsideMembership ?? snapshot.meta.membership.membership
+    }
+    await self.core.snapshotStore.setAside(snapshot)
   }
 
   /// Stores a peer's snapshot; returns what the peers said if none has one with this index.

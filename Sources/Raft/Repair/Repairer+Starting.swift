@@ -4,11 +4,14 @@ import RaftConcurrency
 // help no leader that lacks an entry of its gaps.
 extension Repairer {
   /// Returns the state of the log when the node can start from its snapshot and the entries after it.
-  func repairAtStart(_ loaded: StoredLog) async throws(NodeFailure) -> StoredLog {
+  ///
+  /// - Parameter kept: The last entry whose effect the machine itself has persisted.
+  func repairAtStart(_ loaded: StoredLog, kept: LogID?) async throws(NodeFailure) -> StoredLog {
     self.state.withLock { $0.stored = loaded }
     guard let store else { return loaded }
     let outline: LogOutline
     do throws(StorageError) {
+      try await self.setAsideMarks(after: kept)
       // Such a node can start without a snapshot, but not after it has restored a part of one.
       if store.bounds.purged == nil { _ = try await self.intactSnapshot() }
       outline = try await self.scan(store)
@@ -33,6 +36,19 @@ extension Repairer {
     var stored = self.state.withLock { $0.stored } ?? loaded
     (stored.purged, stored.last) = store.bounds
     return stored
+  }
+
+  /// Treats the marks of a state that the machine's database has lost like corrupt snapshots.
+  private func setAsideMarks(after kept: LogID?) async throws(StorageError) {
+    // A store need not set snapshots aside.
+    for _ in 0..<16 {
+      guard let mark = try await self.latestSnapshot(), self.core.worker.isMark(mark.meta),
+        case let last = mark.meta.lastLogID, kept.nextIndex <= last.index
+      else { return }
+      let finding = Inconsistency.machineBehind(kept, mark: last).finding
+      self.note(.snapshot(last, StorageError(.corrupted, finding)))
+      await self.setAside(mark)
+    }
   }
 
   /// Whether a start that failed with corruption has found something to repair.

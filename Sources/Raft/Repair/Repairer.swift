@@ -60,7 +60,7 @@ final class Repairer: Sendable {
     switch finding {
     case .corrected(let error):
       self.log(error)
-      self.didRepair("a record of the log", by: "restored from its own disk")
+      self.didRepair("a part of a file", by: "restored from its own disk")
     case .gap(let error):
       self.log(error)
       self.activate()
@@ -83,11 +83,7 @@ final class Repairer: Sendable {
 
   func didRepair(_ what: String, by method: String, byteCount: Int = 0) {
     self.state.withLock { ($0.rounds, $0.roundsWithLeader) = (0, 0) }
-    self.options.history.state.withLock { totals in
-      totals.count += 1
-      totals.byteCount += byteCount
-      totals.last = "\(what), \(method)"
-    }
+    self.options.history.note(what, by: method, byteCount: byteCount)
     self.core.log(.warning, "repaired", ["what": what, "how": method, "bytes": byteCount])
   }
 

@@ -36,6 +36,17 @@ public struct StorageError: Error, Hashable, Sendable, Codable {
   package static let storeClosed = StorageError(
     .closed, "the store is closed: open its directory again to continue")
 
+  private static let stateAdvice =
+    "; a server that repairs itself replaces it at its next start, from its log or from a peer"
+
+  /// The error for a corrupt file of a machine's database; the node's vote and log are not affected.
+  package static func corruption(_ path: String, _ what: String) -> StorageError {
+    StorageError(.corrupted, "\(path) is corrupt: \(what)\(Self.stateAdvice)")
+  }
+
+  /// Whether it was made by ``corruption(_:_:)``, so that a restart is the remedy.
+  package var isOfDatabase: Bool { self.kind == .corrupted && self.message.hasSuffix(Self.stateAdvice) }
+
   /// The error of a disk store for calls after this failure; a lost file stays recognizable.
   package var latched: StorageError {
     if self.kind == .missing { return self }

@@ -6,7 +6,7 @@ internal import RaftFiles
 struct DirectoryOpening: Sendable {
   /// The result.
   struct Opened: Sendable {
-    let lock: any FileLock
+    let lock: (any FileLock)?
     let identity: DirectoryIdentity
     var isCorrected = false
   }

@@ -12,7 +12,7 @@ final class LockedDirectory: Sendable {
   /// The thread that opens the directory and later serves the snapshots.
   let thread: WorkerThread
   let corrections: Corrections
-  private let lock: any FileLock
+  private let lock: (any FileLock)?
   private let expectedCluster: ClusterID?
 
   /// The directory of the log's segments, with these settings.
@@ -41,6 +41,17 @@ final class LockedDirectory: Sendable {
     self.thread = thread
   }
 
+  /// Takes a directory that is only read.
+  convenience init(
+    viewing layout: DirectoryLayout, _ fileSystem: any FileSystem, _ identity: DirectoryIdentity,
+    _ lock: (any FileLock)?
+  ) throws(StorageError) {
+    self.init(
+      .init(lock: lock, identity: identity), layout: layout, fileSystem: fileSystem, cluster: nil,
+      thread: try WorkerThread(name: "raft-snapshots"),
+      corrections: Corrections(on: fileSystem, areAllowed: false))
+  }
+
   /// Opens or creates the directory.
   static func open(
     _ directory: String, node: NodeID, cluster: ClusterID?, fileSystem: any FileSystem,
@@ -54,7 +65,7 @@ final class LockedDirectory: Sendable {
     let opened = try await thread.run { () throws(StorageError) in try opening.open() }
     let corrections = Corrections(on: fileSystem, areAllowed: opening.corrects)
     if opened.isCorrected {
-      corrections.note(StorageError(.corrupted, "\(layout.identity) was corrupt, and is restored"))
+      corrections.note(.restored("\(layout.identity) was corrupt or missing"))
     }
     return LockedDirectory(
       opened, layout: layout, fileSystem: fileSystem, cluster: cluster, thread: thread,
@@ -97,6 +108,6 @@ final class LockedDirectory: Sendable {
   /// Finishes the work on snapshots and releases the directory.
   func close() async {
     await self.thread.stop()
-    self.lock.release()
+    self.lock?.release()
   }
 }

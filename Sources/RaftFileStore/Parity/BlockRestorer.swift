@@ -42,8 +42,7 @@ struct BlockRestorer: Sendable {
       restored.insert(offset)
     }
     for offset in restored.sorted() {
-      self.report(
-        StorageError(.corrupted, "\(self.path) had a corrupt block at byte \(offset), now restored"))
+      self.report(.restored("\(self.path) had a corrupt block at byte \(offset)"))
     }
     return !restored.isEmpty
   }

@@ -86,8 +86,7 @@ struct SegmentSurvey {
     guard holes.first?.range.lowerBound != SegmentHeader.size, try !self.segment.hasIntactHeader()
     else { return }
     try self.segment.overwrite(self.segment.header.encoded, at: 0)
-    self.report(
-      0, StorageError(.corrupted, "\(self.segment.path) had a corrupt header, now restored"))
+    self.report(0, .restored("\(self.segment.path) had a corrupt header"))
   }
 
   /// Corrects the record at a position, or measures the hole there; returns where to continue.
@@ -132,7 +131,7 @@ struct SegmentSurvey {
 }
 
 extension RecordHeader {
-  fileprivate var start: SegmentPosition {
+  var start: SegmentPosition {
     SegmentPosition(
       offset: self.offset, nextSequence: self.sequence, checksum: self.previousChecksum)
   }

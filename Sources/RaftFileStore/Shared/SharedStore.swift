@@ -8,7 +8,7 @@ package import RaftFiles
 /// A changed byte is corrected or becomes a gap, and other corruption of a record's body costs only
 /// its group. A failed write or sync is final for all.
 package final class SharedStore: Sendable {
-  private let log: SharedLog
+  let log: SharedLog
   private let scrubber: Scrubber?
   private let isClosed = Guarded(false)
   /// The directories of former replicas that could not be removed yet.
@@ -16,7 +16,7 @@ package final class SharedStore: Sendable {
 
   private var directory: LockedDirectory { self.log.directory }
 
-  private init(_ directory: LockedDirectory, _ configuration: FileStoreConfiguration)
+  init(_ directory: LockedDirectory, _ configuration: FileStoreConfiguration)
     throws(StorageError)
   {
     self.log = try SharedLog(directory, configuration: configuration)
@@ -229,22 +229,26 @@ package final class SharedStore: Sendable {
         }
         indexes[header.group] = index
       case .record(let scanned):
-        let (group, location) = (
-          scanned.header.group, GroupIndex.Location(scanned.header, in: number)
-        )
-        guard group != 0 else { return }
-        guard scanned.kind != .entries else {
-          return indexes[group, default: GroupIndex()].add(try scanned.entryRun(), at: location)
-        }
-        let record = try scanned.record()
-        guard record != .replica(nil) else {
-          (hasRemoval, indexes[group]) = (true, nil)
-          return
-        }
-        indexes[group, default: GroupIndex()].apply(record, at: location)
+        if try Self.apply(scanned, in: number, to: &indexes) { hasRemoval = true }
       }
     }
     return hasRemoval
+  }
+
+  /// Applies a record of a segment; returns whether it removes a replica.
+  static func apply(
+    _ scanned: ScannedRecord, in segment: UInt64, to indexes: inout [UInt64: GroupIndex]
+  ) throws(CodecError) -> Bool {
+    let (group, location) = (scanned.header.group, GroupIndex.Location(scanned.header, in: segment))
+    guard group != 0 else { return false }
+    guard scanned.kind != .entries else {
+      indexes[group, default: GroupIndex()].add(try scanned.entryRun(), at: location)
+      return false
+    }
+    let record = try scanned.record()
+    indexes[group, default: GroupIndex()].apply(record, at: location)
+    if record == .replica(nil) { indexes[group] = nil }
+    return indexes[group] == nil
   }
 
   /// Removes the directories of former replicas; returns the groups that have one.

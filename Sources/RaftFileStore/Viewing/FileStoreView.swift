@@ -110,7 +110,7 @@ public final class FileStoreView: Sendable {
   }
 
   /// Locks the directory against nodes; a copy of a directory may have no lock file.
-  private static func claim(
+  static func claim(
     _ layout: DirectoryLayout, _ fileSystem: any FileSystem
   ) throws(StorageError) -> (any FileLock)? {
     do throws(FileError) {

@@ -2,6 +2,7 @@
 import CSQLite
 import RaftCodec
 import RaftConcurrency
+import RaftPlatform
 
 /// Lies between SQLite and the system's files, as two of its *virtual file systems*.
 ///
@@ -36,6 +37,7 @@ final class ChecksumVFS: @unchecked Sendable {
   var willWriteLog: (() -> Void)?
   let temporaryFiles = TemporaryFiles()
   let repair: PageRepair
+  let index: LogIndexCopy
   /// The checksums of the pages in the write-ahead log by their offsets, as far as this process
   /// wrote them.
   ///
@@ -50,7 +52,7 @@ final class ChecksumVFS: @unchecked Sendable {
   private let observers = Monitor<[Observer]>([])
 
   init(for path: String) {
-    self.repair = PageRepair(of: path)
+    (self.repair, self.index) = (PageRepair(of: path), LogIndexCopy(of: path))
     // This must precede the first use of SQLite.
     _ = AllocationHook.isInstalled
     let owner = Unmanaged.passUnretained(self).toOpaque()
@@ -197,6 +199,17 @@ final class ChecksumVFS: @unchecked Sendable {
     return code
   }
 
+  /// Reads from the system's file; what the device fails to read twice is corrupt.
+  private static func readTwice(
+    _ file: File, _ bytes: UnsafeMutableRawPointer?, _ count: Int32, _ offset: Int64
+  ) -> Int32 {
+    for _ in 0..<2 {
+      let code = Self.extended(file).system.pointee.xRead(file, bytes, count, offset)
+      if code == SQLITE_OK || code == raft_sqlite_short_read || errno != EIO { return code }
+    }
+    return raft_sqlite_bad_checksum
+  }
+
   private static func read(
     _ file: File, _ bytes: UnsafeMutableRawPointer?, _ count: Int32, _ offset: Int64
   ) -> Int32 {
@@ -208,7 +221,7 @@ final class ChecksumVFS: @unchecked Sendable {
         return Self.read(file, $0.baseAddress, Int32($0.count), offset - offset % Int64($0.count))
       }
       // The check may repair the page, so it comes first.
-      let code = methods.system.pointee.xRead(file, bytes, count, offset)
+      let code = Self.readTwice(file, bytes, count, offset)
       return code == SQLITE_OK ? check : code
     }
     let (repair, number) = (
@@ -216,7 +229,7 @@ final class ChecksumVFS: @unchecked Sendable {
     )
     let page = UnsafeMutableRawBufferPointer(start: bytes, count: Self.pageSize)
     func readChecked() -> Int32 {
-      switch methods.system.pointee.xRead(file, bytes, count, offset) {
+      switch Self.readTwice(file, bytes, count, offset) {
       case SQLITE_OK where repair.hashes.matches(.init(page), as: number): SQLITE_OK
       case SQLITE_OK: raft_sqlite_bad_checksum
       // SQLite would take the pages of a truncated file for zeros.
@@ -262,7 +275,7 @@ final class ChecksumVFS: @unchecked Sendable {
     _ file: File, _ bytes: UnsafeMutableRawPointer?, _ count: Int32, _ offset: Int64
   ) -> Int32 {
     let methods = Self.extended(file)
-    let code = methods.system.pointee.xRead(file, bytes, count, offset)
+    let code = Self.readTwice(file, bytes, count, offset)
     guard code == SQLITE_OK || code == raft_sqlite_short_read, count == Self.pageSize,
       let checksum = (unretained(methods.owner) as ChecksumVFS).logChecksums.withLock({ $0[offset] }
       ),
@@ -278,10 +291,13 @@ final class ChecksumVFS: @unchecked Sendable {
   ) -> Int32 {
     let layer: ChecksumVFS = unretained(Self.extended(file).owner)
     layer.willWriteLog?()
+    if offset == 0 { layer.index.restart() }
     if count == Self.pageSize {
       layer.noteLogPage(UnsafeRawBufferPointer(start: bytes, count: Self.pageSize), at: offset)
     } else if count == WriteAheadLog.frameHeaderSize, let bytes {
-      layer.changedPages?.insert(Int(bytes.loadUnaligned(as: UInt32.self).bigEndian))
+      let page = Int(bytes.loadUnaligned(as: UInt32.self).bigEndian)
+      layer.changedPages?.insert(page)
+      layer.index.noteWritten(frame: Int(offset) / (Int(count) + Self.pageSize) + 1, as: page)
     }
     return Self.writeThrough(file, bytes, count, offset)
   }

@@ -381,14 +381,4 @@ func unretained<Object: AnyObject>(_ context: UnsafeMutableRawPointer?) -> Objec
   guard let context else { preconditionFailure("a callback of SQLite has no context") }
   return Unmanaged<Object>.fromOpaque(context).takeUnretainedValue()
 }
-
-extension StorageError {
-  static func corruption(_ path: String, _ what: String) -> StorageError {
-    StorageError(
-      .corrupted,
-      "\(path) is corrupt: \(what); if the other servers work, move the directory aside, and the server "
-        + "refills from its peers; otherwise keep it for a recovery"
-    )
-  }
-}
 #endif

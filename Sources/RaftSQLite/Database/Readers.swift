@@ -226,6 +226,7 @@ final class Readers: Sendable {
     _ = job.reserve(0)
     // The body may have caught it.
     if let failure = reader.connection?.failure { respond = job.run(.failure(failure)) }
+    do { try self.layer.index.check() } catch { respond = job.run(.failure(error)) }
     if reader.connection?.isInDoubt == true || job.isOverdue
       || (try? reader.connection?.runInternal("ROLLBACK")) == nil
     {

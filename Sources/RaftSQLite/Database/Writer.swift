@@ -68,7 +68,9 @@ final class Writer {
     sqlite3_wal_hook(
       self.connection.handle,
       { context, _, _, pages in
-        (unretained(context) as Writer).logPages = Int(pages)
+        let writer: Writer = unretained(context)
+        writer.logPages = Int(pages)
+        try? writer.log.noteCommit()
         return SQLITE_OK
       }, Unmanaged.passUnretained(self).toOpaque())
     if isEmpty { try self.connection.runInternal(SQL(text: "BEGIN; \(Self.schema); COMMIT")) }
@@ -108,21 +110,24 @@ final class Writer {
   }
 
   /// Lets all further reads be checked against the hashes, also of the pages that were read without them.
-  func checkPages(_ committed: PageFiles.Committed) throws {
-    try self.layer.repair.loadHashes(
+  ///
+  /// - Returns: Whether the hashes are confirmed, by their file or by the checksum.
+  func checkPages(_ committed: PageFiles.Committed) throws -> Bool {
+    let isStored = try self.layer.repair.loadHashes(
       committed, statePage: self.connection.statePage(), position: self.position)
     sqlite3_db_release_memory(self.connection.handle)
     if self.pages == nil { try self.reloadSchema() }
+    return isStored || self.pages != nil
   }
 
   /// Stores the hashes of the pages in the file, while no repair runs.
   ///
-  /// - Parameter isComplete: Whether the file has all batches.
-  private func saveHashes(isComplete: Bool, isLogEmpty: Bool) {
+  /// - Parameter isSynced: Whether all batches are durable.
+  private func saveHashes(isSynced: Bool, isLogEmpty: Bool) {
     guard self.pages == nil else { return self.layer.repair.hashes.save(nil) }
     self.isLogKnownEmpty = isLogEmpty
     self.layer.repair.hashes.save { origin in
-      if isComplete { origin.nextIndex = self.position.nextIndex.rawValue }
+      if isSynced { origin.nextIndex = self.position.nextIndex.rawValue }
       origin.isLogEmpty = isLogEmpty
     }
   }
@@ -130,7 +135,7 @@ final class Writer {
   /// Precedes each write to the write-ahead log in format 1; a transaction may have none.
   private func willWriteLog() {
     guard self.isLogKnownEmpty else { return }
-    try? self.layer.repair.excluded { self.saveHashes(isComplete: false, isLogEmpty: false) }
+    try? self.layer.repair.excluded { self.saveHashes(isSynced: false, isLogEmpty: false) }
   }
 
   // MARK: Commands
@@ -282,7 +287,11 @@ final class Writer {
     if !notes.isEmpty, notes.count < Connection.lengthMax - 64 {
       try self.connection.runInternal("REPLACE INTO _raft_notes VALUES (\(index), \(notes))")
     }
+    try self.layer.index.check()
     try self.connection.runInternal("COMMIT")
+    do { try self.layer.index.check() } catch {
+      throw .corruption(self.path, "its last batch may have missed its own changes")
+    }
     (self.repeats, self.committedSum) = ([], self.changeSum)
   }
 
@@ -352,11 +361,14 @@ final class Writer {
   func copyLog(_ mode: Int32 = SQLITE_CHECKPOINT_PASSIVE) throws(StorageError) -> Bool {
     var (pages, copied) = (Int32(0), Int32(0))
     let code = try self.layer.repair.excluded { () throws(StorageError) in
+      try self.layer.index.check()
+      let before = try self.log.uncopiedFrames()
       let code = sqlite3_wal_checkpoint_v2(self.connection.handle, "main", mode, &pages, &copied)
       let frames = try self.log.uncopiedFrames()
       self.layer.repair.files.committed.withLock { $0?.frames = frames }
       let isComplete = code == SQLITE_OK && pages == copied
-      self.saveHashes(isComplete: isComplete, isLogEmpty: isComplete && pages == 0)
+      self.saveHashes(
+        isSynced: isComplete || frames.lowerBound > before.lowerBound, isLogEmpty: isComplete && pages == 0)
       return code
     }
     guard code != SQLITE_BUSY else { return false }

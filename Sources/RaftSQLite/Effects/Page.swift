@@ -1,6 +1,6 @@
 #if SQLite
 import Raft
-import RaftCodec
+import RaftService
 
 /// The memory of one page of the database, whose trailer is zero.
 final class Page {
@@ -38,10 +38,7 @@ final class Page {
   func hash(as number: Int) -> UInt64 { Self.hash(of: self.bytes, as: number) }
 
   static func hash(of page: UnsafeRawBufferPointer, as number: Int) -> UInt64 {
-    var hash = ContentHash()
-    hash.update(with: UnsafeRawBufferPointer(start: page.baseAddress, count: Self.contentSize))
-    // The factor is odd, so the product depends on all bits of the hash.
-    return hash.value &* (UInt64(number) &* 2 &+ 1)
+    DatabaseChecksum.hash(of: page, as: number)
   }
 }
 
@@ -98,6 +95,19 @@ enum StatePage {
   static let format: UInt8 = 2
   /// Longer notes would need longer numbers in SQLite's format.
   static let notesMax = 57
+
+  /// The index of the position in such a page of any format; `nil` if it has none.
+  static func index(in page: Page) -> UInt64? {
+    // The cell begins with its length and its row, one byte each.
+    let record = page.bytes.dropFirst((Int(page.bytes[8]) << 8 | Int(page.bytes[9])) + 2)
+    let (types, sizes) = (Array(record.prefix(6)), [0, 1, 2, 3, 4, 6, 8, 8, 0, 0])
+    guard types.count == 6, types[0] == 6, types.allSatisfy({ $0 < 10 }), types[4] != 0 else {
+      return nil
+    }
+    let start = 6 + types[1...3].reduce(0) { $0 + sizes[Int($1)] }
+    return record.dropFirst(start).prefix(sizes[Int(types[4])])
+      .reduce(types[4] == 9 ? 1 : 0) { $0 << 8 | UInt64($1) }
+  }
 
   /// Fills a leaf of a table with two rows: the position with the checksum, and the notes.
   ///

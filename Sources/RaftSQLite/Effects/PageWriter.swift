@@ -46,7 +46,7 @@ final class PageWriter {
   ) throws {
     let (old, new, page) = (self.state, end.state, self.page)
     guard old.checksum == end.checksumBefore else {
-      throw StorageError.corruption(self.path, "it is not in the state that the leader has changed")
+      throw self.disagreement("it is not in the state that the leader has changed")
     }
     var checksum = try old.checksum &- old.hashOfPages(missingIn: new, from: pages, using: page)
     try forEachPart { part in
@@ -60,9 +60,17 @@ final class PageWriter {
       }
     }
     guard checksum == new.checksum else {
-      throw StorageError.corruption(self.path, "a page differs from that of the leader")
+      throw self.disagreement("a page differs from that of the leader")
     }
     self.state = new
+  }
+
+  /// All pages that were read have their hashes, so the leader's copy may be the corrupt one.
+  private func disagreement(_ what: String) -> StorageError {
+    StorageError(
+      .corrupted,
+      "\(self.path) has passed its checks, but \(what): keep it unless the other servers work as a "
+        + "majority. If they have stopped too, recover the cluster from a backup")
   }
 
   /// Ends the batch; returns the number of pages in the write-ahead log, or `nil` if it stays in memory.

@@ -22,13 +22,10 @@ final class WriteAheadLog: PageTarget {
   private typealias Handle = UnsafeMutablePointer<sqlite3_file>
 
   static let (headerSize, frameHeaderSize) = (32, 24)
+  static let indexVersion: UInt32 = 3_007_000
   private static let frameSize = frameHeaderSize + Page.size
   /// SQLite's file layer writes less than 128 KiB at once.
   private static let bufferedFramesMax = 31
-  /// Each region of the index has the page numbers of so many frames, and then a hash table of them.
-  private static let (regionFrames, regionSlots, regionSize) = (4096, 8192, 32_768)
-  /// The headers take the place of so many page numbers in the first region.
-  private static let headerWords = 34
   /// The words of the index after the headers.
   private static let (copiedWord, readMarkWords, attemptedWord) = (24, 26...29, 32)
   private static let (writeLock, readLocks): (Int32, Range<Int32>) = (0, 4..<8)
@@ -42,6 +39,8 @@ final class WriteAheadLog: PageTarget {
   private var regions: [UnsafeMutablePointer<UInt32>] = []
   /// The header that the open transaction will publish.
   private var open: Header?
+  /// The newest frame of each page in that transaction.
+  private var openFrames: [Int: Int] = [:]
   /// The last frames of the transaction, which are not written yet.
   private var buffer: [UInt8] = []
 
@@ -53,7 +52,10 @@ final class WriteAheadLog: PageTarget {
       throw StorageError(.io, "SQLite has no write-ahead log: the file system must support mmap")
     }
     (self.connection, self.layer, self.database, self.log) = (connection, layer, database, log)
+    try self.noteCommit()
   }
+
+  deinit { self.layer.index.close() }
 
   var isInTransaction: Bool { self.open != nil }
 
@@ -64,7 +66,9 @@ final class WriteAheadLog: PageTarget {
     let header = if let open { open } else { try self.readHeader() }
     let last = Int(header.frameCount)
     let size = Int32(Page.size)
-    guard let frame = try self.frame(of: number, through: last) else {
+    // Another process may have emptied the log.
+    guard let frame = self.openFrames[number] ?? self.layer.index.frame(of: number), frame <= last
+    else {
       let offset = Int64((number - 1) * Page.size)
       return try self.connection.check(
         self.database.pointee.pMethods.pointee.xRead(self.database, page.start, size, offset))
@@ -89,30 +93,21 @@ final class WriteAheadLog: PageTarget {
 
   /// The pages whose committed content is not in the database file yet.
   func uncopiedPages() throws(StorageError) -> Set<Int> {
+    try self.layer.index.check()
     var pages = Set<Int>()
     for frame in try self.uncopiedFrames() {
-      let table = try self.table(withFrame: frame)
-      pages.insert(Int(table.pages[frame - table.base - 1]))
+      pages.insert(try self.table(withFrame: frame).page(of: frame))
     }
     return pages
   }
 
-  /// The newest frame with a page.
-  private func frame(of number: Int, through last: Int) throws(StorageError) -> Int? {
-    var end = last
-    while end > 0 {
-      let table = try self.table(withFrame: end)
-      var (slot, newest) = (Self.slot(of: number), 0)
-      while case let index = Int(table.slots[slot]), index > 0 {
-        if table.base + index <= end, table.pages[index - 1] == number {
-          newest = max(newest, index)
-        }
-        slot = (slot + 1) % Self.regionSlots
-      }
-      if newest > 0 { return table.base + newest }
-      end = table.base
-    }
-    return nil
+  /// Takes the frames that SQLite has committed or found, from which on the index is checked.
+  func noteCommit() throws(StorageError) {
+    let header = try self.readHeader()
+    _ = try self.table(withFrame: max(1, Int(header.frameCount)))
+    self.layer.index.commit(
+      through: Int(header.frameCount), changeCount: header.changeCount, in: self.regions)
+    self.openFrames.removeAll(keepingCapacity: true)
   }
 
   // MARK: Writing
@@ -129,8 +124,10 @@ final class WriteAheadLog: PageTarget {
     try self.flush()
     guard var header = self.open else { return 0 }
     header.pageCount = UInt32(state.pageCount)
+    header.changeCount &+= 1
     try self.publish(&header)
     self.open = nil
+    try self.noteCommit()
     _ = self.lock(Self.writeLock..<Self.writeLock + 1, SQLITE_SHM_UNLOCK)
     let committed = PageFiles.Committed(state: state, frames: try self.uncopiedFrames())
     // The timer of the buffer can commit while the database is being closed.
@@ -152,7 +149,9 @@ final class WriteAheadLog: PageTarget {
     let frame = Int(header.frameCount)
     self.layer.noteLogPage(
       page.bytes, at: Int64(Self.offset(ofFrame: frame) + Self.frameHeaderSize))
-    try self.index(frame, as: number)
+    self.layer.index.noteWritten(frame: frame, as: number)
+    self.openFrames[number] = frame
+    try self.table(withFrame: frame).add(frame, as: number)
   }
 
   private func flush() throws(StorageError) {
@@ -233,41 +232,9 @@ final class WriteAheadLog: PageTarget {
 
   // MARK: The index
 
-  /// The part of the index for the frames after `base`.
-  private struct Table {
-    let base: Int
-    let pages: UnsafeMutablePointer<UInt32>
-    /// Each is 0, or the number of a frame less `base`.
-    let slots: UnsafeMutablePointer<UInt16>
-  }
-
-  private static func slot(of page: Int) -> Int { page &* 383 % Self.regionSlots }
-
-  private func table(withFrame frame: Int) throws(StorageError) -> Table {
-    let number = (frame + Self.headerWords - 1) / Self.regionFrames
-    let words = try self.region(number)
-    return Table(
-      base: max(0, number * Self.regionFrames - Self.headerWords),
-      pages: number == 0 ? words + Self.headerWords : words,
-      slots: UnsafeMutableRawPointer(words + Self.regionFrames).assumingMemoryBound(to: UInt16.self)
-    )
-  }
-
-  /// Adds a frame; readers ignore it until a header includes it.
-  private func index(_ frame: Int, as number: Int) throws(StorageError) {
-    let table = try self.table(withFrame: frame)
-    let index = frame - table.base
-    if index == 1 || table.pages[index - 1] != 0 {
-      // Removes the frames of an earlier log, or of a transaction that was not committed.
-      for slot in 0..<Self.regionSlots where table.slots[slot] >= index { table.slots[slot] = 0 }
-      let rest = UnsafeMutableRawPointer(table.pages + index - 1)
-      rest.initializeMemory(
-        as: UInt8.self, repeating: 0, count: UnsafeMutableRawPointer(table.slots) - rest)
-    }
-    var slot = Self.slot(of: number)
-    while table.slots[slot] != 0 { slot = (slot + 1) % Self.regionSlots }
-    table.pages[index - 1] = UInt32(number)
-    table.slots[slot] = UInt16(index)
+  private func table(withFrame frame: Int) throws(StorageError) -> LogIndexTable {
+    let number = LogIndexTable.region(ofFrame: frame)
+    return LogIndexTable(try self.region(number), number: number)
   }
 
   private func region(_ number: Int) throws(StorageError) -> UnsafeMutablePointer<UInt32> {
@@ -275,7 +242,7 @@ final class WriteAheadLog: PageTarget {
       var start: UnsafeMutableRawPointer?
       try self.connection.check(
         self.database.pointee.pMethods.pointee.xShmMap(
-          self.database, Int32(self.regions.count), Int32(Self.regionSize), 1, &start))
+          self.database, Int32(self.regions.count), Int32(4 * LogIndexTable.words), 1, &start))
       guard let start else { throw StorageError(.io, "SQLite cannot map the index of its log") }
       self.regions.append(start.assumingMemoryBound(to: UInt32.self))
     }
@@ -284,15 +251,15 @@ final class WriteAheadLog: PageTarget {
 
   /// No other connection writes the header, so one copy suffices.
   private func readHeader() throws(StorageError) -> Header {
+    try self.layer.index.check(onlyHeader: true)
     let header = UnsafeRawPointer(try self.region(0)).load(as: Header.self)
-    guard header.version == 3_007_000, header.isInitialized == 1 else {
-      throw StorageError(.foreign, "this version of SQLite has an unknown index of its log")
+    guard header.version == Self.indexVersion, header.isInitialized == 1 else {
+      throw StorageError(.foreign, "the index of SQLite's log is corrupt, or of an unknown version")
     }
     return header
   }
 
   private func publish(_ header: inout Header) throws(StorageError) {
-    header.changeCount &+= 1
     var (copy, sum): (Header, Checksum) = (header, (0, 0))
     Self.add(&copy, count: MemoryLayout<Header>.size - 8, to: &sum)
     header.checksum = sum

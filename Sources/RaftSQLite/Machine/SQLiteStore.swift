@@ -36,6 +36,9 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// `nil` unless the database is on a host; set before it is opened.
   var account: DatabaseAccount?
 
+  /// Checks the rows of a database in format 1 whose pages nothing else confirms; set before it is opened.
+  package var isConsistent: ((SQLiteDatabase) throws -> Bool)?
+
   package convenience init(in directory: String) {
     self.init(in: directory, SQLExtensions(), logger: .forMachines)
   }
@@ -71,7 +74,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
     do { return try await self.readers.query(within: limit, body) } catch let error as StorageError
     {
-      if error.kind == .corrupted { self.fail(error) }
+      if error.kind == .corrupted || (try? self.layer.index.check()) == nil { self.fail(error) }
       // A query can miss the file before the server does.
       guard error.kind == .io, let path = self.lostPath else { throw error }
       throw ClusterError(.unavailable, StorageError.lostFile(path).message)
@@ -81,7 +84,30 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   // MARK: Opening and closing
 
   /// Opens the database, and returns its position; one without a position is emptied.
+  ///
+  /// So is a corrupt one if the node repairs itself, which then refills it from its log or from a peer.
   package func open() throws(StorageError) -> LogID? {
+    do { return try self.openAsItIs() } catch {
+      guard error.isOfDatabase, self.layer.repair.peers.withLock({ $0 != nil }) else { throw error }
+      let evidence = FilePath.joining(FilePath.parent(of: self.path), "corrupt.sqlite")
+      self.logger.log(.error, "corrupt database moved aside", ["to": evidence, "reason": error])
+      self.disconnect()
+      try onDisk {
+        // The marker goes last, since the database must not be used without its log.
+        try self.files.replaceFile(at: self.path + "-corrupt", with: Array(error.message.utf8))
+        try? self.files.remove(evidence + "-wal")
+        for suffix in ["-wal", ""] where !self.files.lacks(self.path + suffix) {
+          try self.files.rename(self.path + suffix, to: evidence + suffix)
+        }
+        try self.removeDatabase()
+        for suffix in [Self.notesSuffix, "-corrupt"] { try self.remove(suffix) }
+      }
+      self.health.withLock { $0.failure = nil }
+      return try self.openAsItIs()
+    }
+  }
+
+  private func openAsItIs() throws(StorageError) -> LogID? {
     try SQLiteLibrary.check()
     try onDisk {
       try self.files.createDirectoryDurably(FilePath.parent(of: self.path))
@@ -140,7 +166,11 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     let committed = PageFiles.Committed(
       state: writer.pages?.state, frames: try writer.log.uncopiedFrames())
     self.layer.repair.files.committed.withLock { $0 = committed }
-    if self.layer.repair.hashes.table == nil { try writer.checkPages(committed) }
+    if self.layer.repair.hashes.table == nil, try !writer.checkPages(committed), writer.position != nil,
+      try self.isConsistent?(SQLiteDatabase(connection: writer.connection, rules: nil)) == false
+    {
+      throw StorageError.corruption(self.path, "its rows contradict their checksum")
+    }
     self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
     return writer
   }
@@ -215,7 +245,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     guard isFirst else { return }
     self.readers.reject(with: error)
     // Without a node, the database is only examined, and a node may still repair it.
-    if error.kind == .corrupted, handler != nil {
+    if error.isOfDatabase, handler != nil {
       try? self.files.replaceFile(at: self.path + "-corrupt", with: Array(error.message.utf8))
     }
     handler?(error)

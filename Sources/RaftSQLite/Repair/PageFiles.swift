@@ -72,10 +72,15 @@ final class PageFiles: Sendable {
 }
 
 extension Page {
-  /// Returns `false` if the file ends before the page does.
+  /// Returns `false` if the file ends before the page does, or the device keeps failing to read it.
   fileprivate func fill(from file: any File, at offset: Int) throws -> Bool {
     let buffer = UnsafeMutableRawBufferPointer(start: self.start, count: Self.size)
-    return try file.read(into: buffer, at: offset) == Self.size
+    for _ in 0..<2 {
+      do { return try file.read(into: buffer, at: offset) == Self.size } catch {
+        guard error.code == .ioError else { throw error }
+      }
+    }
+    return false
   }
 }
 #endif

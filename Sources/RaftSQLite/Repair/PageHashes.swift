@@ -10,7 +10,7 @@ import RaftFiles
 final class PageHashes: Sendable {
   /// What ties the file to a database in format 1, which has no checksum that could confirm it.
   struct Origin: Equatable {
-    /// The index after the last entry that a checkpoint has completely copied.
+    /// The index after the last entry that a checkpoint has made durable.
     var nextIndex: UInt64 = 0
     /// Whether the write-ahead log is empty, so that no other program can have copied it.
     var isLogEmpty = false

@@ -50,16 +50,23 @@ final class PageRepair: Sendable {
   }
 
   /// Finds the hashes of a database that was just opened: in their file if that fits, or else in all pages.
-  func loadHashes(_ committed: PageFiles.Committed, statePage: Int, position: LogID?) throws {
+  ///
+  /// - Returns: Whether their file fits.
+  func loadHashes(_ committed: PageFiles.Committed, statePage: Int, position: LogID?) throws -> Bool {
     let (logged, page) = (try self.files.hashes(ofFrames: committed.frames), Page())
     let hasStatePage = try self.files.read(statePage, into: page)
+    /// In format 1, the hashes that hold for all pages which neither `sqlite3` nor the log has changed.
+    var known: PageHashes.Table?
     if let stored = self.hashes.stored() {
       var fits = hasStatePage && stored[statePage] == page.hash(as: statePage)
+      let isByServer = !fits && ChecksumVFS.hasTrailer(page.bytes, at: (statePage - 1) * Page.size)
+      let filed = isByServer ? StatePage.index(in: page).map { $0 &+ 1 } ?? 0 : .max
       if let state = committed.state {
         fits = fits && state.remainder { logged[$0] ?? stored[$0] } == 0
-      } else if position.nextIndex.rawValue < stored.origin.nextIndex {
+      } else if min(position.nextIndex.rawValue, filed) < stored.origin.nextIndex {
         throw StorageError.corruption(self.files.path, "it has lost writes that were synced")
       } else {
+        if !isByServer, committed.frames.lowerBound == 1 { known = stored }
         // Each batch changes the state page, also in earlier releases, which leave the hashes alone.
         fits = fits && (stored.origin.isLogEmpty || !logged.isEmpty)
         // Another process may have kept the index, which hides what a crashed checkpoint has copied.
@@ -69,11 +76,17 @@ final class PageRepair: Sendable {
           try fits && self.files.read(1, into: page)
           && (stored[1] == page.hash(as: 1) || ChecksumVFS.hasTrailer(page.bytes, at: 0))
       }
-      if fits { return self.hashes.replace(with: stored, isSaved: true) }
+      if fits {
+        self.hashes.replace(with: stored, isSaved: true)
+        return true
+      }
     }
     let (hashes, request) = try self.scan(committed, logged) { number, page in
       let offset = (number - 1) * Page.size
       guard try self.files.read(number, into: page) else { return false }
+      if let known, logged[number] == nil, ChecksumVFS.hasTrailer(page.bytes, at: offset) {
+        return known[number] == page.hash(as: number)
+      }
       // A page without a trailer may have lost its end, which only a checksum of the state can tell.
       return committed.state?.has(number) == true
         ? ChecksumVFS.hasTrailer(page.bytes, at: offset)
@@ -83,6 +96,7 @@ final class PageRepair: Sendable {
       throw StorageError.corruption(self.files.path, "its pages do not add up to its checksum")
     }
     self.hashes.replace(with: .init(hashes: hashes))
+    return false
   }
 
   /// Repairs this page and all other corrupt ones; blocks, and returns whether to read it again.

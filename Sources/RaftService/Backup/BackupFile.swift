@@ -1,6 +1,8 @@
 import Raft
+import RaftCluster
 import RaftConcurrency
 import RaftFiles
+import RaftSessions
 
 /// A backup file that was intact when it was verified; each reader checks it again.
 struct BackupFile: StoredSnapshot {
@@ -15,6 +17,20 @@ struct BackupFile: StoredSnapshot {
       preconditionFailure("a scan that has ended has a result")
     }
     (self.path, self.info, self.meta) = (path, result.info, result.meta)
+    // Release 0.4.0 copies a page whose last write its disk has lost.
+    guard let content = try? await self.machineContent(),
+      try await DatabaseChecksum.isWrong(in: content)
+    else { return }
+    throw StorageError(
+      .corrupted,
+      "the database in the backup \(path) contradicts its checksum: make a backup at another server")
+  }
+
+  /// The state machine's own bytes, without locks, idempotency keys and sessions.
+  func machineContent() async throws -> PiecewiseReader {
+    let content = try await PiecewiseReader(ServiceState.read(from: self.meta, self.read()).rest)
+    try await content.readSessions()
+    return content
   }
 
   func read() async throws(StorageError) -> any SnapshotReader {

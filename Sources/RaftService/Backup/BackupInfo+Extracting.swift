@@ -1,8 +1,6 @@
 public import Raft
-import RaftCluster
 import RaftConcurrency
 import RaftFiles
-import RaftSessions
 
 extension BackupInfo {
   /// Verifies a backup, and writes the state machine's own bytes in it to a new file.
@@ -24,9 +22,7 @@ extension BackupInfo {
     }
     let file = try await perform { try files.open(output, .createNew) }
     do {
-      let content = try await PiecewiseReader(
-        ServiceState.read(from: backup.meta, backup.read()).rest)
-      try await content.readSessions()
+      let content = try await backup.machineContent()
       var offset = 0
       while let piece = try await content.next() {
         try await perform { [offset] in try file.write(piece, at: offset) }

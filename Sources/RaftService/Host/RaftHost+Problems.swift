@@ -9,23 +9,32 @@ extension RaftHost {
 
   /// Lets the replicas look for their files in turns, until the task is cancelled.
   func checkFiles() async {
-    var (due, lacking): ([UInt64], Set<UInt64>) = ([], [])
+    var (due, lacking): ([UInt64], [UInt64: Instant]) = ([], [:])
+    var watch = LossWatch()
     while !Task.isCancelled {
       await self.clock.sleep(for: .seconds(1))
       let shared = self.store.missingFile
+      if let error = await watch.check(shared.map(StorageError.lostFile), at: self.registry) {
+        return self.failure.fulfill(error)
+      }
       if due.isEmpty || shared != nil { due = self.replicas.withLock { $0.all.keys.sorted() } }
       let next = due.suffix(shared == nil ? Self.fileChecksMax : .max)
       due.removeLast(next.count)
-      for group in lacking.union(next).sorted() {
+      for group in Set(lacking.keys).union(next).sorted() {
         let node = self.replicas.withLock { $0.all[group]?.server?.node }
         // A quiescent replica would go on reporting a disk that has space again.
         if case .short? = node?.metrics.storageTrouble, self.store.shortage == nil {
           node?.hosting?.wake()
         }
-        let isLacking = await node?.checkFiles(lacking: shared) == true
-        guard isLacking ? lacking.insert(group).inserted : lacking.remove(group) != nil,
-          let node, node.metrics.failure == nil
-        else { continue }
+        let isLacking = await node?.checkFiles(lacking: shared) != nil
+        let (since, now) = (lacking[group], self.clock.now())
+        lacking[group] = isLacking ? since ?? now : nil
+        if isLacking, shared == nil, let since, since + LossWatch.delay <= now,
+          self.options.server.repairsCorruption
+        {
+          self.replicas.withLock { _ = $0.corrupt.insert(group) }
+        }
+        guard isLacking != (since != nil), let node, node.metrics.failure == nil else { continue }
         // The followers of a quiescent leader would not notice that it has stepped down.
         self.heartbeats.note(group, hasFailed: isLacking)
       }

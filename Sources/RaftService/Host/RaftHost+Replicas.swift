@@ -137,9 +137,10 @@ extension RaftHost {
       if table.running[name] === replica.server { table.running[name] = nil }
       if let server = replica.server { table.unprepared[ObjectIdentifier(server)] = nil }
       replica.ended.fulfill(failure)
-      if replica.isCorrupt { table.corrupt.insert(group) }
       table.retries[group] = ReplicaRetry(
-        after: failure, hasRun: hasRun, previous: table.retries[group], at: now)
+        after: failure, hasRun: hasRun, repairs: self.options.server.repairsCorruption,
+        previous: table.retries[group], at: now)
+      if replica.isCorrupt, table.retries[group] == nil { table.corrupt.insert(group) }
       return table.retries[group]
     }
     guard isFailure, retry?.count ?? 1 == 1 else { return }

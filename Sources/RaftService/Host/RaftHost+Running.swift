@@ -44,8 +44,9 @@ extension RaftHost {
       case .snapshot: nodes.node(of: group)?.buildSnapshot()
       case .purge: nodes.node(of: group)?.purgeKeptEntries()
       }
-    } corruption: { [logger] in
+    } corruption: { [logger, repairs = self.registry.shared.repairs] in
       logger.log(.error, "corruption found", ["reason": $0])
+      if $0.isRestored { repairs.note("a block", by: "restored from its own disk") }
     }
     // In tasks of their own, which the cancellation of the work does not reach before their turn.
     let steward = Task(executorPreference: self.clock.taskExecutor) {

@@ -89,7 +89,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     _ configure: (inout RaftHostOptions) throws -> Void, _ makeNode: @escaping MakeNode
   ) async throws {
     let path = FilePath.joining(root, "directory")
-    let options = try RaftHostOptions(address, path, peers: peers, configure)
+    var options = try RaftHostOptions(address, path, peers: peers, configure)
     guard FileStore.node(in: root, of: options.fileSystem) == nil else {
       throw StorageError(
         .foreign, "\(root) holds the data of a single group: correct the directory")
@@ -97,9 +97,14 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     let id = try id ?? FileStore.node(in: path, of: options.fileSystem) ?? options.server.nodeID()
     var files = options.registryStore
     files.correctsIdentity = options.server.repairsCorruption
-    let own = try await FileStore.open(
-      directory: path, node: id, fileSystem: options.fileSystem,
-      configuration: files)
+    // Only the registry's rebuild concerns the server, which then must rejoin.
+    var forGroups = options.server
+    let disk = options.fileSystem
+    let own = try await options.server.open(path, of: id, on: disk) {
+      try await FileStore.open(directory: path, node: id, fileSystem: disk, configuration: files)
+    } closing: {
+      await $0.close()
+    }
     let registry = try await RaftServer(
       id: id, machine: GroupRegistry(), logStore: own.log, snapshotStore: own.snapshots,
       options: options.server)
@@ -108,9 +113,15 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
         id: id, on: registry.executor, clock: options.server.clock,
         memoryBytesMax: options.memoryBytesMax, flightRecords: options.configuration.flightRecords,
         openDatabasesMax: options.openDatabasesMax)
-      self.store = try await SharedStore.open(
-        directory: FilePath.joining(root, "groups"), node: id, sizeMax: options.logBytesMax,
-        configuration: options.store, fileSystem: options.fileSystem, clock: options.server.clock)
+      let groups = FilePath.joining(root, "groups")
+      self.store = try await forGroups.open(groups, of: id, on: disk) {
+        try await SharedStore.open(
+          directory: groups, node: id, sizeMax: options.logBytesMax, configuration: options.store,
+          fileSystem: disk, clock: options.server.clock)
+      } closing: {
+        await $0.close()
+      }
+      forGroups.rebuilder?.end()
     } catch {
       await registry.shutdown()
       throw error

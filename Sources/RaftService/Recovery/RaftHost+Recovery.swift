@@ -221,7 +221,8 @@ extension RaftHost {
     else { return }
     await groups.forEach(atOnce: 64) { name, group in
       guard let assignment = group.assignments.first(where: { $0.server == id }),
-        let replica = self.replicas.withLock({ $0.all[group.number] }), replica.isCorrupt,
+        let replica = self.replicas.withLock({ $0.all[group.number] }),
+        replica.isCorrupt || replica.server?.node.problems[.filesMissing] != nil,
         self.replicas.withLock({ $0.incarnation(of: replica, at: assignment) })
           == assignment.incarnation
       else { return }

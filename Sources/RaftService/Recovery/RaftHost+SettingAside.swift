@@ -11,6 +11,11 @@ extension RaftHost {
     FilePath.joining(FilePath.parent(of: self.store.path), "set-aside")
   }
 
+  private func setAsideReplica(at path: String) -> SetAsideReplica {
+    SetAsideReplica(
+      path: path, node: self.member.id, store: self.options.store, files: self.options.fileSystem)
+  }
+
   private var registryFile: String { FilePath.joining(self.store.path, "REGISTRY") }
 
   /// Whether this copy of the registry was followed last, and the file's content if that must change.
@@ -89,15 +94,10 @@ extension RaftHost {
       while replica.server?.node.hosting?.hasReleasedMachine == false {
         try await self.pause(until: deadline, "its machine has not stopped")
       }
-      let path = try await self.options.withFiles { files in
-        let stem = "\(self.setAsidePath)/\(log.group)-"
-        var count = 1
-        while try files.status(of: "\(stem)\(count)") != nil { count += 1 }
-        return "\(stem)\(count)"
+      let path = try await self.options.withFiles {
+        try SetAsideReplica.freePath(for: log.group, beside: self.store.path, $0)
       }
-      let corruption = try await SetAsideReplica(
-        path: path, node: self.member.id, options: self.options
-      ).copy(log)
+      let corruption = try await self.setAsideReplica(at: path).copy(log)
       let reason =
         "the registry does not know it"
         + (corruption.map { "; its log is incomplete: \($0)" } ?? "")
@@ -115,8 +115,7 @@ extension RaftHost {
     for await _ in signals {
       let names = try? await self.options.withFiles { try $0.names(in: self.setAsidePath) }
       for name in names?.sorted() ?? [] where !name.hasSuffix(".new") && !Task.isCancelled {
-        let copy = SetAsideReplica(
-          path: "\(self.setAsidePath)/\(name)", node: self.member.id, options: self.options)
+        let copy = self.setAsideReplica(at: "\(self.setAsidePath)/\(name)")
         do {
           if (try? await HostBackupInfo.read(copy.backup)) == nil { try await self.backUp(copy) }
           for group in try await HostBackupInfo.read(copy.backup).groups {

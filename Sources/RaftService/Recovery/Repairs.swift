@@ -2,6 +2,7 @@ public import Raft
 import RaftCluster
 import RaftConcurrency
 public import RaftFileStore
+import RaftFiles
 
 extension FileStore {
   /// Opens the directory of a server; its identity file is read before the node can allow repairs.
@@ -19,15 +20,51 @@ extension FileStore {
   static func open(_ directory: String, of node: NodeID, for options: inout ServerOptions)
     async throws -> FileStore
   {
-    let own = "\(try options.announcedAddress())".lowercased()
-    guard options.repairsCorruption, try options.peerAddresses().contains(where: { $0 != own })
-    else {
-      return try await self.open(directory, of: node, repairs: options.repairsCorruption)
+    let repairs = options.repairsCorruption
+    return try await options.open(directory, of: node) {
+      try await self.open(directory, of: node, repairs: repairs)
+    } closing: {
+      await $0.close()
     }
-    return try await Rebuilder(directory: directory, logger: options.logger.of(node))
-      .openReplacingCorruption(for: &options) {
-        try await self.open(directory, of: node, repairs: true)
-      }
+  }
+}
+
+extension ServerOptions {
+  /// Opens a store; if it is corrupt and the other peers are a working majority, an empty one.
+  mutating func open<Store>(
+    _ directory: String, of node: NodeID, on files: any FileSystem = SystemFileSystem(),
+    by open: () async throws -> Store, closing close: (Store) async -> Void
+  ) async throws -> Store {
+    let own = "\(try self.announcedAddress())".lowercased()
+    guard self.repairsCorruption, files is SystemFileSystem,
+      try self.peerAddresses().contains(where: { $0 != own })
+    else { return try await open() }
+    return try await Rebuilder(directory: directory, logger: self.logger.of(node))
+      .openReplacingCorruption(for: &self, by: open, closing: close)
+  }
+}
+
+/// Decides when a server that has lost a file gives up its data, so that it can be rebuilt.
+struct LossWatch {
+  /// For so long, an operator can put the file back.
+  static let delay = Duration.seconds(15)
+
+  private var since: Instant?
+
+  /// The reason to stop, once the other voters work without this server.
+  mutating func check<Machine>(_ lost: StorageError?, at server: RaftServer<Machine>) async
+    -> StorageError?
+  {
+    let (now, metrics, options) = (server.node.clock.now(), server.node.metrics, server.options)
+    self.since = lost == nil ? nil : self.since ?? now
+    guard let lost, let since, since + Self.delay <= now, metrics.removedAt == nil,
+      options.rebuilder != nil || options.stopsOnCorruption
+    else { return nil }
+    let others = metrics.effectiveMembership.membership?.members.filter { $0.id != metrics.id }
+    let finding = await PeerSurvey(
+      of: others?.map(\.address) ?? [], as: server.member, by: server.transport
+    ).finding(in: metrics.cluster, named: options.clusterName, without: metrics.id, peers: [])
+    return finding == .majority ? StorageError(.corrupted, lost.message) : nil
   }
 }
 

@@ -245,7 +245,8 @@ public struct Salvage: Sendable, CustomStringConvertible {
   private static func completeInstallation(in target: CorruptDirectory) throws(StorageError) {
     let copy = target.path + "/salvage.done"
     guard let names = try? Self.files.names(in: copy) else { return }
-    if names.contains("IDENTITY") { _ = try target.moveContentsAside() }
+    // Release 0.4.0 moves the log first.
+    if names.contains("IDENTITY"), names.contains("log") { _ = try target.moveContentsAside() }
     try Backup.onDisk {
       let moved = CorruptDirectory.order(names)
       for name in moved.filter({ $0 == "IDENTITY" }) + moved.filter({ $0 != "IDENTITY" }) {

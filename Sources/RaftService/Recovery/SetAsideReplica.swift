@@ -7,28 +7,38 @@ import RaftFiles
 struct SetAsideReplica: Sendable {
   let path: String
   let node: NodeID
-  let options: RaftHostOptions
+  let store: FileStoreConfiguration
+  let files: any FileSystem
+
+  /// The name for the next copy of a group's replica, beside the directory of the shared log.
+  static func freePath(for group: UInt64, beside store: String, _ files: any FileSystem) throws -> String {
+    let stem = FilePath.joining(FilePath.parent(of: store), "set-aside/\(group)-")
+    var count = 1
+    while try files.status(of: "\(stem)\(count)") != nil { count += 1 }
+    return "\(stem)\(count)"
+  }
 
   var backup: String { self.path + "/backup" }
   var machine: String { self.path + "/snapshots/machine" }
   var nameFile: String { self.path + "/GROUP" }
 
   func open(as incarnation: Incarnation? = nil) async throws -> FileStore {
-    var configuration = self.options.store
+    var configuration = self.store
     (configuration.scrubRate, configuration.newIncarnation) = (nil, incarnation)
     configuration.reserveSize = 0
     return try await FileStore.open(
-      directory: self.path, node: self.node, fileSystem: self.options.fileSystem,
+      directory: self.path, node: self.node, fileSystem: self.files,
       configuration: configuration)
   }
 
   /// Copies a stopped replica durably, without its machine's help, so that a failed one is kept too.
   ///
+  /// - Parameter mayLackEntries: Whether records of the log were skipped.
   /// - Returns: The corruption at which the copy of the log ends, if there is any.
-  func copy(_ log: GroupLog) async throws -> StorageError? {
-    let draft = Self(path: self.path + ".new", node: self.node, options: self.options)
+  func copy(_ log: GroupLog, mayLackEntries: Bool = false) async throws -> StorageError? {
+    let draft = Self(path: self.path + ".new", node: self.node, store: self.store, files: self.files)
     do {
-      try await self.options.withFiles { files in
+      try await self.files.onThread { files in
         try files.removeAll(draft.path)
         try files.createDirectoryDurably(draft.path)
         try draft.requireSpace(for: files.size(ofAll: log.directory))
@@ -36,11 +46,11 @@ struct SetAsideReplica: Sendable {
       }
       let store = try await draft.open(as: log.identity?.incarnation)
       var failure: (any Error)?
-      do { try await draft.copyEntries(of: log, to: store.log) } catch { failure = error }
+      do { try await draft.copyEntries(of: log, to: store, fromSnapshot: mayLackEntries) } catch { failure = error }
       await store.close()
       await log.close()
-      if let failure, (failure as? StorageError)?.kind != .corrupted { throw failure }
-      try await self.options.withFiles { files in
+      if let failure, ![.corrupted, .missing].contains((failure as? StorageError)?.kind) { throw failure }
+      try await self.files.onThread { files in
         let name = log.identity?.name ?? "group \(log.group)"
         try files.replaceFile(at: draft.nameFile, with: Array(name.utf8))
         try files.renameDirectory(draft.path, to: self.path)
@@ -48,26 +58,29 @@ struct SetAsideReplica: Sendable {
       }
       return failure as? StorageError
     } catch {
-      try? await self.options.withFiles { try $0.removeAll(draft.path) }
+      try? await self.files.onThread { try $0.removeAll(draft.path) }
       throw error
     }
   }
 
   /// Throws unless so many bytes leave room for the shared log, whose failure would stop all groups.
   func requireSpace(for size: Int) throws {
-    let needed = size + 2 * self.options.store.reserveSize + 4 << 20
-    guard try self.options.fileSystem.availableBytes(at: self.path) < needed else { return }
+    let needed = size + 2 * self.store.reserveSize + 4 << 20
+    guard try self.files.availableBytes(at: self.path) < needed else { return }
     throw StorageError(.full, "\(self.path) needs \(needed) free bytes")
   }
 
-  private func copyEntries(of log: GroupLog, to copy: FileLogStore) async throws {
+  private func copyEntries(of log: GroupLog, to store: FileStore, fromSnapshot: Bool) async throws {
+    let copy = store.log
     log.reopen()
     // Otherwise a log with a gap does not load.
     log.allowRepairs { _ in }
     let stored = try await log.load()
     _ = try await copy.load()
     var (last, sequence) = (stored.purged, UInt64(0))
-    if !log.gaps.isEmpty { last = try await log.snapshots.latest()?.meta.lastLogID ?? last }
+    if fromSnapshot || !log.gaps.isEmpty {
+      last = try await store.snapshots.latest()?.meta.lastLogID ?? last
+    }
     var ends: [Promise<StorageError?>] = []
     func write(_ operation: (IOCompletion) -> Durability) {
       sequence += 1
@@ -77,20 +90,27 @@ struct SetAsideReplica: Sendable {
       if operation(IOCompletion(io: io) { end.fulfill($1) }) == .pending { ends.append(end) }
     }
     if let cluster = stored.cluster { write { copy.adopt(cluster, completion: $0) } }
-    if let vote = stored.vote { write { copy.save(vote, completion: $0) } }
+    // A later vote may be among the records that were skipped.
+    if let leader = [stored.vote?.leader, stored.last?.leader].compactMap(\.self).max() {
+      let vote = stored.vote.flatMap { $0.leader == leader ? $0 : nil }
+      write { copy.save(vote ?? Vote(leader: leader, isCommitted: false), completion: $0) }
+    }
     if let last { copy.purge(through: last) }
     while true {
       if let error = await exchange(&ends, with: []).last?.wait() { throw error }
       // As in a recovery, all entries count: the leader may have acknowledged any of them.
       if let last { copy.note(committed: last) }
       guard let end = stored.last?.index, last.nextIndex <= end else { return }
+      let before = last
       let slices = try await log.entries(from: last.nextIndex, through: end, byteLimit: 1 << 20)
       let size = slices.reduce(0) { $0 + $1.run.byteCount }
-      try await self.options.withFiles { _ in try self.requireSpace(for: size) }
+      try await self.files.onThread { _ in try self.requireSpace(for: size) }
       for slice in slices {
+        guard slice.first == last.nextIndex, slice.lastLogID.isNewer(than: last) else { break }
         last = slice.lastLogID
         write { copy.append(slice, completion: $0) }
       }
+      if last == before { throw StorageError(.corrupted, "entry \(last.nextIndex) is missing") }
     }
   }
 }
@@ -129,11 +149,17 @@ extension RaftHostOptions {
   func withFiles<Value: Sendable>(_ body: @escaping @Sendable (any FileSystem) throws -> Value)
     async throws -> Value
   {
-    try await Backup.withFiles { _ in try body(self.fileSystem) }
+    try await self.fileSystem.onThread(body)
   }
 }
 
 extension FileSystem {
+  fileprivate func onThread<Value: Sendable>(_ body: @escaping @Sendable (any FileSystem) throws -> Value)
+    async throws -> Value
+  {
+    try await Backup.withFiles { _ in try body(self) }
+  }
+
   fileprivate func size(ofAll path: String) throws -> Int {
     let status = try self.status(of: path)
     guard status?.kind == .directory else { return status?.size ?? 0 }

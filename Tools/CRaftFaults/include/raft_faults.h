@@ -48,6 +48,9 @@ enum raft_faults_word {
   RAFT_FAULTS_SEEN_HANGING = 13,
   /// How long each lookup of a name server-N.localhost takes, in milliseconds.
   RAFT_FAULTS_LOOKUP_DELAY = 14,
+  /// A block of 4 KiB that cannot be read until all of it is written: the file's inode times 2^20, plus
+  /// the block's number.
+  RAFT_FAULTS_BAD_BLOCK = 15,
   /// Pairs of ports of this machine: connections to the first go to the second.
   RAFT_FAULTS_FIRST_REDIRECTION = 16,
   RAFT_FAULTS_WORDS = 512

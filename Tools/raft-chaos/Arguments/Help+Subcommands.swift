@@ -113,14 +113,25 @@ extension Help {
 
   static let flips = Help(
     summary: "Repeatedly flips a bit in the sealed data of all three servers at once.",
-    options: [Option("count", "N", "How often. Default: 60.")] + Self.shared,
+    options: [
+      Option("count", "N", "How often. Default: 60."),
+      Option("blocks", "N", "Run trials in which so many servers lose a block or a file instead."),
+      Option("groups", "N", "With --blocks: run hosts of so many groups, in place of raft-kv."),
+      Option("application", nil, "With --blocks: run an application on RaftServer instead."),
+    ] + Self.shared,
     text: """
       Sealed log segments, and the newest snapshot of one server, are changed while servers run or
       are killed. Each time the servers must repair or purge the changed bytes without an operator,
       keep their directories, and take writes again. In the end every acknowledged write must be on
       every member.
+
+      With --blocks, each trial has a new cluster. While the servers run, or after a stop, a kill or a
+      power cut, a block of any file reads as zeros, as garbage, as its former content or with an
+      error; or the file is truncated, removed, or changed by another program. Servers that end are
+      started again. No read may be wrong, and all must work again without an operator. With faults on
+      a majority, 2 of 50 trials may need 'raftctl recover', which is then run.
       """,
-    examples: ["raft-chaos flips --count 60"])
+    examples: ["raft-chaos flips --count 60", "raft-chaos flips --blocks 3 --groups 5 --count 50"])
 
   static let orchestrate = Help(
     summary: "Operates a cluster under load as an orchestrator does, by its probes and raftctl.",

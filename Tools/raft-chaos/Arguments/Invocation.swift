@@ -88,10 +88,24 @@ struct RunOptions: Equatable, Sendable {
 /// The options of `raft-chaos flips`.
 struct FlipsOptions: Equatable, Sendable {
   var count = 60
+  /// How many servers of each trial get a `DiskFault`; `nil` for flips of bits.
+  var faultyCount: Int?
   var shared = ChaosOptions()
 
   init(_ arguments: Arguments) throws(UsageError) {
     self.shared = try ChaosOptions(arguments)
     self.count = try arguments.number("count", in: 1...100_000) ?? 60
+    self.faultyCount = try arguments.number("blocks", in: 1...3)
+    self.shared.groups = try arguments.number("groups", in: 1...60)
+    self.shared.isApplication = arguments.has("application")
+    guard self.faultyCount != nil || self.shared.runsKV else {
+      throw arguments.error("--groups and --application need --blocks")
+    }
+    guard self.faultyCount != nil else { return }
+    self.shared.isSelfHealing = true
+    let chosen = ["groups", "application", "tls", "server"].filter(arguments.has)
+    guard self.shared.runsKV || chosen.count == 1 else {
+      throw arguments.error("--\(chosen[0]) takes no --\(chosen[1])")
+    }
   }
 }

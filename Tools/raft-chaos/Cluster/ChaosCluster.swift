@@ -106,10 +106,10 @@ final class ChaosCluster: Sendable {
   }
 
   /// Starts a server again; the others can let it in if its data is corrupt.
-  func start(_ server: ChaosServer) async throws(Failure) {
+  func start(_ server: ChaosServer, waiting: Bool = true) async throws(Failure) {
     try await server.start(
       others: self.servers.filter { $0.id != server.id }.map(\.location.api),
-      peers: self.state.withLock { $0.peers })
+      peers: self.state.withLock { $0.peers }, waiting: waiting)
   }
 
   /// Repairs network, disks and clocks, and starts all servers.

@@ -99,7 +99,8 @@ final class ChaosServer: Sendable {
   /// - Parameters:
   ///   - others: API addresses of servers that can let it in again.
   ///   - peers: The raft addresses of the initial servers, by which it gets in by itself.
-  func start(others: [SocketAddress], peers: [SocketAddress]) async throws(Failure) {
+  ///   - waiting: Whether to wait until it has opened its ports.
+  func start(others: [SocketAddress], peers: [SocketAddress], waiting: Bool = true) async throws(Failure) {
     guard !self.isRunning, !self.isRetired else { return }
     self.control.redirect(self.network.redirections(of: self.number))
     var words = ["--flight-recording", self.directory + "/flight"]
@@ -117,7 +118,11 @@ final class ChaosServer: Sendable {
     } else if !others.isEmpty {
       words += ["--rebuild-from", others.map(\.description).joined(separator: ",")]
     }
-    try await self.process.start(with: words)
+    if waiting {
+      try await self.process.start(with: words)
+    } else {
+      try await self.process.launch(with: words)
+    }
   }
 
   /// Ends it for good: it is no member any more.

@@ -23,6 +23,7 @@ final class FaultControl: Sendable {
     case seenShifted = 12
     case seenHanging = 13
     case lookupDelay = 14
+    case badBlock = 15
   }
 
   private static let wordCount = 512

@@ -19,7 +19,17 @@ struct SQLiteMap: KVMap, DurableStateMachine, SynchronousStateMachine {
   /// The values that the present command has read, so that it holds each long one only once.
   private let recent = Guarded<[Key: VersionedValue]>([:])
 
-  init(in directory: String) { self.store = SQLiteStore(in: directory) }
+  init(in directory: String) {
+    self.store = SQLiteStore(in: directory)
+    self.store.isConsistent = { database in
+      var (found, stated): (MapFingerprint, UInt64?) = (MapFingerprint(), nil)
+      try database.scan("SELECT value, version, expires_ms, key FROM kv") {
+        found.replace(nil, by: Self.value($0), under: Key($0[3].text ?? ""))
+      }
+      try database.scan("SELECT fingerprint FROM kv_state") { stated = $0[0].bits }
+      return found.value == stated
+    }
+  }
 
   var durableStore: (any DurableStore)? { self.store }
   var digest: UInt64? { self.fingerprint.value }

@@ -17,6 +17,8 @@ extension Help {
     examples: ["raftctl status 10.0.0.1:7000", "raftctl log verify n1"])
 
   static let tableFormat = Option("format", "table|json", "The output format. Default: table.")
+  private static let group = Option(
+    "group", "NAME", "The group, if DIR is the 'groups' of a host; it is read from a temporary copy.")
   private static let use = """
     Stop the server first: its unfinished writes would look like corruption. While raftctl reads, no
     server can start on the directory. raftctl writes nothing, not even the repairs that a start
@@ -28,7 +30,8 @@ extension Help {
     operands: ["DIR"], options: [tableFormat],
     text: """
       Reads the newest file, and only the descriptions of the others, so it is quick for a log of
-      any length. 'log verify' reads everything.
+      any length. 'log verify' reads everything. Of the directory 'groups' of a host, both read
+      everything, and list the replicas and the corruption.
 
       \(use)
       """,
@@ -58,7 +61,7 @@ extension Help {
       Option(
         "bytes", "N",
         "How many bytes of each payload are shown. Default: 48 in a table, all in JSON."),
-      tableFormat,
+      group, tableFormat,
     ],
     text: """
       Codable commands and commands of sessions are shown with their names and values. Another
@@ -102,7 +105,7 @@ extension Help {
     operands: ["DIR"],
     options: [
       Option("content", nil, "Read and check the content, too."),
-      tableFormat,
+      group, tableFormat,
     ],
     text: use,
     examples: ["raftctl snapshot inspect n1 --content"])

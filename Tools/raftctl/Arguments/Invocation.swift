@@ -64,9 +64,9 @@ enum Invocation: Command, Equatable {
     .init("backup", .backUp) { try .backUp(BackupSubcommand($0), OperatorOptions($0)) },
     .init("log inspect", .inspectLog) { try .inspectLog(DirectoryOptions($0)) },
     .init("log verify", .verifyLog) { try .verifyLog(DirectoryOptions($0)) },
-    .init("log dump", .dumpLog) { try .dumpLog(DumpOptions($0, DirectoryOptions($0))) },
+    .init("log dump", .dumpLog) { try .dumpLog(DumpOptions($0, DirectoryOptions($0, takesGroup: true))) },
     .init("snapshot inspect", .inspectSnapshots) {
-      try .inspectSnapshots(DirectoryOptions($0), content: $0.has("content") ? .checked : .unread)
+      try .inspectSnapshots(DirectoryOptions($0, takesGroup: true), content: $0.has("content") ? .checked : .unread)
     },
     .init("certificates make", .makeCertificates) {
       try .makeCertificates(CertificatesSubcommand($0))
@@ -83,11 +83,20 @@ enum Invocation: Command, Equatable {
   /// Runs the subcommand; a backup ends early when `stop` is kept.
   func perform(until stop: Promise<ExitCode> = Promise()) async throws(Failure) -> Report {
     switch self {
+    case .inspectLog(let options) where options.isShared, .verifyLog(let options) where options.isShared:
+      try await options.listGroups()
     case .inspectLog(let options): try LogSubcommand(options: options).inspect()
     case .verifyLog(let options): try LogSubcommand(options: options).verify()
-    case .dumpLog(let options): try DumpSubcommand(options: options).dump()
+    case .dumpLog(let options):
+      try await options.directory.withSingleLog { (directory) throws(Failure) in
+        var options = options
+        options.directory = directory
+        return try DumpSubcommand(options: options).dump()
+      }
     case .inspectSnapshots(let options, let content):
-      try SnapshotSubcommand(options: options).inspect(content)
+      try await options.withSingleLog { (options) throws(Failure) in
+        try SnapshotSubcommand(options: options).inspect(content)
+      }
     case .makeCertificates(let subcommand): try subcommand.make()
     case .status(let options): try await StatusSubcommand(options: options).status()
     case .groups(let subcommand): try await subcommand.show()
@@ -127,8 +136,11 @@ struct DirectoryOptions: Equatable, Sendable {
 
   let directory: String
   let format: Format
+  /// The group whose replica in a shared log is meant.
+  var group: String?
 
-  init(_ arguments: Arguments) throws(UsageError) {
+  init(_ arguments: Arguments, takesGroup: Bool = false) throws(UsageError) {
+    self.group = takesGroup ? arguments.value("group") : nil
     self.directory = arguments.operands[0]
     self.format = try arguments.choice("format") ?? .table
   }
@@ -136,7 +148,7 @@ struct DirectoryOptions: Equatable, Sendable {
 
 /// The range of entries to print, and the limits.
 struct DumpOptions: Equatable, Sendable {
-  let directory: DirectoryOptions
+  var directory: DirectoryOptions
   /// The first entry; `nil` for the first one in the log.
   let from: LogIndex?
   /// The last entry; `nil` for the last one in the log.

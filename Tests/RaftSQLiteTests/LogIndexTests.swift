@@ -1,0 +1,65 @@
+#if SQLite
+import CSQLite
+import Raft
+import RaftFiles
+import TestPace
+import Testing
+
+@testable import RaftSQLite
+
+@Suite("The index of the write-ahead log is not trusted", .timeLimit(.minutes(5)))
+struct LogIndexTests {
+  private static let select: SQL = "SELECT sum(n) FROM t"
+
+  /// A follower whose newest change is only in its write-ahead log, and its index from before that.
+  private func log(inFormat format: Int) async throws -> (EffectLog, former: [UInt8]) {
+    let setUp: SQL = "CREATE TABLE t (n, x); \(numbers(8)) INSERT INTO t SELECT 1, zeroblob(3000) FROM n"
+    let log = try EffectLog(before: format == 1 ? [setUp] : [])
+    if format == 2 { try log.execute(setUp) }
+    try log.follower.reopen()
+    #expect(try await log.follower.query(Self.select, as: Int.self) == [8])
+    let former = try SystemFileSystem().readFile(at: log.follower.machine.store.path + "-shm")
+    let change: SQL = "UPDATE t SET n = 2"
+    if format == 2 { try log.execute(change) } else { try log.append(.command(change)) }
+    try log.follower.machine.store.sync(discardingNotesThrough: nil)
+    return (log, former)
+  }
+
+  @Test(
+    "A lost block fails queries and checkpoints, and a restart has the right rows",
+    arguments: [1, 2], [true, false])
+  func lostBlock(format: Int, isQuery: Bool) async throws {
+    var failures = 0
+    for (block, isZeroed) in [(0, true), (0, false), (4, true), (5, true), (6, true), (7, true)] {
+      let (log, former) = try await self.log(inFormat: format)
+      let (store, range) = (log.follower.machine.store, block * 4096..<(block + 1) * 4096)
+      try SystemFileSystem().open(store.path + "-shm", .readWrite)
+        .write(isZeroed ? range.map { _ in 0 } : Array(former[range]), at: range.lowerBound)
+      do {
+        if !isQuery { _ = try log.follower.machine.freeze() }
+        let sum = try await store.query { try $0.query(Self.select, as: Int.self) }
+        #expect(sum == [16], "block \(block)")
+      } catch let error as StorageError {
+        #expect(error.kind == .io && error.message.contains("-shm"), "\(error)")
+        failures += 1
+      }
+      try log.follower.reopen()
+      #expect(try await log.follower.query(Self.select, as: Int.self) == [16])
+    }
+    #expect(failures >= 4)
+  }
+
+  @Test("What another program commits while the server runs is never served", arguments: [1, 2])
+  func otherProgram(format: Int) async throws {
+    let (log, _) = try await self.log(inFormat: format)
+    var handle: OpaquePointer?
+    defer { sqlite3_close(handle) }
+    sqlite3_open(log.follower.machine.store.path, &handle)
+    #expect(sqlite3_exec(handle, "UPDATE t SET n = 5", nil, nil, nil) == SQLITE_OK)
+    let error = await #expect(throws: StorageError.self) {
+      try await log.follower.machine.store.query { try $0.query(Self.select, as: Int.self) }
+    }
+    #expect(error?.message.contains("another program has changed it") == true)
+  }
+}
+#endif

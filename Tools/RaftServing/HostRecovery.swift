@@ -1,0 +1,97 @@
+import Raft
+package import RaftCommandLine
+import RaftFileStore
+import RaftHTTPTransport
+package import RaftJSON
+package import RaftService
+
+extension HostSalvage {
+  /// Reads the shared log in a directory, and runs the body.
+  package static func with(_ directory: String, _ body: (HostSalvage) async throws -> Report)
+    async throws(Failure) -> Report
+  {
+    let salvage: HostSalvage
+    do { salvage = try HostSalvage(directory: directory) } catch {
+      throw Failure(.unusable, "\(directory) cannot be used: \(error)")
+    }
+    let result = await outcome { try await body(salvage) }
+    await salvage.close()
+    return try result.get()
+  }
+
+  /// Whether no record is known to be lost.
+  package var isIntact: Bool {
+    self.corruption.isEmpty && self.replicas.allSatisfy { $0.summary.loss == nil }
+  }
+
+  /// A line for each replica and for each corruption.
+  package var table: String {
+    let rows = self.replicas.map { log in
+      let (vote, purged, last, loss) = log.summary
+      return [log.identity?.name ?? "?", "\(log.group)"]
+        + [vote?.description, purged?.description, last?.description].map { $0 ?? "none" }
+        + [loss?.message ?? ""]
+    }
+    return TextTable.aligned([["group", "number", "vote", "purged", "last", ""]] + rows, left: 6)
+      + self.corruption.map { "corrupt: \($0)\n" }.joined()
+  }
+
+  /// The same for programs.
+  package func write(to writer: inout JSONWriter) {
+    writer.member("node_id", self.node)
+    writer.member("corruption") { $0.array(self.corruption) { $0.write($1.message) } }
+    writer.member("groups") { writer in
+      writer.array(self.replicas) { writer, log in
+        let (vote, purged, last, loss) = log.summary
+        writer.object { writer in
+          writer.member("name", log.identity?.name)
+          writer.member("number", log.group)
+          writer.member("vote", vote)
+          writer.member("purged", purged)
+          writer.member("last_log_id", last)
+          writer.member("loss", loss?.message)
+        }
+      }
+    }
+  }
+}
+
+extension DirectoryRecovery {
+  /// Examines the shared log of a host, and sets its replicas aside if `--unsafe` is given.
+  func recoverGroups(_ salvage: HostSalvage) async throws -> Report {
+    guard salvage.node == self.id else {
+      throw Failure(.unusable, "\(self.data) is the data of node \(salvage.node): correct --id")
+    }
+    let last = "\(salvage.replicas.count)-groups"
+    guard self.order?.last ?? last == last else {
+      throw Failure(.failed, "nothing was recovered: --last must be \(last)")
+    }
+    var (text, copies) = (salvage.table, [String]())
+    let json = JSONWriter.line { writer in
+      salvage.write(to: &writer)
+      writer.member("last", last)
+      writer.member("performed", self.order != nil)
+    }
+    if self.order == nil {
+      text += """
+        Nothing was changed. A host that starts needs no recovery of its directory. Otherwise this command
+        sets all its replicas aside, so that it starts without them:
+          \(self.program) recover --id \(self.id) --data \(self.data.quotedForShell) --unsafe \
+        --last \(last) --reason 'who decided, and why'
+
+        """
+    } else {
+      let result = try await salvage.setAside()
+      copies = result.copies.map { "copied: \($0.path)\($0.loss.map { ", but \($0)" } ?? "")\n" }
+      text += """
+        \(copies.joined())The shared log stays in \(result.rest). Start the host. Groups with a majority \
+        refill it. For each
+        other group, run '\(self.program) recover GROUP ADDRESS', unless a copy on some host ends later than
+        the replica which that chooses: then remove the group, and restore the backup that the host makes
+        in that copy.
+
+        """
+    }
+    return Report(output: self.format == .json ? json : text)
+  }
+}

@@ -1,0 +1,77 @@
+import RaftCommandLine
+import RaftJSON
+import RaftPlatform
+import RaftServing
+
+/// Follows the manual for a cluster that waits with corrupt data on a majority.
+struct ClusterRecovery {
+  let cluster: ChaosCluster
+  let timeline: Timeline
+
+  /// What a program prints; `nil` if it fails.
+  static func output(of program: String, _ arguments: [String]) async -> String? {
+    guard let path = program.contains("/") ? program : SystemTool.path(of: program),
+      let child = try? await ChildProcess.start(path, arguments, standardError: "/dev/null")
+    else { return nil }
+    var text = ""
+    while let line = await child.line(within: ChaosCluster.stepTimeout) { text += line + "\n" }
+    return await child.end(within: ChaosCluster.stepTimeout) == .exited(0) ? text : nil
+  }
+
+  func run() async throws(Failure) {
+    let isDown = self.cluster.servers.filter { $0.process.logLines.suffix(4).contains { $0.contains("/groups") } }
+    await self.cluster.killAll()
+    guard let groups = self.cluster.launch.groups else { return try await self.recover("") }
+    for server in isDown { _ = await self.recover(server, "/groups", isUnsafe: true) }
+    if try await !self.startRegistry() {
+      await self.cluster.killAll()
+      try await self.recover("/directory")
+      _ = try await self.startRegistry()
+    }
+    for group in 0..<groups {
+      // It is rejected for a group that has its majority.
+      _ = await self.control(["recover", "g\(group)", "\(self.cluster.servers[0].location.raft)"], isUnsafe: true)
+    }
+  }
+
+  private func startRegistry() async throws(Failure) -> Bool {
+    for server in self.cluster.servers { try await self.cluster.start(server, waiting: false) }
+    return try await Round.findings { () throws(Failure) in
+      try await self.cluster.wait(for: "the registry", within: .seconds(20)) {
+        await self.cluster.client.request("/write-directory", .null) != nil
+      }
+    }.isEmpty
+  }
+
+  /// Recovers the directory whose log ends last, and moves the others aside.
+  private func recover(_ suffix: String) async throws(Failure) {
+    var ends: [(server: ChaosServer, end: [Int])] = []
+    for server in self.cluster.servers {
+      guard let last = await self.recover(server, suffix, isUnsafe: false) else { continue }
+      ends.append((server, last.split { !$0.isNumber }.compactMap { Int($0) }))
+    }
+    guard let best = ends.max(by: { $0.end.lexicographicallyPrecedes($1.end) })?.server,
+      await self.recover(best, suffix, isUnsafe: true) != nil
+    else { throw Failure(.failed, "raftctl recover accepts no directory") }
+    for server in self.cluster.servers where server !== best {
+      rename(server.data + suffix, server.directory + "/former")
+    }
+  }
+
+  private func recover(_ server: ChaosServer, _ suffix: String, isUnsafe: Bool) async -> String? {
+    await self.control(
+      ["recover", "--id", "\(server.id)", "--data", server.data + suffix], isUnsafe: isUnsafe)
+  }
+
+  /// Examines, and then confirms if that is wanted; returns the end of the log that was printed.
+  private func control(_ words: [String], isUnsafe: Bool) async -> String? {
+    guard let program = try? CurrentExecutable.sibling("raftctl"),
+      let last = await Self.output(of: program, words)?.split(whereSeparator: \.isWhitespace)
+        .drop(while: { $0 != "--last" }).dropFirst().first.map(String.init)
+    else { return nil }
+    guard isUnsafe else { return last }
+    self.timeline.report("raftctl \(words.joined(separator: " ")) --unsafe --last \(last)")
+    let confirmation = ["--unsafe", "--last", last, "--reason", "a trial of raft-chaos"]
+    return await Self.output(of: program, words + confirmation).map { _ in last }
+  }
+}
