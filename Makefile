@@ -272,6 +272,8 @@ chaos:
 	.build/release/raft-chaos run --application --rounds 20
 	.build/release/raft-chaos flips --count 100
 	$(SWIFT) build -c release --product raftctl
+	for blocks in 1 3; do for servers in "" --application "--groups 5"; do \
+	  .build/release/raft-chaos flips --blocks $$blocks --count 50 $$servers || exit 1; done; done
 	.build/release/raft-chaos orchestrate
 	.build/release/raft-chaos orchestrate --groups 50
 	.build/release/raft-chaos orchestrate --autopilot

@@ -403,7 +403,7 @@ let package = Package(
       of: "raft-kv", named: "RaftKVTests",
       with: [
         "Raft", "RaftMemoryStore", "RaftCommandLine", "RaftServing", "RaftFileStore", "RaftHTTP",
-        "RaftJSON", "RaftConcurrency", "RaftSessions", .rocksDB("RaftRocksDBStore"),
+        "RaftJSON", "RaftConcurrency", "RaftSessions", "TestServers", .rocksDB("RaftRocksDBStore"),
         .sqlite("RaftSQLite"),
       ]),
   ],

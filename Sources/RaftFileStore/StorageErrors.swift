@@ -36,7 +36,9 @@ extension StorageError {
   }
 
   /// The finding for bytes that were restored from what else is on the disk.
-  static func restored(_ what: String) -> StorageError { StorageError(.corrupted, what + Self.restoredEnd) }
+  static func restored(_ what: String) -> StorageError {
+    StorageError(.corrupted, what + Self.restoredEnd)
+  }
 
   /// Whether this is such a finding.
   package var isRestored: Bool { self.message.hasSuffix(Self.restoredEnd) }

@@ -1,6 +1,6 @@
-import RaftFiles
 import RaftCommandLine
 import RaftConcurrency
+import RaftFiles
 import RaftService
 import RaftServing
 import TestPace
@@ -81,11 +81,14 @@ struct RecoverTests {
 
       let before = try files.readFile(at: data + "/log/00000000000000000001.log")
       let list = try await Invocation(["log", "inspect", data]).perform()
-      #expect(list.code == .failed && list.output.contains("of a group is missing"), "\(list.output)")
+      #expect(
+        list.code == .failed && list.output.contains("of a group is missing"), "\(list.output)")
       try await Self.run(["log", "dump", data], until: "name one with --group")
       try await Self.run(["log", "dump", data, "--group", "c"], until: "no replica")
-      try await Self.run(["log", "dump", data, "--group", "b", "--from", "100"], until: "holds entries 0 to")
-      let look = try await Self.run(["recover", "--id", "1", "--data", data], until: "Nothing was changed")
+      try await Self.run(
+        ["log", "dump", data, "--group", "b", "--from", "100"], until: "holds entries 0 to")
+      let look = try await Self.run(
+        ["recover", "--id", "1", "--data", data], until: "Nothing was changed")
       #expect(try files.readFile(at: data + "/log/00000000000000000001.log") == before)
       let command = try #require(look.split(separator: "raftctl ").last).split(separator: " ")
       try await Self.run(command.prefix(9).map(String.init) + ["Ann"], until: "groups.damaged-1")

@@ -115,7 +115,8 @@ struct PeersTests {
         try await third.stop(within: .seconds(30).scaled)
         if isCorrupt {
           for name in ["IDENTITY", "log/00000000000000000001.log"] {
-            #expect(Output.write(String(repeating: "x", count: 200), toFile: "\(third.data)/\(name)"))
+            #expect(
+              Output.write(String(repeating: "x", count: 200), toFile: "\(third.data)/\(name)"))
           }
         } else {
           third.data += "-new"

@@ -1,4 +1,3 @@
-import TestServers
 import Raft
 import RaftCommandLine
 import RaftFiles
@@ -6,6 +5,7 @@ import RaftHTTP
 import RaftPlatform
 import RaftServing
 import TestPace
+import TestServers
 import Testing
 
 @testable import raft_kv

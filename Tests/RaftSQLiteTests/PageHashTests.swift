@@ -17,9 +17,13 @@ struct PageHashTests {
     let meta: SnapshotMeta
     let content: [UInt8]
 
-    init(_ content: [UInt8], at position: LogID) {
+    init(_ content: [UInt8], at position: LogID) throws {
+      let membership = try Membership(
+        voters: [Member(id: 1, address: "a:1")], terms: .init(cluster: ClusterID(high: 5, low: 6)))
       self.content = content
-      self.meta = SnapshotMeta(lastLogID: position, membership: .none, byteCount: UInt64(content.count))
+      self.meta = SnapshotMeta(
+        lastLogID: position, membership: LoggedMembership(logID: position, membership: membership),
+        byteCount: UInt64(content.count))
     }
 
     func read() -> any SnapshotReader { PieceReader(self.content, size: 10_000) }
@@ -174,7 +178,8 @@ struct PageHashTests {
         sqlite3_exec(handle, "SELECT 1 FROM t", nil, nil, nil)
         sqlite3_close(handle)
         for start in [old.count - Page.size] + (isStatePage ? [Page.size] : []) {
-          try self.files.open(path, .readWrite).write(Array(old[start..<start + Page.size]), at: start)
+          try self.files.open(path, .readWrite).write(
+            Array(old[start..<start + Page.size]), at: start)
         }
       }
       _ = try await log.follower.query(Self.select, as: String.self)

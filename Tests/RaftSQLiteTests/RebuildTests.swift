@@ -31,7 +31,9 @@ struct RebuildTests {
       try await cluster.waitUntilReady()
       try await cluster[0].execute("CREATE TABLE t (x); INSERT INTO t VALUES (7)")
       try await cluster.stop(0)
-      for name in names { try self.files.replaceFile(at: "\(cluster.directory)/0/\(name)", with: []) }
+      for name in names {
+        try self.files.replaceFile(at: "\(cluster.directory)/0/\(name)", with: [])
+      }
       try await body(cluster)
     }
   }
@@ -72,8 +74,10 @@ struct RebuildTests {
     }
   }
 
-  @Test("Two servers replace their databases by that of the third, and keep their logs")
-  func databases() async throws {
+  @Test(
+    "Two servers replace their databases by that of the third, also if it needs a page of theirs",
+    arguments: [false, true])
+  func databases(isThirdCorrupt: Bool) async throws {
     try await self.run(emptying: ["IDENTITY"]) { cluster in
       cluster.launch(try await self.open(0, of: cluster), as: 0)
       try await cluster.waitUntilReady()
@@ -89,6 +93,10 @@ struct RebuildTests {
       try self.files.remove("\(cluster.directory)/0/state.sqlite")
       try self.files.open("\(cluster.directory)/1/state.sqlite", .readWrite)
         .write([UInt8](repeating: 1, count: 4096), at: 0)
+      if isThirdCorrupt {
+        let file = try self.files.open("\(cluster.directory)/2/state.sqlite", .readWrite)
+        try file.write([UInt8](repeating: 1, count: 4096), at: file.size() - 4096)
+      }
       for number in 0..<3 { cluster.launch(try await self.open(number, of: cluster), as: number) }
       try await cluster.waitUntilReady()
       for number in 0..<3 {
@@ -105,13 +113,17 @@ struct RebuildTests {
       @Sendable func open() async throws -> RaftHost<SQLMachine> {
         try await RaftHost(
           at: cluster.addresses[0], in: "\(cluster.directory)/0", peers: cluster.addresses
-        ) { SQLMachine(in: $0.directory) } configure: { $0.server.logger = cluster.logger }
+        ) {
+          SQLMachine(in: $0.directory)
+        } configure: {
+          $0.server.logger = cluster.logger
+        }
       }
       let first = try await cluster.startHosts { SQLMachine(in: $0.directory) }[0]
       try await first.createGroup("a", within: Cluster.limit)
       try await first.group("a").execute("CREATE TABLE t (x); INSERT INTO t VALUES (7)")
       try await cluster.stop(0)
-      try self.files.open("\(cluster.directory)/0/\(part)/\(Self.log)", .readWrite).truncate(to: 300)
+      try self.files.remove("\(cluster.directory)/0/\(part)/\(Self.log)")
       if part == "directory" {
         let host = try await open()
         await #expect(throws: NodeFailure.self) { try await host.run() }

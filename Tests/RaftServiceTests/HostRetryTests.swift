@@ -103,7 +103,8 @@ struct HostRetryTests {
     func pauses(_ failure: NodeFailure, hasRun: Bool = true) -> [Duration] {
       var retry: ReplicaRetry?
       return (0..<100).compactMap { _ in
-        retry = ReplicaRetry(after: failure, hasRun: hasRun, repairs: true, previous: retry, at: now)
+        retry = ReplicaRetry(
+          after: failure, hasRun: hasRun, repairs: true, previous: retry, at: now)
         return retry.map { $0.due - now }
       }
     }

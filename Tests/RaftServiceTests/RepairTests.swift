@@ -1,7 +1,7 @@
-import TestServers
 import RaftFiles
 import RaftStoreTesting
 import TestPace
+import TestServers
 import Testing
 
 @testable import Raft

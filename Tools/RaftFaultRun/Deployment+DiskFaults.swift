@@ -15,7 +15,8 @@ extension Deployment {
     self.machines.faultyDisks.insert(number)
     // A mapped file that shrinks would end this whole process.
     let files = try self.files(of: number).filter { !isRunning || !$0.key.hasSuffix("-shm") }
-    try self.inject(DiskFault(of: DiskFault.Kind.allCases, among: files, formerly: former, &random), at: number)
+    try self.inject(
+      DiskFault(of: DiskFault.Kind.allCases, among: files, formerly: former, &random), at: number)
     if isRunning {
       await self.beginRequests(for: random.time(upTo: 3000))
       try await self.machines.cutPower(of: number)
@@ -30,7 +31,9 @@ extension Deployment {
     await self.beginRequests(for: random.time(upTo: 2000))
     for number in self.machines.all { try await self.machines.cutPower(of: number) }
     for (number, former) in zip(self.machines.all, former) {
-      let files = try self.files(of: number).filter { $0.key.hasSuffix(".log") || $0.key.hasSuffix(".snapshot") }
+      let files = try self.files(of: number).filter {
+        $0.key.hasSuffix(".log") || $0.key.hasSuffix(".snapshot")
+      }
       let kinds: [DiskFault.Kind] = [.zeros, .garbage, .formerContent, .readError, .otherProgram]
       try self.inject(DiskFault(of: kinds, among: files, formerly: former, &random), at: number)
     }

@@ -19,7 +19,7 @@ package struct DiskFault: Sendable, CustomStringConvertible {
   /// What is written to the block, or is left of it.
   private let bytes: [UInt8]
 
-  /// Draws a kind, then one of the files with data, then one of its blocks that the fault changes.
+  /// Draws a kind, then a sort of file such as segments, a file, and a block that the fault changes.
   package init?(
     of kinds: [Kind], among files: Files, formerly former: Files, _ random: inout SeededGenerator
   ) {
@@ -31,17 +31,24 @@ package struct DiskFault: Sendable, CustomStringConvertible {
       let (count, old) = (content(block, of: files[path]).count, content(block, of: former[path]))
       return Array((old + repeatElement(0, count: Self.blockSize)).prefix(count))
     }
-    func blocks(of path: String) -> [Int] {
-      (0...(files[path]?.count ?? 0) / Self.blockSize).filter { block in
-        let present = content(block, of: files[path])
+    func block(of path: String) -> Int? {
+      (0...(files[path]?.count ?? 0) / Self.blockSize).shuffled(using: &random).prefix(200).first {
+        let present = content($0, of: files[path])
         return kind == .formerContent
-          ? former[path] != nil && !present.elementsEqual(original(block, of: path))
+          ? former[path] != nil && present != original($0, of: path)[...]
           : present.contains { $0 != 0 }
       }
     }
-    guard let path = files.keys.sorted().shuffled(using: &random).first(where: { !blocks(of: $0).isEmpty })
-    else { return nil }
-    let block = random.pick(blocks(of: path))
+    let sorts = Dictionary(grouping: files.keys.sorted()) { $0.split { "./".contains($0) }.last }
+    var found: (path: String, block: Int)?
+    for paths in sorts.values.sorted(by: { $0[0] < $1[0] }).shuffled(using: &random) {
+      // The newest file is the one that a start needs most.
+      for path in random.happens(oneIn: 2) ? paths.reversed() : paths.shuffled(using: &random)
+      where found == nil {
+        found = block(of: path).map { (path, $0) }
+      }
+    }
+    guard let (path, block) = found else { return nil }
     var bytes = Array(content(block, of: files[path]))
     switch kind {
     case .zeros: bytes = bytes.map { _ in 0 }
@@ -56,14 +63,15 @@ package struct DiskFault: Sendable, CustomStringConvertible {
 
   package var description: String { "\(self.kind) at block \(self.block) of \(self.path)" }
 
-  /// The files with data in a directory; a lock and a reserve of space have none.
+  /// The files with data in a directory; a lock, a reserve of space and a spare have none.
   package static func files(in path: String, of fileSystem: any FileSystem) -> Files {
     guard let names = try? fileSystem.names(in: path) else {
       return (try? fileSystem.readFile(at: path)).map { [path: $0] } ?? [:]
     }
-    return names.filter { $0 != "LOCK" && $0 != "RESERVE" }.reduce(into: [:]) {
-      $0.merge(self.files(in: FilePath.joining(path, $1), of: fileSystem)) { first, _ in first }
-    }
+    return names.filter { $0 != "LOCK" && $0 != "RESERVE" && !$0.hasSuffix(".spare") }.reduce(
+      into: [:]) {
+        $0.merge(self.files(in: FilePath.joining(path, $1), of: fileSystem)) { first, _ in first }
+      }
   }
 
   /// Changes the file; a read error is the caller's business.

@@ -15,8 +15,11 @@ enum FaultStep: CaseIterable {
 
   /// Whether it waits for full redundancy, so that no more than a minority of the data is ever lost.
   var needsHealth: Bool {
-    [.newDisk, .oldDisk, .removedFile, .removeServer, .rollingRestart, .upgrade, .badFile, .badBlocks]
-      .contains(self)
+    [
+      .newDisk, .oldDisk, .removedFile, .removeServer, .rollingRestart, .upgrade, .badFile,
+      .badBlocks,
+    ]
+    .contains(self)
   }
 }
 

@@ -45,7 +45,9 @@ public struct StorageError: Error, Hashable, Sendable, Codable {
   }
 
   /// Whether it was made by ``corruption(_:_:)``, so that a restart is the remedy.
-  package var isOfDatabase: Bool { self.kind == .corrupted && self.message.hasSuffix(Self.stateAdvice) }
+  package var isOfDatabase: Bool {
+    self.kind == .corrupted && self.message.hasSuffix(Self.stateAdvice)
+  }
 
   /// The error of a disk store for calls after this failure; a lost file stays recognizable.
   package var latched: StorageError {

@@ -20,7 +20,9 @@ final class Corrections: Sendable {
   }
 
   func allow(reportingTo report: @escaping @Sendable (StorageError) -> Void) {
-    let former = self.state.withLock { exchange(&$0, with: State(areAllowed: true, report: report)) }
+    let former = self.state.withLock {
+      exchange(&$0, with: State(areAllowed: true, report: report))
+    }
     for error in former.unreported { report(error) }
   }
 

@@ -56,8 +56,9 @@ struct DirectoryOpening: Sendable {
       }
       guard !error.isFromNewerFormat else { return false }
     }
-    guard let number = SegmentNames((try? self.fileSystem.names(in: self.layout.log)) ?? [])
-      .consecutive.last,
+    guard
+      let number = SegmentNames((try? self.fileSystem.names(in: self.layout.log)) ?? [])
+        .consecutive.last,
       let header = try? SegmentChain.open(number, .readOnly, in: self.layout, self.fileSystem, nil)
         .header,
       header.node == self.node

@@ -23,7 +23,8 @@ struct LogEnd {
     self.note = salt ?? note.salt == note.salt ? note : .init()
     let (size, block) = (try onDisk { () throws(FileError) in try file.size() }, Stripe.blockSize)
     func read(_ count: Int, at offset: Int) -> [UInt8]? { try? file.read(upTo: count, at: offset) }
-    for offset in stride(from: (max(0, self.note.offset) / block + 1) * block, to: size, by: block) {
+    for offset in stride(from: (max(0, self.note.offset) / block + 1) * block, to: size, by: block)
+    {
       guard let header = read(Stripe.headerSize, at: offset) ?? read(Stripe.headerSize, at: offset)
       else {
         self.badBlocks.append(offset)

@@ -176,7 +176,8 @@ struct LogRecovery {
     }
     let end = try SegmentScan.end(of: segment, verdict, after: tail.state.last).offset
     // Nothing tells whether the last batch has lost a block or has never had it, so it is no corruption.
-    let restorer = BlockRestorer(path: segment.path, fileSystem: segment.fileSystem, tail: stripes) {
+    let restorer = BlockRestorer(path: segment.path, fileSystem: segment.fileSystem, tail: stripes)
+    {
       _ in
     }
     if end >= known.synced, end > former, end < stripes.first?.range.upperBound ?? 0,
@@ -184,7 +185,9 @@ struct LogRecovery {
     {
       return try self.readLast(segment, known, &suspects, after: end)
     }
-    if let loss = try known.loss(ifEndingAt: end, of: segment) { throw .corrupt(segment.path, loss) }
+    if let loss = try known.loss(ifEndingAt: end, of: segment) {
+      throw .corrupt(segment.path, loss)
+    }
     // The prelude was synced before the file got the name of a segment.
     guard tail.preludeEnd != nil else {
       throw .corrupt(segment.path, LastSegmentReplay.stateIsLost(verdict))

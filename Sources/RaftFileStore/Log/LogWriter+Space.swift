@@ -14,7 +14,8 @@ extension LogWriter {
   mutating func prepare(for size: Int) throws(StorageError) {
     let start = self.encoder.position.offset
     let room = self.tail.room(behindBatchOf: start + size - self.encoder.synced.offset)
-    try self.allocate(for: size, through: start + size + min(Self.margin, self.segmentSize / 4) + room)
+    try self.allocate(
+      for: size, through: start + size + min(Self.margin, self.segmentSize / 4) + room)
     try self.clearWay(through: start + size)
   }
 

@@ -42,6 +42,12 @@ struct SegmentChain {
           number, .readWrite, in: dir.layout, dir.fileSystem, identity, correcting: report))
     }
     for (segment, next) in zip(segments, segments.dropFirst()) {
+      if report != nil, let end = next.header.previousEnd?.offset {
+        // What a segment has lost at its end is then a hole like any other.
+        try onDisk { () throws(FileError) in
+          if try segment.file().size() < end { try segment.file().truncate(to: end) }
+        }
+      }
       if let corruption = try Self.corruption(of: segment, before: next) {
         throw StorageError(corruption)
       }

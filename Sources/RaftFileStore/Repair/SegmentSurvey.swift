@@ -61,7 +61,8 @@ struct SegmentSurvey {
         reason = SyncedEnd.shortfall(position.offset, synced: self.syncedEnd)
       }
       var reader = RecordReader(self.segment, lookahead: RecordHeader.size)
-      let end = reader.header(at: position.offset)?.end.offset ?? position.offset + RecordHeader.size
+      let end =
+        reader.header(at: position.offset)?.end.offset ?? position.offset + RecordHeader.size
       if exchange(&restored, with: position.offset..<end) != position.offset..<end,
         try restorer.restore(position.offset..<end)
       {

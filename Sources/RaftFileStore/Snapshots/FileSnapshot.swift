@@ -21,7 +21,8 @@ struct FileSnapshot: StoredSnapshot {
 
   func read() async throws(StorageError) -> any SnapshotReader {
     guard let file else { throw .storeClosed }
-    return FileSnapshotReader(SnapshotScan(file: file, path: self.path, self.corrections), thread: self.thread)
+    return FileSnapshotReader(
+      SnapshotScan(file: file, path: self.path, self.corrections), thread: self.thread)
   }
 
   /// The same without its reference to the file.

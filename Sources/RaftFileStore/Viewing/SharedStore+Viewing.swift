@@ -25,14 +25,16 @@ extension SharedStore {
     var (segments, corruption): ([SegmentFile], [StorageError]) = ([], [])
     if !names.forgotten.isEmpty { corruption.append(.corrupt(layout.log, "a file is missing")) }
     for number in names.forgotten + names.consecutive {
-      do { segments.append(try SegmentChain.open(number, .readOnly, in: layout, files, nil)) } catch {
+      do { segments.append(try SegmentChain.open(number, .readOnly, in: layout, files, nil)) } catch
+      {
         guard error.kind == .corrupted else { throw error }
         corruption.append(error)
       }
     }
     let known = try? DirectoryIdentity.read(in: layout, files, isShared: true)
-    guard let (node, incarnation) = segments.last.map({ ($0.header.node, $0.header.incarnation) })
-      ?? known.map({ ($0.node, $0.incarnation) })
+    guard
+      let (node, incarnation) = segments.last.map({ ($0.header.node, $0.header.incarnation) })
+        ?? known.map({ ($0.node, $0.incarnation) })
     else { throw .corrupt(layout.log, SegmentChain.isEmpty) }
     let identity =
       known ?? DirectoryIdentity(node: node, incarnation: incarnation, cluster: nil, stage: .ready)

@@ -137,7 +137,8 @@ final class FrozenFile: FrozenState {
           (try? self.file.read(upTo: range.count, at: range.lowerBound))
           ?? stride(from: range.lowerBound, to: range.upperBound, by: Page.size).flatMap {
             // A page that cannot be read is repaired like any other corrupt one.
-            (try? self.file.read(exactly: Page.size, at: $0)) ?? .init(repeating: 0, count: Page.size)
+            (try? self.file.read(exactly: Page.size, at: $0))
+              ?? .init(repeating: 0, count: Page.size)
           }
         bytes += repeatElement(0, count: range.count - bytes.count)
         let wrong = try bytes.withUnsafeMutableBytes { bytes in

@@ -368,7 +368,8 @@ final class Writer {
       self.layer.repair.files.committed.withLock { $0?.frames = frames }
       let isComplete = code == SQLITE_OK && pages == copied
       self.saveHashes(
-        isSynced: isComplete || frames.lowerBound > before.lowerBound, isLogEmpty: isComplete && pages == 0)
+        isSynced: isComplete || frames.lowerBound > before.lowerBound,
+        isLogEmpty: isComplete && pages == 0)
       return code
     }
     guard code != SQLITE_BUSY else { return false }

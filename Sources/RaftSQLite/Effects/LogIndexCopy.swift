@@ -72,7 +72,9 @@ final class LogIndexCopy: Sendable {
       guard
         !(0...1).contains(lead)
           || !onlyHeader
-            && !state.regions.allSatisfy({ raft_sqlite_includes($0.shared, $0.words, $0.words.count) })
+            && !state.regions.allSatisfy({
+              raft_sqlite_includes($0.shared, $0.words, $0.words.count)
+            })
       else { return }
       header.update(repeating: 0, count: 24)
       throw StorageError(.io, "\(self.path)-shm has lost content: check the disk, and restart")
@@ -95,7 +97,8 @@ struct LogIndexTable {
   init(_ words: UnsafeMutablePointer<UInt32>, number: Int) {
     self.base = max(0, number * Self.frameCount - Self.headerWords)
     self.pages = number == 0 ? words + Self.headerWords : words
-    self.slots = UnsafeMutableRawPointer(words + Self.frameCount).assumingMemoryBound(to: UInt16.self)
+    self.slots = UnsafeMutableRawPointer(words + Self.frameCount).assumingMemoryBound(
+      to: UInt16.self)
   }
 
   static func region(ofFrame frame: Int) -> Int { (frame + Self.headerWords - 1) / Self.frameCount }

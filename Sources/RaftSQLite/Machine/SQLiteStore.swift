@@ -89,7 +89,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   package func open() throws(StorageError) -> LogID? {
     do { return try self.openAsItIs() } catch {
       guard error.isOfDatabase, self.layer.repair.peers.withLock({ $0 != nil }) else { throw error }
-      let evidence = FilePath.joining(FilePath.parent(of: self.path), "corrupt.sqlite")
+      let evidence = self.evidencePath
       self.logger.log(.error, "corrupt database moved aside", ["to": evidence, "reason": error])
       self.disconnect()
       try onDisk {
@@ -106,6 +106,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       return try self.openAsItIs()
     }
   }
+
+  var evidencePath: String { FilePath.joining(FilePath.parent(of: self.path), "corrupt.sqlite") }
 
   private func openAsItIs() throws(StorageError) -> LogID? {
     try SQLiteLibrary.check()
@@ -166,7 +168,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     let committed = PageFiles.Committed(
       state: writer.pages?.state, frames: try writer.log.uncopiedFrames())
     self.layer.repair.files.committed.withLock { $0 = committed }
-    if self.layer.repair.hashes.table == nil, try !writer.checkPages(committed), writer.position != nil,
+    if self.layer.repair.hashes.table == nil, try !writer.checkPages(committed),
+      writer.position != nil,
       try self.isConsistent?(SQLiteDatabase(connection: writer.connection, rules: nil)) == false
     {
       throw StorageError.corruption(self.path, "its rows contradict their checksum")

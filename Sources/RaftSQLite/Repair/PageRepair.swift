@@ -52,7 +52,8 @@ final class PageRepair: Sendable {
   /// Finds the hashes of a database that was just opened: in their file if that fits, or else in all pages.
   ///
   /// - Returns: Whether their file fits.
-  func loadHashes(_ committed: PageFiles.Committed, statePage: Int, position: LogID?) throws -> Bool {
+  func loadHashes(_ committed: PageFiles.Committed, statePage: Int, position: LogID?) throws -> Bool
+  {
     let (logged, page) = (try self.files.hashes(ofFrames: committed.frames), Page())
     let hasStatePage = try self.files.read(statePage, into: page)
     /// In format 1, the hashes that hold for all pages which neither `sqlite3` nor the log has changed.
@@ -217,9 +218,15 @@ extension SQLiteStore: RepairableState {
 
   /// Neither wakes the database nor waits for its own repair, so replicas can repair each other.
   package func respond(toRepair request: [UInt8]) async -> [UInt8]? {
-    await PageRepair.onThread { [files = self.layer.repair.files] in
+    await PageRepair.onThread { [files = self.layer.repair.files, path = self.evidencePath] in
       var reader = PayloadReader(request)
-      return try reader.decode(PageRequest.self).response(from: files)
+      let request = try reader.decode(PageRequest.self)
+      let response = try request.response(from: files)
+      guard response.isEmpty else { return response }
+      // The database that was moved aside may have the only other copy of those pages.
+      let evidence = PageFiles(at: path)
+      evidence.committed.withLock { $0 = PageFiles.Committed(state: nil, frames: 0..<0) }
+      return (try? request.response(from: evidence)) ?? []
     }
   }
 }

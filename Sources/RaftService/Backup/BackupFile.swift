@@ -23,7 +23,8 @@ struct BackupFile: StoredSnapshot {
     else { return }
     throw StorageError(
       .corrupted,
-      "the database in the backup \(path) contradicts its checksum: make a backup at another server")
+      "the database in the backup \(path) contradicts its checksum: make a backup at another server"
+    )
   }
 
   /// The state machine's own bytes, without locks, idempotency keys and sessions.

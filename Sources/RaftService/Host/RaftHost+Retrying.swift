@@ -17,7 +17,8 @@ struct ReplicaRetry: Sendable {
   /// The error of a machine does not say whether it will pass. One that threw while it ran is likely to
   /// throw on the same entry again, and each attempt replays the log, so it waits much longer.
   init?(
-    after failure: NodeFailure, hasRun: Bool, repairs: Bool, previous: ReplicaRetry?, at now: Instant
+    after failure: NodeFailure, hasRun: Bool, repairs: Bool, previous: ReplicaRetry?,
+    at now: Instant
   ) {
     var backoff = Backoff(from: .milliseconds(250), upTo: .seconds(15))
     switch failure {

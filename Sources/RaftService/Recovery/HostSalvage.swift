@@ -20,23 +20,29 @@ package struct HostSalvage: Sendable {
 
   /// Copies a replica to a new directory of a single server; returns why the copy ends early, if it does.
   package func copy(_ log: GroupLog, to path: String) async throws -> StorageError? {
-    try await SetAsideReplica(path: path, node: self.node, store: .init(), files: SystemFileSystem())
-      .copy(log, mayLackEntries: !self.corruption.isEmpty)
+    try await SetAsideReplica(
+      path: path, node: self.node, store: .init(), files: SystemFileSystem()
+    )
+    .copy(log, mayLackEntries: !self.corruption.isEmpty)
   }
 
   /// Sets all replicas aside, so that the host starts without any and makes a backup of each.
   ///
   /// - Returns: The copy of each replica with the reason if it ends early, and where the store is now.
-  package func setAside() async throws -> (copies: [(path: String, loss: StorageError?)], rest: String)
-  {
+  package func setAside() async throws -> (
+    copies: [(path: String, loss: StorageError?)], rest: String
+  ) {
     let directory = CorruptDirectory(path: self.store.path)
     var copies: [(path: String, loss: StorageError?)] = []
     for log in self.replicas {
-      let path = try SetAsideReplica.freePath(for: log.group, beside: directory.path, SystemFileSystem())
+      let path = try SetAsideReplica.freePath(
+        for: log.group, beside: directory.path, SystemFileSystem())
       copies.append((path, try await self.copy(log, to: path)))
     }
     // A host may have set it aside already.
-    guard directory.path.split(separator: "/").last == "groups" else { return (copies, directory.path) }
+    guard directory.path.split(separator: "/").last == "groups" else {
+      return (copies, directory.path)
+    }
     defer { directory.endRebuilding() }
     return (copies, try directory.setAside())
   }

@@ -11,7 +11,9 @@ struct SetAsideReplica: Sendable {
   let files: any FileSystem
 
   /// The name for the next copy of a group's replica, beside the directory of the shared log.
-  static func freePath(for group: UInt64, beside store: String, _ files: any FileSystem) throws -> String {
+  static func freePath(for group: UInt64, beside store: String, _ files: any FileSystem) throws
+    -> String
+  {
     let stem = FilePath.joining(FilePath.parent(of: store), "set-aside/\(group)-")
     var count = 1
     while try files.status(of: "\(stem)\(count)") != nil { count += 1 }
@@ -36,7 +38,8 @@ struct SetAsideReplica: Sendable {
   /// - Parameter mayLackEntries: Whether records of the log were skipped.
   /// - Returns: The corruption at which the copy of the log ends, if there is any.
   func copy(_ log: GroupLog, mayLackEntries: Bool = false) async throws -> StorageError? {
-    let draft = Self(path: self.path + ".new", node: self.node, store: self.store, files: self.files)
+    let draft = Self(
+      path: self.path + ".new", node: self.node, store: self.store, files: self.files)
     do {
       try await self.files.onThread { files in
         try files.removeAll(draft.path)
@@ -46,10 +49,14 @@ struct SetAsideReplica: Sendable {
       }
       let store = try await draft.open(as: log.identity?.incarnation)
       var failure: (any Error)?
-      do { try await draft.copyEntries(of: log, to: store, fromSnapshot: mayLackEntries) } catch { failure = error }
+      do { try await draft.copyEntries(of: log, to: store, fromSnapshot: mayLackEntries) } catch {
+        failure = error
+      }
       await store.close()
       await log.close()
-      if let failure, ![.corrupted, .missing].contains((failure as? StorageError)?.kind) { throw failure }
+      if let failure, ![.corrupted, .missing].contains((failure as? StorageError)?.kind) {
+        throw failure
+      }
       try await self.files.onThread { files in
         let name = log.identity?.name ?? "group \(log.group)"
         try files.replaceFile(at: draft.nameFile, with: Array(name.utf8))
@@ -154,7 +161,9 @@ extension RaftHostOptions {
 }
 
 extension FileSystem {
-  fileprivate func onThread<Value: Sendable>(_ body: @escaping @Sendable (any FileSystem) throws -> Value)
+  fileprivate func onThread<Value: Sendable>(
+    _ body: @escaping @Sendable (any FileSystem) throws -> Value
+  )
     async throws -> Value
   {
     try await Backup.withFiles { _ in try body(self) }

@@ -100,7 +100,9 @@ final class ChaosServer: Sendable {
   ///   - others: API addresses of servers that can let it in again.
   ///   - peers: The raft addresses of the initial servers, by which it gets in by itself.
   ///   - waiting: Whether to wait until it has opened its ports.
-  func start(others: [SocketAddress], peers: [SocketAddress], waiting: Bool = true) async throws(Failure) {
+  func start(others: [SocketAddress], peers: [SocketAddress], waiting: Bool = true)
+    async throws(Failure)
+  {
     guard !self.isRunning, !self.isRetired else { return }
     self.control.redirect(self.network.redirections(of: self.number))
     var words = ["--flight-recording", self.directory + "/flight"]

@@ -72,7 +72,8 @@ struct JournalSubject<Machine: JournalMachine>: BlockSubject {
     let entries = try? await Machine.entries(1...count, by: client, .linearizable)
     await client.close()
     return entries.map { entries in
-      entries.map(\.write) == Array(0..<count) ? [] : ["\(entries.count) of \(count) writes are read"]
+      entries.map(\.write) == Array(0..<count)
+        ? [] : ["\(entries.count) of \(count) writes are read"]
     }
   }
 }

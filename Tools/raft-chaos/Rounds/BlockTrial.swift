@@ -26,7 +26,10 @@ struct BlockTrial: Sendable {
   private let count = Guarded(0)
   private let errors = Guarded<[String]>([])
 
-  init(_ cluster: ChaosCluster, _ subject: any BlockSubject, seed: UInt64, faultyCount: Int, _ timeline: Timeline) {
+  init(
+    _ cluster: ChaosCluster, _ subject: any BlockSubject, seed: UInt64, faultyCount: Int,
+    _ timeline: Timeline
+  ) {
     (self.cluster, self.subject, self.seed) = (cluster, subject, seed)
     (self.faultyCount, self.timeline) = (faultyCount, timeline)
   }
@@ -35,7 +38,8 @@ struct BlockTrial: Sendable {
     var (random, tally) = (SeededGenerator(seed: self.seed), Tally())
     try await self.cluster.found(3)
     try await self.cluster.wait(for: "the groups") {
-      self.cluster.launch.groups == nil ? true : await self.cluster.client.request("/create", .null) != nil
+      self.cluster.launch.groups == nil
+        ? true : await self.cluster.client.request("/create", .null) != nil
     }
     try await self.write(.random(in: 100...350, using: &random))
     let former = self.files()
@@ -94,7 +98,8 @@ struct BlockTrial: Sendable {
     var pending = self.cluster.servers.shuffled(using: &random).suffix(self.faultyCount)
     while let server = pending.last {
       let files = DiskFault.files(in: server.data, of: SystemFileSystem())
-      guard let fault = DiskFault(of: DiskFault.Kind.allCases, among: files, formerly: former, &random),
+      guard
+        let fault = DiskFault(of: DiskFault.Kind.allCases, among: files, formerly: former, &random),
         places.insert("\(fault.path.dropFirst(server.data.count)) \(fault.block)").inserted,
         await self.apply(fault, at: server)
       else { continue }

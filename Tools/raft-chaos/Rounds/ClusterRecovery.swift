@@ -19,7 +19,9 @@ struct ClusterRecovery {
   }
 
   func run() async throws(Failure) {
-    let isDown = self.cluster.servers.filter { $0.process.logLines.suffix(4).contains { $0.contains("/groups") } }
+    let isDown = self.cluster.servers.filter {
+      $0.process.logLines.suffix(4).contains { $0.contains("/groups") }
+    }
     await self.cluster.killAll()
     guard let groups = self.cluster.launch.groups else { return try await self.recover("") }
     for server in isDown { _ = await self.recover(server, "/groups", isUnsafe: true) }
@@ -30,7 +32,8 @@ struct ClusterRecovery {
     }
     for group in 0..<groups {
       // It is rejected for a group that has its majority.
-      _ = await self.control(["recover", "g\(group)", "\(self.cluster.servers[0].location.raft)"], isUnsafe: true)
+      _ = await self.control(
+        ["recover", "g\(group)", "\(self.cluster.servers[0].location.raft)"], isUnsafe: true)
     }
   }
 

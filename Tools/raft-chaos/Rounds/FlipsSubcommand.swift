@@ -33,7 +33,8 @@ struct FlipsSubcommand: Sendable {
     -> Report
   {
     let (options, count) = (self.options.shared, self.options.count)
-    let stage = try ChaosHarness(options, logArguments: ["--snapshot-after", "150", "--entries-kept", "20"])
+    let stage = try ChaosHarness(
+      options, logArguments: ["--snapshot-after", "150", "--entries-kept", "20"])
     let recoveries = Guarded(0)
     return try await stage.run((0..<UInt64(count)).map { options.seed + $0 }, until: stop) {
       cluster, seed, _ throws(Failure) in
@@ -44,7 +45,9 @@ struct FlipsSubcommand: Sendable {
         subject = JournalSubject<SQLiteJournal.Machine>(cluster: cluster)
       }
       #endif
-      var tally = try await BlockTrial(cluster, subject, seed: seed, faultyCount: faultyCount, stage.timeline).run()
+      var tally = try await BlockTrial(
+        cluster, subject, seed: seed, faultyCount: faultyCount, stage.timeline
+      ).run()
       let total = recoveries.withLock { total in
         total += tally.effects[BlockTrial.recovered] ?? 0
         return total

@@ -18,7 +18,8 @@ extension Help {
 
   static let tableFormat = Option("format", "table|json", "The output format. Default: table.")
   private static let group = Option(
-    "group", "NAME", "The group, if DIR is the 'groups' of a host; it is read from a temporary copy.")
+    "group", "NAME",
+    "The group, if DIR is the 'groups' of a host; it is read from a temporary copy.")
   private static let use = """
     Stop the server first: its unfinished writes would look like corruption. While raftctl reads, no
     server can start on the directory. raftctl writes nothing, not even the repairs that a start

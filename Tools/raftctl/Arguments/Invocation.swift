@@ -64,9 +64,12 @@ enum Invocation: Command, Equatable {
     .init("backup", .backUp) { try .backUp(BackupSubcommand($0), OperatorOptions($0)) },
     .init("log inspect", .inspectLog) { try .inspectLog(DirectoryOptions($0)) },
     .init("log verify", .verifyLog) { try .verifyLog(DirectoryOptions($0)) },
-    .init("log dump", .dumpLog) { try .dumpLog(DumpOptions($0, DirectoryOptions($0, takesGroup: true))) },
+    .init("log dump", .dumpLog) {
+      try .dumpLog(DumpOptions($0, DirectoryOptions($0, takesGroup: true)))
+    },
     .init("snapshot inspect", .inspectSnapshots) {
-      try .inspectSnapshots(DirectoryOptions($0, takesGroup: true), content: $0.has("content") ? .checked : .unread)
+      try .inspectSnapshots(
+        DirectoryOptions($0, takesGroup: true), content: $0.has("content") ? .checked : .unread)
     },
     .init("certificates make", .makeCertificates) {
       try .makeCertificates(CertificatesSubcommand($0))
@@ -83,7 +86,8 @@ enum Invocation: Command, Equatable {
   /// Runs the subcommand; a backup ends early when `stop` is kept.
   func perform(until stop: Promise<ExitCode> = Promise()) async throws(Failure) -> Report {
     switch self {
-    case .inspectLog(let options) where options.isShared, .verifyLog(let options) where options.isShared:
+    case .inspectLog(let options) where options.isShared,
+      .verifyLog(let options) where options.isShared:
       try await options.listGroups()
     case .inspectLog(let options): try LogSubcommand(options: options).inspect()
     case .verifyLog(let options): try LogSubcommand(options: options).verify()
