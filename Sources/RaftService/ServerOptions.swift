@@ -128,6 +128,7 @@ public struct ServerOptions: Sendable {
   /// not repair, so that a ``Rebuilder`` can replace the data; otherwise it only logs an error.
   ///
   /// It first gives up its vote, and so keeps running while the other voters are no working majority.
+  /// A file that has been missing for 15 seconds counts as such corruption.
   public var stopsOnCorruption = false
   /// Whether the server raises the process's limit of open files to the hard limit.
   public var raisesDescriptorLimit = true

@@ -20,8 +20,16 @@ struct FaultRunTests {
 
   @Test("Writes go on while hosts raise the version right after their restarts")
   func raise() async throws {
-    let run = FaultRun(seed: 82, stepCount: 2)
-    try #require(run.uses(.hosts) && run.steps.last == .upgrade)
+    var run = FaultRun(seed: 82)
+    run.steps = [.lostResponses, .upgrade]
+    try #require(run.uses(.hosts))
+    try await run.run { _ in }
+  }
+
+  @Test("Hosts restore a lost block of each shared log, and outlast the loss of any file")
+  func diskFaults() async throws {
+    var run = FaultRun(seed: 82)
+    run.steps = [.badBlocks, .badFile]
     try await run.run { _ in }
   }
 

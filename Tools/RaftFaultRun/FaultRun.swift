@@ -27,7 +27,7 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   let seed: UInt64
   let serverCount: Int
   let snapshotAfter: Int
-  let steps: [FaultStep]
+  var steps: [FaultStep]
   private let features: [Feature]
 
   package init(seed: UInt64, stepCount: Int = 10) {

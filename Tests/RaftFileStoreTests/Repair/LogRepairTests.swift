@@ -140,16 +140,6 @@ struct LogRepairTests {
     }
   }
 
-  @Test("The lost end of a complete segment becomes a gap")
-  func truncated() async throws {
-    let (disk, model) = try await RepairRun.disk(after: Self.steps(60), segmentSize: 11_000)
-    try disk.open(disk.segments()[0], .readWrite).truncate(to: 3000)
-    let run = try await RepairRun(disk, segmentSize: 11_000)
-    try await run.repair(model)
-    #expect(run.findings == ["gap"])
-    await run.close()
-  }
-
   @Test("A hole that may hide a vote, another leader or the end is an error", arguments: 0..<4)
   func uncertain(variant: Int) async throws {
     let steps: [[Step]] = [

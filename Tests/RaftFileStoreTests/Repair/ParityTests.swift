@@ -158,6 +158,17 @@ struct ParityTests {
     #expect(restoredCount > 0 && rejectedCount > 0)
   }
 
+  @Test("More than a block that a complete segment has lost at its end becomes a gap")
+  func truncated() async throws {
+    let (disk, model) = try await RepairRun.disk(
+      after: [.vote(1)] + Array(repeating: .append(term: 1, sizes: [50, 30]), count: 60), segmentSize: 11_000)
+    try disk.open(disk.segments()[0], .readWrite).truncate(to: 3000)
+    let run = try await RepairRun(disk, segmentSize: 11_000)
+    try await run.repair(model)
+    #expect(run.findings == ["gap"])
+    await run.close()
+  }
+
   @Test("The stripe of a torn write never replaces what was written after it")
   func staleStripe() async throws {
     let (disk, before) = try await RepairRun.disk(after: [.vote(1), .append(term: 1, sizes: [9])])

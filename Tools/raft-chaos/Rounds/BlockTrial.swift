@@ -44,8 +44,10 @@ struct BlockTrial: Sendable {
     try await self.write(.random(in: 100...350, using: &random))
     let former = self.files()
     try await self.write(.random(in: 20...150, using: &random))
-    try await self.injectFaults(formerly: former, &random, &tally)
-    var findings = try await Round.findings { () throws(Failure) in try await self.awaitHealth() }
+    var findings = try await self.injectFaults(formerly: former, &random, &tally)
+    if findings.isEmpty {
+      findings = try await Round.findings { () throws(Failure) in try await self.awaitHealth() }
+    }
     if !findings.isEmpty, self.faultyCount > 1, self.errors.withLock({ $0.isEmpty }) {
       self.timeline.report("the cluster waits for an operator")
       tally.count(Self.recovered)
@@ -84,9 +86,10 @@ struct BlockTrial: Sendable {
     return true
   }
 
+  /// Returns what has gone wrong if the servers keep running.
   private func injectFaults(
     formerly former: DiskFault.Files, _ random: inout SeededGenerator, _ tally: inout Tally
-  ) async throws(Failure) {
+  ) async throws(Failure) -> [String] {
     let moment = Moment.allCases.randomElement(using: &random) ?? .kill
     // Otherwise the last write could be on one server only that has no fault.
     try await self.awaitHealth(writing: 0)
@@ -107,12 +110,11 @@ struct BlockTrial: Sendable {
       self.timeline.report("\(moment), \(fault)")
       tally.count("faults: \(fault.kind)")
     }
-    guard moment == .running else { return }
-    // What the running servers do not read, their next start does.
-    _ = try await Round.findings { () throws(Failure) in
-      try await self.awaitHealth(within: .seconds(25))
-    }
-    await self.cluster.killAll()
+    guard moment == .running else { return [] }
+    let findings = try await Round.findings { () throws(Failure) in try await self.awaitHealth() }
+    // What the running servers have not read, their next start does.
+    if findings.isEmpty { await self.cluster.killAll() }
+    return findings
   }
 
   /// Returns `false` if the server has removed the file meanwhile.
@@ -131,11 +133,11 @@ struct BlockTrial: Sendable {
   }
 
   /// Restarts servers that have ended, until all vote, read all data, and take further writes.
-  private func awaitHealth(within limit: Duration = Self.healingLimit, writing more: Int = 70)
+  private func awaitHealth(writing more: Int = 70)
     async throws(Failure)
   {
     let goal = self.count.withLock { $0 } + more
-    try await self.cluster.wait(for: "all servers to work", within: limit) {
+    try await self.cluster.wait(for: "all servers to work", within: Self.healingLimit) {
       var isHealthy = true
       for server in self.cluster.servers {
         await self.supervise(server)
