@@ -31,6 +31,11 @@ package struct PeerSurvey: Sendable {
     self.responses.contains { if case .failure(.unsupported) = $0.result { true } else { false } }
   }
 
+  /// The servers that belong to a cluster.
+  package var members: [(member: Member, cluster: ClusterID)] {
+    self.discoveryMessages.compactMap { other in other.cluster.map { (other.member, $0) } }
+  }
+
   /// The addresses of the leaders that the servers follow.
   package var leaders: [String] { self.discoveryMessages.compactMap(\.leader?.address) }
 

@@ -70,7 +70,12 @@ extension FileSystem {
   /// The record of a replica's problems in this directory; empty if there is none.
   package func readProblems(in directory: String) throws(FileError) -> [UInt8] {
     let path = FilePath.joining(directory, "PROBLEMS")
-    return try self.status(of: path) == nil ? [] : self.readFile(at: path)
+    guard try self.status(of: path) != nil else { return [] }
+    do { return try self.readFile(at: path) } catch {
+      guard error.code == .ioError else { throw error }
+      // A record that the device fails to read twice counts as corrupt.
+      return (try? self.readFile(at: path)) ?? [0]
+    }
   }
 
   /// Replaces that record durably; an empty one has no file.

@@ -167,7 +167,7 @@ public struct Rebuilder: Sendable {
   private func waitForMajority(
     asking further: (@Sendable () async -> [String])?, until end: ContinuousClock.Instant? = nil
   ) async throws -> Bool {
-    var check = MajorityCheck(
+    var check = await MajorityCheck(
       directory: self.directory.path, options: self.state.withLock { $0.options })
     var lock: (any FileLock)?
     defer {

@@ -75,8 +75,11 @@ struct RecoverTests {
       let (data, files) = ("\(cluster.directory)/0/groups", SystemFileSystem())
       let intact = try await Invocation(["log", "verify", data, "--format", "json"]).perform()
       #expect(intact.code == .done && intact.output.contains(#""name":"b""#))
-      try files.open(data + "/log/00000000000000000001.log", .readWrite)
-        .write([UInt8](repeating: 0, count: 8192), at: 8192)
+      let segment = try files.open(data + "/log/00000000000000000001.log", .readWrite)
+      try segment.write([UInt8](repeating: 0, count: 4096), at: 8192)
+      try await Self.run(["recover", "--id", "1", "--data", data], until: "block at byte 8192")
+      #expect(try await Invocation(["log", "verify", data]).perform().code == .done)
+      try segment.write([UInt8](repeating: 0, count: 8192), at: 8192)
       await #expect(throws: StorageError.self) { try await cluster.startHosts { _ in Sum() } }
 
       let before = try files.readFile(at: data + "/log/00000000000000000001.log")
@@ -104,6 +107,34 @@ struct RecoverTests {
   }
 
   #if SQLite
+  @Test("A database that is ahead of what is intact of the shared log gets a backup")
+  func databaseAhead() async throws {
+    try await LoopbackCluster<RaftHost<SQLMachine>>.run(addresses: 1) { cluster in
+      var host = try await cluster.startHosts { SQLMachine(in: $0.directory) }[0]
+      try await host.createGroup("a", within: Self.limit)
+      try await host.group("a").execute("CREATE TABLE t (x)")
+      for _ in 0..<60 {
+        try await host.group("a").execute("INSERT INTO t VALUES (randomblob(900))")
+      }
+      await cluster.stopAll()
+      let data = "\(cluster.directory)/0/groups"
+      try SystemFileSystem().open(data + "/log/00000000000000000001.log", .readWrite)
+        .write([UInt8](repeating: 0, count: 16_384), at: 32_768)
+      try await Self.run(
+        [
+          "recover", "--id", "1", "--data", data, "--unsafe", "--last", "1-groups", "--reason", "x",
+        ],
+        until: "is missing")
+      host = try await cluster.startHosts { SQLMachine(in: $0.directory) }[0]
+      try await LoopbackSite.until {
+        cluster.count(ofMessage: "set-aside replica can be restored or discarded") == 1
+      }
+      try await host.removeGroup("a", within: Self.limit)
+      try await host.restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")
+      #expect(try await host.group("a").query("SELECT count(*) FROM t", as: Int.self) == [60])
+    }
+  }
+
   @Test("The directory of an application on SQLite continues alone")
   func directory() async throws {
     try await LoopbackCluster<RaftServer<SQLMachine>>.run(addresses: 3) { cluster in

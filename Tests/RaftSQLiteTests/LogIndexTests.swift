@@ -50,6 +50,34 @@ struct LogIndexTests {
     #expect(failures >= 4)
   }
 
+  @Test("A read on the writing connection is checked too")
+  func writer() async throws {
+    let (log, former) = try await self.log(inFormat: 1)
+    let store = log.follower.machine.store
+    try SystemFileSystem().open(store.path + "-shm", .readWrite).write(former, at: 0)
+    #expect(throws: StorageError.self) {
+      try store.runUnchecked { try $0.query(Self.select, as: Int.self) }
+    }
+  }
+
+  @Test(
+    "A checkpoint of another program is no corruption", arguments: [1, 2],
+    ["PASSIVE", "TRUNCATE"].flatMap { mode in ["read", "write", "copy"].map { [mode, $0] } })
+  func otherCheckpoint(format: Int, steps: [String]) async throws {
+    let (log, _) = try await self.log(inFormat: format)
+    var handle: OpaquePointer?
+    defer { sqlite3_close(handle) }
+    sqlite3_open(log.follower.machine.store.path, &handle)
+    #expect(sqlite3_exec(handle, "PRAGMA wal_checkpoint(\(steps[0]))", nil, nil, nil) == SQLITE_OK)
+    let change: SQL = "CREATE TABLE u (x)"
+    if steps[1] == "write" {
+      if format == 2 { try log.execute(change) } else { try log.append(.command(change)) }
+    }
+    if steps[1] == "copy" { _ = try await Replica.content(of: log.follower.machine.freeze()) }
+    #expect(try await log.follower.query(Self.select, as: Int.self) == [16])
+    _ = try await Replica.content(of: log.follower.machine.freeze())
+  }
+
   @Test("What another program commits while the server runs is never served", arguments: [1, 2])
   func otherProgram(format: Int) async throws {
     let (log, _) = try await self.log(inFormat: format)

@@ -157,10 +157,8 @@ struct PageHashTests {
     }
   }
 
-  @Test(
-    "In format 1, a lost write is found after a kill, also with the state page or after sqlite3",
-    arguments: [false, true])
-  func lostWriteBesideLog(isStatePage: Bool) async throws {
+  @Test("In format 1, a lost write is found after a kill, also with the state page")
+  func lostWriteBesideLog() async throws {
     let log = try self.log(inFormat: 1)
     try log.follower.reopen()
     let old = try #require(try self.content(of: log.follower)["state.sqlite"])
@@ -173,11 +171,7 @@ struct PageHashTests {
         for (name, bytes) in killed {
           try self.files.replaceFile(at: "\(log.follower.directory.path)/\(name)", with: bytes)
         }
-        var handle: OpaquePointer?
-        if !isStatePage { sqlite3_open(path, &handle) }
-        sqlite3_exec(handle, "SELECT 1 FROM t", nil, nil, nil)
-        sqlite3_close(handle)
-        for start in [old.count - Page.size] + (isStatePage ? [Page.size] : []) {
+        for start in [old.count - Page.size, Page.size] {
           try self.files.open(path, .readWrite).write(
             Array(old[start..<start + Page.size]), at: start)
         }

@@ -50,6 +50,10 @@ struct PageRepairTests {
     }
     #expect(error?.kind == .corrupted && error?.message.contains(reason) == true, "\(error as Any)")
     #expect(try replica.machine.store.page(Self.leaf) == before)
+    // Peers that were down may have the page after a restart.
+    guard error?.message.contains(PageRepair.silence) != true else {
+      return #expect(try replica.reopen() != nil)
+    }
     #expect(#expect(throws: StorageError.self) { try replica.reopen() } == error)
   }
 

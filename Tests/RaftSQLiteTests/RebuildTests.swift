@@ -137,6 +137,30 @@ struct RebuildTests {
     }
   }
 
+  @Test("A host keeps a corrupt shared log with a group that has no majority without it")
+  func onlyReplica() async throws {
+    try await LoopbackCluster<RaftHost<SQLMachine>>.run(addresses: 3) { cluster in
+      let first = try await cluster.startHosts { SQLMachine(in: $0.directory) }[0]
+      try await first.createGroup("a", on: [first.member.id], within: Cluster.limit)
+      for number in 0..<60 {
+        try await first.group("a").execute(SQL(text: "CREATE TABLE t\(number) (x)"))
+      }
+      try await cluster.stop(0)
+      try self.files.open("\(cluster.directory)/0/groups/\(Self.log)", .readWrite)
+        .write([UInt8](repeating: 0, count: 8192), at: 4096)
+      await #expect(throws: StorageError.self) {
+        try await RaftHost(
+          at: cluster.addresses[0], in: "\(cluster.directory)/0", peers: cluster.addresses
+        ) {
+          SQLMachine(in: $0.directory)
+        } configure: {
+          $0.server.logger = cluster.logger
+        }
+      }
+      #expect(self.files.lacks("\(cluster.directory)/0/groups.damaged-1"))
+    }
+  }
+
   @Test(
     "It keeps its data if it must not be rebuilt",
     arguments: ["no majority", "repairs off", "three copies"])

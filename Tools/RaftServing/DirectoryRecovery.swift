@@ -53,9 +53,10 @@ package struct DirectoryRecovery: Equatable, Sendable {
     All other servers are rejected from then on, even with their data: move their directories aside,
     start them, and join them unless they have peers.
 
-    Of a corrupt directory, and of one that was set aside as DIR.damaged-N, the intact part is used:
-    the newest good snapshot, and the entries after it up to the first corrupt one. The output says
-    what is lost. This needs room for a copy; the corrupt files stay as evidence.
+    Blocks that parity can restore are restored first, also without --unsafe, since that loses nothing.
+    Of a directory that is still corrupt, and of one that was set aside as DIR.damaged-N, the intact
+    part is used: the newest good snapshot, and the entries after it up to the first corrupt one. The
+    output says what is lost. This needs room for a copy; the corrupt files stay as evidence.
 
     Of a host, pass its 'directory' to recover the registry. Pass its 'groups' if their shared log is so
     corrupt that the host does not start: what is intact of each replica is then set aside.
@@ -79,8 +80,20 @@ package struct DirectoryRecovery: Equatable, Sendable {
     self.order = try Confirmation(arguments)
   }
 
-  /// Examines the directory, and changes it only if `--unsafe` is given.
+  /// Restores lost blocks, and examines the directory; it changes more only if `--unsafe` is given.
   package func perform() async throws(Failure) -> Report {
+    // What prevents this is reported by the examination.
+    let restored = self.isRocksDB ? nil : try? await FileStore.restoreBlocks(in: self.data)
+    var report = try await self.recover()
+    if self.format == .text, let restored, !restored.isEmpty {
+      report.output =
+        restored.map { "\($0)\n" }.joined() + "The server may now start without a recovery.\n"
+        + report.output
+    }
+    return report
+  }
+
+  private func recover() async throws(Failure) -> Report {
     if SharedStore.exists(in: self.data) {
       return try await HostSalvage.with(self.data, self.recoverGroups)
     }
@@ -152,7 +165,10 @@ package struct DirectoryRecovery: Equatable, Sendable {
   }
 
   private func failure(_ error: any Error) -> Failure {
-    let advice = (error as? StorageError)?.kind == .locked ? "; stop the server first" : ""
+    var advice = (error as? StorageError)?.kind == .locked ? "; stop the server first" : ""
+    if advice.isEmpty, access("\(self.data)/corrupt.sqlite", F_OK) == 0 {
+      advice = "; its former database is corrupt.sqlite, whose intact rows sqlite3 can still read"
+    }
     return Failure(
       .unusable, "the data directory \(self.data) cannot be used: \(error)\(advice)")
   }

@@ -4,6 +4,13 @@ extension RaftNode {
   /// The newest version of the state machine whose snapshots this node can take.
   package var machineVersionMax: Int { self.core.worker.versionMax }
 
+  /// The position of the machine's database, if it has one; the node cannot run afterwards.
+  package func examineDatabase() async throws(NodeFailure) -> LogID? {
+    guard let store = self.core.worker.durability?.store else { return nil }
+    defer { store.close() }
+    return try await self.core.worker.recover().kept
+  }
+
   /// A stored snapshot with all that the machine has applied, which is built if there is none.
   ///
   /// - Throws: `StorageError`, of the kind `application` if the machine or the store declines.

@@ -46,6 +46,12 @@ struct LogRecovery {
     if let corruption = Self.missing(before: base, behind: purged, in: self.directory.layout) {
       throw StorageError(corruption)
     }
+    // The commit index of a shared log is the number of its first segment.
+    let first = tail.state.committed?.index.rawValue ?? 1
+    if self.identity.isShared, case let number = row.segments[0].header.number, number > first {
+      let layout = self.directory.layout
+      throw .corrupt(layout.log, "its file \(layout.segment(number - 1)) is missing")
+    }
     var disk = DiskIndex(parts, currentMarks: tail.index.marks)
     disk.purge(upTo: purged.nextIndex)
     try self.removePurgedSegments(row)

@@ -1,5 +1,6 @@
-internal import Raft
+package import Raft
 internal import RaftCodec
+internal import RaftConcurrency
 internal import RaftFiles
 
 /// Restores the lost blocks of a segment or snapshot in place, from its stripes; blocks.
@@ -45,6 +46,45 @@ struct BlockRestorer: Sendable {
       self.report(.restored("\(self.path) had a corrupt block at byte \(offset)"))
     }
     return !restored.isEmpty
+  }
+}
+
+extension FileStore {
+  /// Restores the lost blocks in the corrupt files of a stopped server or host, and says which; blocks.
+  package static func restoreBlocks(in directory: String) async throws(StorageError) -> [String] {
+    let (layout, files) = (DirectoryLayout(root: directory), SystemFileSystem())
+    let findings: [String]
+    if SharedStore.exists(in: directory) {
+      let (store, _, corruption) = try SharedStore.view(directory: directory)
+      await store.close()
+      findings = corruption.map(\.message)
+    } else {
+      let view = try FileStoreView.open(directory: directory)
+      defer { view.close() }
+      findings = try (view.verifyLog().damage + view.snapshots(.everything).compactMap(\.damage))
+        .map(\.path)
+    }
+    let (lock, restored) = (try FileStoreView.claim(layout, files), Guarded<[String]>([]))
+    defer { lock?.release() }
+    for folder in [layout.log, layout.snapshots] {
+      let names = (try? files.names(in: folder)) ?? []
+      for name in names {
+        let path = FilePath.joining(folder, name)
+        guard findings.contains(where: { $0.contains(path) }) else { continue }
+        var restorer = BlockRestorer(path: path, fileSystem: files) { error in
+          restored.withLock { $0.append(error.message) }
+        }
+        if path == SegmentNames(names).consecutive.last.map(layout.segment),
+          let file = try? files.open(path, .readOnly)
+        {
+          let salt = try? SegmentHeader(decoding: file.read(upTo: SegmentHeader.size, at: 0)).salt
+          restorer.tail = try LogEnd(of: file, salt: salt, in: layout, files).tail.map(\.stripe)
+          file.close()
+        }
+        _ = try restorer.restore(0..<Int.max)
+      }
+    }
+    return restored.withLock { $0 }
   }
 }
 

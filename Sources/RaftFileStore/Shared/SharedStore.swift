@@ -173,11 +173,6 @@ package final class SharedStore: Sendable {
     // Unlike that of a single group, this log frees one segment for each that it needs.
     recovered.directory.spareLimit = 2
     let files = recovered.segments.map(\.file)
-    let first = recovered.state.committed?.index.rawValue ?? 1
-    guard files[0].header.number <= first else {
-      throw .corrupt(
-        self.directory.layout.log, "its file \(self.directory.layout.segment(first)) is missing")
-    }
     var indexes: [UInt64: GroupIndex] = [:]
     var hasRemoval = false
     for (position, file) in files.enumerated() {

@@ -53,6 +53,7 @@ final class ChecksumVFS: @unchecked Sendable {
 
   init(for path: String) {
     (self.repair, self.index) = (PageRepair(of: path), LogIndexCopy(of: path))
+    self.repair.prepare.withLock { $0 = { [weak self] in self?.adoptForeignCopies() } }
     // This must precede the first use of SQLite.
     _ = AllocationHook.isInstalled
     let owner = Unmanaged.passUnretained(self).toOpaque()
@@ -113,6 +114,21 @@ final class ChecksumVFS: @unchecked Sendable {
   func noteLogPage(_ page: UnsafeRawBufferPointer, at offset: Int64) {
     let checksum = CRC32C.checksum(of: page)
     self.logChecksums.withLock { $0[offset] = checksum }
+  }
+
+  /// Takes the hashes of the pages that a checkpoint of another program has copied, while no repair runs.
+  func adoptForeignCopies() {
+    let (page, hashes) = (Page(), self.repair.hashes)
+    for (frame, number) in self.index.uncopied {
+      let offset = Int64(WriteAheadLog.offset(ofFrame: frame) + WriteAheadLog.frameHeaderSize)
+      guard let checksum = self.logChecksums.withLock({ $0[offset] }),
+        (try? self.repair.files.read(number, into: page)) == true,
+        CRC32C.checksum(of: page.bytes) == checksum, !hashes.matches(page.bytes, as: number)
+      else { continue }
+      // They have no copy of the former page.
+      self.closeFrozenFiles()
+      hashes.note(page.bytes, as: number)
+    }
   }
 
   /// Whether a page has the trailer of its content.
@@ -291,7 +307,10 @@ final class ChecksumVFS: @unchecked Sendable {
   ) -> Int32 {
     let layer: ChecksumVFS = unretained(Self.extended(file).owner)
     layer.willWriteLog?()
-    if offset == 0 { layer.index.restart() }
+    if offset == 0 {
+      if !layer.index.uncopied.isEmpty { try? layer.repair.excluded(layer.adoptForeignCopies) }
+      layer.index.restart()
+    }
     if count == Self.pageSize {
       layer.noteLogPage(UnsafeRawBufferPointer(start: bytes, count: Self.pageSize), at: offset)
     } else if count == WriteAheadLog.frameHeaderSize, let bytes {

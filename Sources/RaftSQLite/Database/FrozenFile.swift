@@ -176,6 +176,15 @@ extension ChecksumVFS {
   }
 }
 
+/// Reads from a file beside the database; what the device fails to read twice is corrupt.
+func readingTwice(_ path: String, _ read: () throws -> [UInt8]) throws -> [UInt8] {
+  do { return try (try? read()) ?? read() } catch let error as FileError
+    where error.code == .ioError
+  {
+    throw StorageError.corruption(path, "\(error)")
+  }
+}
+
 /// Creates a file without a name, which no crash leaves behind.
 func createUnnamedFile(at path: String) throws -> any File {
   let files = SystemFileSystem()

@@ -34,7 +34,9 @@ enum Sandbox {
         }, nil, nil)
     }
     guard code == SQLITE_OK, let handle = opened else {
+      let isCorrupt = sqlite3_extended_errcode(opened) == raft_sqlite_bad_checksum
       sqlite3_close(opened)
+      if isCorrupt { throw .corruption(path, "its header cannot be read") }
       throw StorageError(.io, "cannot open \(path): \(String(cString: sqlite3_errstr(code)))")
     }
     for name in Self.modules { sqlite3_create_module(handle, name, nil, nil) }

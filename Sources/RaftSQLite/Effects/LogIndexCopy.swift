@@ -15,6 +15,7 @@ final class LogIndexCopy: Sendable {
     /// The newest committed frame of each page.
     var frames: [Int: Int] = [:]
     var frameCount = 0
+    var uncopied: [(frame: Int, page: Int)] = []
     /// The header of the index, and the number of commits that it must state.
     var header: (words: UnsafeMutablePointer<UInt32>, changeCount: UInt32)?
   }
@@ -26,6 +27,13 @@ final class LogIndexCopy: Sendable {
 
   /// The newest committed frame with a page.
   func frame(of page: Int) -> Int? { self.state.withLock { $0.frames[page] } }
+
+  /// The committed frames that no checkpoint of this process has found copied.
+  var uncopied: [(frame: Int, page: Int)] { self.state.withLock { $0.uncopied } }
+
+  func noteCheckpoint(leaving count: Int) {
+    self.state.withLock { $0.uncopied = $0.uncopied.suffix(count) }
+  }
 
   func noteWritten(frame: Int, as page: Int) { self.state.withLock { $0.written[frame] = page } }
 
@@ -53,6 +61,7 @@ final class LogIndexCopy: Sendable {
           words.baseAddress.map { LogIndexTable($0, number: number).add(frame, as: page) }
         }
         state.frames[page] = frame
+        state.uncopied.append((frame, page))
       }
       state.frameCount = last
     }

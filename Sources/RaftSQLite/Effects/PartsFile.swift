@@ -83,9 +83,9 @@ final class PartsFile {
 
   /// Passes the parts from an offset on to the body, and advances the offset.
   func forEachPart(from offset: inout Int, _ body: (EffectPart) throws -> Void) throws {
-    while let (file, size) = self.content, offset < size {
+    while let size = self.content?.size, offset < size {
       guard let header = try self.header(at: offset),
-        case let bytes = try file.read(upTo: header.length, at: offset + Header.size),
+        case let bytes = try self.read(header.length, at: offset + Header.size),
         CRC32C.checksum(of: bytes) == header.checksum
       else { throw StorageError.corruption(self.path, "the record at byte \(offset) is wrong") }
       if !bytes.isEmpty { try body(EffectPart(PayloadReader(bytes))) }
@@ -93,10 +93,13 @@ final class PartsFile {
     }
   }
 
+  private func read(_ count: Int, at offset: Int) throws -> [UInt8] {
+    try readingTwice(self.path) { try self.content?.file.read(upTo: count, at: offset) ?? [] }
+  }
+
   private func header(at offset: Int) throws -> Header? {
-    guard let bytes = try self.content?.file.read(upTo: Header.size, at: offset),
-      bytes.count == Header.size
-    else { return nil }
+    let bytes = try self.read(Header.size, at: offset)
+    guard bytes.count == Header.size else { return nil }
     var reader = PayloadReader(bytes)
     let (length, checksum, flags): (UInt32, UInt32, UInt32) = try (
       reader.read(), reader.read(), reader.read()

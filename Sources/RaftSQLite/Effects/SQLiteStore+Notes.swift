@@ -39,12 +39,13 @@ extension SQLiteStore {
 
   /// The content of the file, without its checksum; `nil` if there is none.
   func formerNotes() throws -> [UInt8]? {
-    guard try self.files.status(of: self.path + Self.notesSuffix) != nil else { return nil }
-    let bytes = try self.files.readFile(at: self.path + Self.notesSuffix)
+    let path = self.path + Self.notesSuffix
+    guard try self.files.status(of: path) != nil else { return nil }
+    let bytes = try readingTwice(path) { try self.files.readFile(at: path) }
     let content = Array(bytes.dropLast(4))
     var trailer = PayloadReader(bytes.suffix(4))
     guard bytes.isEmpty || (try? trailer.read(UInt32.self)) == CRC32C.checksum(of: content) else {
-      throw StorageError.corruption(self.path + Self.notesSuffix, "its checksum is wrong")
+      throw StorageError.corruption(path, "its checksum is wrong")
     }
     return content
   }

@@ -113,8 +113,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     try SQLiteLibrary.check()
     try onDisk {
       try self.files.createDirectoryDurably(FilePath.parent(of: self.path))
-      if try self.files.status(of: self.path + "-corrupt") != nil {
-        let reason = try self.files.readFile(at: self.path + "-corrupt")
+      if case let marker = self.path + "-corrupt", try self.files.status(of: marker) != nil {
+        let reason = try readingTwice(marker) { try self.files.readFile(at: marker) }
         throw StorageError(.corrupted, String(decoding: reason, as: UTF8.self))
       }
       try self.installNext()
@@ -159,7 +159,13 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   func openFiles() throws -> Writer {
     self.layer.register()
-    let writer = try Writer(self.path, self.layer, self.readers)
+    let writer: Writer
+    do { writer = try Writer(self.path, self.layer, self.readers) } catch {
+      // SQLITE_IOERR_SHMSIZE: the index is built anew anyway, and a new file has other blocks.
+      guard error.message.hasSuffix("error \(SQLITE_IOERR | 19 << 8))") else { throw error }
+      try self.remove("-shm")
+      writer = try Writer(self.path, self.layer, self.readers)
+    }
     (self.writer, self.asleep) = (writer, nil)
     writer.pages?.buffer.onFailure = { [weak self] in self?.fail($0) }
     writer.pages?.buffer.budget = self.account?.budget
@@ -247,8 +253,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
     guard isFirst else { return }
     self.readers.reject(with: error)
-    // Without a node, the database is only examined, and a node may still repair it.
-    if error.isOfDatabase, handler != nil {
+    // Without a node or without peers, a later start may still repair it.
+    if error.isOfDatabase, handler != nil, !error.message.contains(PageRepair.silence) {
       try? self.files.replaceFile(at: self.path + "-corrupt", with: Array(error.message.utf8))
     }
     handler?(error)
@@ -300,7 +306,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   {
     try self.use { writer in
       if isChange { try writer.begin() }
-      return try body(SQLiteDatabase(connection: writer.connection, rules: nil))
+      let value = try body(SQLiteDatabase(connection: writer.connection, rules: nil))
+      // A transaction is checked when it commits.
+      if !writer.isInTransaction { try self.layer.index.check() }
+      return value
     }
   }
 

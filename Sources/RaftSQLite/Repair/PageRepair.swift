@@ -18,11 +18,16 @@ final class PageRepair: Sendable {
     init(_ description: String) { self.description = description }
   }
 
+  /// The obstacle that says nothing about the copies of the peers.
+  static let silence = "none responded (they may be down, or of an older release)"
+
   let files: PageFiles
   let hashes: PageHashes
   let peers = Guarded<RepairPeers?>(nil)
   /// For how long a request is repeated, since peers may be starting or behind.
   let timeout = Guarded(Duration.seconds(5))
+  /// Brings the hashes up to date before a page is judged.
+  let prepare = Guarded<(@Sendable () -> Void)?>(nil)
   private let failure = Guarded<(finding: String, time: ContinuousClock.Instant)?>(nil)
   private let lock = Monitor(())
 
@@ -56,8 +61,6 @@ final class PageRepair: Sendable {
   {
     let (logged, page) = (try self.files.hashes(ofFrames: committed.frames), Page())
     let hasStatePage = try self.files.read(statePage, into: page)
-    /// In format 1, the hashes that hold for all pages which neither `sqlite3` nor the log has changed.
-    var known: PageHashes.Table?
     if let stored = self.hashes.stored() {
       var fits = hasStatePage && stored[statePage] == page.hash(as: statePage)
       let isByServer = !fits && ChecksumVFS.hasTrailer(page.bytes, at: (statePage - 1) * Page.size)
@@ -67,7 +70,6 @@ final class PageRepair: Sendable {
       } else if min(position.nextIndex.rawValue, filed) < stored.origin.nextIndex {
         throw StorageError.corruption(self.files.path, "it has lost writes that were synced")
       } else {
-        if !isByServer, committed.frames.lowerBound == 1 { known = stored }
         // Each batch changes the state page, also in earlier releases, which leave the hashes alone.
         fits = fits && (stored.origin.isLogEmpty || !logged.isEmpty)
         // Another process may have kept the index, which hides what a crashed checkpoint has copied.
@@ -85,9 +87,6 @@ final class PageRepair: Sendable {
     let (hashes, request) = try self.scan(committed, logged) { number, page in
       let offset = (number - 1) * Page.size
       guard try self.files.read(number, into: page) else { return false }
-      if let known, logged[number] == nil, ChecksumVFS.hasTrailer(page.bytes, at: offset) {
-        return known[number] == page.hash(as: number)
-      }
       // A page without a trailer may have lost its end, which only a checksum of the state can tell.
       return committed.state?.has(number) == true
         ? ChecksumVFS.hasTrailer(page.bytes, at: offset)
@@ -106,6 +105,7 @@ final class PageRepair: Sendable {
     return self.lock.withLongLock { _ in
       // Reads that have waited for a repair share its outcome.
       if let time = self.failure.withLock({ $0?.time }), time > start { return false }
+      self.prepare.withLock { $0 }?()
       do { try self.repair(offset / Page.size + 1) } catch {
         self.noteFailure(of: "the page at byte \(offset)", because: "\(error)")
         return false
@@ -194,7 +194,7 @@ final class PageRepair: Sendable {
       guard ContinuousClock.now < deadline else {
         throw Obstacle(
           responses.isEmpty
-            ? "none responded (they may be down, or of an older release)"
+            ? Self.silence
             : "none that responded has a version that fits this database (it may have changed since, "
               + "or many pages may be zeroed)"
         )

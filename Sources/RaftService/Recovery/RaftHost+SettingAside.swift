@@ -136,11 +136,15 @@ extension RaftHost {
     let name = String(
       decoding: try await self.options.withFiles { try $0.readFile(at: copy.nameFile) },
       as: UTF8.self)
-    let store = try await copy.open()
-    do {
-      let node = try self.makeNode(
+    func makeNode(on store: FileStore) throws -> RaftNode<Machine> {
+      try self.makeNode(
         HostedReplica(group: name, directory: copy.machine), copy.node, store.log, store.snapshots,
         Unconnected(), self.options)
+    }
+    try await copy.extendLog { try await makeNode(on: $0).examineDatabase() }
+    let store = try await copy.open()
+    do {
+      let node = try makeNode(on: store)
       node.switches.isElectionEnabled = false
       let server = RaftServer(
         node, beside: self.registry, caller: Unconnected(), logger: self.logger)

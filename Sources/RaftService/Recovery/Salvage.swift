@@ -221,11 +221,9 @@ public struct Salvage: Sendable, CustomStringConvertible {
       self.losses.append(
         "lost: the keys, locks and sessions of entries \(end.index.next) to \(kept.index); the "
           + "database has their other effects")
-      let blanks = EntryRun(
-        leader: kept.leader, first: end.index.next, count: end.index.distance(to: kept.index),
-        byteCount: 0, kind: .blank, timestamp: time)
+      let blanks = EntrySlice(blanksFrom: end.index.next, through: kept, at: time)
       (last, end) = (kept, kept)
-      try await write { log.append(EntrySlice(EntryChunk(emptyPayloads: blanks)), completion: $0) }
+      try await write { log.append(blanks, completion: $0) }
     }
     if !view.log.damage.isEmpty || view.log.last.nextIndex > end.index.next {
       self.losses.append("lost: any entries that this server had after \(end)")

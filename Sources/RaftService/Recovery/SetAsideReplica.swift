@@ -70,6 +70,34 @@ struct SetAsideReplica: Sendable {
     }
   }
 
+  /// Appends blank entries for any that the log has lost, and whose effects the database has.
+  func extendLog(through position: (FileStore) async throws -> LogID?) async throws {
+    let store = try await self.open()
+    do {
+      let (stored, done) = (try await store.log.load(), Promise<StorageError?>())
+      guard let end = try await position(store), stored.last.nextIndex <= end.index else {
+        return await store.close()
+      }
+      let vote = Vote(
+        leader: max(stored.vote?.leader ?? end.leader, end.leader), isCommitted: false)
+      _ = store.log.save(
+        vote, completion: IOCompletion(io: IOID(sequence: 1, vote: vote, logID: nil)) { _, _ in })
+      let io = IOID(sequence: 2, vote: vote, logID: end)
+      let blanks = EntrySlice(blanksFrom: stored.last.nextIndex, through: end, at: .epoch)
+      if store.log.append(blanks, completion: IOCompletion(io: io) { done.fulfill($1) })
+        == .pending,
+        let error = await done.wait()
+      {
+        throw error
+      }
+      store.log.note(committed: end)
+    } catch {
+      await store.close()
+      throw error
+    }
+    await store.close()
+  }
+
   /// Throws unless so many bytes leave room for the shared log, whose failure would stop all groups.
   func requireSpace(for size: Int) throws {
     let needed = size + 2 * self.store.reserveSize + 4 << 20
@@ -119,6 +147,15 @@ struct SetAsideReplica: Sendable {
       }
       if last == before { throw StorageError(.corrupted, "entry \(last.nextIndex) is missing") }
     }
+  }
+}
+
+extension EntrySlice {
+  init(blanksFrom first: LogIndex, through end: LogID, at time: Timestamp) {
+    let run = EntryRun(
+      leader: end.leader, first: first, count: first.distance(to: end.index) + 1, byteCount: 0,
+      kind: .blank, timestamp: time)
+    self.init(EntryChunk(emptyPayloads: run))
   }
 }
 

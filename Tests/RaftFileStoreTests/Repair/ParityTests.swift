@@ -161,7 +161,8 @@ struct ParityTests {
   @Test("More than a block that a complete segment has lost at its end becomes a gap")
   func truncated() async throws {
     let (disk, model) = try await RepairRun.disk(
-      after: [.vote(1)] + Array(repeating: .append(term: 1, sizes: [50, 30]), count: 60), segmentSize: 11_000)
+      after: [.vote(1)] + Array(repeating: .append(term: 1, sizes: [50, 30]), count: 60),
+      segmentSize: 11_000)
     try disk.open(disk.segments()[0], .readWrite).truncate(to: 3000)
     let run = try await RepairRun(disk, segmentSize: 11_000)
     try await run.repair(model)

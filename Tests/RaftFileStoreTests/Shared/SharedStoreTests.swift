@@ -147,6 +147,20 @@ struct SharedStoreTests {
     }
   }
 
+  @Test("A start that misses a file keeps the files before it")
+  func missingFile() async throws {
+    let disk = SimulatedFileSystem(journal: .nothing)
+    let run = try await SharedRun(on: disk, sizeMax: 1 << 20)
+    try await run.create(1)
+    for _ in 0..<20 { try await run.take(.append(term: 1, sizes: [500]), in: 1) }
+    await run.store.close()
+    var names = try disk.dataNames(in: Self.logs)
+    try disk.remove("\(Self.logs)/\(names.remove(at: 1))")
+    let error = await #expect(throws: StorageError.self) { try await SharedRun(on: disk) }
+    #expect(error?.kind == .corrupted)
+    #expect(try disk.dataNames(in: Self.logs) == names)
+  }
+
   @Test("A new replica of a group gets nothing of the former one")
   func newIncarnation() async throws {
     // cockroachdb/cockroach#7600

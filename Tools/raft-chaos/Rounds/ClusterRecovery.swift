@@ -13,9 +13,7 @@ struct ClusterRecovery {
     guard let path = program.contains("/") ? program : SystemTool.path(of: program),
       let child = try? await ChildProcess.start(path, arguments, standardError: "/dev/null")
     else { return nil }
-    var text = ""
-    while let line = await child.line(within: ChaosCluster.stepTimeout) { text += line + "\n" }
-    return await child.end(within: ChaosCluster.stepTimeout) == .exited(0) ? text : nil
+    return await child.end(within: ChaosCluster.stepTimeout) == .exited(0) ? child.output : nil
   }
 
   func run() async throws(Failure) {

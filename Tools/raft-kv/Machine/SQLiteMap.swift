@@ -23,7 +23,8 @@ struct SQLiteMap: KVMap, DurableStateMachine, SynchronousStateMachine {
     self.store = SQLiteStore(in: directory)
     self.store.isConsistent = { database in
       var (found, stated): (MapFingerprint, UInt64?) = (MapFingerprint(), nil)
-      try database.scan("SELECT value, version, expires_ms, key FROM kv") {
+      // The order makes it read the index too.
+      try database.scan("SELECT value, version, expires_ms, key FROM kv ORDER BY key") {
         found.replace(nil, by: Self.value($0), under: Key($0[3].text ?? ""))
       }
       try database.scan("SELECT fingerprint FROM kv_state") { stated = $0[0].bits }
