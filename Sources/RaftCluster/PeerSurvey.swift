@@ -31,9 +31,9 @@ package struct PeerSurvey: Sendable {
     self.responses.contains { if case .failure(.unsupported) = $0.result { true } else { false } }
   }
 
-  /// The servers that belong to a cluster.
-  package var members: [(member: Member, cluster: ClusterID)] {
-    self.discoveryMessages.compactMap { other in other.cluster.map { (other.member, $0) } }
+  /// The servers that say that they lead.
+  package var leading: [(member: Member, cluster: ClusterID?)] {
+    self.discoveryMessages.filter { $0.leader?.id == $0.member.id }.map { ($0.member, $0.cluster) }
   }
 
   /// The addresses of the leaders that the servers follow.

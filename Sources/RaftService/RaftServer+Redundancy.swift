@@ -14,12 +14,16 @@ struct Survey: Hashable, Sendable, Codable {
     var applied: [UInt64] = []
     /// Those of them that would stop with only the `available` servers.
     var atRisk: [UInt64] = []
+    /// Whether all groups work without the `stopping` server, and otherwise why not.
+    var mayStop: Bool?
+    var obstacle: String?
   }
 
   let cluster: ClusterID?
   let receiver: NodeID
   let groups: [UInt64]
   let available: [NodeID]?
+  var stopping: NodeID?
 
   /// Adds what a replica knows if it leads.
   func describe<Machine>(
@@ -144,6 +148,14 @@ extension RaftServer {
   func respond(to survey: Survey) async -> Survey.Response? {
     guard survey.cluster == self.node.metrics.cluster, survey.receiver == self.node.id else {
       return nil
+    }
+    if let id = survey.stopping {
+      do {
+        let result = try await self.canStop(id)
+        return .init(mayStop: result.passes, obstacle: result.description)
+      } catch {
+        return .init(obstacle: "\(error)")
+      }
     }
     if survey.groups.isEmpty {
       guard let available = survey.available else {

@@ -28,6 +28,8 @@ public struct Rebuilder: Sendable {
   private let directory: CorruptDirectory
   private let logger: NodeLogger
   private let state: Guarded<State>
+  /// The host, if the directory has its shared log.
+  var host: NodeID?
 
   private struct State {
     var options: ServerOptions?
@@ -167,8 +169,9 @@ public struct Rebuilder: Sendable {
   private func waitForMajority(
     asking further: (@Sendable () async -> [String])?, until end: ContinuousClock.Instant? = nil
   ) async throws -> Bool {
-    var check = await MajorityCheck(
+    var check = MajorityCheck(
       directory: self.directory.path, options: self.state.withLock { $0.options })
+    check.host = self.host
     var lock: (any FileLock)?
     defer {
       lock?.release()

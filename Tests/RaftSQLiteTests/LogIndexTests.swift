@@ -68,7 +68,9 @@ struct LogIndexTests {
     var handle: OpaquePointer?
     defer { sqlite3_close(handle) }
     sqlite3_open(log.follower.machine.store.path, &handle)
-    #expect(sqlite3_exec(handle, "PRAGMA wal_checkpoint(\(steps[0]))", nil, nil, nil) == SQLITE_OK)
+    #expect(
+      sqlite3_exec(handle, "SELECT 1 FROM t; PRAGMA wal_checkpoint(\(steps[0]))", nil, nil, nil)
+        == SQLITE_OK)
     let change: SQL = "CREATE TABLE u (x)"
     if steps[1] == "write" {
       if format == 2 { try log.execute(change) } else { try log.append(.command(change)) }
@@ -76,6 +78,25 @@ struct LogIndexTests {
     if steps[1] == "copy" { _ = try await Replica.content(of: log.follower.machine.freeze()) }
     #expect(try await log.follower.query(Self.select, as: Int.self) == [16])
     _ = try await Replica.content(of: log.follower.machine.freeze())
+  }
+
+  @Test(
+    "A write of its checkpoint that is lost is found", arguments: [1, 2], ["FULL", "TRUNCATE"])
+  func lostCheckpoint(format: Int, mode: String) async throws {
+    let (log, _) = try await self.log(inFormat: format)
+    let (store, files) = (log.follower.machine.store, SystemFileSystem())
+    let former = try files.readFile(at: store.path)
+    var handle: OpaquePointer?
+    defer { sqlite3_close(handle) }
+    sqlite3_open(store.path, &handle)
+    #expect(
+      sqlite3_exec(handle, "SELECT 1 FROM t; PRAGMA wal_checkpoint(\(mode))", nil, nil, nil)
+        == SQLITE_OK)
+    try store.file?.write(Array(former.suffix(Page.size)), at: former.count - Page.size)
+    let error = await #expect(throws: StorageError.self) {
+      try await store.query { try $0.query(Self.select, as: Int.self) }
+    }
+    #expect(error?.kind == .corrupted)
   }
 
   @Test("What another program commits while the server runs is never served", arguments: [1, 2])

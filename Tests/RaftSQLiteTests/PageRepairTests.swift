@@ -201,12 +201,18 @@ struct PageRepairTests {
 
   @Test(
     "A replica that cannot be repaired stops, and says why",
-    arguments: ["older release", "more than 64", "own position", "runs the commands", "turned off"])
+    arguments: [
+      "older release", "there is none", "more than 64", "own position", "runs the commands",
+      "turned off",
+    ])
   func obstacles(reason: String) async throws {
     try await self.run(rows: reason == "more than 64" ? 70 : 10) { log in
       var (replica, pages) = (log.follower, [Self.leaf])
       switch reason {
       case "older release": self.connect(replica) { _ in nil }
+      case "there is none":
+        self.connect(replica) { _ in nil }
+        replica.machine.store.layer.repair.peers.withLock { $0?.exist = { false } }
       case "more than 64": pages = Array(Self.leaf...Self.leaf + 64)
       case "own position": pages = [2]
       case "turned off": try replica.reopen()

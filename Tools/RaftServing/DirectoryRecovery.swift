@@ -83,14 +83,18 @@ package struct DirectoryRecovery: Equatable, Sendable {
   /// Restores lost blocks, and examines the directory; it changes more only if `--unsafe` is given.
   package func perform() async throws(Failure) -> Report {
     // What prevents this is reported by the examination.
-    let restored = self.isRocksDB ? nil : try? await FileStore.restoreBlocks(in: self.data)
-    var report = try await self.recover()
-    if self.format == .text, let restored, !restored.isEmpty {
+    let restored = self.isRocksDB ? [] : (try? await FileStore.restoreBlocks(in: self.data)) ?? []
+    guard !restored.isEmpty else { return try await self.recover() }
+    let list = restored.map { "\($0)\n" }.joined()
+    do {
+      var report = try await self.recover()
       report.output =
-        restored.map { "\($0)\n" }.joined() + "The server may now start without a recovery.\n"
-        + report.output
+        self.format == .json
+        ? report.output : list + report.output.replacing("Nothing was", with: "Nothing else was")
+      return report
+    } catch {
+      throw Failure(error.code, list + error.message)
     }
-    return report
   }
 
   private func recover() async throws(Failure) -> Report {

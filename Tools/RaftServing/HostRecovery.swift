@@ -88,7 +88,7 @@ extension DirectoryRecovery {
         refill it. For each
         other group, run '\(self.program) recover GROUP ADDRESS', unless a copy on some host ends later than
         the replica which that chooses: then remove the group, and restore the backup that the host makes
-        in that copy.
+        in that copy. A database has the rows of entries that its copy lacks, but not their keys.
 
         """
     }

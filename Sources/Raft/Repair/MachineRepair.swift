@@ -13,6 +13,8 @@ package struct RepairPeers: Sendable {
   package let ask: @Sendable ([UInt8]) async -> [(peer: NodeID, response: [UInt8])]
   /// Logs and counts a repair.
   package let didRepair: @Sendable (_ what: String, _ peer: NodeID, _ byteCount: Int) -> Void
+  /// Whether there is any other replica.
+  package var exist: @Sendable () async -> Bool = { true }
 
   package init(
     ask: @escaping @Sendable ([UInt8]) async -> [(peer: NodeID, response: [UInt8])],
@@ -41,10 +43,15 @@ extension Repairer {
   }
 
   var machinePeers: RepairPeers {
-    RepairPeers { [weak self] request in
+    var peers = RepairPeers { [weak self] request in
       await self?.askAll(request) ?? []
     } didRepair: { [weak self] what, peer, byteCount in
       self?.didRepair(what, by: "fetched from node \(peer)", byteCount: byteCount)
     }
+    peers.exist = { [weak self] in
+      guard let self else { return true }
+      return await !self.peers(in: self.runningMemberships).isEmpty
+    }
+    return peers
   }
 }

@@ -40,6 +40,7 @@ extension Repairer {
 
   /// Treats the marks of a state that the machine's database has lost like corrupt snapshots.
   private func setAsideMarks(after kept: LogID?) async throws(StorageError) {
+    guard self.core.worker.durability != nil else { return }
     // A store need not set snapshots aside.
     for _ in 0..<16 {
       guard let mark = try await self.latestSnapshot(), self.core.worker.isMark(mark.meta),

@@ -37,7 +37,7 @@ public struct StorageError: Error, Hashable, Sendable, Codable {
     .closed, "the store is closed: open its directory again to continue")
 
   private static let stateAdvice =
-    "; a server that repairs itself replaces it at its next start, from its log or from a peer"
+    "; a server that repairs itself repairs or replaces it after its next start, from its log or from a peer"
 
   /// The error for a corrupt file of a machine's database; the node's vote and log are not affected.
   package static func corruption(_ path: String, _ what: String) -> StorageError {

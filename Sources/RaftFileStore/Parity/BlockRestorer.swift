@@ -66,10 +66,10 @@ extension FileStore {
     }
     let (lock, restored) = (try FileStoreView.claim(layout, files), Guarded<[String]>([]))
     defer { lock?.release() }
-    for folder in [layout.log, layout.snapshots] {
-      let names = (try? files.names(in: folder)) ?? []
+    for parent in [layout.log, layout.snapshots] {
+      let names = (try? files.names(in: parent)) ?? []
       for name in names {
-        let path = FilePath.joining(folder, name)
+        let path = FilePath.joining(parent, name)
         guard findings.contains(where: { $0.contains(path) }) else { continue }
         var restorer = BlockRestorer(path: path, fileSystem: files) { error in
           restored.withLock { $0.append(error.message) }

@@ -38,11 +38,11 @@ final class ChecksumVFS: @unchecked Sendable {
   let temporaryFiles = TemporaryFiles()
   let repair: PageRepair
   let index: LogIndexCopy
-  /// The checksums of the pages in the write-ahead log by their offsets, as far as this process
-  /// wrote them.
+  /// The hashes, as page 0, of the pages that this process has written to the write-ahead log or
+  /// found there, by their offsets.
   ///
   /// SQLite checks the log only when it opens it.
-  private let logChecksums = Guarded<[Int64: UInt32]>([:])
+  private let logChecksums = Guarded<[Int64: UInt64]>([:])
   private let systems = UnsafeMutablePointer<raft_sqlite_vfs>.allocate(capacity: 2)
   private let methods = UnsafeMutablePointer<raft_sqlite_methods>.allocate(
     capacity: Kind.allCases.count)
@@ -53,7 +53,7 @@ final class ChecksumVFS: @unchecked Sendable {
 
   init(for path: String) {
     (self.repair, self.index) = (PageRepair(of: path), LogIndexCopy(of: path))
-    self.repair.prepare.withLock { $0 = { [weak self] in self?.adoptForeignCopies() } }
+    self.repair.prepare.withLock { $0 = { [weak self] in self?.findCopies() } }
     // This must precede the first use of SQLite.
     _ = AllocationHook.isInstalled
     let owner = Unmanaged.passUnretained(self).toOpaque()
@@ -112,23 +112,42 @@ final class ChecksumVFS: @unchecked Sendable {
 
   /// Notes the checksum of a page that is written to the write-ahead log.
   func noteLogPage(_ page: UnsafeRawBufferPointer, at offset: Int64) {
-    let checksum = CRC32C.checksum(of: page)
+    let checksum = Page.hash(of: page, as: 0)
     self.logChecksums.withLock { $0[offset] = checksum }
   }
 
-  /// Takes the hashes of the pages that a checkpoint of another program has copied, while no repair runs.
-  func adoptForeignCopies() {
-    let (page, hashes) = (Page(), self.repair.hashes)
-    for (frame, number) in self.index.uncopied {
-      let offset = Int64(WriteAheadLog.offset(ofFrame: frame) + WriteAheadLog.frameHeaderSize)
-      guard let checksum = self.logChecksums.withLock({ $0[offset] }),
-        (try? self.repair.files.read(number, into: page)) == true,
-        CRC32C.checksum(of: page.bytes) == checksum, !hashes.matches(page.bytes, as: number)
-      else { continue }
-      // They have no copy of the former page.
-      self.closeFrozenFiles()
-      hashes.note(page.bytes, as: number)
+  /// The hash of a frame's page as that page of the database.
+  private func hash(ofFrame frame: Int, as number: Int) -> UInt64? {
+    let offset = Int64(WriteAheadLog.offset(ofFrame: frame) + WriteAheadLog.frameHeaderSize)
+    return self.logChecksums.withLock { $0[offset] }.map { $0 &* (2 * UInt64(number) + 1) }
+  }
+
+  /// Expects in the file what a checkpoint has copied, also one of another program; no repair must run.
+  ///
+  /// - Parameter ofAll: Whether the log begins anew, so that all of it was copied.
+  func noteCopies(ofAll: Bool = false) {
+    self.index.takeCopies(ofAll: ofAll) { frame, number in
+      self.hash(ofFrame: frame, as: number).map { self.noteCopy($0, as: number) }
     }
+  }
+
+  /// Accepts the pages that a checkpoint of another program has copied without completing them.
+  private func findCopies() {
+    self.noteCopies()
+    let page = Page()
+    for (frame, number) in self.index.uncopied {
+      guard let hash = self.hash(ofFrame: frame, as: number),
+        (try? self.repair.files.read(number, into: page)) == true, page.hash(as: number) == hash
+      else { continue }
+      self.noteCopy(hash, as: number)
+    }
+  }
+
+  private func noteCopy(_ hash: UInt64, as number: Int) {
+    guard !self.repair.hashes.matches(hash, as: number) else { return }
+    // They have no copy of the former page.
+    self.closeFrozenFiles(because: "another program has made a checkpoint of the database")
+    self.repair.hashes.note(hash, as: number)
   }
 
   /// Whether a page has the trailer of its content.
@@ -158,8 +177,10 @@ final class ChecksumVFS: @unchecked Sendable {
   var hasFrozenFiles: Bool { self.observers.withLock { $0 }.contains { $0.file != nil } }
 
   /// Ends all frozen files, because the database file is closed.
-  func closeFrozenFiles() {
-    for observer in self.observers.withLock({ exchange(&$0, with: []) }) { observer.file?.close() }
+  func closeFrozenFiles(because reason: String = "the database was closed") {
+    for observer in self.observers.withLock({ exchange(&$0, with: []) }) {
+      observer.file?.close(because: reason)
+    }
   }
 
   // MARK: Calls of SQLite
@@ -240,9 +261,9 @@ final class ChecksumVFS: @unchecked Sendable {
       let code = Self.readTwice(file, bytes, count, offset)
       return code == SQLITE_OK ? check : code
     }
-    let (repair, number) = (
-      (unretained(methods.owner) as ChecksumVFS).repair, Int(offset) / Self.pageSize + 1
-    )
+    let layer: ChecksumVFS = unretained(methods.owner)
+    let (repair, number) = (layer.repair, Int(offset) / Self.pageSize + 1)
+    if layer.index.hasCopies { try? repair.excluded { layer.noteCopies() } }
     let page = UnsafeMutableRawBufferPointer(start: bytes, count: Self.pageSize)
     func readChecked() -> Int32 {
       switch Self.readTwice(file, bytes, count, offset) {
@@ -295,7 +316,7 @@ final class ChecksumVFS: @unchecked Sendable {
     guard code == SQLITE_OK || code == raft_sqlite_short_read, count == Self.pageSize,
       let checksum = (unretained(methods.owner) as ChecksumVFS).logChecksums.withLock({ $0[offset] }
       ),
-      checksum != CRC32C.checksum(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
+      checksum != Page.hash(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize), as: 0)
     else { return code }
     (unretained(methods.owner) as ChecksumVFS).repair
       .noteFailure(of: "a page", because: "it is in the write-ahead log")
@@ -308,7 +329,9 @@ final class ChecksumVFS: @unchecked Sendable {
     let layer: ChecksumVFS = unretained(Self.extended(file).owner)
     layer.willWriteLog?()
     if offset == 0 {
-      if !layer.index.uncopied.isEmpty { try? layer.repair.excluded(layer.adoptForeignCopies) }
+      if !layer.index.uncopied.isEmpty {
+        try? layer.repair.excluded { layer.noteCopies(ofAll: true) }
+      }
       layer.index.restart()
     }
     if count == Self.pageSize {

@@ -91,8 +91,8 @@ final class FrozenFile: FrozenState {
     }
   }
 
-  func close() {
-    self.state.withLock { $0 = State(failure: StorageError(.closed, "the database was closed")) }
+  func close(because reason: String) {
+    self.state.withLock { $0 = State(failure: StorageError(.closed, reason)) }
   }
 
   // With untyped errors, it crashes the optimizer of Swift 6.3.1.

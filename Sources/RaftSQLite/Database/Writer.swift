@@ -363,10 +363,10 @@ final class Writer {
     let code = try self.layer.repair.excluded { () throws(StorageError) in
       try self.layer.index.check()
       let before = try self.log.uncopiedFrames()
-      if before.count != self.layer.index.uncopied.count { self.layer.adoptForeignCopies() }
+      self.layer.noteCopies()
       let code = sqlite3_wal_checkpoint_v2(self.connection.handle, "main", mode, &pages, &copied)
       let frames = try self.log.uncopiedFrames()
-      self.layer.index.noteCheckpoint(leaving: frames.count)
+      self.layer.noteCopies()
       self.layer.repair.files.committed.withLock { $0?.frames = frames }
       let isComplete = code == SQLITE_OK && pages == copied
       self.saveHashes(

@@ -15,7 +15,19 @@ final class LogIndexCopy: Sendable {
     /// The newest committed frame of each page.
     var frames: [Int: Int] = [:]
     var frameCount = 0
+    /// The committed frames of the pages whose newest frame is not known to be copied.
     var uncopied: [(frame: Int, page: Int)] = []
+    var copiedCount = 0
+
+    /// How many frames are copied, if the header is intact and states more than are known.
+    var statedCount: Int? {
+      guard let (header, changeCount) = self.header, header[0] == WriteAheadLog.indexVersion,
+        header[2] &- changeCount <= 1
+      else { return nil }
+      // A log without frames was emptied after a complete checkpoint.
+      let count = header[4] == 0 ? self.frameCount : min(self.frameCount, Int(header[24]))
+      return count > self.copiedCount ? count : nil
+    }
     /// The header of the index, and the number of commits that it must state.
     var header: (words: UnsafeMutablePointer<UInt32>, changeCount: UInt32)?
   }
@@ -28,11 +40,22 @@ final class LogIndexCopy: Sendable {
   /// The newest committed frame with a page.
   func frame(of page: Int) -> Int? { self.state.withLock { $0.frames[page] } }
 
-  /// The committed frames that no checkpoint of this process has found copied.
   var uncopied: [(frame: Int, page: Int)] { self.state.withLock { $0.uncopied } }
 
-  func noteCheckpoint(leaving count: Int) {
-    self.state.withLock { $0.uncopied = $0.uncopied.suffix(count) }
+  /// Whether a checkpoint of any process has ended since ``takeCopies(ofAll:_:)``.
+  var hasCopies: Bool { self.state.withLock { $0.statedCount != nil } }
+
+  /// Passes the newest frame of each page to the body if it is copied, once; the body must not call this.
+  func takeCopies(ofAll: Bool, _ body: (_ frame: Int, _ page: Int) -> Void) {
+    self.state.withLock { state in
+      guard let count = ofAll ? state.frameCount : state.statedCount else { return }
+      state.uncopied.removeAll { [newest = state.frames] frame, page in
+        guard let last = newest[page], last <= count else { return false }
+        if frame == last { body(frame, page) }
+        return true
+      }
+      state.copiedCount = count
+    }
   }
 
   func noteWritten(frame: Int, as page: Int) { self.state.withLock { $0.written[frame] = page } }

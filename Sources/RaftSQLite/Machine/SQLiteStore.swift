@@ -174,6 +174,13 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     let committed = PageFiles.Committed(
       state: writer.pages?.state, frames: try writer.log.uncopiedFrames())
     self.layer.repair.files.committed.withLock { $0 = committed }
+    var frame = committed.frames.lowerBound
+    try self.layer.repair.files.forEachFrame(in: committed.frames) { _, page in
+      let offset = WriteAheadLog.offset(ofFrame: frame) + WriteAheadLog.frameHeaderSize
+      self.layer.noteLogPage(page.bytes, at: Int64(offset))
+      frame += 1
+      return true
+    }
     if self.layer.repair.hashes.table == nil, try !writer.checkPages(committed),
       writer.position != nil,
       try self.isConsistent?(SQLiteDatabase(connection: writer.connection, rules: nil)) == false

@@ -64,6 +64,11 @@ final class PageHashes: Sendable {
     return hash == Page.hash(of: page, as: number)
   }
 
+  /// The same for a page's hash; `true` while the hashes are not known.
+  func matches(_ hash: UInt64, as number: Int) -> Bool {
+    self.state.withLock { $0.table.map { $0[number] == hash } ?? true }
+  }
+
   /// Replaces all hashes.
   func replace(with table: Table?, isSaved: Bool = false) {
     let blocks = isSaved ? [] : table.map { Set(0...$0.hashes.count / Self.blockWords) } ?? []
@@ -72,7 +77,10 @@ final class PageHashes: Sendable {
 
   /// Notes a page that was written to the database file.
   func note(_ page: UnsafeRawBufferPointer, as number: Int) {
-    let hash = Page.hash(of: page, as: number)
+    self.note(Page.hash(of: page, as: number), as: number)
+  }
+
+  func note(_ hash: UInt64, as number: Int) {
     self.state.withLock { state in
       guard let count = state.table?.hashes.count, state.table?[number] != hash else { return }
       state.table?.hashes += repeatElement(0, count: max(0, number - count))

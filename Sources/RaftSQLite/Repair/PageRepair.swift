@@ -181,13 +181,14 @@ final class PageRepair: Sendable {
     let (bytes, deadline) = (writer.bytes, ContinuousClock.now + self.timeout.withLock { $0 })
     TestThread.time?.willBlock()
     while true {
-      let result = Monitor<Responses?>(nil)
+      let result = Monitor<(Responses, Bool)?>(nil)
       Task.detached {
-        let responses = await peers.ask(bytes)
-        result.withLock { $0 = responses }
+        let outcome = await (peers.ask(bytes), peers.exist())
+        result.withLock { $0 = outcome }
         result.wake()
       }
-      let responses: Responses = result.wait(atMost: 10_000_000_000) { $0 } ?? []
+      let (responses, hasPeers) = result.wait(atMost: 10_000_000_000) { $0 } ?? ([], true)
+      guard hasPeers else { throw Obstacle("there is none") }
       for (peer, response) in responses {
         if let pages = request.pages(in: response) { return (peer, pages) }
       }

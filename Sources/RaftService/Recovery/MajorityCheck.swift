@@ -15,23 +15,19 @@ struct MajorityCheck {
   private let node: NodeID?
   private let cluster: ClusterID?
   private let members: [Member]?
-  /// The names of the groups in a shared log, each of which needs a majority of its own.
-  private var groups: [UInt64: String] = [:]
+  /// Set for a shared log, whose groups each need a majority without this host.
+  var host: NodeID?
   private var leaders: [String] = []
   /// The leader that has claimed a majority in every round since then.
   private var claim: (leader: Member, since: ContinuousClock.Instant)?
 
   /// Reads what is intact of the server's identity and of its last membership; blocks.
-  init(directory: String, options: ServerOptions?) async {
+  init(directory: String, options: ServerOptions?) {
     let view = try? FileStoreView.open(directory: directory)
     defer { view?.close() }
     let membership = view?.membership
     (self.options, self.node, self.members) = (options, view?.log.node, membership?.members)
     self.cluster = view?.log.cluster ?? membership?.terms.cluster
-    guard SharedStore.exists(in: directory), let salvage = try? HostSalvage(directory: directory)
-    else { return }
-    for log in salvage.replicas { self.groups[log.group] = log.identity?.name ?? "\(log.group)" }
-    await salvage.close()
   }
 
   /// Asks the peers, the members, and the servers at these further addresses, once.
@@ -51,10 +47,10 @@ struct MajorityCheck {
     for other in others where self.options == nil && !isForeign && !survey.hasCluster {
       isForeign = await transport.securityProblem(with: other) != nil
     }
-    let leaderless = await self.groupWithoutLeader(among: survey, by: transport)
+    let obstacle = await self.obstacleInGroups(survey, by: transport)
     await transport.close()
     self.leaders = survey.leaders
-    if let leaderless { return .unconfirmed("the group \(leaderless) has no majority") }
+    if let obstacle { return .unconfirmed(obstacle) }
     return isForeign
       ? .impossible
       : self.judge(
@@ -62,18 +58,16 @@ struct MajorityCheck {
           in: self.cluster, named: self.options?.clusterName, without: self.node, peers: peers))
   }
 
-  private func groupWithoutLeader(among survey: PeerSurvey, by caller: any ServiceCaller) async
-    -> String?
+  /// Asks the registry's leader, since a corrupt log need not show all groups.
+  private func obstacleInGroups(_ survey: PeerSurvey, by caller: any ServiceCaller) async -> String?
   {
-    guard !self.groups.isEmpty else { return nil }
-    let groups = self.groups.keys.sorted()
-    let surveys = survey.members.map { member, cluster in
-      let survey = Survey(cluster: cluster, receiver: member.id, groups: groups, available: nil)
-      return (NodeID?(member.id), member.address, survey)
-    }
-    let results = await caller.ask(Calls.survey, of: surveys, within: .seconds(2))
-    let led = Set(results.flatMap { (try? $0.get())?.led ?? [] })
-    return groups.first { !led.contains($0) }.flatMap { self.groups[$0] }
+    guard let host, case (let leader, let cluster)? = survey.leading.first else { return nil }
+    let request = Survey(
+      cluster: cluster, receiver: leader.id, groups: [], available: nil, stopping: host)
+    let results = await caller.ask(
+      Calls.survey, of: [(leader.id, leader.address, request)], within: .seconds(10))
+    guard let response = try? results.first?.get() else { return "\(leader) does not respond" }
+    return response.mayStop == true ? nil : response.obstacle ?? "\(leader) is of an older release"
   }
 
   private mutating func judge(_ finding: PeerSurvey.Finding) -> Result {

@@ -39,8 +39,9 @@ extension ServerOptions {
     guard self.repairsCorruption, files is SystemFileSystem,
       try self.peerAddresses().contains(where: { $0 != own })
     else { return try await open() }
-    return try await Rebuilder(directory: directory, logger: self.logger.of(node))
-      .openReplacingCorruption(for: &self, by: open, closing: close)
+    var rebuilder = Rebuilder(directory: directory, logger: self.logger.of(node))
+    if Store.self == SharedStore.self { rebuilder.host = node }
+    return try await rebuilder.openReplacingCorruption(for: &self, by: open, closing: close)
   }
 }
 

@@ -117,9 +117,8 @@ struct LogRepairTests {
     let fields: [UInt8] =
       try withUnsafeBytes(of: (last.header.end.offset - 1).littleEndian) { [UInt8]($0) }
       + lost.readFile(at: path)[24..<32]
-    #expect(
-      note == fields + withUnsafeBytes(of: CRC32C.checksum(of: fields).littleEndian) { [UInt8]($0) }
-    )
+    let checksum = CRC32C.checksum(of: fields).littleEndian
+    #expect(note == fields + withUnsafeBytes(of: checksum) { [UInt8]($0) })
   }
 
   // etcd-io/etcd#6515

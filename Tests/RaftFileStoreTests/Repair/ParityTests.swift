@@ -114,7 +114,7 @@ struct ParityTests {
   }
 
   @Test(
-    "Without repairs, a power cut at any moment and a lost block or end lose nothing silently",
+    "Without repairs, a power cut at any time and a lost block or end lose nothing silently",
     arguments: [SegmentAllocation.prewritten, .asWritten])
   func endOfLog(allocation: SegmentAllocation) async throws {
     let (disk, copies) = (SimulatedFileSystem(journal: .nothing), Copies())
@@ -126,10 +126,10 @@ struct ParityTests {
       try await open.take(.append(term: 1, sizes: [size]), updating: &model)
       acknowledged.append((disk.operationCount, model.entries.count))
     }
-    let moments = copies.all + [(disk.operationCount + 1, disk.copy())]
+    let crashes = copies.all + [(disk.operationCount + 1, disk.copy())]
     await open.store.close()
     var (restoredCount, rejectedCount) = (0, 0)
-    for (operation, left) in moments {
+    for (operation, left) in crashes {
       let count = try #require(acknowledged.last { $0.operation < operation }).count
       left.crash(operation % 2 == 0 ? .dropUnsynced : .sectors(seed: UInt64(operation)))
       let intact = try await OpenStore.open(left.copy()).readAndClose()

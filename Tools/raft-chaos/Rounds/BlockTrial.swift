@@ -10,7 +10,7 @@ import RaftServing
 /// Gives one or all servers of a new cluster a ``DiskFault``, and then acts only as a service manager.
 struct BlockTrial: Sendable {
   /// What happens to the servers before their files are changed.
-  private enum Moment: CaseIterable { case running, stop, kill, powerCut }
+  private enum Timing: CaseIterable { case running, stop, kill, powerCut }
 
   /// The effect that counts the trials which needed `raftctl recover`.
   static let recovered = "clusters that needed raftctl recover"
@@ -90,12 +90,12 @@ struct BlockTrial: Sendable {
   private func injectFaults(
     formerly former: DiskFault.Files, _ random: inout SeededGenerator, _ tally: inout Tally
   ) async throws(Failure) -> [String] {
-    let moment = Moment.allCases.randomElement(using: &random) ?? .kill
+    let timing = Timing.allCases.randomElement(using: &random) ?? .kill
     // Otherwise the last write could be on one server only that has no fault.
     try await self.awaitHealth(writing: 0)
-    for server in self.cluster.servers where moment != .running {
-      if moment == .stop { try await server.process.stop() } else { await server.process.kill() }
-      if moment == .powerCut { _ = try server.cutPower(&random) }
+    for server in self.cluster.servers where timing != .running {
+      if timing == .stop { try await server.process.stop() } else { await server.process.kill() }
+      if timing == .powerCut { _ = try server.cutPower(&random) }
     }
     var places: Set<String> = []
     var pending = self.cluster.servers.shuffled(using: &random).suffix(self.faultyCount)
@@ -107,10 +107,10 @@ struct BlockTrial: Sendable {
         await self.apply(fault, at: server)
       else { continue }
       pending.removeLast()
-      self.timeline.report("\(moment), \(fault)")
+      self.timeline.report("\(timing), \(fault)")
       tally.count("faults: \(fault.kind)")
     }
-    guard moment == .running else { return [] }
+    guard timing == .running else { return [] }
     let findings = try await Round.findings { () throws(Failure) in try await self.awaitHealth() }
     // What the running servers have not read, their next start does.
     if findings.isEmpty { await self.cluster.killAll() }
