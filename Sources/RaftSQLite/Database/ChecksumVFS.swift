@@ -117,37 +117,9 @@ final class ChecksumVFS: @unchecked Sendable {
   }
 
   /// The hash of a frame's page as that page of the database.
-  private func hash(ofFrame frame: Int, as number: Int) -> UInt64? {
+  func hash(ofFrame frame: Int, as number: Int) -> UInt64? {
     let offset = Int64(WriteAheadLog.offset(ofFrame: frame) + WriteAheadLog.frameHeaderSize)
     return self.logChecksums.withLock { $0[offset] }.map { $0 &* (2 * UInt64(number) + 1) }
-  }
-
-  /// Expects in the file what a checkpoint has copied, also one of another program; no repair must run.
-  ///
-  /// - Parameter ofAll: Whether the log begins anew, so that all of it was copied.
-  func noteCopies(ofAll: Bool = false) {
-    self.index.takeCopies(ofAll: ofAll) { frame, number in
-      self.hash(ofFrame: frame, as: number).map { self.noteCopy($0, as: number) }
-    }
-  }
-
-  /// Accepts the pages that a checkpoint of another program has copied without completing them.
-  private func findCopies() {
-    self.noteCopies()
-    let page = Page()
-    for (frame, number) in self.index.uncopied {
-      guard let hash = self.hash(ofFrame: frame, as: number),
-        (try? self.repair.files.read(number, into: page)) == true, page.hash(as: number) == hash
-      else { continue }
-      self.noteCopy(hash, as: number)
-    }
-  }
-
-  private func noteCopy(_ hash: UInt64, as number: Int) {
-    guard !self.repair.hashes.matches(hash, as: number) else { return }
-    // They have no copy of the former page.
-    self.closeFrozenFiles(because: "another program has made a checkpoint of the database")
-    self.repair.hashes.note(hash, as: number)
   }
 
   /// Whether a page has the trailer of its content.

@@ -114,6 +114,36 @@ final class LogIndexCopy: Sendable {
   }
 }
 
+extension ChecksumVFS {
+  /// Expects in the file what a checkpoint has copied, also one of another program; no repair must run.
+  ///
+  /// - Parameter ofAll: Whether the log begins anew, so that all of it was copied.
+  func noteCopies(ofAll: Bool = false) {
+    self.index.takeCopies(ofAll: ofAll) { frame, number in
+      self.hash(ofFrame: frame, as: number).map { self.noteCopy($0, as: number) }
+    }
+  }
+
+  /// Accepts the pages that a checkpoint of another program has copied without completing them.
+  func findCopies() {
+    self.noteCopies()
+    let page = Page()
+    for (frame, number) in self.index.uncopied {
+      guard let hash = self.hash(ofFrame: frame, as: number),
+        (try? self.repair.files.read(number, into: page)) == true, page.hash(as: number) == hash
+      else { continue }
+      self.noteCopy(hash, as: number)
+    }
+  }
+
+  private func noteCopy(_ hash: UInt64, as number: Int) {
+    guard !self.repair.hashes.matches(hash, as: number) else { return }
+    // They have no copy of the former page.
+    self.closeFrozenFiles(because: "another program has made a checkpoint of the database")
+    self.repair.hashes.note(hash, as: number)
+  }
+}
+
 /// One region of the index: the page numbers of some frames, and then a hash table of them.
 struct LogIndexTable {
   static let (words, frameCount, slotCount) = (8192, 4096, 8192)
