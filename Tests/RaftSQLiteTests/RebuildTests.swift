@@ -1,10 +1,11 @@
 #if SQLite
 import RaftFiles
 import RaftSQLite
-import RaftService
 import TestPace
 import TestServers
 import Testing
+
+@testable import RaftService
 
 @Suite("A server with peers replaces what it cannot repair", .realTime, .timeLimit(.minutes(5)))
 struct RebuildTests {
@@ -31,6 +32,8 @@ struct RebuildTests {
       try await cluster.waitUntilReady()
       try await cluster[0].execute("CREATE TABLE t (x); INSERT INTO t VALUES (7)")
       try await cluster.stop(0)
+      // It would restore a log of a single block.
+      try self.files.removeParity(of: "\(cluster.directory)/0/\(Self.log)")
       for name in names {
         try self.files.replaceFile(at: "\(cluster.directory)/0/\(name)", with: [])
       }
@@ -134,6 +137,29 @@ struct RebuildTests {
       }
       #expect(!self.files.lacks("\(cluster.directory)/0/\(part).damaged-1"))
       try await Cluster.until { self.files.lacks("\(cluster.directory)/0/\(part).rebuilding") }
+    }
+  }
+
+  @Test("A host that has lost its shared log while it ran stops, even if it leads the registry")
+  func leadingHost() async throws {
+    try await LoopbackCluster<RaftHost<SQLMachine>>.run(addresses: 3) { cluster in
+      var ends: [Task<Void, any Error>] = []
+      for (number, address) in cluster.addresses.enumerated() {
+        let host = try await RaftHost(
+          at: address, in: "\(cluster.directory)/\(number)", peers: cluster.addresses
+        ) {
+          SQLMachine(in: $0.directory)
+        } configure: {
+          $0.server.logger = cluster.logger
+        }
+        ends.append(cluster.launch(host, as: number, mayFail: true))
+      }
+      try await cluster[0].createGroup("a", within: Cluster.limit)
+      try await cluster[0].group("a").execute("CREATE TABLE t (x)")
+      let id = try cluster[0].registry.node.metrics.leader
+      let leader = try #require(try (0..<3).first { try cluster[$0].member.id == id })
+      try self.files.remove("\(cluster.directory)/\(leader)/groups/\(Self.log)")
+      await #expect(throws: NodeFailure.self) { try await ends[leader].value }
     }
   }
 

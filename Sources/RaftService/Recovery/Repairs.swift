@@ -61,6 +61,11 @@ struct LossWatch {
     guard let lost, let since, since + Self.delay <= now, metrics.removedAt == nil,
       options.rebuilder != nil || options.stopsOnCorruption
     else { return nil }
+    // The registry of a host leads on when the shared log has lost a file.
+    guard metrics.leader != metrics.id else {
+      let mayStop = (try? await server.canStop(metrics.id))?.passes == true
+      return mayStop ? StorageError(.corrupted, lost.message) : nil
+    }
     let others = metrics.effectiveMembership.membership?.members.filter { $0.id != metrics.id }
     let finding = await PeerSurvey(
       of: others?.map(\.address) ?? [], as: server.member, by: server.transport

@@ -59,6 +59,8 @@ final class ChaosServer: Sendable {
     let environment = [
       "LD_PRELOAD=\(launch.library)", "RAFT_FAULTS_CONTROL=\(self.control.path)",
       "RAFT_FAULTS_DATA=\(location.data)", "RAFT_FAULTS_MEDIUM=\(directory)/medium",
+      // The runtime's report of a crash takes many seconds, and outlasts a server that is killed.
+      "SWIFT_BACKTRACE=enable=no",
     ]
     self.process = ServerProcess(id, at: location, log: directory + "/log") {
       location throws(Failure) in
