@@ -13,7 +13,9 @@ extension LogWriter {
   /// noticed before any byte of the batch is written.
   mutating func prepare(for size: Int) throws(StorageError) {
     let start = self.encoder.position.offset
-    let room = self.tail.room(behindBatchOf: start + size - self.encoder.synced.offset)
+    let room = self.tail.room(
+      behindBatchOf: start + size - self.encoder.synced.offset,
+      rest: self.segmentSize - start - size)
     try self.allocate(
       for: size, through: start + size + min(Self.margin, self.segmentSize / 4) + room)
     try self.clearWay(through: start + size)

@@ -16,8 +16,11 @@ struct TailPlacement: Sendable {
   var buffer = ByteWriter()
 
   /// Notes the size of a batch; returns how many bytes the file needs behind it.
-  mutating func room(behindBatchOf size: Int) -> Int {
-    self.gap = min(Self.gapMax, max(Stripe.blockSize, 2 * size, self.gap - self.gap / 16))
+  ///
+  /// - Parameter rest: What is left of the segment behind it; a larger batch begins the next one.
+  mutating func room(behindBatchOf size: Int, rest: Int) -> Int {
+    let wanted = min(Self.gapMax, rest + Stripe.blockSize, max(2 * size, self.gap - self.gap / 16))
+    self.gap = max(Stripe.blockSize, wanted)
     return self.gap + 5 * Stripe.blockSize + size / 256
   }
 

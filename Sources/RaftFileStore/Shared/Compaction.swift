@@ -149,7 +149,6 @@ struct Compaction: Sendable {
   {
     let oldest = writer.segments[0].file.header.number
     let isErasing = self.erasure.requires(oldest, at: self.clock.now())
-    self.isOverBudget = false
     guard oldest < self.horizon || isErasing else { return }
     let total = writer.segments.dropFirst().reduce(0) {
       $0 + ($1.file.header.previousEnd?.offset ?? 0)
