@@ -167,6 +167,25 @@ struct ReadinessTests {
     }
   }
 
+  @Test("A host is not ready just because the directory still lists a refilled replica as lost")
+  func staleLoss() async throws {
+    try await Hosts.with { hosts in
+      try await Self.fill(hosts, with: 7)
+      try await hosts.stop(2, losingDisk: true)
+      try await hosts.start(2)
+      // The replicas vote before their leaders have told the directory.
+      for name in Self.names {
+        let node = try await hosts[2].group(name).node
+        _ = await node.watch(\.server).contains {
+          $0.committedMembership.membership?.isVoter(2) == true
+        }
+      }
+      try await hosts.stop(3, losingDisk: true)
+      try await hosts.start(3)
+      try await Self.expectReady(hosts[3], with: [7])
+    }
+  }
+
   @Test("A host that missed writes, or was rolled back, is ready only with all of them")
   func missedWrites() async throws {
     try await Hosts.with { hosts in

@@ -113,10 +113,10 @@ extension RaftHost {
       return checks.confirmed
     }
     return registry.groups.compactMap { name, group in
-      // The group does not rely on a replica that a move is still filling.
+      // The group does not rely on a replica that a move is still filling. Only its leader shows
+      // whether it has a majority, since the registry learns late that a lost replica votes again.
       guard let assignment = group.assignments.first(where: { $0.server == id }),
-        !group.arriving.contains(id) || group.lost.contains(id),
-        !group.hasLostMajority
+        !group.arriving.contains(id) || group.lost.contains(id)
       else { return nil }
       func suspect(_ shortfall: String?, applied: UInt64 = 0, isStuck: Bool = false) -> Suspect {
         Suspect(
