@@ -78,6 +78,9 @@ struct RecoverTests {
       let segment = try files.open(data + "/log/00000000000000000001.log", .readWrite)
       try segment.write([UInt8](repeating: 0, count: 4096), at: 8192)
       try await Self.run(["recover", "--id", "1", "--data", data], until: "block at byte 8192")
+      try segment.write([UInt8](repeating: 0, count: 4096), at: 8192)
+      try await Self.run(
+        ["recover", "--id", "1", "--data", data, "--format", "json"], until: "block at byte 8192")
       #expect(try await Invocation(["log", "verify", data]).perform().code == .done)
       try segment.write([UInt8](repeating: 0, count: 8192), at: 8192)
       await #expect(throws: StorageError.self) { try await cluster.startHosts { _ in Sum() } }
@@ -103,6 +106,36 @@ struct RecoverTests {
       try await host.removeGroup("a", within: Self.limit)
       try await host.restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")
       #expect(try await host.group("a").read(within: Self.limit) { $0.value } == 7)
+    }
+  }
+
+  @Test("With a hole in each shared log, a group comes back whole from two of them")
+  func mergedLogs() async throws {
+    try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 2) { cluster in
+      var hosts = try await cluster.startHosts { _ in Sum() }
+      try await hosts[0].createGroup("a", within: Self.limit)
+      for _ in 0..<300 { try await hosts[0].group("a").write(1, within: Self.limit) }
+      await cluster.stopAll()
+      let paths = (0...1).map { "\(cluster.directory)/\($0)/groups" }
+      for (path, offset) in zip(paths, [4096, 20_480]) {
+        try SystemFileSystem().open(path + "/log/00000000000000000001.log", .readWrite)
+          .write([UInt8](repeating: 0, count: 8192), at: offset)
+      }
+      func recover(_ index: Int, _ more: [String]) async throws -> String {
+        let words = ["recover", "--id", "\(hosts[index].member.id)", "--data", paths[index]] + more
+        return try await Self.run(
+          words + ["--unsafe", "--last", "1-groups", "--reason", "x"], until: "copied")
+      }
+      let merged = try await recover(0, ["--with", paths[1]])
+      #expect(!merged.contains("1-1, but"))
+      #expect(try await recover(1, []).contains("1-1, but"))
+      hosts = try await cluster.startHosts { _ in Sum() }
+      try await LoopbackSite.until {
+        cluster.count(ofMessage: "set-aside replica can be restored or discarded") == 2
+      }
+      try await hosts[0].removeGroup("a", within: Self.limit)
+      try await hosts[0].restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")
+      #expect(try await hosts[1].group("a").read(within: Self.limit) { $0.value } == 300)
     }
   }
 

@@ -82,8 +82,8 @@ struct SalvageTests {
     try self.files.replaceFile(at: "\(path)/log/\(name)", with: bytes)
   }
 
-  private func salvagedEnd(of path: String) async throws -> String? {
-    let salvage = try #require(try await Salvage.prepare(directory: path, node: 1))
+  private func salvagedEnd(of path: String, with others: [String] = []) async throws -> String? {
+    let salvage = try #require(try await Salvage.prepare(directory: path, node: 1, merging: others))
     defer { salvage.discard() }
     let log = try FileStoreView.open(directory: salvage.directory).verifyLog()
     #expect(log.damage.isEmpty)
@@ -103,6 +103,41 @@ struct SalvageTests {
       try self.corrupt(test.records, at: offset, in: path)
       #expect(try await self.salvagedEnd(of: path) == test.last ?? "T2-N1.\(end)")
     }
+  }
+
+  @Test("Other directories supply a hole, a missing file and a lost end")
+  func merges() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-salvage-tests-")
+    defer { directory.remove() }
+    let (own, other) = ("\(directory.path)/own", "\(directory.path)/other")
+    try await self.write(to: own, snapshot: "T2-N1.4", through: 250)
+    try await self.write(to: other, snapshot: "T2-N1.4", through: 300)
+    try self.corrupt([12], at: 64, in: own)
+    try self.files.remove("\(other)/log/00000000000000000002.log")
+    #expect(try await self.salvagedEnd(of: own) == "T2-N1.6")
+    #expect(try await self.salvagedEnd(of: own, with: [other]) == "T2-N1.300")
+    #expect(try await self.salvagedEnd(of: other, with: [own]) == "T2-N1.300")
+    await #expect(throws: StorageError.self) {
+      try await self.salvagedEnd(of: own, with: [directory.path])
+    }
+  }
+
+  @Test("Entries that a later leader has replaced never fill a hole in its log")
+  func replacedEntries() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-salvage-tests-")
+    defer { directory.remove() }
+    let paths = ["own", "stale", "current"].map { "\(directory.path)/\($0)" }
+    for path in paths { try await self.write(to: path, snapshot: "T1-N1.1", through: 8) }
+    try self.corrupt([6, 7, 8, 9], at: 64, in: paths[0])
+    try self.corrupt(Array(6...13), at: 64, in: paths[1])
+    try self.corrupt([12], at: 64, in: paths[2])
+    #expect(try await self.salvagedEnd(of: paths[0], with: [paths[1]]) == "T1-N1.5")
+    let salvage = try #require(
+      try await Salvage.prepare(directory: paths[0], node: 1, merging: Array(paths[1...])))
+    defer { salvage.discard() }
+    let entries = try FileStoreView.open(directory: salvage.directory)
+      .entries(from: 2, through: 8, byteLimit: .max)
+    #expect(entries.map(\.run.leader.term) == [1, 2, 2, 2, 2, 2, 2])
   }
 
   @Test("Data that was set aside is compared by what can be salvaged", arguments: [1, 10])

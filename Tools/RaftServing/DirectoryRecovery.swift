@@ -36,6 +36,8 @@ package struct DirectoryRecovery: Equatable, Sendable {
   package static let options = [
     Help.Option("id", "N", "The node ID of the directory's server."),
     Help.Option("data", "DIR", "The data directory; the server must not run."),
+    Help.Option("with", "DIRS", "Directories of other stopped servers, separated by commas.")
+      .commandLineOnly,
     Help.Option("backup", nil, "The data is a backup: recover it even if it has the only voter."),
     Help.Option("unsafe", nil, "Perform the recovery. Without this option nothing is changed.")
       .commandLineOnly,
@@ -56,7 +58,9 @@ package struct DirectoryRecovery: Equatable, Sendable {
     Blocks that parity can restore are restored first, also without --unsafe, since that loses nothing.
     Of a directory that is still corrupt, and of one that was set aside as DIR.damaged-N, the intact
     part is used: the newest good snapshot, and the entries after it up to the first corrupt one. The
-    output says what is lost. This needs room for a copy; the corrupt files stay as evidence.
+    output says what is lost. This needs room for a copy; the corrupt files stay as evidence. If all
+    servers are corrupt, copy the directories of the others here and name them with --with: they
+    supply the entries that this one lacks, and are not changed.
 
     Of a host, pass its 'directory' to recover the registry. Pass its 'groups' if their shared log is so
     corrupt that the host does not start: what is intact of each replica is then set aside.
@@ -65,11 +69,14 @@ package struct DirectoryRecovery: Equatable, Sendable {
   let program: String
   package let id: NodeID
   package let data: String
+  private let others: [String]
   /// Whether the directory is a backup, which needs a recovery even if its server is the only voter.
   private let isBackup: Bool
   let format: OutputFormat
   /// `nil` to examine the directory only.
   package let order: Confirmation?
+  /// A message for each block that was restored from parity.
+  private(set) var restored: [String] = []
 
   package init(_ arguments: Arguments, of program: String, format: OutputFormat) throws(UsageError)
   {
@@ -77,29 +84,36 @@ package struct DirectoryRecovery: Equatable, Sendable {
     guard let id = UInt64(id) else { throw arguments.error("ID must be a number, not '\(id)'") }
     (self.program, self.id, self.format) = (program, NodeID(id), format)
     (self.data, self.isBackup) = (try arguments.required("data"), arguments.has("backup"))
+    self.others = arguments.value("with")?.split(separator: ",").map(String.init) ?? []
     self.order = try Confirmation(arguments)
+  }
+
+  /// The value of `--data` and the option `--with`, for a command that is printed.
+  var directories: String {
+    let others = self.others.joined(separator: ",")
+    return self.data.quotedForShell + (others.isEmpty ? "" : " --with \(others.quotedForShell)")
   }
 
   /// Restores lost blocks, and examines the directory; it changes more only if `--unsafe` is given.
   package func perform() async throws(Failure) -> Report {
+    var step = self
     // What prevents this is reported by the examination.
-    let restored = self.isRocksDB ? [] : (try? await FileStore.restoreBlocks(in: self.data)) ?? []
-    guard !restored.isEmpty else { return try await self.recover() }
-    let list = restored.map { "\($0)\n" }.joined()
+    step.restored = self.isRocksDB ? [] : (try? await FileStore.restoreBlocks(in: self.data)) ?? []
+    let list = step.restored.map { "\($0)\n" }.joined()
     do {
-      var report = try await self.recover()
-      report.output =
-        self.format == .json
-        ? report.output : list + report.output.replacing("Nothing was", with: "Nothing else was")
+      var report = try await step.recover()
+      if self.format == .text { report.output = list + report.output }
       return report
     } catch {
       throw Failure(error.code, list + error.message)
     }
   }
 
+  var nothingChanged: String { "Nothing \(self.restored.isEmpty ? "" : "else ")was changed." }
+
   private func recover() async throws(Failure) -> Report {
     if SharedStore.exists(in: self.data) {
-      return try await HostSalvage.with(self.data, self.recoverGroups)
+      return try await HostSalvage.with(self.data, merging: self.others, self.recoverGroups)
     }
     let salvage = try await self.salvage()
     // After an installation there is nothing left to discard.
@@ -152,9 +166,10 @@ package struct DirectoryRecovery: Equatable, Sendable {
 
   /// A copy of what is intact, if the data is corrupt or was set aside.
   private func salvage() async throws(Failure) -> Salvage? {
-    guard !self.isRocksDB else { return nil }
+    guard !self.isRocksDB || !self.others.isEmpty else { return nil }
     do {
-      return try await Salvage.prepare(directory: self.data, node: self.id) { directory in
+      return try await Salvage.prepare(directory: self.data, node: self.id, merging: self.others) {
+        directory in
         guard access("\(directory)/state.sqlite", F_OK) == 0 else { return nil }
         #if SQLite
         // It only checks the pages and reads the position, which all databases have alike.
@@ -204,9 +219,9 @@ package struct DirectoryRecovery: Equatable, Sendable {
     guard let record else {
       return """
         \(recovery)
-        Nothing was changed. Compare all remaining servers, and recover only the one whose log ends
+        \(self.nothingChanged) Compare all remaining servers, and recover only the one whose log ends
         last. The command for this server:
-          \(self.program) recover --id \(self.id) --data \(self.data.quotedForShell) \
+          \(self.program) recover --id \(self.id) --data \(self.directories) \
         \(self.isBackup ? "--backup " : "")--unsafe \
         --last \(Self.text(recovery.lastLogID)) --reason 'who decided, and why'
 
@@ -239,6 +254,7 @@ package struct DirectoryRecovery: Equatable, Sendable {
       writer.member("last", Self.text(recovery.lastLogID))
       writer.member("committed", recovery.committed)
       writer.member("undecided_entries", UInt64(recovery.undecidedCount))
+      writer.member("restored") { $0.array(self.restored) { $0.write($1) } }
       if let salvage {
         writer.member("source", salvage.source)
         writer.member("losses") { $0.array(salvage.losses) { $0.write($1) } }

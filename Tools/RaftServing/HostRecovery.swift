@@ -7,14 +7,19 @@ package import RaftService
 
 extension HostSalvage {
   /// Reads the shared log in a directory, and runs the body.
-  package static func with(_ directory: String, _ body: (HostSalvage) async throws -> Report)
+  package static func with(
+    _ directory: String, merging others: [String] = [], _ body: (HostSalvage) async throws -> Report
+  )
     async throws(Failure) -> Report
   {
-    let salvage: HostSalvage
+    var salvage: HostSalvage
     do { salvage = try HostSalvage(directory: directory) } catch {
       throw Failure(.unusable, "\(directory) cannot be used: \(error)")
     }
-    let result = await outcome { try await body(salvage) }
+    let result = await outcome {
+      for other in others { salvage.others.append(try HostSalvage(directory: other)) }
+      return try await body(salvage)
+    }
     await salvage.close()
     return try result.get()
   }
@@ -70,13 +75,14 @@ extension DirectoryRecovery {
     let json = JSONWriter.line { writer in
       salvage.write(to: &writer)
       writer.member("last", last)
+      writer.member("restored") { $0.array(self.restored) { $0.write($1) } }
       writer.member("performed", self.order != nil)
     }
     if self.order == nil {
       text += """
-        Nothing was changed. A host that starts needs no recovery of its directory. Otherwise this command
+        \(self.nothingChanged) A host that starts needs no recovery of its directory. Otherwise this command
         sets all its replicas aside, so that it starts without them:
-          \(self.program) recover --id \(self.id) --data \(self.data.quotedForShell) --unsafe \
+          \(self.program) recover --id \(self.id) --data \(self.directories) --unsafe \
         --last \(last) --reason 'who decided, and why'
 
         """
@@ -84,11 +90,12 @@ extension DirectoryRecovery {
       let result = try await salvage.setAside()
       copies = result.copies.map { "copied: \($0.path)\($0.loss.map { ", but \($0)" } ?? "")\n" }
       text += """
-        \(copies.joined())The shared log stays in \(result.rest). Start the host. Groups with a majority \
-        refill it. For each
-        other group, run '\(self.program) recover GROUP ADDRESS', unless a copy on some host ends later than
-        the replica which that chooses: then remove the group, and restore the backup that the host makes
-        in that copy. A database has the rows of entries that its copy lacks, but not their keys.
+        \(copies.joined())The shared log stays in \(result.rest).
+        Start the host. Groups with a majority refill it. For each other group, run
+          \(self.program) recover GROUP ADDRESS
+        If that finds no replica, or one that ends before a copy on some host, remove the group, and restore
+        the backup that the host makes in that copy. A database has the rows of entries that its copy lacks,
+        but not their keys.
 
         """
     }

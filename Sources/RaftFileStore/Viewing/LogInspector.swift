@@ -57,14 +57,22 @@ struct LogInspector {
     {
       self.note(corruption)
     }
-    for number in names.forgotten { try self.list(self.layout.segment(number), .forgotten) }
+    // The files before a missing one may have entries that are needed.
+    let numbers = (self.skipsCorruption ? names.forgotten : []) + names.consecutive
+    for number in names.forgotten where !self.skipsCorruption {
+      try self.list(self.layout.segment(number), .forgotten)
+    }
     var opened: [SegmentFile?] = []
-    for number in names.consecutive { opened.append(try self.open(number, owner)) }
+    for number in numbers { opened.append(try self.open(number, owner)) }
     for (index, segment) in opened.enumerated() {
       let isLast = index == opened.count - 1
-      try self.list(self.layout.segment(names.consecutive[index]), isLast ? .active : .sealed)
+      try self.list(self.layout.segment(numbers[index]), isLast ? .active : .sealed)
       guard let segment else { continue }
-      try self.inspect(segment, before: isLast ? nil : opened[index + 1])
+      let next = isLast || numbers[index + 1] != numbers[index] + 1 ? nil : opened[index + 1]
+      try self.inspect(segment, before: next)
+      if index > 0, opened[index - 1]?.header.number != numbers[index] - 1 {
+        self.breaks.append(segment.header.previousLogID.nextIndex)
+      }
       segment.release()
     }
     for name in names.spares {

@@ -91,6 +91,12 @@ extension SharedStore {
 }
 
 extension GroupLog {
+  /// The entries of each record that is not known to be corrupt, in ascending order.
+  package var intactRuns: [LogGap] {
+    let index = self.log.state.withLock { _ in self.index }
+    return index.runs.compactMap { index.lost[$1.location] == nil ? $1.gap : nil }
+  }
+
   /// What the records of a viewed store say about this replica, and what they show to be missing.
   package var summary: (vote: Vote?, purged: LogID?, last: LogID?, loss: StorageError?) {
     var index = self.log.state.withLock { _ in self.index }

@@ -7,6 +7,8 @@ package struct HostSalvage: Sendable {
   package let node: NodeID
   /// The corruption that was skipped.
   package let corruption: [StorageError]
+  /// The shared logs of other hosts, which supply what this one lacks.
+  package var others: [HostSalvage] = []
   private let store: SharedStore
 
   /// Reads the directory `groups` of a host; blocks, and writes nothing.
@@ -16,14 +18,17 @@ package struct HostSalvage: Sendable {
 
   package var replicas: [GroupLog] { self.store.groups }
 
-  package func close() async { await self.store.close() }
+  package func close() async {
+    for salvage in [self] + self.others { await salvage.store.close() }
+  }
 
   /// Copies a replica to a new directory of a single server; returns why the copy ends early, if it does.
   package func copy(_ log: GroupLog, to path: String) async throws -> StorageError? {
-    try await SetAsideReplica(
+    let others = self.others.flatMap(\.replicas).filter { $0.group == log.group }
+    return try await SetAsideReplica(
       path: path, node: self.node, store: .init(), files: SystemFileSystem()
     )
-    .copy(log, mayLackEntries: !self.corruption.isEmpty)
+    .copy(log, merging: self.corruption.isEmpty && others.isEmpty ? nil : others)
   }
 
   /// Sets all replicas aside, so that the host starts without any and makes a backup of each.

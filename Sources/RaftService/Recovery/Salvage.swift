@@ -13,11 +13,11 @@ import RaftFiles
 /// ```
 ///
 /// The copy has the newest intact snapshot, and the entries after it up to the first that cannot be
-/// read; corruption in entries that the snapshot covers loses nothing. The copy may lack entries that
-/// the server has acknowledged: never install it without a recovery.
+/// read, here or in the directories of other servers. It may lack entries that the server has
+/// acknowledged: never install it without a recovery.
 ///
-/// - A single corrupt record without entries, such as a vote, is skipped. Two with no intact entry
-///   between them end the copy, because they may have replaced entries.
+/// - A single corrupt record without entries, such as a vote, is skipped. Two between the entries of
+///   different leaders end the copy, because they may have replaced entries.
 /// - A log file with a corrupt header is lost as a whole.
 /// - If a truncation and all entries after it are corrupt, the truncated entries can return. They were
 ///   never committed.
@@ -53,6 +53,14 @@ public struct Salvage: Sendable, CustomStringConvertible {
     directory: String, node: NodeID,
     machine: (String) throws -> (any DurableStateMachine)? = { _ in nil }
   ) async throws -> Salvage? {
+    try await self.prepare(directory: directory, node: node, merging: [], machine: machine)
+  }
+
+  /// The same, with the entries that the directories of other stopped servers of its cluster supply.
+  public static func prepare(
+    directory: String, node: NodeID, merging others: [String],
+    machine: (String) throws -> (any DurableStateMachine)? = { _ in nil }
+  ) async throws -> Salvage? {
     let target = CorruptDirectory(path: directory)
     try Self.completeInstallation(in: target)
     guard let view = try Self.bestView(of: target) else { return nil }
@@ -63,19 +71,20 @@ public struct Salvage: Sendable, CustomStringConvertible {
     }
     let snapshots = try view.snapshots(.everything)
     let corruption = try view.verifyLog().damage + snapshots.compactMap(\.damage)
-    if corruption.isEmpty, source == target.path,
+    if corruption.isEmpty, others.isEmpty, source == target.path,
       case .success(let kept) = try await Self.position(of: machine(source)),
       snapshots.last(where: { $0.meta != nil })?.isUsable(withDatabaseAt: kept) != false
     {
       return nil
     }
+    let logs = try others.map { try Self.log(in: $0, of: view.cluster) }
     view.close()
     let lock = try target.lock()
     var salvage = Salvage(
       source: source, losses: corruption.map { "corrupt: \($0)" }, target: target, lock: lock)
     do {
       let kept = try await salvage.copyDatabase(machine)
-      try await salvage.copyStore(of: node, view.skippingCorruption(), snapshots, kept)
+      try await salvage.copyStore(of: node, view.skippingCorruption(), logs, snapshots, kept)
     } catch {
       salvage.discard()
       throw error
@@ -128,6 +137,14 @@ public struct Salvage: Sendable, CustomStringConvertible {
     return best
   }
 
+  private static func log(in directory: String, of cluster: ClusterID?) throws -> IntactLog {
+    guard let view = try Self.bestView(of: CorruptDirectory(path: directory)),
+      view.cluster == cluster, view.log.node.flatMap({ view.membership?.isWitness($0) }) != true
+    else { throw StorageError(.foreign, "\(directory) has no commands of this cluster: omit it") }
+    defer { view.close() }
+    return IntactLog(try view.skippingCorruption())
+  }
+
   /// The last entry whose effect the machine's database has, or its corruption.
   private static func position(of machine: (any DurableStateMachine)?) async throws
     -> Result<LogID?, StorageError>
@@ -168,7 +185,9 @@ public struct Salvage: Sendable, CustomStringConvertible {
   }
 
   private mutating func copyStore(
-    of node: NodeID, _ view: FileStoreView, _ snapshots: [SnapshotInspection], _ kept: LogID?
+    of node: NodeID, _ view: FileStoreView, _ others: [IntactLog],
+    _ snapshots: [SnapshotInspection],
+    _ kept: LogID?
   ) async throws {
     let snapshot = snapshots.last { $0.isUsable(withDatabaseAt: kept) }
     try Backup.onDisk {
@@ -181,7 +200,8 @@ public struct Salvage: Sendable, CustomStringConvertible {
     let store = try await FileStore.open(
       directory: self.directory, node: node, configuration: configuration)
     do {
-      try await self.copyLog(of: view, to: store.log, after: snapshot?.meta?.lastLogID, kept)
+      try await self.copyLog(
+        of: view, others, to: store.log, after: snapshot?.meta?.lastLogID, kept)
     } catch {
       await store.close()
       throw error
@@ -190,7 +210,8 @@ public struct Salvage: Sendable, CustomStringConvertible {
   }
 
   private mutating func copyLog(
-    of view: FileStoreView, to log: FileLogStore, after snapshot: LogID?, _ kept: LogID?
+    of view: FileStoreView, _ others: [IntactLog], to log: FileLogStore, after snapshot: LogID?,
+    _ kept: LogID?
   ) async throws {
     var (last, sequence) = (snapshot, UInt64(0))
     func write(_ operation: (IOCompletion) -> Durability) async throws {
@@ -203,7 +224,11 @@ public struct Salvage: Sendable, CustomStringConvertible {
     _ = try await log.load()
     if let snapshot { log.purge(through: snapshot) }
     var time = Timestamp.epoch
-    while case let slices = view.intactEntries(after: last, snapshot), let end = slices.last {
+    let parts = IntactLog.merge([IntactLog(view)] + others, after: snapshot)
+    while let part = parts.first(where: { $0.entries.last >= last.nextIndex }),
+      case let slices = try await part.log.read(last.nextIndex, part.entries.last),
+      let end = slices.last
+    {
       (last, time) = (end.lastLogID, end.run.timestamp)
       for slice in slices.dropLast() {
         sequence += 1
@@ -212,7 +237,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
       }
       try await write { log.append(end, completion: $0) }
     }
-    guard var end = last, let cluster = view.log.cluster ?? view.membership?.terms.cluster else {
+    guard var end = last, let cluster = view.cluster else {
       let reasons = self.losses.joined(separator: "; ")
       throw StorageError(
         .corrupted, "no state is intact: recover another server, or restore a backup; \(reasons)")
@@ -273,31 +298,12 @@ extension FileStoreView {
     let view = try self.skippingCorruption()
     let snapshot = try self.snapshots(.everything).last { $0.damage == nil && $0.meta != nil }?
       .meta?.lastLogID
-    var last = snapshot
-    while let slice = view.intactEntries(after: last, snapshot).last { last = slice.lastLogID }
+    let last =
+      IntactLog.merge([IntactLog(view)], after: snapshot).last?.entries.lastLogID ?? snapshot
     return last.isAtLeast(self.log.last) ? last : self.log.last
   }
 
-  /// Some entries that continue a snapshot's log; none if the next one is missing or corrupt.
-  fileprivate func intactEntries(after last: LogID?, _ snapshot: LogID?) -> [EntrySlice] {
-    let next = self.breaks.filter { $0 > snapshot.nextIndex }.reduce(self.log.last.nextIndex, min)
-    guard last.nextIndex < next, let end = next.previous else { return [] }
-    // The entries of a log that was about to be replaced by a snapshot do not continue that.
-    if let last, let own = try? self.entries(from: last.index, through: last.index, byteLimit: 0),
-      own.contains(where: { $0.last == last.index && $0.lastLogID != last })
-    {
-      return []
-    }
-    // A long read fails as a whole.
-    let slices =
-      (try? self.entries(from: last.nextIndex, through: end, byteLimit: 1 << 20))
-      ?? (try? self.entries(from: last.nextIndex, through: last.nextIndex, byteLimit: 0)) ?? []
-    var last = last
-    return slices.prefix { slice in
-      defer { last = slice.lastLogID }
-      return slice.first == last.nextIndex && slice.lastLogID.isNewer(than: last)
-    }
-  }
+  fileprivate var cluster: ClusterID? { self.log.cluster ?? self.membership?.terms.cluster }
 }
 
 extension FileSystem {

@@ -35,9 +35,11 @@ struct SetAsideReplica: Sendable {
 
   /// Copies a stopped replica durably, without its machine's help, so that a failed one is kept too.
   ///
-  /// - Parameter mayLackEntries: Whether records of the log were skipped.
+  /// - Parameters:
+  ///   - log: The replica.
+  ///   - others: If records of the log were skipped, the group's other replicas, which may have them.
   /// - Returns: The corruption at which the copy of the log ends, if there is any.
-  func copy(_ log: GroupLog, mayLackEntries: Bool = false) async throws -> StorageError? {
+  func copy(_ log: GroupLog, merging others: [GroupLog]? = nil) async throws -> StorageError? {
     let draft = Self(
       path: self.path + ".new", node: self.node, store: self.store, files: self.files)
     do {
@@ -49,7 +51,7 @@ struct SetAsideReplica: Sendable {
       }
       let store = try await draft.open(as: log.identity?.incarnation)
       var failure: (any Error)?
-      do { try await draft.copyEntries(of: log, to: store, fromSnapshot: mayLackEntries) } catch {
+      do { try await draft.copyEntries(of: log, to: store, merging: others) } catch {
         failure = error
       }
       await store.close()
@@ -105,17 +107,26 @@ struct SetAsideReplica: Sendable {
     throw StorageError(.full, "\(self.path) needs \(needed) free bytes")
   }
 
-  private func copyEntries(of log: GroupLog, to store: FileStore, fromSnapshot: Bool) async throws {
-    let copy = store.log
-    log.reopen()
-    // Otherwise a log with a gap does not load.
-    log.allowRepairs { _ in }
-    let stored = try await log.load()
+  private func copyEntries(of log: GroupLog, to store: FileStore, merging others: [GroupLog]?)
+    async throws
+  {
+    func load(_ log: GroupLog) async throws -> StoredLog {
+      log.reopen()
+      // Otherwise a log with a gap does not load.
+      log.allowRepairs { _ in }
+      return try await log.load()
+    }
+    let (copy, stored) = (store.log, try await load(log))
+    var logs = [IntactLog(log)]
+    for other in others ?? [] where (try? await load(other))?.cluster == stored.cluster {
+      logs.append(IntactLog(other))
+    }
     _ = try await copy.load()
     var (last, sequence) = (stored.purged, UInt64(0))
-    if fromSnapshot || !log.gaps.isEmpty {
+    if others != nil || !log.gaps.isEmpty {
       last = try await store.snapshots.latest()?.meta.lastLogID ?? last
     }
+    let parts = IntactLog.merge(logs, after: last)
     var ends: [Promise<StorageError?>] = []
     func write(_ operation: (IOCompletion) -> Durability) {
       sequence += 1
@@ -126,7 +137,8 @@ struct SetAsideReplica: Sendable {
     }
     if let cluster = stored.cluster { write { copy.adopt(cluster, completion: $0) } }
     // A later vote may be among the records that were skipped.
-    if let leader = [stored.vote?.leader, stored.last?.leader].compactMap(\.self).max() {
+    let leaders = [stored.vote?.leader, stored.last?.leader, parts.last?.entries.leader]
+    if let leader = leaders.compactMap(\.self).max() {
       let vote = stored.vote.flatMap { $0.leader == leader ? $0 : nil }
       write { copy.save(vote ?? Vote(leader: leader, isCommitted: false), completion: $0) }
     }
@@ -135,18 +147,17 @@ struct SetAsideReplica: Sendable {
       if let error = await exchange(&ends, with: []).last?.wait() { throw error }
       // As in a recovery, all entries count: the leader may have acknowledged any of them.
       if let last { copy.note(committed: last) }
-      guard let end = stored.last?.index, last.nextIndex <= end else { return }
-      let before = last
-      let slices = try await log.entries(from: last.nextIndex, through: end, byteLimit: 1 << 20)
+      guard let part = parts.first(where: { $0.entries.last >= last.nextIndex }) else { break }
+      let slices = try await part.log.read(last.nextIndex, part.entries.last)
       let size = slices.reduce(0) { $0 + $1.run.byteCount }
       try await self.files.onThread { _ in try self.requireSpace(for: size) }
       for slice in slices {
-        guard slice.first == last.nextIndex, slice.lastLogID.isNewer(than: last) else { break }
         last = slice.lastLogID
         write { copy.append(slice, completion: $0) }
       }
-      if last == before { throw StorageError(.corrupted, "entry \(last.nextIndex) is missing") }
     }
+    guard !last.isAtLeast(stored.last) else { return }
+    throw StorageError(.corrupted, "entry \(last.nextIndex) is missing")
   }
 }
 

@@ -60,8 +60,11 @@ struct ClusterRecovery {
   }
 
   private func recover(_ server: ChaosServer, _ suffix: String, isUnsafe: Bool) async -> String? {
-    await self.control(
-      ["recover", "--id", "\(server.id)", "--data", server.data + suffix], isUnsafe: isUnsafe)
+    let others = self.cluster.servers.filter { $0 !== server }.map { $0.data + suffix }
+      .filter { access($0 + "/log", F_OK) == 0 }
+    return await self.control(
+      ["recover", "--id", "\(server.id)", "--data", server.data + suffix]
+        + (others.isEmpty ? [] : ["--with", others.joined(separator: ",")]), isUnsafe: isUnsafe)
   }
 
   /// Examines, and then confirms if that is wanted; returns the end of the log that was printed.

@@ -14,7 +14,7 @@ struct RecoverSubcommand: Equatable, Sendable {
 
   init(_ arguments: Arguments) throws(UsageError) {
     guard arguments.operands.count == 2 else { throw arguments.error("ADDR is missing") }
-    if let name = ["id", "data", "backup"].first(where: arguments.has) {
+    if let name = ["id", "data", "with", "backup"].first(where: arguments.has) {
       throw arguments.error("--\(name) is for a directory, and GROUP ADDR for a running host")
     }
     self.group = arguments.operands[0]
