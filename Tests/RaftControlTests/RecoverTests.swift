@@ -109,15 +109,15 @@ struct RecoverTests {
     }
   }
 
-  @Test("With a hole in each shared log, a group comes back whole from two of them")
-  func mergedLogs() async throws {
-    try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 2) { cluster in
+  @Test("With a hole in each shared log, a group comes back whole", arguments: [0, 4096])
+  func mergedLogs(firstHole: Int) async throws {
+    try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 3) { cluster in
       var hosts = try await cluster.startHosts { _ in Sum() }
       try await hosts[0].createGroup("a", within: Self.limit)
       for _ in 0..<300 { try await hosts[0].group("a").write(1, within: Self.limit) }
       await cluster.stopAll()
-      let paths = (0...1).map { "\(cluster.directory)/\($0)/groups" }
-      for (path, offset) in zip(paths, [4096, 20_480]) {
+      let paths = (0...2).map { "\(cluster.directory)/\($0)/groups" }
+      for (path, offset) in zip(paths, [firstHole, 16_384, 28_672]) {
         try SystemFileSystem().open(path + "/log/00000000000000000001.log", .readWrite)
           .write([UInt8](repeating: 0, count: 8192), at: offset)
       }
@@ -126,12 +126,12 @@ struct RecoverTests {
         return try await Self.run(
           words + ["--unsafe", "--last", "1-groups", "--reason", "x"], until: "copied")
       }
-      let merged = try await recover(0, ["--with", paths[1]])
+      let merged = try await recover(0, ["--with", "\(paths[1]),\(paths[2])"])
       #expect(!merged.contains("1-1, but"))
-      #expect(try await recover(1, []).contains("1-1, but"))
+      for index in 1...2 { #expect(try await recover(index, []).contains("1-1, but")) }
       hosts = try await cluster.startHosts { _ in Sum() }
       try await LoopbackSite.until {
-        cluster.count(ofMessage: "set-aside replica can be restored or discarded") == 2
+        cluster.count(ofMessage: "set-aside replica can be restored or discarded") == 3
       }
       try await hosts[0].removeGroup("a", within: Self.limit)
       try await hosts[0].restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")

@@ -140,7 +140,7 @@ struct RebuildTests {
     }
   }
 
-  @Test("A host that has lost its shared log while it ran stops, even if it leads the registry")
+  @Test("A host that has lost its shared log while it ran stops, even as the registry's leader")
   func leadingHost() async throws {
     try await LoopbackCluster<RaftHost<SQLMachine>>.run(addresses: 3) { cluster in
       var ends: [Task<Void, any Error>] = []

@@ -31,7 +31,9 @@ struct SalvageTests {
   private let files = SystemFileSystem()
 
   /// Writes entries 0 to 5, a truncation after 2, entries 3 to 6, a vote, and further entries.
-  private func write(to path: String, snapshot: String, through end: UInt64) async throws {
+  private func write(
+    to path: String, snapshot: String, through end: UInt64, kind: EntryKind = .blank
+  ) async throws {
     let store = try await FileStore.open(
       directory: path, node: 1,
       configuration: FileStoreConfiguration(segmentSize: 8192, reserveSize: 0, scrubRate: nil))
@@ -48,7 +50,7 @@ struct SalvageTests {
       for index in indexes {
         let run = EntryRun(
           leader: LeaderID(term: term, node: 1), first: LogIndex(index), count: 1, byteCount: 0,
-          kind: .blank, timestamp: .epoch)
+          kind: kind, timestamp: .epoch)
         await write { store.log.append(EntrySlice(EntryChunk(emptyPayloads: run)), completion: $0) }
       }
     }
@@ -119,6 +121,66 @@ struct SalvageTests {
     #expect(try await self.salvagedEnd(of: other, with: [own]) == "T2-N1.300")
     await #expect(throws: StorageError.self) {
       try await self.salvagedEnd(of: own, with: [directory.path])
+    }
+  }
+
+  @Test("A hole before the indexes that a recovery has skipped costs no time")
+  func skippedIndexes() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-salvage-tests-")
+    defer { directory.remove() }
+    let (path, jump) = ("\(directory.path)/data", LogID(term: 3, node: 1, index: LogIndex(1 << 50)))
+    try await self.write(to: path, snapshot: "\(jump)", through: 9)
+    let (store, done) = (
+      try await FileStore.open(directory: path, node: 1), Promise<StorageError?>()
+    )
+    _ = try await store.log.load()
+    store.log.purge(through: jump)
+    let end = LogID(leader: jump.leader, index: jump.index.next)
+    let io = IOID(sequence: 1, vote: .initial, logID: end)
+    _ = store.log.append(
+      EntrySlice(blanksFrom: end.index, through: end, at: .epoch),
+      completion: IOCompletion(io: io) { done.fulfill($1) })
+    #expect(await done.wait() == nil)
+    await store.close()
+    try self.corrupt([1], at: 64, in: path)
+    #expect(try await self.salvagedEnd(of: path) == "\(end)")
+  }
+
+  @Test("A witness supplies no commands")
+  func witness() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-salvage-tests-")
+    defer { directory.remove() }
+    let (own, witness) = ("\(directory.path)/own", "\(directory.path)/witness")
+    try await self.write(to: own, snapshot: "T2-N1.4", through: 9)
+    try await self.write(to: witness, snapshot: "T2-N1.4", through: 9, kind: .withheld)
+    try self.corrupt([12], at: 64, in: own)
+    #expect(try await self.salvagedEnd(of: own, with: [witness]) == "T2-N1.6")
+  }
+
+  @Test("What lies between a hole and the lost end of a complete file is kept")
+  func holeAndLostEnd() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-salvage-tests-")
+    defer { directory.remove() }
+    let path = "\(directory.path)/data"
+    try await self.write(to: path, snapshot: "T2-N1.4", through: 250)
+    try self.corrupt([1], at: 64, in: path)
+    try self.files.open("\(path)/log/00000000000000000001.log", .readWrite).truncate(to: 6000)
+    let end = try #require(await self.salvagedEnd(of: path).flatMap { LogID($0) })
+    #expect(end.index > 20)
+  }
+
+  @Test("The log of a deposed leader is not put under a later database")
+  func database() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-salvage-tests-")
+    defer { directory.remove() }
+    let paths = ["own", "other"].map { "\(directory.path)/\($0)" }
+    for (path, end) in zip(paths, [8, 20] as [UInt64]) {
+      try await self.write(to: path, snapshot: "T2-N1.4", through: end)
+    }
+    let logs = try paths.map { IntactLog(try FileStoreView.open(directory: $0)) }
+    for (kept, last) in [("T2-N1.12", 20), ("T3-N1.12", 8)] as [(String, LogIndex)] {
+      let parts = IntactLog.merge(logs, after: LogID("T2-N1.4"), through: LogID(kept))
+      #expect(parts.last?.entries.last == last)
     }
   }
 

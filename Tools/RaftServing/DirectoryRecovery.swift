@@ -168,19 +168,22 @@ package struct DirectoryRecovery: Equatable, Sendable {
   private func salvage() async throws(Failure) -> Salvage? {
     guard !self.isRocksDB || !self.others.isEmpty else { return nil }
     do {
-      return try await Salvage.prepare(directory: self.data, node: self.id, merging: self.others) {
-        directory in
-        guard access("\(directory)/state.sqlite", F_OK) == 0 else { return nil }
-        #if SQLite
-        // It only checks the pages and reads the position, which all databases have alike.
-        return SQLMachine(in: directory, logger: NodeLogger { _ in })
-        #else
-        throw StorageError.missingTrait("SQLite", library: "libsqlite3-dev", of: self.program)
-        #endif
-      }
+      return try await Salvage.prepare(
+        directory: self.data, node: self.id, merging: self.others, machine: self.machine)
     } catch {
       throw self.failure(error)
     }
+  }
+
+  /// A machine for the database in a directory, if there is one.
+  func machine(in directory: String) throws -> (any DurableStateMachine)? {
+    guard access("\(directory)/state.sqlite", F_OK) == 0 else { return nil }
+    #if SQLite
+    // It only checks the pages and reads the position, which all databases have alike.
+    return SQLMachine(in: directory, logger: NodeLogger { _ in })
+    #else
+    throw StorageError.missingTrait("SQLite", library: "libsqlite3-dev", of: self.program)
+    #endif
   }
 
   private func failure(_ error: any Error) -> Failure {

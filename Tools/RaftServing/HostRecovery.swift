@@ -17,7 +17,7 @@ extension HostSalvage {
       throw Failure(.unusable, "\(directory) cannot be used: \(error)")
     }
     let result = await outcome {
-      for other in others { salvage.others.append(try HostSalvage(directory: other)) }
+      for other in others { try salvage.merge(other) }
       return try await body(salvage)
     }
     await salvage.close()
@@ -67,7 +67,7 @@ extension DirectoryRecovery {
     guard salvage.node == self.id else {
       throw Failure(.unusable, "\(self.data) is the data of node \(salvage.node): correct --id")
     }
-    let last = "\(salvage.replicas.count)-groups"
+    let last = "\(salvage.groups.count)-groups"
     guard self.order?.last ?? last == last else {
       throw Failure(.failed, "nothing was recovered: --last must be \(last)")
     }
@@ -87,8 +87,10 @@ extension DirectoryRecovery {
 
         """
     } else {
-      let result = try await salvage.setAside()
-      copies = result.copies.map { "copied: \($0.path)\($0.loss.map { ", but \($0)" } ?? "")\n" }
+      let result = try await salvage.setAside(machine: self.machine)
+      copies = result.copies.map { path, last, loss in
+        "copied through \(last?.description ?? "nothing"): \(path)\(loss.map { ", but \($0)" } ?? "")\n"
+      }
       text += """
         \(copies.joined())The shared log stays in \(result.rest).
         Start the host. Groups with a majority refill it. For each other group, run

@@ -64,6 +64,11 @@ struct DiskIndex: Sendable {
     self.currentMarks = currentMarks
   }
 
+  /// The indexes in each part.
+  var extents: [ClosedRange<LogIndex>] {
+    self.parts.filter { $0.first < $0.next }.map { $0.first...($0.next.previous ?? 0) }
+  }
+
   /// The entries of a range, by segment; the result ends before the first entry that is not on the
   /// disk.
   func spans(from first: LogIndex, through last: LogIndex) -> [Span] {

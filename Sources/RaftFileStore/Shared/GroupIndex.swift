@@ -39,6 +39,9 @@ struct GroupIndex: Sendable {
   /// The corrupt records whose entries are known.
   private(set) var lost: [Location: StorageError] = [:]
 
+  /// In a view: the indexes from which entries may not continue those before them.
+  private(set) var breaks: [ClosedRange<LogIndex>] = []
+
   /// The runs that cannot be read.
   var lostRuns: [Run] {
     self.lost.isEmpty ? [] : self.runs.compactMap { self.lost[$1.location] == nil ? nil : $1 }
@@ -93,6 +96,12 @@ struct GroupIndex: Sendable {
   mutating func markRecordLost(_ error: StorageError, at location: Location) {
     self.corruption = error
     self.anchor = self.anchor ?? location
+  }
+
+  /// Notes that records of any group are skipped, which may have replaced uncommitted entries.
+  mutating func noteHole() {
+    let (first, end) = (self.state.committed.nextIndex, self.state.last.nextIndex)
+    if first < end { self.breaks.append(first.next...end) }
   }
 
   /// Checks, after the last record of a start, that nothing is missing.

@@ -72,6 +72,9 @@ public final class FileStoreView: Sendable {
     try FileStoreView(self.layout, self.fileSystem, nil, skipsCorruption: true)
   }
 
+  /// The ranges of the entries that the files have, in ascending order.
+  package var extents: [ClosedRange<LogIndex>] { self.disk.extents }
+
   /// Reads entries from `first` on.
   ///
   /// May return fewer than asked for, but at least one. Stops after about `byteLimit` bytes of

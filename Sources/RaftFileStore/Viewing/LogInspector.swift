@@ -137,11 +137,11 @@ struct LogInspector {
     let end = next?.header.previousEnd
     if let next, var corruption = try SegmentChain.corruption(of: segment, before: next) {
       // Read the segment as if it had no successor.
-      let (tail, _) = try self.scan(segment, through: nil, row)
+      let (tail, verdict) = try self.scan(segment, through: nil, row)
       corruption.lastReadable = tail.state.last
       corruption.lost = Self.lost(behind: tail, before: next)
       self.note(corruption)
-      return self.take(tail, of: segment, row)
+      return try self.take(tail, verdict, of: segment, through: nil, row)
     }
     if self.inspection.depth == .summary, let end,
       let offset = next?.header.previousIndexOffset
@@ -159,6 +159,14 @@ struct LogInspector {
     }
     let (tail, verdict) = try self.scan(segment, through: end, row)
     try self.judge(verdict, tail, segment, row, before: next)
+    try self.take(tail, verdict, of: segment, through: end, row)
+  }
+
+  /// Takes the records of a scan, and those after its corruption if that is skipped.
+  private mutating func take(
+    _ tail: LastSegmentReplay, _ verdict: SegmentVerdict?, of segment: SegmentFile,
+    through end: SegmentPosition?, _ row: Int
+  ) throws(StorageError) {
     self.take(tail, of: segment, row)
     guard self.skipsCorruption, case .damaged(let position, _, _)? = verdict else { return }
     // A later purge would hide entries that are needed if its snapshot is corrupt too.

@@ -51,7 +51,9 @@ extension SharedStore {
       } catch {
         guard error.kind == .corrupted else { throw error }
         corruption.append(error)
+        Self.noteHole(in: &indexes)
       }
+      if next == nil, segment !== segments.last { Self.noteHole(in: &indexes) }
       segment.release()
     }
     let store = try SharedStore(
@@ -62,6 +64,10 @@ extension SharedStore {
       for (group, index) in indexes { state.groups[group] = GroupLog(group, index, in: store.log) }
     }
     return (store, node, corruption.map(\.withoutRebuilding))
+  }
+
+  private static func noteHole(in indexes: inout [UInt64: GroupIndex]) {
+    for position in indexes.indices { indexes.values[position].noteHole() }
   }
 
   private static func replay(
@@ -83,6 +89,7 @@ extension SharedStore {
           .loss(ifEndingAt: last, of: segment).map(report) ?? ()
       }
       report(verdict.description)
+      Self.noteHole(in: &indexes)
       start = try reader.first(from: position.offset, before: size) {
         $0.sequence > position.nextSequence
       }?.header.start
@@ -91,11 +98,14 @@ extension SharedStore {
 }
 
 extension GroupLog {
-  /// The entries of each record that is not known to be corrupt, in ascending order.
-  package var intactRuns: [LogGap] {
+  /// The entries of each record that is not known to be corrupt, and where a hole may separate them.
+  package var intactRuns: (runs: [LogGap], breaks: [ClosedRange<LogIndex>]) {
     let index = self.log.state.withLock { _ in self.index }
-    return index.runs.compactMap { index.lost[$1.location] == nil ? $1.gap : nil }
+    return (index.runs.compactMap { index.lost[$1.location] == nil ? $1.gap : nil }, index.breaks)
   }
+
+  /// The group's cluster, unless its record is lost.
+  package var cluster: ClusterID? { self.log.state.withLock { _ in self.index.state.cluster } }
 
   /// What the records of a viewed store say about this replica, and what they show to be missing.
   package var summary: (vote: Vote?, purged: LogID?, last: LogID?, loss: StorageError?) {

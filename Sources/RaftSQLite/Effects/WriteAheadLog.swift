@@ -81,8 +81,12 @@ final class WriteAheadLog: PageTarget {
       }
     }
     let offset = Int64(Self.offset(ofFrame: frame) + Self.frameHeaderSize)
-    try self.connection.check(
-      self.log.pointee.pMethods.pointee.xRead(self.log, page.start, size, offset))
+    let code = self.log.pointee.pMethods.pointee.xRead(self.log, page.start, size, offset)
+    // Outside a transaction, it may also have done so just now.
+    if code != SQLITE_OK, self.open == nil, try self.readHeader().frameCount < frame {
+      return try self.read(number, into: page)
+    }
+    try self.connection.check(code)
   }
 
   /// The committed frames that no checkpoint has copied.

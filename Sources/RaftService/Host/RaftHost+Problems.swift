@@ -10,7 +10,7 @@ extension RaftHost {
   /// Lets the replicas look for their files in turns, until the task is cancelled.
   func checkFiles() async {
     var (due, lacking): ([UInt64], [UInt64: Instant]) = ([], [:])
-    var watch = LossWatch()
+    var watch = LossWatch(isOfSharedLog: true)
     while !Task.isCancelled {
       await self.clock.sleep(for: .seconds(1))
       let shared = self.store.missingFile

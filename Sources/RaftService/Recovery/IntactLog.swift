@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 import RaftFileStore
 
 /// The entries that can be read from one replica's log, between holes.
@@ -9,12 +10,14 @@ struct IntactLog: Sendable {
   /// Reads about a megabyte of entries at most, and at least one.
   let read: @Sendable (_ first: LogIndex, _ last: LogIndex) async throws -> [EntrySlice]
   /// The indexes from which entries may not continue those before them.
-  private var breaks: [LogIndex] = []
+  private let breaks: [ClosedRange<LogIndex>]
   private var stretches: [LogGap] = []
 
   init(_ log: GroupLog) {
     self.read = { try await log.entries(from: $0, through: $1, byteLimit: 1 << 20) }
-    for run in log.intactRuns { self.add(run) }
+    let (runs, breaks) = log.intactRuns
+    self.breaks = breaks
+    for run in runs { self.add(run) }
   }
 
   /// Reads all entries of a view that skips corruption; blocks.
@@ -24,15 +27,33 @@ struct IntactLog: Sendable {
       try (try? view.entries(from: first, through: last, byteLimit: 1 << 20))
         ?? view.entries(from: first, through: first, byteLimit: 0)
     }
-    (self.read, self.breaks) = (read, view.breaks)
-    var next = view.log.purged.nextIndex
-    while let last = view.log.last?.index, next <= last {
-      let slices = (try? read(next, last)) ?? []
-      for slice in slices {
-        self.add(LogGap(leader: slice.run.leader, first: slice.first, last: slice.last))
+    (self.read, self.breaks) = (read, view.breaks.map { $0...$0 })
+    for extent in view.extents {
+      var next = extent.lowerBound
+      while next <= extent.upperBound {
+        let slices = (try? read(next, extent.upperBound)) ?? []
+        // A witness has no commands.
+        for slice in slices where slice.run.kind != .withheld {
+          self.add(LogGap(leader: slice.run.leader, first: slice.first, last: slice.last))
+        }
+        // An extent has no corrupt records, but a recovery may have skipped any number of indexes.
+        let rest = next.next.rawValue..<extent.upperBound.next.rawValue
+        next =
+          slices.last?.last.next
+          ?? LogIndex(rest.partitioningIndex { (try? read(LogIndex($0), LogIndex($0))) != nil })
       }
-      next = (slices.last?.last ?? next).next
     }
+  }
+
+  /// The entries of the first log, merged with the others unless that contradicts its database.
+  ///
+  /// - Parameter kept: The last entry whose effect the database has, which is committed.
+  static func merge(_ logs: [IntactLog], after snapshot: LogID?, through kept: LogID?) -> [Part] {
+    let parts = Self.merge(logs, after: snapshot)
+    guard let kept, kept.index >= snapshot.nextIndex,
+      parts.first(where: { $0.entries.last >= kept.index })?.entries.leader != kept.leader
+    else { return parts }
+    return Self.merge(Array(logs.prefix(1)), after: snapshot)
   }
 
   /// The latest log that continues a snapshot and can be put together from these, in ascending parts.
@@ -69,7 +90,7 @@ struct IntactLog: Sendable {
       part
       ?? candidates.first {
         $0.entries.leader < leader && $0.log.leader(at: first) == leader
-          && !$0.log.breaks.contains(first)
+          && !$0.log.breaks.contains { $0.contains(first) }
       }
     part?.entries.last = index
     return part

@@ -97,7 +97,7 @@ extension RaftHost {
       let path = try await self.options.withFiles {
         try SetAsideReplica.freePath(for: log.group, beside: self.store.path, $0)
       }
-      let corruption = try await self.setAsideReplica(at: path).copy(log)
+      let corruption = try await self.setAsideReplica(at: path).copy(log).loss
       let reason =
         "the registry does not know it"
         + (corruption.map { "; its log is incomplete: \($0)" } ?? "")

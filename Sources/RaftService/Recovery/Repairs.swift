@@ -50,7 +50,11 @@ struct LossWatch {
   /// For so long, an operator can put the file back.
   static let delay = Duration.seconds(15)
 
+  /// If set, the server is an intact registry, which knows whether all groups work without its host.
+  let isOfSharedLog: Bool
   private var since: Instant?
+
+  init(isOfSharedLog: Bool = false) { self.isOfSharedLog = isOfSharedLog }
 
   /// The reason to stop, once the other voters work without this server.
   mutating func check<Machine>(_ lost: StorageError?, at server: RaftServer<Machine>) async
@@ -61,8 +65,7 @@ struct LossWatch {
     guard let lost, let since, since + Self.delay <= now, metrics.removedAt == nil,
       options.rebuilder != nil || options.stopsOnCorruption
     else { return nil }
-    // The registry of a host leads on when the shared log has lost a file.
-    guard metrics.leader != metrics.id else {
+    guard !self.isOfSharedLog else {
       let mayStop = (try? await server.canStop(metrics.id))?.passes == true
       return mayStop ? StorageError(.corrupted, lost.message) : nil
     }

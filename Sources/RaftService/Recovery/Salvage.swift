@@ -139,14 +139,14 @@ public struct Salvage: Sendable, CustomStringConvertible {
 
   private static func log(in directory: String, of cluster: ClusterID?) throws -> IntactLog {
     guard let view = try Self.bestView(of: CorruptDirectory(path: directory)),
-      view.cluster == cluster, view.log.node.flatMap({ view.membership?.isWitness($0) }) != true
-    else { throw StorageError(.foreign, "\(directory) has no commands of this cluster: omit it") }
+      view.cluster == cluster
+    else { throw StorageError(.foreign, "\(directory) has no data of this cluster: omit it") }
     defer { view.close() }
     return IntactLog(try view.skippingCorruption())
   }
 
   /// The last entry whose effect the machine's database has, or its corruption.
-  private static func position(of machine: (any DurableStateMachine)?) async throws
+  static func position(of machine: (any DurableStateMachine)?) async throws
     -> Result<LogID?, StorageError>
   {
     var machine = machine
@@ -224,7 +224,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
     _ = try await log.load()
     if let snapshot { log.purge(through: snapshot) }
     var time = Timestamp.epoch
-    let parts = IntactLog.merge([IntactLog(view)] + others, after: snapshot)
+    let parts = IntactLog.merge([IntactLog(view)] + others, after: snapshot, through: kept)
     while let part = parts.first(where: { $0.entries.last >= last.nextIndex }),
       case let slices = try await part.log.read(last.nextIndex, part.entries.last),
       let end = slices.last

@@ -38,8 +38,12 @@ struct SetAsideReplica: Sendable {
   /// - Parameters:
   ///   - log: The replica.
   ///   - others: If records of the log were skipped, the group's other replicas, which may have them.
-  /// - Returns: The corruption at which the copy of the log ends, if there is any.
-  func copy(_ log: GroupLog, merging others: [GroupLog]? = nil) async throws -> StorageError? {
+  ///   - examine: Takes the directory of the copy's machine, and returns the position of its database.
+  /// - Returns: Where the copy ends, and the corruption if that is early.
+  func copy(
+    _ log: GroupLog, merging others: [GroupLog]? = nil,
+    examine: (String) async throws -> LogID? = { _ in nil }
+  ) async throws -> (last: LogID?, loss: StorageError?) {
     let draft = Self(
       path: self.path + ".new", node: self.node, store: self.store, files: self.files)
     do {
@@ -49,9 +53,10 @@ struct SetAsideReplica: Sendable {
         try draft.requireSpace(for: files.size(ofAll: log.directory))
         try files.copy(log.directory, to: draft.path + "/snapshots")
       }
+      let kept = try await examine(draft.machine)
       let store = try await draft.open(as: log.identity?.incarnation)
-      var failure: (any Error)?
-      do { try await draft.copyEntries(of: log, to: store, merging: others) } catch {
+      var (last, failure): (LogID?, (any Error)?)
+      do { try await draft.copyEntries(of: log, others, kept, to: store, last: &last) } catch {
         failure = error
       }
       await store.close()
@@ -65,7 +70,7 @@ struct SetAsideReplica: Sendable {
         try files.renameDirectory(draft.path, to: self.path)
         try files.syncDirectory(FilePath.parent(of: self.path))
       }
-      return failure as? StorageError
+      return (last, failure as? StorageError)
     } catch {
       try? await self.files.onThread { try $0.removeAll(draft.path) }
       throw error
@@ -107,9 +112,9 @@ struct SetAsideReplica: Sendable {
     throw StorageError(.full, "\(self.path) needs \(needed) free bytes")
   }
 
-  private func copyEntries(of log: GroupLog, to store: FileStore, merging others: [GroupLog]?)
-    async throws
-  {
+  private func copyEntries(
+    of log: GroupLog, _ others: [GroupLog]?, _ kept: LogID?, to store: FileStore, last: inout LogID?
+  ) async throws {
     func load(_ log: GroupLog) async throws -> StoredLog {
       log.reopen()
       // Otherwise a log with a gap does not load.
@@ -117,16 +122,18 @@ struct SetAsideReplica: Sendable {
       return try await log.load()
     }
     let (copy, stored) = (store.log, try await load(log))
-    var logs = [IntactLog(log)]
-    for other in others ?? [] where (try? await load(other))?.cluster == stored.cluster {
-      logs.append(IntactLog(other))
+    var latest = stored.last
+    for other in others ?? [] {
+      if let end = try? await load(other).last, end.isNewer(than: latest) { latest = end }
     }
     _ = try await copy.load()
-    var (last, sequence) = (stored.purged, UInt64(0))
+    var sequence: UInt64 = 0
+    last = stored.purged
     if others != nil || !log.gaps.isEmpty {
       last = try await store.snapshots.latest()?.meta.lastLogID ?? last
     }
-    let parts = IntactLog.merge(logs, after: last)
+    let parts = IntactLog.merge(
+      ([log] + (others ?? [])).map(IntactLog.init), after: last, through: kept)
     var ends: [Promise<StorageError?>] = []
     func write(_ operation: (IOCompletion) -> Durability) {
       sequence += 1
@@ -135,7 +142,9 @@ struct SetAsideReplica: Sendable {
       )
       if operation(IOCompletion(io: io) { end.fulfill($1) }) == .pending { ends.append(end) }
     }
-    if let cluster = stored.cluster { write { copy.adopt(cluster, completion: $0) } }
+    if let cluster = stored.cluster ?? others?.lazy.compactMap(\.cluster).first {
+      write { copy.adopt(cluster, completion: $0) }
+    }
     // A later vote may be among the records that were skipped.
     let leaders = [stored.vote?.leader, stored.last?.leader, parts.last?.entries.leader]
     if let leader = leaders.compactMap(\.self).max() {
@@ -156,7 +165,7 @@ struct SetAsideReplica: Sendable {
         write { copy.append(slice, completion: $0) }
       }
     }
-    guard !last.isAtLeast(stored.last) else { return }
+    guard !last.isAtLeast(latest) else { return }
     throw StorageError(.corrupted, "entry \(last.nextIndex) is missing")
   }
 }
