@@ -178,7 +178,9 @@ struct SalvageTests {
       try await self.write(to: path, snapshot: "T2-N1.4", through: end)
     }
     let logs = try paths.map { IntactLog(try FileStoreView.open(directory: $0)) }
-    for (kept, last) in [("T2-N1.12", 20), ("T3-N1.12", 8)] as [(String, LogIndex)] {
+    for (kept, last) in [("T2-N1.12", 20), ("T2-N1.30", 20), ("T3-N1.12", 8)]
+      as [(String, LogIndex)]
+    {
       let parts = IntactLog.merge(logs, after: LogID("T2-N1.4"), through: LogID(kept))
       #expect(parts.last?.entries.last == last)
     }

@@ -40,7 +40,9 @@ struct GroupIndex: Sendable {
   private(set) var lost: [Location: StorageError] = [:]
 
   /// In a view: the indexes from which entries may not continue those before them.
-  private(set) var breaks: [ClosedRange<LogIndex>] = []
+  private(set) var breaks: [LogIndex] = []
+  /// In a view: the first entry that skipped records may have replaced, until further entries follow.
+  private var doubtful: LogIndex?
 
   /// The runs that cannot be read.
   var lostRuns: [Run] {
@@ -63,6 +65,8 @@ struct GroupIndex: Sendable {
     case .replica(let stated?): self.applyCheckpoint(stated, at: location)
     case .truncate(let last): self.truncate(from: last.nextIndex)
     case .purge(let logID): self.purge(upTo: logID.index.next)
+    // The next leader replaces entries only after this vote.
+    case .vote(let vote) where vote.term == self.state.vote?.term.next: self.doubtful = nil
     default: break
     }
     self.state.apply(record)
@@ -70,6 +74,10 @@ struct GroupIndex: Sendable {
 
   /// Adds entries, or moves them; a copy never removes later ones (tikv/raft-engine#288).
   mutating func add(_ run: EntryRun, at location: Location) {
+    if let doubtful, run.first >= doubtful {
+      if run.first > doubtful { self.breaks.append(run.first) }
+      self.doubtful = nil
+    }
     if run.last >= self.state.last.nextIndex { self.state.last = run.lastLogID }
     while let (key, old) = self.runs.elements(from: run.first).first, old.first <= run.last {
       self.runs[key] = nil
@@ -100,8 +108,9 @@ struct GroupIndex: Sendable {
 
   /// Notes that records of any group are skipped, which may have replaced uncommitted entries.
   mutating func noteHole() {
-    let (first, end) = (self.state.committed.nextIndex, self.state.last.nextIndex)
-    if first < end { self.breaks.append(first.next...end) }
+    guard case let first = self.state.committed.nextIndex, first < self.state.last.nextIndex
+    else { return }
+    self.doubtful = self.doubtful ?? first
   }
 
   /// Checks, after the last record of a start, that nothing is missing.

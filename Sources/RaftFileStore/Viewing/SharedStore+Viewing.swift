@@ -99,9 +99,18 @@ extension SharedStore {
 
 extension GroupLog {
   /// The entries of each record that is not known to be corrupt, and where a hole may separate them.
-  package var intactRuns: (runs: [LogGap], breaks: [ClosedRange<LogIndex>]) {
+  package var intactRuns: (runs: [LogGap], breaks: [LogIndex]) {
     let index = self.log.state.withLock { _ in self.index }
     return (index.runs.compactMap { index.lost[$1.location] == nil ? $1.gap : nil }, index.breaks)
+  }
+
+  /// The directory with the replica's files, also if the record of its incarnation is lost.
+  package var foundDirectory: String {
+    let root = self.log.directory.layout.snapshots
+    guard self.identity == nil, let names = try? self.log.directory.fileSystem.names(in: root),
+      case let own = names.filter({ $0.hasPrefix("\(self.group)-") }), own.count == 1
+    else { return self.directory }
+    return FilePath.joining(root, own[0])
   }
 
   /// The group's cluster, unless its record is lost.

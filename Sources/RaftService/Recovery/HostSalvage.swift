@@ -54,40 +54,49 @@ package struct HostSalvage: Sendable {
 
   /// Copies a group with the entries of all its replicas, and the state of the one that gets furthest.
   private func copy(_ group: UInt64, to path: String, _ machine: MakeMachine) async throws -> Copy {
-    var logs = ([self] + self.others).flatMap(\.replicas).filter { $0.group == group }
-    let cluster = logs.lazy.compactMap(\.cluster).first
-    logs.removeAll { $0.cluster ?? cluster != cluster }
-    let (named, files, trial) = (
-      logs.filter { $0.identity != nil }, SystemFileSystem(), path + ".next.new"
-    )
+    let all = ([self] + self.others).flatMap(\.replicas).filter { $0.group == group }
+    let cluster = all.lazy.compactMap(\.cluster).first
+    let logs = all.filter { $0.cluster ?? cluster == cluster }
+    let (files, trial) = (SystemFileSystem(), path + ".next.new")
     var best: (copy: Copy, isIntact: Bool)?
-    for log in named.isEmpty ? logs : named where best == nil || best?.copy.loss != nil {
-      var corruption: StorageError?
+    for log in logs where best == nil || best?.copy.loss != nil {
       try files.removeAll(trial)
-      let others = logs.filter { $0 !== log }
-      let (last, loss) = try await self.replica(at: trial).copy(log, merging: others) { directory in
-        guard !others.isEmpty else { return nil }
-        let position = try await Salvage.position(of: machine(directory))
-        if case .failure = position {
-          corruption = StorageError(.corrupted, "its database is corrupt")
-        }
-        return try? position.get()
+      let (copy, isIntact) = try await self.copy(
+        log, logs.filter { $0 !== log }, to: trial, machine)
+      if let best, best.isIntact == isIntact ? best.copy.last.isAtLeast(copy.last) : !isIntact {
+        continue
       }
-      let snapshot = try FileStoreView.open(directory: trial).snapshots(.everything).last
-      if snapshot?.damage != nil || snapshot == nil && log.summary.purged != nil {
-        corruption = StorageError(.corrupted, "its snapshot is corrupt or missing")
-      }
-      let isIntact = corruption == nil
-      guard
-        best.map({ $0.isIntact == isIntact ? !$0.copy.last.isAtLeast(last) : isIntact }) != false
-      else { continue }
       try files.removeAll(path)
       try files.renameDirectory(trial, to: path)
       try files.syncDirectory(FilePath.parent(of: path))
-      best = ((path, last, corruption ?? loss), isIntact)
+      best = (copy, isIntact)
     }
     try files.removeAll(trial)
-    return best?.copy ?? (path, nil, nil)
+    let omission = StorageError(
+      .foreign, "another host has another generation of the group: compare it with that host's")
+    return (path, best?.copy.last, logs.count < all.count ? omission : best?.copy.loss)
+  }
+
+  /// Copies one replica, and returns also whether its snapshot and database are intact.
+  private func copy(_ log: GroupLog, _ others: [GroupLog], to path: String, _ machine: MakeMachine)
+    async throws -> (Copy, isIntact: Bool)
+  {
+    // Without a choice, the host examines the database.
+    var position: Result<LogID?, StorageError> = .success(nil)
+    let (last, loss) = try await self.replica(at: path).copy(log, merging: others) { directory in
+      guard !others.isEmpty else { return nil }
+      position = try await Salvage.position(of: machine(directory))
+      return try? position.get()
+    }
+    let snapshot = try FileStoreView.open(directory: path).snapshots(.everything).last
+    guard case .success(let kept) = position,
+      snapshot?.isUsable(withDatabaseAt: others.isEmpty ? last : kept)
+        ?? (log.summary.purged == nil)
+    else {
+      let reason = "its snapshot or database is corrupt or missing"
+      return ((path, last, StorageError(.corrupted, reason)), false)
+    }
+    return ((path, last, loss), true)
   }
 
   /// Sets all replicas aside, so that the host starts without any and makes a backup of each.

@@ -10,7 +10,7 @@ struct IntactLog: Sendable {
   /// Reads about a megabyte of entries at most, and at least one.
   let read: @Sendable (_ first: LogIndex, _ last: LogIndex) async throws -> [EntrySlice]
   /// The indexes from which entries may not continue those before them.
-  private let breaks: [ClosedRange<LogIndex>]
+  private let breaks: [LogIndex]
   private var stretches: [LogGap] = []
 
   init(_ log: GroupLog) {
@@ -27,7 +27,7 @@ struct IntactLog: Sendable {
       try (try? view.entries(from: first, through: last, byteLimit: 1 << 20))
         ?? view.entries(from: first, through: first, byteLimit: 0)
     }
-    (self.read, self.breaks) = (read, view.breaks.map { $0...$0 })
+    (self.read, self.breaks) = (read, view.breaks)
     for extent in view.extents {
       var next = extent.lowerBound
       while next <= extent.upperBound {
@@ -51,7 +51,7 @@ struct IntactLog: Sendable {
   static func merge(_ logs: [IntactLog], after snapshot: LogID?, through kept: LogID?) -> [Part] {
     let parts = Self.merge(logs, after: snapshot)
     guard let kept, kept.index >= snapshot.nextIndex,
-      parts.first(where: { $0.entries.last >= kept.index })?.entries.leader != kept.leader
+      (parts.first { $0.entries.last >= kept.index } ?? parts.last)?.entries.leader != kept.leader
     else { return parts }
     return Self.merge(Array(logs.prefix(1)), after: snapshot)
   }
@@ -90,7 +90,7 @@ struct IntactLog: Sendable {
       part
       ?? candidates.first {
         $0.entries.leader < leader && $0.log.leader(at: first) == leader
-          && !$0.log.breaks.contains { $0.contains(first) }
+          && !$0.log.breaks.contains(first)
       }
     part?.entries.last = index
     return part

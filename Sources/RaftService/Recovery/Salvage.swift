@@ -285,7 +285,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
 
 extension SnapshotInspection {
   /// The snapshot of a durable machine only refers to its database.
-  fileprivate func isUsable(withDatabaseAt kept: LogID?) -> Bool {
+  func isUsable(withDatabaseAt kept: LogID?) -> Bool {
     guard self.damage == nil, let meta else { return false }
     return meta.form != .handle || kept.nextIndex > meta.lastLogID.index
   }

@@ -50,8 +50,8 @@ struct SetAsideReplica: Sendable {
       try await self.files.onThread { files in
         try files.removeAll(draft.path)
         try files.createDirectoryDurably(draft.path)
-        try draft.requireSpace(for: files.size(ofAll: log.directory))
-        try files.copy(log.directory, to: draft.path + "/snapshots")
+        try draft.requireSpace(for: files.size(ofAll: log.foundDirectory))
+        try files.copy(log.foundDirectory, to: draft.path + "/snapshots")
       }
       let kept = try await examine(draft.machine)
       let store = try await draft.open(as: log.identity?.incarnation)
@@ -65,7 +65,8 @@ struct SetAsideReplica: Sendable {
         throw failure
       }
       try await self.files.onThread { files in
-        let name = log.identity?.name ?? "group \(log.group)"
+        let name =
+          ([log] + (others ?? [])).lazy.compactMap(\.identity).first?.name ?? "group \(log.group)"
         try files.replaceFile(at: draft.nameFile, with: Array(name.utf8))
         try files.renameDirectory(draft.path, to: self.path)
         try files.syncDirectory(FilePath.parent(of: self.path))
@@ -130,7 +131,7 @@ struct SetAsideReplica: Sendable {
     var sequence: UInt64 = 0
     last = stored.purged
     if others != nil || !log.gaps.isEmpty {
-      last = try await store.snapshots.latest()?.meta.lastLogID ?? last
+      last = (try? await store.snapshots.latest())?.meta.lastLogID ?? last
     }
     let parts = IntactLog.merge(
       ([log] + (others ?? [])).map(IntactLog.init), after: last, through: kept)
@@ -166,7 +167,7 @@ struct SetAsideReplica: Sendable {
       }
     }
     guard !last.isAtLeast(latest) else { return }
-    throw StorageError(.corrupted, "entry \(last.nextIndex) is missing")
+    throw StorageError(.corrupted, "entry \(last.nextIndex) is missing, or may have been replaced")
   }
 }
 
