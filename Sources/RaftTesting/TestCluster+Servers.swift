@@ -109,8 +109,10 @@ extension Site {
       start.complete(&options)
       let machine = try makeMachine(start)
       let id = try start.node ?? FileStore.node(in: "/data", of: start.disk) ?? options.nodeID()
+      var configuration = start.store
+      configuration.correctsIdentity = options.repairsCorruption
       let store = try await FileStore.open(
-        directory: "/data", node: id, fileSystem: start.disk, configuration: start.store)
+        directory: "/data", node: id, fileSystem: start.disk, configuration: configuration)
       let server = try await RaftServer(
         id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
         options: options)

@@ -54,6 +54,7 @@ extension Deployment {
     self.report("server \(number): \(fault)")
     let disk = try self.cluster.disk(number)
     let isReal = !SystemFileSystem().lacks(fault.path)
+    if isReal { self.machines.faultyDatabases.insert(number) }
     // A running server may have removed the file meanwhile.
     guard (try? fault.apply(to: isReal ? SystemFileSystem() : disk)) != nil, !isReal else { return }
     if fault.kind == .readError { try disk.failReads(ofBlock: fault.block, in: fault.path) }

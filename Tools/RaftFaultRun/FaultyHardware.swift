@@ -53,7 +53,8 @@ struct FaultyTransport: ServerTransport {
   func call(
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
   ) async throws(TransportError) -> [UInt8] {
-    await self.travel()
+    // The virtual time stands still while a read of SQLite waits for a page.
+    if name != RepairRequest.call { await self.travel() }
     let response = try await self.base.call(name, body, at: address, member: member, within: limit)
     guard self.conditions.withLock({ $0.isLossy && $0.random.happens(oneIn: 3) }) else {
       return response

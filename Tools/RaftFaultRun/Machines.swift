@@ -20,6 +20,8 @@ final class Machines<Server: DeployedServer> {
   let wrongClock = Guarded<[Int: Duration]>([:])
   /// The servers that may end by themselves because of their disks.
   var faultyDisks: Set<Int> = []
+  /// The servers whose database may have a corrupt page that nothing has read yet.
+  var faultyDatabases: Set<Int> = []
   /// The server that gets an empty disk if it fails with corruption which it cannot repair.
   var rebuildable: Int?
   var backupToRestore: String?
@@ -91,6 +93,11 @@ final class Machines<Server: DeployedServer> {
 
   private func checkRuns(_ number: Int) throws {
     guard let error = self.cluster.failure(of: number), !self.faultyDisks.contains(number) else {
+      return
+    }
+    if case NodeFailure.storage(let cause) = error, cause.isOfDatabase,
+      self.faultyDatabases.contains(number)
+    {
       return
     }
     throw FaultRun.Violation("server failed: number \(number): \(error)")

@@ -112,6 +112,9 @@ struct LogWriter: Sendable {
     // The stripes that the former process has left behind the records will be overwritten.
     try self.pin(self.encoder.synced.offset)
     try self.checkFreeSpace()
+    guard self.identity.isShared, self.encoder.position.offset == self.preludeEnd else { return }
+    // A host may have no group for a long time, and its header needs a stripe too.
+    do { try self.prepare(for: 0) } catch { if error.kind != .full { throw error } }
   }
 
   var current: SegmentFile { self.segments[self.segments.count - 1].file }
@@ -205,7 +208,8 @@ struct LogWriter: Sendable {
       try self.seal()
       try self.sync()
     }
-    guard self.tail.synced != nil else { return }
+    // A start replaces a segment without writes, which its parity would then contradict.
+    guard self.tail.synced != nil, self.encoder.position.offset > self.preludeEnd else { return }
     try self.parity.cut(isLast: true)
     try self.pin(end)
     try self.trim()

@@ -1,12 +1,13 @@
 import Raft
 import RaftCodec
 import RaftConcurrency
-import RaftFileStore
 import RaftFiles
 import RaftPlatform
 import RaftStoreTesting
 import TestPace
 import Testing
+
+@testable import RaftFileStore
 
 @Suite("The log that groups share", .longRun)
 struct SharedStoreTests {
@@ -147,6 +148,39 @@ struct SharedStoreTests {
     }
   }
 
+  @Test("The header of a log without writes is restored, also after a restart")
+  func emptyLog() async throws {
+    let disk = SimulatedFileSystem(journal: .nothing)
+    let incarnation = try await SharedRun(on: disk).closed().incarnation
+    for _ in 0..<2 {
+      try disk.open("\(Self.logs)/00000000000000000001.log", .readWrite)
+        .write([UInt8](repeating: 0, count: 4096), at: 0)
+      #expect(try await SharedRun(on: disk).closed().incarnation == incarnation)
+    }
+  }
+
+  @Test("A view shows where a hole may have replaced entries", arguments: [false, true])
+  func breaks(isVoteLost: Bool) {
+    func entries(_ term: Term, _ first: LogIndex) -> EntryRun {
+      EntryRun(
+        leader: LeaderID(term: term, node: 1), first: first, count: 5, byteCount: 0, kind: .blank,
+        timestamp: .epoch)
+    }
+    var index = GroupIndex()
+    let location = GroupIndex.Location(segment: 1, offset: 0, size: 0)
+    func vote(_ term: Term) {
+      index.apply(
+        .vote(Vote(leader: LeaderID(term: term, node: 1), isCommitted: true)), at: location)
+    }
+    vote(1)
+    index.add(entries(1, 0), at: location)
+    index.noteHole()
+    if !isVoteLost { vote(2) }
+    index.add(entries(2, 5), at: location)
+    index.add(entries(3, 10), at: location)
+    #expect(index.breaks == (isVoteLost ? [5] : []))
+  }
+
   @Test("A start that misses a file keeps the files before it")
   func missingFile() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
@@ -204,5 +238,12 @@ struct SharedStoreTests {
     #expect(try run.log(1).identity?.name == "g1")
     #expect(try await run.log(1).snapshots.latest()?.meta.lastLogID == FixtureTests.model.snapshot)
     await run.store.close()
+  }
+}
+
+extension SharedRun {
+  fileprivate func closed() async -> SharedStore {
+    await self.store.close()
+    return self.store
   }
 }
