@@ -67,15 +67,17 @@ struct ClusterRecovery {
         + (others.isEmpty ? [] : ["--with", others.joined(separator: ",")]), isUnsafe: isUnsafe)
   }
 
-  /// Examines, and then confirms if that is wanted; returns the end of the log that was printed.
+  /// Examines, and runs the printed command if that is wanted; returns the end of the log in it.
   private func control(_ words: [String], isUnsafe: Bool) async -> String? {
     guard let program = try? CurrentExecutable.sibling("raftctl"),
-      let last = await Self.output(of: program, words)?.split(whereSeparator: \.isWhitespace)
-        .drop(while: { $0 != "--last" }).dropFirst().first.map(String.init)
+      let line = await Self.output(of: program, words)?.split(separator: "\n")
+        .last(where: { $0.contains("--unsafe --last") }),
+      case let command = line.split(whereSeparator: " '".contains).map(String.init).dropFirst()
+        .prefix(while: { $0 != "--reason" }), let last = command.last
     else { return nil }
     guard isUnsafe else { return last }
-    self.timeline.report("raftctl \(words.joined(separator: " ")) --unsafe --last \(last)")
-    let confirmation = ["--unsafe", "--last", last, "--reason", "a trial of raft-chaos"]
-    return await Self.output(of: program, words + confirmation).map { _ in last }
+    self.timeline.report("raftctl \(command.joined(separator: " "))")
+    return await Self.output(of: program, command + ["--reason", "a trial of raft-chaos"])
+      .map { _ in last }
   }
 }
