@@ -13,6 +13,9 @@ struct LogEnd {
   /// All records before this offset were synced.
   var synced: Int { self.tail.map(\.stripe.syncedEnd).reduce(self.note.offset, max) }
 
+  /// Whether the segment has a stripe, which may be in a bad block.
+  var hasStripe: Bool { !self.tail.isEmpty || self.note.isGuarded }
+
   /// Reads the file `SYNCED`, and searches the segment with this salt behind the offset that it states.
   ///
   /// - Parameter salt: `nil` if the segment's header is lost.

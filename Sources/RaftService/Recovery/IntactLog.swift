@@ -80,7 +80,7 @@ struct IntactLog: Sendable {
     return []
   }
 
-  /// A leader's entries follow each other in any log. Only a log that has the first shows what precedes it.
+  /// A leader's entries follow each other in any log; only a log with its first shows what precedes that.
   private static func part(before next: Part, among all: [Part]) -> Part? {
     let (leader, first) = (next.entries.leader, next.entries.first)
     guard let index = first.previous else { return nil }

@@ -157,6 +157,9 @@ struct SharedStoreTests {
         .write([UInt8](repeating: 0, count: 4096), at: 0)
       #expect(try await SharedRun(on: disk).closed().incarnation == incarnation)
     }
+    // Its only stripe.
+    try disk.failReads(ofBlock: 2, in: "\(Self.logs)/00000000000000000001.log")
+    #expect(try await SharedRun(on: disk).closed().incarnation == incarnation)
   }
 
   @Test("A view shows where a hole may have replaced entries", arguments: [false, true])
