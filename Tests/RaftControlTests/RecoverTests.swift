@@ -139,6 +139,23 @@ struct RecoverTests {
     }
   }
 
+  @Test("The shared log of another cluster is not merged")
+  func foreignLog() async throws {
+    try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 1) { own in
+      try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 1) { other in
+        let paths = [own, other].map { "\($0.directory)/0/groups" }
+        for (cluster, path) in zip([own, other], paths) {
+          try await cluster.startHosts { _ in Sum() }[0].createGroup("a", within: Self.limit)
+          try await LoopbackSite.until { !SystemFileSystem().lacks(path + "/REGISTRY") }
+          await cluster.stopAll()
+        }
+        try await Self.run(
+          ["recover", "--id", "1", "--data", paths[0], "--with", paths[1]],
+          until: "no data of this cluster")
+      }
+    }
+  }
+
   #if SQLite
   @Test("A database that is ahead of what is intact of the shared log gets a backup")
   func databaseAhead() async throws {

@@ -13,8 +13,8 @@ struct LogEnd {
   /// All records before this offset were synced.
   var synced: Int { self.tail.map(\.stripe.syncedEnd).reduce(self.note.offset, max) }
 
-  /// Whether the segment has a stripe, which may be in a bad block.
-  var hasStripe: Bool { !self.tail.isEmpty || self.note.isGuarded }
+  /// Whether a bad block can be cleared: a stripe restores its records, or it cannot have had any.
+  private(set) var survivesBadBlock = false
 
   /// Reads the file `SYNCED`, and searches the segment with this salt behind the offset that it states.
   ///
@@ -40,6 +40,10 @@ struct LogEnd {
       self.tail.append((stripe, offset..<offset + length))
     }
     self.tail.sort { $0.stripe.range.upperBound > $1.stripe.range.upperBound }
+    self.survivesBadBlock =
+      !self.tail.isEmpty
+      || self.note.isGuarded && self.note.offset > 0
+        && read(RecordHeader.size, at: self.note.offset)?.allSatisfy { $0 == 0 } == true
   }
 
   /// What is wrong if the segment's records end here; `nil` if no acknowledged write can be lost.

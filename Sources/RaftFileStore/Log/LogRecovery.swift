@@ -154,8 +154,7 @@ struct LogRecovery {
     let end = try LogEnd(
       of: try onDisk { () throws(FileError) in try segment.file() }, salt: segment.header.salt,
       in: self.directory.layout, self.directory.fileSystem)
-    // If it had records, the stripe restores them.
-    if let report, end.badBlocks.count == 1, end.hasStripe {
+    if let report, end.badBlocks.count == 1, end.survivesBadBlock {
       try segment.overwrite([UInt8](repeating: 0, count: Stripe.blockSize), at: end.badBlocks[0])
       report(0, .unreadable(segment.path, at: end.badBlocks))
     }

@@ -87,6 +87,21 @@ struct ParityTests {
     try await RepairRun.expectIntact(disk, model, isShared: isShared)
   }
 
+  @Test("After a power cut, unreadable records without their stripe are no torn write")
+  func recordsAndStripe() async throws {
+    let disk = SimulatedFileSystem(journal: .nothing)
+    let run = try await RepairRun(disk, segmentSize: 1 << 20)
+    _ = try await run.take([.vote(1), .append(term: 1, sizes: [4500])], after: StoreModel())
+    let cut = disk.copy()
+    cut.crash(.dropUnsynced)
+    await run.close()
+    let path = try cut.segments()[0]
+    for block in try Self.blocks(of: path, on: cut).dropFirst() {
+      try (block == 1 ? Loss.unreadable : .zeros).apply(toBlock: block, of: path, on: cut)
+    }
+    await #expect(throws: StorageError.self) { try await RepairRun(cut, segmentSize: 1 << 20) }
+  }
+
   // nats-io/nats-server#7556
   @Test("Any block of a snapshot is restored when it is read", arguments: Loss.allCases)
   func snapshots(loss: Loss) async throws {
