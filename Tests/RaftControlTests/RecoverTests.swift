@@ -139,6 +139,37 @@ struct RecoverTests {
     }
   }
 
+  @Test("A lost block of a group's snapshot is restored in its copy")
+  func snapshotBlock() async throws {
+    try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 1) { cluster in
+      var host = try await cluster.startHosts { _ in Sum() }[0]
+      try await host.createGroup("a", within: Self.limit)
+      try await host.group("a").write(7, within: Self.limit)
+      let (files, data) = (SystemFileSystem(), "\(cluster.directory)/0/groups")
+      try await host.group("a").node.triggers.buildSnapshot()
+      let node = try await host.group("a").node
+      try await LoopbackSite.until { node.metrics.snapshot != nil }
+      await cluster.stopAll()
+      let parent = try "\(data)/snapshots/\(files.names(in: data + "/snapshots")[0])"
+      let name = try #require(try files.names(in: parent).first { $0.hasSuffix(".snapshot") })
+      try files.open("\(parent)/\(name)", .readWrite).write(Array(repeating: 0, count: 64), at: 0)
+      try files.open(data + "/log/00000000000000000001.log", .readWrite).truncate(to: 4000)
+      let output = try await Self.run(
+        [
+          "recover", "--id", "1", "--data", data, "--unsafe", "--last", "1-groups", "--reason", "x",
+        ],
+        until: "copied")
+      #expect(!output.contains("snapshot or database is corrupt"), "\(output)")
+      host = try await cluster.startHosts { _ in Sum() }[0]
+      try await LoopbackSite.until {
+        cluster.count(ofMessage: "set-aside replica can be restored or discarded") == 1
+      }
+      try await host.removeGroup("a", within: Self.limit)
+      try await host.restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")
+      #expect(try await host.group("a").read(within: Self.limit) { $0.value } == 7)
+    }
+  }
+
   @Test("The shared log of another cluster is not merged")
   func foreignLog() async throws {
     try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 1) { own in

@@ -65,8 +65,11 @@ struct GroupIndex: Sendable {
     case .replica(let stated?): self.applyCheckpoint(stated, at: location)
     case .truncate(let last): self.truncate(from: last.nextIndex)
     case .purge(let logID): self.purge(upTo: logID.index.next)
-    // The next leader replaces entries only after this vote.
-    case .vote(let vote) where vote.term == self.state.vote?.term.next: self.doubtful = nil
+    // The former leader had replaced entries before the hole, and the next does so after this vote.
+    case .vote(let vote)
+    where vote.term == self.state.vote?.term.next
+      && self.state.last?.leader == self.state.vote?.leader:
+      self.doubtful = nil
     default: break
     }
     self.state.apply(record)

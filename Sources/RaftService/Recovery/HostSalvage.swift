@@ -73,7 +73,9 @@ package struct HostSalvage: Sendable {
     }
     try files.removeAll(trial)
     let omission = StorageError(
-      .foreign, "another host has another generation of the group: compare it with that host's")
+      .foreign,
+      (best?.copy.loss.map { "\($0.message), and " } ?? "")
+        + "another host has another generation of the group: compare it with that host's")
     return (path, best?.copy.last, logs.count < all.count ? omission : best?.copy.loss)
   }
 
@@ -88,6 +90,8 @@ package struct HostSalvage: Sendable {
       position = try await Salvage.position(of: machine(directory))
       return try? position.get()
     }
+    // Parity may restore a block of the copied snapshot.
+    _ = try? await FileStore.restoreBlocks(in: path)
     let snapshot = try FileStoreView.open(directory: path).snapshots(.everything).last
     guard case .success(let kept) = position,
       snapshot?.isUsable(withDatabaseAt: others.isEmpty ? last : kept)

@@ -88,10 +88,10 @@ struct IntactLog: Sendable {
     var part = candidates.first { $0.entries.leader == leader }
     part =
       part
-      ?? candidates.first {
+      ?? candidates.filter {
         $0.entries.leader < leader && $0.log.leader(at: first) == leader
           && !$0.log.breaks.contains(first)
-      }
+      }.max { $0.entries.leader < $1.entries.leader }
     part?.entries.last = index
     return part
   }

@@ -162,8 +162,8 @@ struct SharedStoreTests {
     #expect(try await SharedRun(on: disk).closed().incarnation == incarnation)
   }
 
-  @Test("A view shows where a hole may have replaced entries", arguments: [false, true])
-  func breaks(isVoteLost: Bool) {
+  @Test("A view shows where a hole may have replaced entries", arguments: 0...2)
+  func breaks(hole: Int) {
     func entries(_ term: Term, _ first: LogIndex) -> EntryRun {
       EntryRun(
         leader: LeaderID(term: term, node: 1), first: first, count: 5, byteCount: 0, kind: .blank,
@@ -177,11 +177,13 @@ struct SharedStoreTests {
     }
     vote(1)
     index.add(entries(1, 0), at: location)
+    // The hole is before the next leader's vote, includes it, or follows it.
+    if hole == 2 { vote(2) }
     index.noteHole()
-    if !isVoteLost { vote(2) }
-    index.add(entries(2, 5), at: location)
-    index.add(entries(3, 10), at: location)
-    #expect(index.breaks == (isVoteLost ? [5] : []))
+    if hole != 1 { vote(hole == 0 ? 2 : 3) }
+    index.add(entries(3, 5), at: location)
+    index.add(entries(4, 10), at: location)
+    #expect(index.breaks == (hole == 0 ? [] : [5]))
   }
 
   @Test("A start that misses a file keeps the files before it")
