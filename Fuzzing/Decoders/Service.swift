@@ -182,7 +182,7 @@ extension Decoder {
     [0, 1, 5].map { count in
       ForwardedBatch(
         leadership: Self.serviceLeader, origin: 1, number: 3, oldest: 2,
-        envelopes: Self.envelopes.prefix(count).map(Self.bytes(of:)))
+        envelopes: EncodedEntries(Self.envelopes.prefix(count).map(Self.bytes(of:))))
     }
   }
 

@@ -48,9 +48,14 @@ package final class PeerVersions: Sendable {
   /// The response to the call; release 0.4.0 reads only the first byte, and accepts 4 or more.
   var response: [UInt8] { [self[self.id]] }
 
+  /// Whether no replica has responded without the feature, and each was asked.
+  func isKnownToAll(_ feature: Feature) -> Bool {
+    self.state.withLock { $0.lowestKnown >= feature.rawValue }
+  }
+
   /// The replicas that have responded without the feature; those that are down are not waited for.
   func members(lacking feature: Feature) async -> [NodeID] {
-    guard self.state.withLock({ $0.lowestKnown < feature.rawValue }) else { return [] }
+    guard !self.isKnownToAll(feature) else { return [] }
     await self.recentSurvey().value
     return self.peers?.map(\.id).filter { (1..<feature.rawValue).contains(self[$0]) } ?? []
   }

@@ -4,31 +4,34 @@ public import RaftPlatform
 ///
 /// This is the package's only plain lock. It uses the system's mutex: it is cheaper than
 /// `Synchronization.Mutex`, and the thread sanitizer understands it, while it reports races in
-/// correct programs with the other one. The value is allocated separately, so access needs no
-/// exclusivity check. Keep critical sections short: no recursion and no waiting.
+/// correct programs with the other one. Mutex and value share one allocation, which all copies refer
+/// to, so access needs no exclusivity check. Keep critical sections short: no recursion and no waiting.
 ///
-/// The class is public, though no product contains this module: the compiler inlines an inlinable
+/// The type is public, though no product contains this module: the compiler inlines an inlinable
 /// method into other modules only if it is public, and an unspecialized call of the lock costs
 /// several times as much.
-public final class Guarded<State>: @unchecked Sendable {
+public struct Guarded<State>: @unchecked Sendable {
+  private final class Storage: ManagedBuffer<pthread_mutex_t, State> {
+    deinit {
+      self.withUnsafeMutablePointers { mutex, state in
+        pthread_mutex_destroy(mutex)
+        state.deinitialize(count: 1)
+      }
+    }
+  }
+
+  @usableFromInline let storage: AnyObject
   @usableFromInline let mutex: UnsafeMutablePointer<pthread_mutex_t>
   @usableFromInline let state: UnsafeMutablePointer<State>
 
   /// Creates a lock around this value.
   public init(_ state: sending State) {
-    self.mutex = .allocate(capacity: 1)
-    self.mutex.initialize(to: pthread_mutex_t())
-    self.state = .allocate(capacity: 1)
+    let storage = Storage.create(minimumCapacity: 1) { _ in pthread_mutex_t() }
+    self.storage = storage
+    (self.mutex, self.state) = storage.withUnsafeMutablePointers { ($0, $1) }
     self.state.initialize(to: state)
     let failure = raft_prepare_mutex(self.mutex)
     precondition(failure == 0, "cannot create a mutex: errno \(failure)")
-  }
-
-  deinit {
-    pthread_mutex_destroy(self.mutex)
-    self.mutex.deallocate()
-    self.state.deinitialize(count: 1)
-    self.state.deallocate()
   }
 
   /// Runs the body with exclusive access to the value.
@@ -37,7 +40,10 @@ public final class Guarded<State>: @unchecked Sendable {
     _ body: (inout State) throws(Failure) -> Result
   ) throws(Failure) -> Result {
     pthread_mutex_lock(self.mutex)
-    defer { pthread_mutex_unlock(self.mutex) }
+    defer {
+      pthread_mutex_unlock(self.mutex)
+      extendLifetime(self.storage)
+    }
     return try body(&self.state.pointee)
   }
 
@@ -47,7 +53,10 @@ public final class Guarded<State>: @unchecked Sendable {
     giving value: consuming Value, _ body: (inout State, consuming Value) -> Result
   ) -> Result {
     pthread_mutex_lock(self.mutex)
-    defer { pthread_mutex_unlock(self.mutex) }
+    defer {
+      pthread_mutex_unlock(self.mutex)
+      extendLifetime(self.storage)
+    }
     return body(&self.state.pointee, value)
   }
 }

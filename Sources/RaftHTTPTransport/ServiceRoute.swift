@@ -5,6 +5,7 @@ internal import RaftSockets
 /// Service calls as `POST /service/NAME` with binary bodies.
 package enum ServiceRoute {
   private static let prefix = "/service/"
+  package static let clientPath = Self.prefix + ServiceRequest.clientCall
 
   /// The longest body of an operator's request; the restore of a host sends pieces of 256 KiB.
   static func operatorBytesMax(of request: HTTPRequest) -> Int {
@@ -18,7 +19,7 @@ package enum ServiceRoute {
 
   /// Whether the request is that of a `RaftClient`.
   static func isForApplications(_ request: HTTPRequest) -> Bool {
-    request.path == Self.prefix + ServiceRequest.clientCall
+    request.path == Self.clientPath
   }
 
   /// The handler's response; `nil` if the request is no service call.

@@ -26,20 +26,21 @@ extension TCPTransport: ServerTransport, SharingTransport {
   }
 
   package func sharedConnection(to member: Member) -> (any SharedConnection)? {
-    self.frameConnection(to: member, isShared: true)
+    self.frameConnection(to: member, as: .host)
   }
 }
 
-extension GroupNetwork {
-  /// The frame with the response to a service call.
-  func message(respondingTo request: ServiceRequest, in group: UInt64) async -> WireMessage {
+extension WireMessage {
+  /// The frame with the handler's response to a service call.
+  init(respondingTo request: ServiceRequest, by handler: ServiceRequest.Handler) async {
     do {
-      return try await self.respond(to: request, in: group).map(WireMessage.callReply)
+      self =
+        try await handler(request).map(WireMessage.callReply)
         ?? .refusal(.unsupported("the call '\(request.name.prefix(100))'"))
     } catch RequestError.busy {
-      return .refusal(.overloaded)
+      self = .refusal(.overloaded)
     } catch {
-      return .refusal(.failed("\("\(error)".prefix(1000))"))
+      self = .refusal(.failed("\("\(error)".prefix(1000))"))
     }
   }
 }

@@ -65,6 +65,8 @@ public final class TCPTransport: Transport {
   private let pace: SnapshotRateLimiter
   /// The port that ``serve(_:at:)`` has opened.
   let port = Guarded<RaftPort?>(nil)
+  /// The connections of a `RaftClient`, by their addresses.
+  let clientConnections = Guarded<[String: FramePeerConnection]>([:])
 
   /// Creates a transport and starts its thread.
   ///
@@ -119,17 +121,17 @@ public final class TCPTransport: Transport {
   /// Makes a connection to a member; it connects when the first message is sent.
   public func connection(to member: Member) -> any PeerConnection {
     // The JSON connection reports an invalid address.
-    self.frameConnection(to: member, isShared: false) ?? self.json.connection(to: member)
+    self.frameConnection(to: member, as: .node) ?? self.json.connection(to: member)
   }
 
-  func frameConnection(to member: Member, isShared: Bool) -> FramePeerConnection? {
+  func frameConnection(to member: Member, as user: PeerContext.User) -> FramePeerConnection? {
     guard let address = try? SocketAddress(parsing: member.address) else { return nil }
     let json = self.json.connection(to: member)
     let peer = PeerContext(
       member.id, at: address, on: self.loop, self.shared,
       offersFrames: self.configuration.usesFrames, self.configuration.security)
-    peer.isShared = isShared
-    if isShared {
+    peer.user = user
+    if peer.isShared {
       peer.responseBytesMax = max(peer.responseBytesMax, self.configuration.messageBytesMax)
     }
     return FramePeerConnection(
@@ -170,7 +172,7 @@ public final class TCPTransport: Transport {
     if self.configuration.usesFrames {
       let port = PortContext(
         NodeEndpoint(of: node), group: group, frameBytesMax: self.configuration.messageBytesMax,
-        idleTimeout: self.configuration.idleTimeout, self.log, groups: groups)
+        idleTimeout: self.configuration.idleTimeout, self.log, groups: groups, services: services)
       configuration.upgrade = FrameUpgrade.offer(at: port)
     }
     let watch = self.configuration.security.map { security in

@@ -1,3 +1,4 @@
+import Raft
 import RaftConcurrency
 import TestPace
 import Testing
@@ -66,16 +67,11 @@ struct BatchTests {
   private func outcome(_ body: (inout WaitingWrites) -> Void) async -> Outbox.Outcome {
     await withUnsafeContinuation { writer in
       var writes = WaitingWrites()
-      writes.add(
-        WaitingWrite(
-          call: EncodedCall([[1], [2]], serial: 0), deadline: .distantFuture, writer: writer))
-      writes.dequeue { _, write in
-        write.batch = (1, LeaderID(term: 1, node: 1))
-        return true
-      }
+      let call = EncodedCall(entries: .init([1, 2].map { Array(repeating: $0, count: 25) }))
+      writes.add(WaitingWrite(call, id: 1, deadline: .distantFuture, writer: writer), call.entries)
+      _ = writes.send(as: 0, to: LeaderID(term: 1, node: 1), bytesMax: .max)
       body(&writes)
-      writes.tidy()
-      #expect(writes.count == 0 && writes.byteCount == 0 && writes.queue.isEmpty)
+      #expect(writes.count == 0 && writes.byteCount == 0 && writes.queuedCount == 0)
     }
   }
 
@@ -84,8 +80,10 @@ struct BatchTests {
     let outcome = await self.outcome { writes in
       var first = Outbox.Outcome.applied(1)
       if applied == 1 { _ = writes.complete(0, with: &first) }
-      writes.requeue(0)
-      writes.fail(0, with: ClusterError(.storageFull, "the disk is full"))
+      writes.requeueBatches(before: LeaderID(term: 2, node: 1))
+      let rest = writes.send(as: 1, to: LeaderID(term: 2, node: 1), bytesMax: .max)
+      #expect(rest?.envelopes.payloads.map { $0[0] } == Array([1, 2].dropFirst(applied)))
+      _ = writes.reject(1, with: ClusterError(.storageFull, "the disk is full"))
     }
     await expectError(applied == 1 ? .outcomeUnknown : .storageFull) {
       _ = try ResponseCoder<Int>.make().responses(in: outcome)

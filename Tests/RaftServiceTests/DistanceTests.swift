@@ -33,18 +33,19 @@ struct DistanceTests {
   @Test("A small batch follows one that has no reply, when its alarm has rung")
   func overlap() async throws {
     let (stream, waker) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-    let outbox = Outbox(origin: 1, clock: SystemClock(), bytesMax: 1 << 20) { waker.yield() }
+    let outbox = Outbox(origin: 1, clock: SystemClock(), bytesMax: 1 << 20) { _, _ in waker.yield()
+    }
     outbox.setLeadership(LeaderID(term: 1, node: 2))
-    var batches: [[UInt64]] = []
+    var batches: [[UInt8]] = []
     await withDiscardingTaskGroup { group in
       var wakeups = stream.makeAsyncIterator()
-      for serial in UInt64(1)...3 {
+      for mark in UInt8(1)...3 {
         group.addTask {
-          _ = await outbox.submit(
-            EncodedCall([[0]], serial: serial), within: .seconds(3600))
+          let entries = EncodedEntries([Array(repeating: mark, count: 25)])
+          _ = await outbox.submit(EncodedCall(entries: entries), within: .seconds(3600))
         }
-        while batches.count < serial, await wakeups.next() != nil {
-          if let next = outbox.nextBatch() { batches.append(next.serials) }
+        while batches.count < mark, await wakeups.next() != nil {
+          if let next = outbox.nextBatch() { batches.append(next.envelopes.payloads.map { $0[0] }) }
           if let due = outbox.takeFlushDeadline() { await outbox.waitForFlushTimer(at: due) }
         }
       }

@@ -77,7 +77,9 @@ extension EngineDriver {
     let writers: [Writer]
     var opened: Instant?
     if run.kind == .command {
-      let writes = self.takeBatch()
+      var writes = self.takeBatch()
+      // The source learns the outcome from the envelopes.
+      if !writes.bounds.isEmpty { writes.writers.removeAll { $0.form == .batch } }
       chunk = EntryChunk(run: run, bytes: writes.payloads.buffer.compact, ends: writes.ends.compact)
       writers = writes.writers
       opened = writes.opened

@@ -33,7 +33,7 @@ extension EngineDriver {
     if changed.contains(.membership),
       let terms = (self.engine.membership.committed.membership ?? self.engine.effective)?.terms
     {
-      core.mailbox.adopt(terms)
+      core.mailbox.adopt(terms, isCommitted: self.engine.membership.committed.membership != nil)
       self.clocks.reviewDue = self.now
     }
     if self.isHosted, !changed.isDisjoint(with: [.vote, .leader]) || self.engine.isPaused {

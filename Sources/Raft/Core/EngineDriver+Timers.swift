@@ -9,6 +9,7 @@ extension EngineDriver {
     else { return }
     self.alarm = deadline
     let core = self.core
+    guard !core.postElapsed(after: self.now.nanoseconds(to: deadline)) else { return }
     self.spawn {
       await core.sleep(until: deadline)
       core.post(.input(.elapsed))

@@ -90,6 +90,8 @@ struct EngineDriver {
   let isHosted: Bool
   /// The version of the host's present servers that the engine knows.
   var presenceVersion: UInt64 = 0
+  /// When a hosted node last freed its buffers, and where its log ended then.
+  var shrunk: (at: Instant, end: LogIndex) = (Instant(nanoseconds: .min), 0)
   var now: Instant
   /// When the clock was last read: at the start of the turn, or after the core applied entries.
   var clockRead: Instant
@@ -147,10 +149,16 @@ struct EngineDriver {
   ///
   /// The core is an argument because reading `self.core` would cost a retain and a release.
   mutating func take(by runner: TurnRunner, of core: RaftCore) -> Bool {
+    let isHolding = self.engine.isEveryWindowFull()
+    if core.source != nil, self.batch.writes.ends.isEmpty,
+      core.mailbox.takeOffer(holding: isHolding)
+    {
+      core.takeOfferedWrites(as: self.engine.leadershipNow())
+    }
     guard
       core.mailbox.take(
-        into: &self.batch, pendingBytes: self.pendingBytes(of: core),
-        holdingWrites: self.engine.isEveryWindowFull(), by: runner)
+        into: &self.batch, pendingBytes: self.pendingBytes(of: core), holdingWrites: isHolding,
+        by: runner)
     else { return false }
     self.now = core.clock.now()
     self.clockRead = self.now

@@ -1,37 +1,11 @@
 import RaftConcurrency
+import Synchronization
 
 /// What waits for the core: events, and the open batch of writes.
 ///
 /// Both are under one lock. Writers encode directly into the open batch. The core takes all events
 /// and the whole batch at once, so a busy node handles many writes in a turn.
 final class Mailbox: Sendable {
-  /// Writes that were not yet proposed to the engine.
-  struct WriteBatch: Sendable {
-    var payloads = PayloadWriter()
-    var ends: [UInt32] = []
-    var writers: [Writer] = []
-    /// The writers, by their index in `writers`, that are bound to one leadership.
-    var bounds: [(writer: Int, leadership: LeaderID)] = []
-    /// The writers whose commands need a version of the state machine that may not be in force.
-    var needs: [(writer: Int, version: Int)] = []
-    /// When the first write was added; `nil` if times are not measured.
-    var opened: Instant?
-
-    /// The memory of the writes, in bytes.
-    var memoryByteCount: Int {
-      self.payloads.buffer.count + self.ends.count * EntryChunk.entryOverhead
-    }
-
-    mutating func removeAll() {
-      self.payloads.buffer = []
-      self.ends.removeAll(keepingCapacity: true)
-      self.writers.removeAll(keepingCapacity: true)
-      self.bounds.removeAll(keepingCapacity: true)
-      self.needs = []
-      self.opened = nil
-    }
-  }
-
   /// The events and writes of one turn.
   struct Batch: Sendable {
     var writes = WriteBatch()
@@ -65,7 +39,8 @@ final class Mailbox: Sendable {
     var isBlocked = false
     /// Copied from the terms of the committed membership.
     var machineVersion = 1
-    var needsLegacyEncoding = true
+    /// Whether the ``WriteSource`` has writes, and whether they fill a batch.
+    var offer = (exists: false, isFull: false)
     /// Whether the core takes messages; it does not while it recovers.
     var isServing = false
     /// Why the mailbox is closed; set once.
@@ -78,6 +53,11 @@ final class Mailbox: Sendable {
     /// Whether there is something that the core would take now.
     var hasPendingWork: Bool {
       !self.batch.events.isEmpty || (!self.batch.writes.ends.isEmpty && !self.areWritesHeld)
+        || self.isOfferDue
+    }
+
+    var isOfferDue: Bool {
+      self.offer.exists && !self.isBlocked && (self.offer.isFull || !self.holdsWrites)
     }
 
     /// Whether writes are held back; a large batch is not, so that it reaches the disk early.
@@ -86,6 +66,20 @@ final class Mailbox: Sendable {
         || self.holdsWrites && self.batch.writes.payloads.buffer.count < Self.heldBytesMax
     }
     private static let heldBytesMax = 1 << 18
+
+    /// Notes the writer of the last entries of the open batch.
+    @inline(__always)
+    mutating func noteWriter(
+      of count: Int, _ form: Writer.Form, _ token: ReplyToken, _ leadership: LeaderID?,
+      _ version: Int, _ opened: () -> Instant?
+    ) {
+      let (last, index) = (self.batch.writes.ends.count - 1, self.batch.writes.writers.count)
+      if last + 1 == count { self.batch.writes.opened = opened() }
+      self.batch.writes.writers.append(
+        Writer(first: last - count + 1, last: last, form: form, token: token))
+      if let leadership { self.batch.writes.bounds.append((index, leadership)) }
+      if version > self.machineVersion { self.batch.writes.needs.append((index, version)) }
+    }
 
     /// Chooses the thread that runs the next turn; none is needed if the core is already working.
     mutating func wake() -> Wake {
@@ -142,8 +136,14 @@ final class Mailbox: Sendable {
   }
 
   private let state = Guarded(State())
-  private let pendingBytesMax: Int
+  let pendingBytesMax: Int
   let writeBytesMax: Int
+  /// Copied from the terms of the committed membership, for writers that take no lock.
+  private let isLegacy = Atomic(true)
+  private let hasEnvelopes = Atomic(false)
+
+  var needsLegacyEncoding: Bool { self.isLegacy.load(ordering: .acquiring) }
+  var allowsEnvelopes: Bool { self.hasEnvelopes.load(ordering: .acquiring) }
 
   init(pendingBytesMax: Int, writeBytesMax: Int) {
     self.pendingBytesMax = pendingBytesMax
@@ -197,20 +197,59 @@ final class Mailbox: Sendable {
     encode: (inout PayloadWriter, Int) -> Void
   ) -> WriteError? {
     self.add { state throws(WriteError) in
-      state.batch.writes.payloads.writesLegacyEncoding = state.needsLegacyEncoding
+      state.batch.writes.payloads.writesLegacyEncoding = self.needsLegacyEncoding
       try self.encode(
         count, into: &state.batch.writes, room: try self.room(&state), encode)
-      let last = state.batch.writes.ends.count - 1
-      if last + 1 == count { state.batch.writes.opened = opened() }
-      state.batch.writes.writers.append(
-        Writer(first: last - count + 1, last: last, form: form, token: token))
-      if let leadership {
-        state.batch.writes.bounds.append((state.batch.writes.writers.count - 1, leadership))
-      }
-      if version > state.machineVersion {
-        state.batch.writes.needs.append((state.batch.writes.writers.count - 1, version))
-      }
+      state.noteWriter(of: count, form, token, leadership, version, opened)
       return form.isAwaited ? state.wakeForWriter() : state.wake()
+    }
+  }
+
+  /// Adds encoded envelopes to the open batch; an empty one takes over their buffer.
+  func propose(
+    _ entries: PreparedEntries, form: Writer.Form, token: ReplyToken,
+    opened: @autoclosure () -> Instant?
+  ) -> WriteError? {
+    let envelopes = entries.envelopes
+    let total = envelopes.bytes.count + envelopes.count * EntryChunk.entryOverhead
+    return self.add { state throws(WriteError) in
+      guard try total <= self.room(&state) else { throw self.error(ofMemory: total) }
+      for index in 0..<envelopes.count where envelopes.bytes.count > self.writeBytesMax {
+        guard case let length = envelopes[index].count, length > self.writeBytesMax else {
+          continue
+        }
+        throw .tooLarge(bytes: length, limit: self.writeBytesMax)
+      }
+      if case let start = UInt32(state.batch.writes.payloads.buffer.count),
+        !state.batch.writes.ends.isEmpty
+      {
+        state.batch.writes.payloads.buffer += envelopes.bytes
+        state.batch.writes.ends += envelopes.ends.lazy.map { start + $0 }
+      } else {
+        state.batch.writes.payloads.buffer = envelopes.bytes
+        state.batch.writes.ends = envelopes.ends
+      }
+      state.noteWriter(
+        of: envelopes.count, form, token, entries.leadership, entries.version, opened)
+      return form.isAwaited ? state.wakeForWriter() : state.wake()
+    }
+  }
+
+  /// Notes that the ``WriteSource`` has writes.
+  func offer(isFull: Bool) {
+    _ = self.add { state in
+      state.offer = (state.closed == nil, state.offer.isFull || isFull)
+      return state.wake()
+    }
+  }
+
+  /// Whether the core shall take the writes of its ``WriteSource`` now.
+  func takeOffer(holding isHolding: Bool) -> Bool {
+    self.state.withLock { state in
+      (state.holdsWrites, state.isBlocked) = (isHolding, false)
+      guard state.isOfferDue else { return false }
+      state.offer = (false, false)
+      return true
     }
   }
 
@@ -220,7 +259,7 @@ final class Mailbox: Sendable {
   {
     var writes = WriteBatch()
     let room = try self.state.withLock { state throws(WriteError) in
-      writes.payloads.writesLegacyEncoding = state.needsLegacyEncoding
+      writes.payloads.writesLegacyEncoding = self.needsLegacyEncoding
       return try self.room(&state)
     }
     try self.encode(count, into: &writes, room: room, encode)
@@ -236,11 +275,10 @@ final class Mailbox: Sendable {
   func shrink() { self.state.withLock { if $0.batch.isEmpty { $0.batch = Batch() } } }
 
   /// Notes the terms of a newly committed membership.
-  func adopt(_ terms: Membership.Terms) {
-    self.state.withLock { state in
-      state.machineVersion = terms.machineVersion
-      state.needsLegacyEncoding = terms.needsLegacyEncoding
-    }
+  func adopt(_ terms: Membership.Terms, isCommitted: Bool = true) {
+    self.state.withLock { $0.machineVersion = terms.machineVersion }
+    self.isLegacy.store(terms.needsLegacyEncoding, ordering: .releasing)
+    self.hasEnvelopes.store(terms.hasEnvelopes && isCommitted, ordering: .releasing)
   }
 
   /// Adds an event that becomes an entry; returns the reason if it is rejected.
@@ -271,35 +309,6 @@ final class Mailbox: Sendable {
       min(limit - state.pendingBytes, Int(UInt32.max)) - state.batch.writes.memoryByteCount
     guard room > 0 else { throw .overloaded }
     return room
-  }
-
-  /// Encodes the commands; if one exceeds a limit, all commands of its writer are removed again.
-  @inline(__always)
-  private func encode(
-    _ count: Int, into writes: inout WriteBatch, room: Int,
-    _ encode: (inout PayloadWriter, Int) -> Void
-  ) throws(WriteError) {
-    let entries = writes.ends.count
-    let bytes = writes.payloads.buffer.count
-    var encoded = 0
-    for number in 0..<count {
-      encode(&writes.payloads, number)
-      // Sizes in memory, which `room` bounds, cannot overflow.
-      let length = writes.payloads.buffer.count &- bytes &- encoded
-      encoded &+= length
-      let total = encoded &+ (number &+ 1) &* EntryChunk.entryOverhead
-      guard length <= self.writeBytesMax, total <= room, writes.payloads.rejection == nil else {
-        writes.ends.removeLast(writes.ends.count - entries)
-        writes.payloads.buffer.removeLast(encoded)
-        if let rejection = writes.payloads.rejection.take() { throw .notEncodable(rejection) }
-        if length > self.writeBytesMax {
-          throw .tooLarge(bytes: length, limit: self.writeBytesMax)
-        }
-        throw total > self.pendingBytesMax
-          ? .tooLarge(bytes: total, limit: self.pendingBytesMax) : .overloaded
-      }
-      writes.ends.append(UInt32(bytes &+ encoded))
-    }
   }
 
   /// Swaps all that waits with `batch`, which must have no events; `false` if nothing waits.

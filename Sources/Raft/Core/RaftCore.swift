@@ -49,6 +49,8 @@ final class RaftCore: Sendable {
   let supervision = Guarded<Supervision?>(nil)
   let switches: Guarded<EngineSwitches>
   let mailbox: Mailbox
+  /// Set before the node runs.
+  @exclusivity(unchecked) nonisolated(unsafe) var source: (any WriteSource)?
   let board: MetricsBoard
   let events = EventHub()
   let instruments = Instruments()
@@ -364,6 +366,13 @@ final class RaftCore: Sendable {
       let next = Instant(nanoseconds: self.deadline.load(ordering: .relaxed))
       await self.sleep(until: min(next, now.advanced(byNanoseconds: self.tickInterval)))
     }
+  }
+
+  /// Sends the core `.elapsed` after some nanoseconds; `false` if its executor has no timers.
+  func postElapsed(after nanoseconds: Int64) -> Bool {
+    guard let timer = self.timer.withLock({ $0 }) else { return false }
+    timer.run(after: max(0, nanoseconds)) { self.post(.input(.elapsed)) }
+    return true
   }
 
   /// Waits until this time, or until the task is cancelled; for the tasks of the core.

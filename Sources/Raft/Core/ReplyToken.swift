@@ -68,12 +68,14 @@ struct Writer: Sendable {
     case submission
     /// No response: the writer does not wait.
     case fireAndForget
+    /// Only a rejection: the token is the number of a batch of the ``WriteSource``.
+    case batch
 
     /// Whether the writer's task waits for the response.
     var isAwaited: Bool {
       switch self {
       case .single, .several, .barrier: true
-      case .submission, .fireAndForget: false
+      case .submission, .fireAndForget, .batch: false
       }
     }
   }

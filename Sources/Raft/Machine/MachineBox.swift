@@ -14,6 +14,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @exclusivity(unchecked) @usableFromInline var marker: ApplyMarker?
   /// Set before the node runs.
   @exclusivity(unchecked) @usableFromInline var envelopes: (any EnvelopeHandler)?
+  var source: (any WriteSource)?
   /// Whether there is such a handler; cheaper to read for each write.
   @exclusivity(unchecked) @usableFromInline var acceptsEnvelopes = false
   /// The handler's buffer of actions.
@@ -230,7 +231,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
         .resume(returning: .success(responses))
     case .submission:
       self.report(writer.token, .success(response))
-    case .barrier, .fireAndForget:
+    case .barrier, .fireAndForget, .batch:
       break
     }
   }
@@ -340,6 +341,8 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       token.continuation(for: LogID.self).resume(returning: .failure(error))
     case .submission:
       self.report(token, .failure(error))
+    case .batch:
+      self.source?.reject(UInt64(token.raw), error)
     case .fireAndForget:
       break
     }

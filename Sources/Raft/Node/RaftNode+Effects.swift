@@ -3,11 +3,11 @@ import Synchronization
 
 /// Envelopes that are appended together, and only by this leadership.
 package struct PreparedEntries: Sendable {
-  package var envelopes: [[UInt8]]
+  package var envelopes: EncodedEntries
   package var version: Int
   package var leadership: LeaderID
 
-  package init(_ envelopes: [[UInt8]], version: Int, as leadership: LeaderID) {
+  package init(_ envelopes: EncodedEntries, version: Int, as leadership: LeaderID) {
     (self.envelopes, self.version, self.leadership) = (envelopes, version, leadership)
   }
 }
@@ -76,8 +76,10 @@ extension RaftNode {
     var encoded: [[UInt8]] = []
     for command in commands {
       do {
-        encoded += try self.encodeEntries(1) { writer, _ in writer.encode(command, of: Machine.self)
+        let entry = try self.encodeEntries(1) { writer, _ in
+          writer.encode(command, of: Machine.self)
         }
+        encoded.append(entry.bytes)
       } catch {
         return error
       }
@@ -113,7 +115,7 @@ extension MachineBox {
     case .submission:
       self.commitNotice(token)(applied.logID)
       self.report(token, .success(responses[0]))
-    case .barrier, .fireAndForget: break
+    case .barrier, .fireAndForget, .batch: break
     }
   }
 }

@@ -1,9 +1,20 @@
+/// A queue of envelopes, from which the core takes batches when it can send them.
+package protocol WriteSource: AnyObject, Sendable {
+  /// Proposes the batches for this leadership, each with a number; called in a turn of the core.
+  func takeBatches(as leadership: LeaderID?, _ propose: (PreparedEntries, UInt64) -> WriteError?)
+  /// Notes that the batch with this number was not appended.
+  func reject(_ number: UInt64, _ error: WriteError)
+}
+
 extension RaftNode {
   /// The node's source of time.
   package var clock: any NodeClock { self.core.clock }
 
   /// Sets the handler of envelopes; call it before the node runs.
-  package func handleEnvelopes(with handler: any EnvelopeHandler) {
+  package func handleEnvelopes(
+    with handler: any EnvelopeHandler, from source: (any WriteSource)? = nil
+  ) {
+    (self.core.source, self.box.source) = (source, source)
     (self.box.envelopes, self.box.acceptsEnvelopes) = (handler, true)
     self.box.actions = handler.actions
   }
@@ -15,10 +26,16 @@ extension RaftNode {
 
   /// Encodes entries in the form of this node's own writes, and together within the limit of one.
   package func encodeEntries(_ count: Int, _ body: (inout PayloadWriter, Int) -> Void)
-    throws(WriteError) -> [[UInt8]]
+    throws(WriteError) -> EncodedEntries
   {
-    try self.core.encodeEntries(count, body)
+    try self.core.mailbox.encodeEntries(count, body)
   }
+
+  /// Whether the committed membership allows envelopes.
+  package var allowsEnvelopes: Bool { self.core.mailbox.allowsEnvelopes }
+
+  /// Has the core take batches from its source: at once if one is full, or else when it can send one.
+  package func offerWrites(isFull: Bool) { self.core.mailbox.offer(isFull: isFull) }
 
   /// Lets this leadership append envelopes, or returns the members that may not understand them.
   ///
@@ -37,42 +54,31 @@ extension RaftNode {
   /// Appends all envelopes or none, and waits until they are applied here.
   ///
   /// They must be readable, and ``allowEnvelopes(as:)`` must have succeeded for this leadership.
-  package func append(envelopes: [[UInt8]], version: Int, as leadership: LeaderID)
-    async throws(WriteError)
-  {
-    guard !envelopes.isEmpty else { return }
-    _ = try await withUnsafeContinuation {
-      self.core.propose(PreparedEntries(envelopes, version: version, as: leadership), $0)
-    }.get()
+  package func append(_ entries: PreparedEntries) async throws(WriteError) {
+    guard entries.envelopes.count > 0 else { return }
+    _ = try await withUnsafeContinuation { self.core.propose(entries, $0) }.get()
   }
 }
 
 extension RaftCore {
-  fileprivate func encodeEntries(_ count: Int, _ body: (inout PayloadWriter, Int) -> Void)
-    throws(WriteError) -> [[UInt8]]
-  {
-    let encoded = try self.mailbox.encodeAhead(count) { writer, number in
-      if number == 0 { writer.buffer.reserveCapacity(480 * min(count, 256)) }
-      body(&writer, number)
-    }
-    let (bytes, limit) = (encoded.payloads.buffer, self.mailbox.writeBytesMax)
-    guard count > 1 else { return [bytes] }
-    // They travel to the leader in one message, in which each has four bytes for its length.
-    guard bytes.count + 4 * count <= limit else {
-      throw .tooLarge(bytes: bytes.count + 4 * count, limit: limit)
-    }
-    var start = 0
-    return encoded.ends.map { Array(bytes[exchange(&start, with: Int($0))..<Int($0)]) }
-  }
-
   /// Proposes envelopes; the reply gets the position of the last one when it is applied here.
   func propose(_ entries: PreparedEntries, _ reply: Reply<LogID, WriteError>) {
-    let rejection = self.mailbox.propose(
-      count: entries.envelopes.count, form: .barrier, token: ReplyToken(reply),
-      boundTo: entries.leadership, version: entries.version,
-      opened: self.instruments.isTiming ? self.clock.now() : nil
-    ) { $0.write(entries.envelopes[$1]) }
+    let rejection = self.propose(entries, form: .barrier, token: ReplyToken(reply))
     if let rejection { reply.resume(returning: .failure(rejection)) }
+  }
+
+  /// Moves the batches of the source to the mailbox; called in a turn.
+  func takeOfferedWrites(as leadership: LeaderID?) {
+    self.source?.takeBatches(as: leadership) {
+      self.propose($0, form: .batch, token: ReplyToken(raw: UInt(truncatingIfNeeded: $1)))
+    }
+  }
+
+  private func propose(_ entries: PreparedEntries, form: Writer.Form, token: ReplyToken)
+    -> WriteError?
+  {
+    self.mailbox.propose(
+      entries, form: form, token: token, opened: self.instruments.isTiming ? self.clock.now() : nil)
   }
 }
 

@@ -62,10 +62,10 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
     if let error = await self.forwarding.olderReleaseError() { return error }
     var batch = ForwardedBatch(leadership: leadership, origin: 0, number: 0, oldest: 0)
     batch.version = version
-    batch.envelopes = envelopes.map { envelope in
+    for envelope in envelopes {
       var writer = PayloadWriter()
       envelope.write(to: &writer)
-      return writer.bytes
+      batch.envelopes.append(writer.bytes[...])
     }
     return await self.forwarding.append(batch)
   }

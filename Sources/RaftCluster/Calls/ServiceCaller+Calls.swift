@@ -23,9 +23,11 @@ extension ServiceCaller {
       for (index, (id, address, request)) in servers.enumerated() {
         group.addTask {
           do {
-            if let own, own.id == id { return (index, .success(try await own.respond(request))) }
-            let response = try await self.call(
-              call, with: request, at: address, member: id, within: limit)
+            // Swift 6.3 can lose the index if a call is inside the returned tuple.
+            let response =
+              if let own, own.id == id { try await own.respond(request) } else {
+                try await self.call(call, with: request, at: address, member: id, within: limit)
+              }
             return (index, .success(response))
           } catch {
             return (index, .failure(error as? TransportError ?? .remote("\(error)")))

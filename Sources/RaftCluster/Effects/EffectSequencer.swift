@@ -195,7 +195,7 @@ final class EffectSequencer: @unchecked Sendable {
     }
     let barrier = Proposal([EffectEntry.placeholder], number: 0, JobGroup(), isLast: true)
     self.barrier = barrier
-    return (PreparedEntries([EffectEntry.placeholder], version: 1, as: leadership), barrier)
+    return (PreparedEntries(.init([EffectEntry.placeholder]), version: 1, as: leadership), barrier)
   }
 
   /// Returns `false` while a barrier is in flight.
@@ -264,7 +264,7 @@ final class EffectSequencer: @unchecked Sendable {
         continue
       }
       return (
-        PreparedEntries(envelopes, version: job.version, as: leadership),
+        PreparedEntries(.init(envelopes), version: job.version, as: leadership),
         Proposal(envelopes, number: nil, JobGroup([(job, [])]), isLast: true)
       )
     }
@@ -327,6 +327,8 @@ final class EffectSequencer: @unchecked Sendable {
     self.nextIndex = context.logID.index + entries.count
     (self.lastNumber, self.remainder) = (entry.number, isLast ? nil : rest)
     self.queue.noteUnfinished(self.remainder?.group)
-    return (PreparedEntries(entries, version: rest.version, as: context.logID.leader), proposal)
+    return (
+      PreparedEntries(.init(entries), version: rest.version, as: context.logID.leader), proposal
+    )
   }
 }

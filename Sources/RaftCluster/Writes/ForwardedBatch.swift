@@ -11,7 +11,11 @@ struct ForwardedBatch: Hashable, Sendable {
   let oldest: UInt64
   /// The version of the state machine that the commands need.
   var version = 1
-  var envelopes: [[UInt8]] = []
+  var envelopes = EncodedEntries()
+
+  var entries: PreparedEntries {
+    PreparedEntries(self.envelopes, version: self.version, as: self.leadership)
+  }
 
   enum Reply: Hashable, Sendable {
     /// The batch may be in the log; the origin learns the outcome by applying the log.
@@ -36,7 +40,7 @@ extension ForwardedBatch {
     while !reader.isAtEnd {
       let count = Int(try reader.read(UInt32.self))
       guard count >= 8, reader.isEnvelope else { throw ClusterError(.invalid, "not an envelope") }
-      self.envelopes.append(try reader.read(count: count))
+      self.envelopes.append(bytes[try reader.take(count)])
     }
   }
 
@@ -52,9 +56,11 @@ extension ForwardedBatch {
     writer.write(self.number)
     writer.write(self.oldest)
     writer.write(UInt32(clamping: self.version))
-    for envelope in self.envelopes {
-      writer.write(UInt32(envelope.count))
-      writer.write(envelope)
+    for index in 0..<self.envelopes.count {
+      self.envelopes[index].withUnsafeBytes { envelope in
+        writer.write(UInt32(envelope.count))
+        writer.write(envelope)
+      }
     }
     return writer.bytes
   }

@@ -36,8 +36,8 @@ extension Forwarding {
       return ClusterError(.unsupportedVersion(.init(version: batch.version, members: [metrics.id])))
     }
     do {
-      for bytes in batch.envelopes {
-        var reader = PayloadReader(bytes).rejectingUnknownFields(of: Machine.self)
+      for index in 0..<batch.envelopes.count {
+        var reader = batch.envelopes[index].rejectingUnknownFields(of: Machine.self)
         if try !WriteEnvelope(from: &reader).isForLibrary { _ = try Machine.decode(reader) }
       }
       return nil
@@ -53,28 +53,21 @@ extension Forwarding {
       return error
     }
     do throws(WriteError) {
-      if !self.allowsEnvelopes {
+      if !self.node.allowsEnvelopes {
         let lacking = try await self.node.allowEnvelopes(as: batch.leadership)
         guard lacking.isEmpty else { return .olderRelease(lacking) }
       }
       if let pipeline {
         try await pipeline.perform(
-          .envelopes(batch.envelopes), version: batch.version, as: batch.leadership,
+          .envelopes(batch.envelopes.payloads), version: batch.version, as: batch.leadership,
           mayCopyBase: await self.mayCopyBase(pipeline))
       } else {
-        try await self.node.append(
-          envelopes: batch.envelopes, version: batch.version, as: batch.leadership)
+        try await self.node.append(batch.entries)
       }
       return nil
     } catch {
       return error == .outcomeUnknown ? nil : ClusterError(error)
     }
-  }
-
-  /// It is not inlined, since a copy of the metrics would cost the appending task an allocation.
-  @inline(never)
-  private var allowsEnvelopes: Bool {
-    self.node.metrics.committedMembership.membership?.terms.hasEnvelopes == true
   }
 
   /// Whether the replicas still run commands themselves, although all of them could apply effects.

@@ -112,15 +112,13 @@ extension Forwarding {
     _ count: Int, in envelope: consuming WriteEnvelope, version: Int,
     command: (inout PayloadWriter, Int) -> Void
   ) throws(ClusterError) -> EncodedCall {
-    let serial = self.outbox.nextSerial()
     envelope.origin = self.outbox.origin
     do {
       let entries = try self.node.encodeEntries(count) { writer, number in
-        envelope.serial = serial + UInt64(number)
         envelope.write(to: &writer)
         command(&writer, number)
       }
-      return EncodedCall(entries, serial: serial, version: version, needsState: envelope.flags != 0)
+      return EncodedCall(entries: entries, version: version, needsState: envelope.flags != 0)
     } catch {
       throw ClusterError(error)
     }

@@ -28,16 +28,39 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   /// `nil` unless the machine is a ``RaftApplication``.
   package let application: ApplicationService?
   let ledger = Guarded(BatchLedger())
+  private let executor: (any TaskExecutor)?
 
-  /// Lets the outbox call its owner without a reference cycle.
-  private final class Sender: @unchecked Sendable {
+  /// Lets the outbox and the node call their owner without a reference cycle.
+  private final class Sender: WriteSource, @unchecked Sendable {
     /// Set once, before the first write.
     weak var forwarding: Forwarding?
+
+    func takeBatches(as leadership: LeaderID?, _ propose: (PreparedEntries, UInt64) -> WriteError?)
+    {
+      guard let forwarding else { return }
+      if let leadership, forwarding.isReadyToAppend {
+        while let batch = forwarding.outbox.nextBatch(for: leadership) {
+          if let error = propose(batch.entries, batch.number) { self.reject(batch.number, error) }
+        }
+      }
+      // The core takes nothing while the outbox has a leadership that is not its own.
+      if let known = forwarding.outbox.dueLeadership,
+        known != leadership || !forwarding.isReadyToAppend
+      {
+        forwarding.startSender()
+      }
+    }
+
+    func reject(_ number: UInt64, _ error: WriteError) {
+      guard let forwarding, error != .outcomeUnknown else { return }
+      forwarding.finishBatch(number, raising: forwarding.pendingVersion, ClusterError(error))
+    }
   }
 
   /// Creates it before the node runs; the seed must differ between all servers and starts.
   ///
-  /// Each batch is sent by a task of its own on the executor, so an idle replica needs no task.
+  /// The core of a leader takes the batches itself. Each other batch is sent by a task of its own on the
+  /// executor, so an idle replica needs no task.
   package init(
     _ node: RaftNode<Machine>, caller: any ServiceCaller, on executor: (any TaskExecutor)? = nil,
     seed: UInt64 = .random(in: .min ... .max), keyLifetime: Duration = .seconds(600),
@@ -51,9 +74,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     self.outbox = Outbox(
       origin: seed, clock: node.clock, bytesMax: node.configuration.pendingBytesMax,
       host: node.hosting?.host
-    ) {
-      Task.detached(executorPreference: executor) { await sender.forwarding?.sendNextBatch() }
-    }
+    ) { sender.forwarding?.sendWrites(to: $0, isFull: $1) }
+    self.executor = executor
     self.application =
       Machine.self is any RaftApplication.Type ? ApplicationService(for: node, limits: limits) : nil
     // Weak, since the service holds the node, which holds the applier.
@@ -66,7 +88,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     sender.forwarding = self
     if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }
     if self.application != nil { self.outbox.requireState() }
-    node.handleEnvelopes(with: self.applier)
+    node.handleEnvelopes(with: self.applier, from: sender)
     if isStateInMemory { self.outbox.allowState() }
     if node.configuration.role == .witness { self.close("a witness takes no writes") }
     node.hosting?.observe { [weak self] vote, pause in
@@ -181,39 +203,54 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   // MARK: Sending
 
+  /// Whether a batch needs no preparation before it enters this node's log.
+  private var isReadyToAppend: Bool {
+    self.pipeline == nil && self.node.allowsEnvelopes
+      && (self.application == nil || self.versions.isKnownToAll(.actions))
+  }
+
+  private func sendWrites(to leadership: LeaderID, isFull: Bool) {
+    guard leadership.node == self.node.id, self.isReadyToAppend else { return self.startSender() }
+    self.node.offerWrites(isFull: isFull)
+  }
+
+  private func startSender() {
+    Task.detached(executorPreference: self.executor) { [weak self] in await self?.sendNextBatch() }
+  }
+
   /// Sends the batch that is due, or waits until one is.
   ///
-  /// The batch is formed here and not by the writer, so that it includes the writes that arrived while
+  /// The batch is taken here and not by the writer, so that it includes the writes that arrived while
   /// this task was being scheduled.
   private func sendNextBatch() async {
-    if let (batch, serials) = self.outbox.nextBatch() {
+    if let batch = self.outbox.nextBatch() {
       self.outbox.wakeIfNeeded()
-      let isRaising = self.isRaising(to: batch.version)
-      var rejection =
-        await batch.leadership.node == self.node.id
-        ? self.append(batch) : self.send(batch, serials)
-      // All hosts support the required version, but the leader may not have heard that from each yet.
-      // The outbox first splits a rejected batch, so that one bad command holds up no other.
-      if isRaising, serials.count == 1, let error = rejection, error.kind == .unsupported {
-        rejection = ClusterError(.unavailable, error.message)
-      }
-      self.outbox.finishBatch(batch.number, serials, rejection: rejection)
+      let version = self.pendingVersion
+      let rejection =
+        await batch.leadership.node == self.node.id ? self.append(batch) : self.send(batch)
+      self.finishBatch(batch.number, raising: version, rejection)
     } else if let due = self.outbox.takeFlushDeadline() {
       await self.outbox.waitForFlushTimer(at: due)
     }
   }
 
-  /// Whether this version is required, but not in force yet.
+  private func finishBatch(_ number: UInt64, raising version: Int?, _ rejection: ClusterError?) {
+    // All hosts support the required version, but the leader may not have heard that from each yet.
+    self.outbox.finishBatch(
+      number, rejection: rejection, retryingUpTo: rejection?.kind == .unsupported ? version : nil)
+  }
+
+  /// The version that is required, but not in force yet.
   ///
   /// It is not inlined, since a copy of the metrics would cost the sending task another allocation.
   @inline(never)
-  private func isRaising(to version: Int) -> Bool {
+  private var pendingVersion: Int? {
     let required = self.versionMin.load(ordering: .relaxed)
-    return required > 1 && version <= required && self.node.metrics.machineVersion < required
+    return required > 1 && self.node.metrics.machineVersion < required ? required : nil
   }
 
   /// Sends a batch until the leader replies; returns the reason if it never enters the log.
-  private func send(_ batch: ForwardedBatch, _ serials: [UInt64]) async -> ClusterError? {
+  private func send(_ batch: ForwardedBatch) async -> ClusterError? {
     let (metrics, leader) = (self.node.metrics, batch.leadership.node)
     // An older leader would not check this.
     if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
@@ -254,7 +291,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       isFirst = false
       self.node.hosting?.wake()
       await self.node.clock.sleep(for: Outbox.tick)
-    } while !Task.isCancelled && self.outbox.shouldResend(batch.number, serials, after: waitReason)
+    } while !Task.isCancelled && self.outbox.shouldResend(batch.number, after: waitReason)
     return nil
   }
 }

@@ -12,10 +12,13 @@ final class Outbox: Sendable {
     case applied(any Sendable)
     /// The response is that of a known key, or that which the leader has logged.
     case encoded([UInt8])
-    case failed(ClusterError)
+    indirect case failed(ClusterError)
     /// The outcomes of a call with several commands.
     case several([Outcome])
   }
+
+  /// Is told that ``nextBatch(for:)`` may have a batch for this leadership, and whether it is full.
+  typealias Wake = @Sendable (LeaderID, _ isFull: Bool) -> Void
 
   /// A batch without a reply.
   private struct InFlightBatch {
@@ -41,6 +44,8 @@ final class Outbox: Sendable {
     var waitReason: String?
     var isBackingOff = false
     var isTicking = false
+    /// The calls whose tasks were cancelled since the last tick.
+    var cancelled: Set<UInt64> = []
     var allowsState = false
     /// Whether all writes need that, since any command may have actions.
     var requiresState = false
@@ -52,11 +57,11 @@ final class Outbox: Sendable {
 
     /// When the next batch may leave: at once if it is large, measured by the batches in flight.
     var due: Instant? {
-      guard !self.writes.queue.isEmpty, !self.isBackingOff,
-        self.inFlight.count < Outbox.inFlightMax,
+      guard self.writes.queuedCount > 0, !self.isBackingOff, let leadership,
+        leadership >= self.reached, self.inFlight.count < Outbox.inFlightMax,
         self.bytesInFlight < self.path.byteLimit
       else { return nil }
-      guard self.writes.queue.count <= 4 * self.inFlight.count, let oldest = self.inFlight.first,
+      guard self.writes.queuedCount <= 4 * self.inFlight.count, let oldest = self.inFlight.first,
         let newest = self.inFlight.last
       else { return Outbox.atOnce }
       return PeerFlowControl.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
@@ -73,21 +78,20 @@ final class Outbox: Sendable {
   private static let writesMax = 1 << 16
   private static let inFlightMax = 32
   private static let atOnce = Instant(nanoseconds: .min)
-  private static let batchBytesMax = 1 << 18
 
   let origin: UInt64
-  /// Called, outside of the lock, whenever ``nextBatch()`` may have one.
-  private let wake: @Sendable () -> Void
+  /// Called outside of the lock.
+  private let wake: Wake
   private let host: NodeHost?
   private let clock: any NodeClock
   private let testClock: (any ExecutingClock)?
   private let bytesMax: Int
-  private let serials = Atomic<UInt64>(0)
+  private let lastID = Atomic<UInt64>(0)
   private let state = Guarded(State())
 
   init(
     origin: UInt64, clock: any NodeClock, bytesMax: Int, host: NodeHost? = nil,
-    wake: @escaping @Sendable () -> Void
+    wake: @escaping Wake
   ) {
     (self.origin, self.clock, self.bytesMax) = (origin, clock, bytesMax)
     (self.host, self.wake, self.testClock) = (host, wake, clock.executing)
@@ -105,11 +109,6 @@ final class Outbox: Sendable {
 
   // MARK: Writers
 
-  /// The serial of the first command of a new call.
-  func nextSerial() -> UInt64 {
-    self.serials.wrappingAdd(UInt64(EncodedCall.commandsMax), ordering: .relaxed).newValue
-  }
-
   /// Queues the entries of one call, and waits for the outcome.
   func submit(_ call: EncodedCall, within limit: Duration) async -> Outcome {
     guard let testClock else { return await self.queue(call, limit) }
@@ -118,11 +117,13 @@ final class Outbox: Sendable {
 
   @inline(__always)
   private func queue(_ call: EncodedCall, _ limit: Duration) async -> Outcome {
-    let (serial, deadline) = (call.serial, self.clock.now() + limit)
+    let (id, deadline) = (
+      self.lastID.wrappingAdd(1, ordering: .relaxed).newValue, self.clock.now() + limit
+    )
     return await withTaskCancellationHandler {
       await withUnsafeContinuation { writer in
         do throws(ClusterError) {
-          try self.add(WaitingWrite(call: call, deadline: deadline, writer: writer))
+          try self.add(WaitingWrite(call, id: id, deadline: deadline, writer: writer), call.entries)
         } catch {
           writer.resume(returning: .failed(error))
         }
@@ -130,24 +131,25 @@ final class Outbox: Sendable {
     } onCancel: {
       // The runtime holds the task's lock here, which resuming the writer under ours also takes.
       Task(executorPreference: self.clock.taskExecutor) {
-        self.state.withLock { $0.writes.limit(serial, to: self.clock.now() + Self.grace) }
+        self.state.withLock { if $0.isTicking { $0.cancelled.insert(id) } }
       }
     }
   }
 
-  private func add(_ write: WaitingWrite) throws(ClusterError) {
-    let (isFirst, wasTicking) = try self.state.withLock { state throws(ClusterError) in
+  private func add(_ write: WaitingWrite, _ entries: EncodedEntries) throws(ClusterError) {
+    let (leadership, isFull, wasTicking) = try self.state.withLock { state throws(ClusterError) in
       if let reason = state.closed ?? state.suspended { throw ClusterError(.unavailable, reason) }
       guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
       let bytesMax = min(self.bytesMax, state.writes.budget?.share ?? .max)
       guard state.writes.count < Self.writesMax,
-        write.call.byteCount <= bytesMax - state.writes.byteCount
+        entries.bytes.count <= bytesMax - state.writes.byteCount
       else { throw ClusterError(WriteError.overloaded) }
       let neededSender = state.needsSender
-      state.writes.add(write)
-      return (!neededSender && state.needsSender, exchange(&state.isTicking, with: true))
+      let isFull = state.writes.add(write, entries)
+      let wakes = (isFull || !neededSender) && state.needsSender
+      return (wakes ? state.leadership : nil, isFull, exchange(&state.isTicking, with: true))
     }
-    if isFirst { self.wake() }
+    if let leadership { self.wake(leadership, isFull) }
     if !wasTicking { self.startTicking() }
   }
 
@@ -166,8 +168,10 @@ final class Outbox: Sendable {
     self.update { state in
       state.isBackingOff = false
       let reason = state.leadership == nil ? "no leader is known" : state.waitReason
+      let now = self.clock.now()
       state.writes.expire(
-        at: self.clock.now(), "timeout: \(reason ?? "this server did not see the write commit")")
+        at: now, cancelled: exchange(&state.cancelled, with: []), by: now + Self.grace,
+        "timeout: \(reason ?? "this server did not see the write commit")")
       state.isTicking = state.writes.count > 0
       return state.isTicking
     }
@@ -187,19 +191,15 @@ final class Outbox: Sendable {
     self.update { state in
       state.suspended = reason
       guard let reason else { return }
-      for serial in state.writes.serials(where: { _ in true }) {
-        state.writes.giveUp(serial, reason)
-      }
+      state.writes.fail { ClusterError(givingUp: reason, isSent: $1) }
     }
   }
 
   private func update<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
-    let (value, hasQueued) = self.state.withLock { state in
-      let value = body(&state)
-      state.writes.tidy()
-      return (value, state.needsSender)
+    let (value, leadership, isFull) = self.state.withLock { state in
+      (body(&state), state.needsSender ? state.leadership : nil, state.writes.hasFullBatch)
     }
-    if hasQueued { self.wake() }
+    if let leadership { self.wake(leadership, isFull) }
     return value
   }
 
@@ -214,43 +214,39 @@ final class Outbox: Sendable {
     }
   }
 
-  /// Takes queued writes, if they can be sent now.
-  func nextBatch() -> (batch: ForwardedBatch, serials: [UInt64])? {
-    let now = self.clock.now()
-    return self.state.withLock { state in
-      guard let leadership = state.leadership, leadership >= state.reached, let due = state.due,
-        due <= now
+  /// Takes the first batch of the queue, if it can be sent now.
+  ///
+  /// - Parameter local: The leadership whose core asks. It has its own flow control, and replies only to
+  ///   reject the batch.
+  func nextBatch(for local: LeaderID? = nil) -> ForwardedBatch? {
+    self.state.withLock { state in
+      guard let leadership = state.leadership, local ?? leadership == leadership,
+        let due = state.due, due == Self.atOnce || due <= self.clock.now()
       else { return nil }
-      let number = state.lastBatch + 1
-      var batch = ForwardedBatch(
-        leadership: leadership, origin: self.origin, number: number,
-        oldest: state.inFlight.first?.number ?? number)
-      var (serials, unsupported, bytes): ([UInt64], [UInt64], Int) = ([], [], 0)
-      let (allowsState, requiresState) = (state.allowsState, state.requiresState)
-      let bytesMax = min(Self.batchBytesMax, state.path.byteLimit)
-      state.writes.dequeue { serial, write in
-        guard allowsState || !write.call.needsState && !requiresState else {
-          unsupported.append(serial)
-          return true
-        }
-        bytes += write.needsOwnBatch ? Self.batchBytesMax : write.call.byteCount
-        guard serials.isEmpty || bytes <= bytesMax else { return false }
-        write.batch = (number, leadership)
-        serials.append(serial)
-        batch.envelopes += write.rest
-        batch.version = max(batch.version, write.call.version)
-        return true
+      if !state.allowsState {
+        state.writes.failQueued(state.requiresState ? { _ in true } : \.needsState, .durableMachine)
       }
-      for serial in unsupported { state.writes.fail(serial, with: .durableMachine) }
-      guard !serials.isEmpty else { return nil }
+      let number = state.lastBatch + 1
+      guard
+        let entries = state.writes.send(
+          as: number, to: leadership, bytesMax: state.path.byteLimit)
+      else { return nil }
       state.lastBatch = number
+      let batch = ForwardedBatch(
+        leadership: leadership, origin: self.origin, number: number,
+        oldest: state.inFlight.first?.number ?? number, version: entries.version,
+        envelopes: entries.envelopes)
+      guard local == nil else { return batch }
       state.inFlight.append(
         InFlightBatch(
-          number: number, sentAt: now, bytes: batch.envelopes.reduce(0) { $0 + $1.count },
+          number: number, sentAt: self.clock.now(), bytes: batch.envelopes.bytes.count,
           bytesAhead: state.bytesInFlight))
-      return (batch, serials)
+      return batch
     }
   }
+
+  /// The leadership for which writes need a sender.
+  var dueLeadership: LeaderID? { self.state.withLock { $0.needsSender ? $0.leadership : nil } }
 
   /// Wakes another sender if writes are left that can be sent, or that need an alarm.
   func wakeIfNeeded() { self.update { _ in } }
@@ -258,9 +254,7 @@ final class Outbox: Sendable {
   /// When writes that wait for a fuller batch are due; pass it to ``waitForFlushTimer(at:)``.
   func takeFlushDeadline() -> Instant? {
     self.state.withLock { state in
-      guard !state.hasFlushTimer, let leadership = state.leadership, leadership >= state.reached,
-        let due = state.due, due != Self.atOnce
-      else { return nil }
+      guard !state.hasFlushTimer, let due = state.due, due != Self.atOnce else { return nil }
       state.hasFlushTimer = true
       return due
     }
@@ -273,17 +267,19 @@ final class Outbox: Sendable {
   }
 
   /// Notes why a batch has no reply, and returns whether it is worth sending again.
-  func shouldResend(_ number: UInt64, _ serials: [UInt64], after waitReason: String) -> Bool {
+  func shouldResend(_ number: UInt64, after waitReason: String) -> Bool {
     self.state.withLock { state in
       guard state.inFlight.contains(where: { $0.number == number }) else { return false }
       state.waitReason = waitReason
       state.path.lost()
-      return serials.contains { state.writes.batch(of: $0) == number }
+      return state.writes.isAwaited(number)
     }
   }
 
   /// Ends the sending of a batch; with a rejection, it never enters the log.
-  func finishBatch(_ number: UInt64, _ serials: [UInt64], rejection: ClusterError?) {
+  ///
+  /// - Parameter version: A single call that needs at most this version is sent again in any case.
+  func finishBatch(_ number: UInt64, rejection: ClusterError?, retryingUpTo version: Int? = nil) {
     let now = self.clock.now()
     self.update { state in
       if let index = state.inFlight.firstIndex(where: { $0.number == number }),
@@ -295,15 +291,8 @@ final class Outbox: Sendable {
       }
       state.waitReason = rejection?.message
       guard let rejection else { return }
-      for serial in serials where state.writes.batch(of: serial) == number {
-        if rejection.kind == .unavailable {
-          state.isBackingOff = true
-          state.writes.requeue(serial)
-        } else if !rejection.isTransient, serials.count > 1 {
-          state.writes.requeue(serial, alone: true)
-        } else {
-          state.writes.fail(serial, with: rejection)
-        }
+      if state.writes.reject(number, with: rejection, retryingUpTo: version ?? 0) {
+        state.isBackingOff = true
       }
     }
   }
@@ -322,21 +311,13 @@ final class Outbox: Sendable {
     self.update { state in
       guard leadership > state.reached else { return }
       state.reached = leadership
-      let lost = state.writes.serials { write in
-        write.batch?.leadership ?? leadership < leadership && !write.mayBeInSnapshot
-      }
-      for serial in lost { state.writes.requeue(serial) }
+      state.writes.requeueBatches(before: leadership)
     }
   }
 
   /// Notes that a snapshot replaces entries up to one of this leadership.
   func skipEntries(through leadership: LeaderID) {
-    self.update { state in
-      let sent = state.writes.serials { $0.batch.map { $0.leadership <= leadership } ?? false }
-      for serial in sent {
-        state.writes.limit(serial, to: self.clock.now() + Self.grace, mayBeInSnapshot: true)
-      }
-    }
+    self.update { $0.writes.hideBatches(through: leadership, until: self.clock.now() + Self.grace) }
     self.advanceLeadership(leadership)
   }
 }

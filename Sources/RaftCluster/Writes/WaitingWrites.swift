@@ -1,106 +1,78 @@
 import Raft
+import RaftCollections
 import RaftConcurrency
 
-/// The commands of one call, ready for the log.
-struct EncodedCall: Sendable {
-  /// The commands of a call have consecutive serials, from a multiple of this number on.
-  static var commandsMax: Int { 1 << 16 }
-
-  /// The bytes of each envelope with its command.
-  let entries: [[UInt8]]
-  let byteCount: Int
-  /// The serial of the first command.
-  let serial: UInt64
-  let version: Int
-  let needsState: Bool
-
-  init(_ entries: [[UInt8]], serial: UInt64, version: Int = 1, needsState: Bool = false) {
-    (self.entries, self.byteCount) = (entries, entries.reduce(0) { $0 + $1.count })
-    (self.serial, self.version, self.needsState) = (serial, version, needsState)
-  }
-}
-
-/// A call that waits in the ``Outbox``.
-struct WaitingWrite: Sendable {
-  let call: EncodedCall
-  var deadline: Instant
-  let writer: UnsafeContinuation<Outbox.Outcome, Never>
-  /// The outcomes of the first of several commands.
-  var outcomes: [Outbox.Outcome] = []
-  /// `nil` while it is queued.
-  var batch: (number: UInt64, leadership: LeaderID)?
-  /// Whether it may be among entries that this server got only as a snapshot.
-  var mayBeInSnapshot = false
-  /// Whether it needs a batch of its own, since it may be the reason why one was rejected.
-  var needsOwnBatch = false
-
-  /// The entries that are not applied; a change of the leader can cut off the last ones of a call.
-  var rest: ArraySlice<[UInt8]> { self.call.entries[self.outcomes.count...] }
-}
-
-/// The writes of an ``Outbox`` by the serials of their first commands, and the queue of unsent ones.
+/// The batches of an ``Outbox``: those in its queue, and those that were sent.
+///
+/// The serial of an envelope is the number of its batch followed by its position there. So a write that is
+/// sent again gets a new one.
 struct WaitingWrites {
-  private var writes: [UInt64: WaitingWrite] = [:]
-  /// Valid after ``tidy()``.
-  private(set) var queue: [UInt64] = []
-  private var isTidy = true
+  /// The longest batch of several calls.
+  static var batchBytesMax: Int { 1 << 18 }
+
+  /// All their calls wait.
+  private var queue = Deque<WriteBatch>()
+  private var isInOrder = true
+  /// By their numbers; one that has ended stays as an empty batch until it is the first.
+  private var sent = Deque<WriteBatch>()
+  /// How many calls wait, and how many of them are in the queue.
+  private(set) var count = 0
+  private(set) var queuedCount = 0
+  /// The bytes of all batches.
   private(set) var byteCount = 0
   /// No deadline is before this.
   private var earliest = Instant.distantFuture
   /// The memory of the host, in which ``byteCount`` counts.
   var budget: Budget?
 
-  var count: Int { self.writes.count }
+  /// Whether a batch in the queue is complete.
+  var hasFullBatch: Bool { self.queue.count > 1 || self.queue.count == 1 && !self.queue[0].isOpen }
 
-  /// The number of the batch in which a write was sent.
-  func batch(of serial: UInt64) -> UInt64? { self.writes[serial]?.batch?.number }
-
-  /// The serials of some writes, oldest first.
-  func serials(where isIncluded: (WaitingWrite) -> Bool) -> [UInt64] {
-    self.writes.compactMap { isIncluded($1) ? $0 : nil }.sorted()
-  }
-
-  mutating func add(_ write: consuming WaitingWrite) {
-    let serial = write.call.serial
-    self.byteCount += write.call.byteCount
-    self.budget?.add(write.call.byteCount)
+  /// Queues a call; returns whether it has made a batch complete.
+  @discardableResult
+  mutating func add(_ write: consuming WaitingWrite, _ entries: EncodedEntries) -> Bool {
+    let (range, last) = (0..<entries.count, self.queue.count - 1)
+    let joins =
+      last >= 0 && self.queue[last].hasRoom(for: range, of: entries, bytesMax: Self.batchBytesMax)
+    if !joins { self.queue.append(WriteBatch()) }
     self.earliest = min(self.earliest, write.deadline)
-    self.queue.append(serial)
-    self.writes.updateValue(write, forKey: serial)
+    self.queue[self.queue.count - 1].add(write, range, of: entries)
+    (self.count, self.queuedCount) = (self.count + 1, self.queuedCount + 1)
+    self.charge(entries.bytes.count)
+    guard entries.bytes.count >= Self.batchBytesMax else { return !joins && last >= 0 }
+    self.queue[self.queue.count - 1].isOpen = false
+    return true
   }
 
-  /// Removes writes from the front of the queue while the body takes them.
-  mutating func dequeue(while takes: (UInt64, inout WaitingWrite) -> Bool) {
-    var count = 0
-    for serial in self.queue {
-      if let index = self.writes.index(forKey: serial), !takes(serial, &self.writes.values[index]) {
-        break
-      }
-      count += 1
+  /// Takes the first batch of the queue, and gives its envelopes their serials.
+  mutating func send(as number: UInt64, to leadership: LeaderID, bytesMax: Int)
+    -> PreparedEntries?
+  {
+    if !exchange(&self.isInOrder, with: true) {
+      let batches = self.queue.sorted { $0.order < $1.order }
+      self.queue.removeAll()
+      for batch in batches { self.queue.append(batch) }
     }
-    self.queue.removeFirst(count)
+    guard var batch = self.queue.popFirst() else { return nil }
+    self.queuedCount -= batch.waitingCount
+    if batch.entries.bytes.count > bytesMax, batch.waitingCount > 1 {
+      self.requeue(batch, bytesMax: bytesMax)
+      return self.send(as: number, to: leadership, bytesMax: bytesMax)
+    }
+    (batch.number, batch.leadership) = (number, leadership)
+    batch.entries.number(
+      from: number &* UInt64(EncodedCall.commandsMax), at: WriteEnvelope.serialOffset)
+    self.sent.append(batch)
+    return PreparedEntries(batch.entries, version: batch.version, as: leadership)
   }
 
-  mutating func requeue(_ serial: UInt64, alone: Bool = false) {
-    self.writes[serial]?.batch = nil
-    self.writes[serial]?.mayBeInSnapshot = false
-    if alone { self.writes[serial]?.needsOwnBatch = true }
-    self.queue.append(serial)
-    self.isTidy = false
-  }
+  /// Whether a call in this batch waits.
+  func isAwaited(_ number: UInt64) -> Bool { self.index(of: number) != nil }
 
-  /// Puts the queue in order, once for any number of writes that have returned to it or left it.
-  mutating func tidy() {
-    guard !exchange(&self.isTidy, with: true) else { return }
-    self.queue = self.queue.filter { self.writes[$0] != nil }.sorted()
-  }
-
-  /// Moves the deadline of a write forward.
-  mutating func limit(_ serial: UInt64, to deadline: Instant, mayBeInSnapshot: Bool = false) {
-    guard let former = self.writes[serial]?.deadline else { return }
-    self.writes[serial]?.deadline = min(former, deadline)
-    if mayBeInSnapshot { self.writes[serial]?.mayBeInSnapshot = true }
-    self.earliest = min(self.earliest, deadline)
+  private func index(of number: UInt64) -> Int? {
+    let index = self.sent.indices.partitioningIndex { self.sent[$0].number >= number }
+    guard index < self.sent.count, self.sent[index].number == number else { return nil }
+    return self.sent[index].waitingCount > 0 ? index : nil
   }
 
   // MARK: Ending
@@ -108,60 +80,140 @@ struct WaitingWrites {
   /// Notes the outcome of a command; after the last one of a call, returns its writer and replaces
   /// the outcome by that of the call.
   mutating func complete(_ serial: UInt64, with outcome: inout Outbox.Outcome)
-    -> UnsafeContinuation<Outbox.Outcome, Never>?
+    -> WaitingWrite.Writer?
   {
-    let offset = Int(serial % UInt64(EncodedCall.commandsMax))
-    guard let index = self.writes.index(forKey: serial - UInt64(offset)) else { return nil }
-    if case let count = self.writes.values[index].call.entries.count, count > 1 {
-      while self.writes.values[index].outcomes.count < offset {
-        self.writes.values[index].outcomes.append(.failed(.skippedBySnapshot))
+    let (number, entry) = serial.quotientAndRemainder(dividingBy: UInt64(EncodedCall.commandsMax))
+    guard let index = self.index(of: number),
+      let writer = self.sent[index].complete(Int(entry), with: &outcome)
+    else { return nil }
+    self.count -= 1
+    if self.sent[index].waitingCount == 0 { self.charge(-self.take(index).entries.bytes.count) }
+    return writer
+  }
+
+  /// Handles a batch that never enters the log: its calls fail, or are queued again.
+  ///
+  /// - Returns: Whether the next attempt should wait.
+  mutating func reject(_ number: UInt64, with error: ClusterError, retryingUpTo version: Int = 0)
+    -> Bool
+  {
+    guard let index = self.index(of: number) else { return false }
+    var batch = self.take(index)
+    // If one bad command may be the reason, each call gets a batch of its own.
+    let isSuspect = !error.isTransient && batch.writes.count > 1
+    let waits = error.kind == .unavailable || !isSuspect && batch.version <= version
+    if !waits, !isSuspect {
+      self.count -= batch.waitingCount
+      batch.fail { _ in error }
+    }
+    self.requeue(batch, bytesMax: isSuspect ? 0 : Self.batchBytesMax)
+    return waits
+  }
+
+  /// Queues the batches again that were sent to earlier leaderships, unless a snapshot may hide them.
+  mutating func requeueBatches(before leadership: LeaderID) {
+    for batch in exchange(&self.sent, with: Deque()) {
+      if batch.leadership < leadership, !batch.mayBeInSnapshot {
+        self.requeue(batch, bytesMax: Self.batchBytesMax)
+      } else if batch.waitingCount > 0 {
+        self.sent.append(batch)
       }
-      self.writes.values[index].outcomes.append(outcome)
-      guard offset == count - 1 else { return nil }
-      outcome = .several(self.writes.values[index].outcomes)
     }
-    return self.remove(at: index).writer
   }
 
-  /// Ends a write whose remaining commands never enter the log.
-  mutating func fail(_ serial: UInt64, with error: ClusterError) {
-    guard let index = self.writes.index(forKey: serial) else { return }
-    let write = self.remove(at: index)
-    write.writer.resume(returning: .failed(write.outcomes.isEmpty ? error : error.inPart))
-  }
-
-  /// Ends a write whatever has become of it.
-  mutating func giveUp(_ serial: UInt64, _ reason: String) {
-    let isSent = self.batch(of: serial) != nil
-    self.fail(serial, with: ClusterError(isSent ? .outcomeUnknown : .unavailable, reason))
-  }
-
-  /// Ends the writes that are overdue, and frees the memory if none is left.
-  mutating func expire(at now: Instant, _ reason: @autoclosure () -> String) {
-    if self.earliest <= now {
-      for serial in self.serials(where: { $0.deadline <= now }) { self.giveUp(serial, reason()) }
-      self.earliest = self.writes.values.lazy.map(\.deadline).min() ?? .distantFuture
+  /// Notes that a snapshot may hide the batches of leaderships up to this one, which end by the deadline.
+  mutating func hideBatches(through leadership: LeaderID, until deadline: Instant) {
+    for index in self.sent.indices where self.sent[index].leadership <= leadership {
+      self.sent[index].mayBeInSnapshot = true
+      self.sent[index].fail { write in
+        write.deadline = min(write.deadline, deadline)
+        return nil
+      }
+      self.earliest = min(self.earliest, deadline)
     }
-    if self.writes.isEmpty { (self.writes, self.queue) = ([:], []) }
   }
 
-  private mutating func remove(at index: [UInt64: WaitingWrite].Index) -> WaitingWrite {
-    let write = self.writes.remove(at: index).value
-    if write.batch == nil { self.isTidy = false }
-    self.byteCount -= write.call.byteCount
-    self.budget?.add(-write.call.byteCount)
-    return write
+  /// Visits all calls, and ends those for which the body returns an error.
+  mutating func fail(_ error: (inout WaitingWrite, _ isSent: Bool) -> ClusterError?) {
+    var (earliest, count) = (Instant.distantFuture, 0)
+    func visit(_ write: inout WaitingWrite, isSent: Bool) -> ClusterError? {
+      if let error = error(&write, isSent) { return error }
+      (earliest, count) = (min(earliest, write.deadline), count + 1)
+      return nil
+    }
+    self.queuedCount = 0
+    for var batch in exchange(&self.queue, with: Deque()) {
+      batch.fail { visit(&$0, isSent: false) }
+      guard batch.waitingCount == batch.writes.count else {
+        self.requeue(batch, bytesMax: Self.batchBytesMax)
+        continue
+      }
+      self.queuedCount += batch.waitingCount
+      self.queue.append(batch)
+    }
+    for var batch in exchange(&self.sent, with: Deque()) {
+      batch.fail { visit(&$0, isSent: true) }
+      if batch.waitingCount > 0 {
+        self.sent.append(batch)
+      } else {
+        self.charge(-batch.entries.bytes.count)
+      }
+    }
+    (self.earliest, self.count) = (earliest, count)
+  }
+
+  /// Ends these calls if they are in the queue.
+  mutating func failQueued(_ isIncluded: (WaitingWrite) -> Bool, _ error: ClusterError) {
+    guard self.queue.contains(where: { $0.writes.contains(where: isIncluded) }) else { return }
+    self.fail { write, isSent in !isSent && isIncluded(write) ? error : nil }
+  }
+
+  /// Ends the calls that are overdue, and frees the memory if none is left.
+  ///
+  /// - Parameter cancelled: The IDs of calls that end by `limit` at the latest.
+  mutating func expire(
+    at now: Instant, cancelled: Set<UInt64>, by limit: Instant, _ reason: @autoclosure () -> String
+  ) {
+    guard self.count > 0 else {
+      (self.queue, self.sent) = (Deque(), Deque())
+      return
+    }
+    guard self.earliest <= now || !cancelled.isEmpty else { return }
+    self.fail { write, isSent in
+      if cancelled.contains(write.id) { write.deadline = min(write.deadline, limit) }
+      return write.deadline <= now ? ClusterError(givingUp: reason(), isSent: isSent) : nil
+    }
+  }
+
+  /// Removes a sent batch.
+  private mutating func take(_ index: Int) -> WriteBatch {
+    var empty = WriteBatch()
+    empty.number = self.sent[index].number
+    let batch = exchange(&self.sent[index], with: empty)
+    while !self.sent.isEmpty, self.sent[0].waitingCount == 0 { _ = self.sent.removeFirst() }
+    return batch
+  }
+
+  /// Queues the waiting calls of a batch that is neither queued nor sent any more.
+  private mutating func requeue(_ batch: WriteBatch, bytesMax: Int) {
+    self.charge(-batch.entries.bytes.count)
+    for part in batch.repacked(bytesMax: bytesMax) {
+      self.charge(part.entries.bytes.count)
+      self.queuedCount += part.waitingCount
+      self.queue.append(part)
+      self.isInOrder = false
+    }
+  }
+
+  private mutating func charge(_ byteCount: Int) {
+    self.byteCount += byteCount
+    self.budget?.add(byteCount)
   }
 }
 
 extension ClusterError {
-  fileprivate static let skippedBySnapshot = ClusterError(
-    .responseDiscarded, "the commands took effect, but this server got some only in a snapshot")
-
-  /// This error of one command, as that of a call whose other commands may have taken effect.
-  var inPart: ClusterError {
-    self.mayHaveTakenEffect
-      ? self
-      : ClusterError(.outcomeUnknown, "only some commands may have taken effect: \(self.message)")
+  /// The error of a call that ends whatever has become of it.
+  init(givingUp reason: String, isSent: Bool) {
+    self.init(isSent ? .outcomeUnknown : .unavailable, reason)
   }
 }

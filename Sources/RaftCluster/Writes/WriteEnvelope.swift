@@ -27,6 +27,9 @@ package struct WriteEnvelope: Hashable, Sendable {
     }
   }
 
+  /// Where the serial is in the bytes.
+  static var serialOffset: Int { 17 }
+
   /// A random number of the run of the server at which the writer waits.
   package var origin: UInt64 = 0
   /// The number of the write at its origin.
@@ -89,10 +92,14 @@ extension WriteEnvelope {
   }
 
   func write(to writer: inout PayloadWriter) {
-    writer.write(PayloadReader.envelopeMark)
-    writer.write(self.flags)
-    writer.write(self.origin)
-    writer.write(self.serial)
+    withUnsafeTemporaryAllocation(byteCount: Self.serialOffset + 8, alignment: 8) { head in
+      head.storeBytes(of: PayloadReader.envelopeMark.littleEndian, as: UInt64.self)
+      head[8] = self.flags
+      head.storeBytes(of: self.origin.littleEndian, toByteOffset: 9, as: UInt64.self)
+      head.storeBytes(
+        of: self.serial.littleEndian, toByteOffset: Self.serialOffset, as: UInt64.self)
+      writer.write(UnsafeRawBufferPointer(head))
+    }
     if let key {
       writer.write(key.text)
       writer.write(key.fingerprint)

@@ -8,6 +8,8 @@ struct ClientRequest: Hashable, Codable, Sendable {
     case greet
     /// `sentAt` is a time of the server's own clock that had passed when the request left.
     case write(key: String?, sentAt: Int64, keyLifetime: Int64)
+    /// The same for the writes of a ``ClientBatch``.
+    case writes(sentAt: Int64, keyLifetime: Int64)
     case query(name: String, isLocal: Bool)
     case eventPosition
     case events(after: EventPosition)
@@ -48,6 +50,8 @@ struct ClientGreeting: Hashable, Codable, Sendable {
   var now: Int64
   /// In nanoseconds; 0 if the replica keeps no idempotency keys.
   var keyLifetime: Int64
+  /// Release 0.4.0 omits it, and takes one write in a call.
+  var takesBatches: Bool?
 }
 
 /// The body of a client's call or of its response; FORMATS.md has the layout.

@@ -1,6 +1,8 @@
 import Raft
 import RaftCluster
 import RaftConcurrency
+import RaftTCPTransport
+import Synchronization
 
 /// Sends the requests of a client to one server after the other, until one has a result.
 ///
@@ -14,7 +16,7 @@ final class ClientRouter: Sendable {
   }
 
   /// Why an attempt has no result.
-  fileprivate struct Failure: Error {
+  struct Failure: Error {
     enum Cause {
       /// The server did not respond.
       case silence
@@ -44,6 +46,13 @@ final class ClientRouter: Sendable {
   private let target: ClientRequest.Target
   private let servers: Guarded<ServerList>
   private let closed = Promise<Void>()
+  /// The caller, if it has connections with frames.
+  private let transport: TCPTransport?
+  private let outbox: ClientOutbox
+  /// A generated key is a random text and a number.
+  private let keyPrefix = (0..<2).map { _ in String(UInt64.random(in: .min ... .max), radix: 36) }
+    .joined()
+  private let keyCount = Atomic<UInt64>(0)
 
   init(
     _ peers: [String], _ target: ClientRequest.Target, caller: any ServiceCaller,
@@ -51,6 +60,8 @@ final class ClientRouter: Sendable {
   ) {
     (self.target, self.caller, self.clock) = (target, caller, clock)
     self.servers = Guarded(ServerList(peers))
+    self.transport = caller as? TCPTransport
+    self.outbox = ClientOutbox(clock: clock, on: self.transport?.executor)
   }
 
   /// Ends all requests after their present attempt.
@@ -74,7 +85,7 @@ final class ClientRouter: Sendable {
     var backoff = Backoff(upTo: .milliseconds(500))
     while true {
       var failures: [String: Failure.Cause] = [:]
-      while let address = self.nextServer(after: failures) {
+      while let address = self.nextServer(for: job, after: failures) {
         try self.checkCanGoOn(with: request)
         let start = self.clock.now()
         do throws(Failure) { return try await self.attempt(&request, at: address) } catch {
@@ -97,8 +108,11 @@ final class ClientRouter: Sendable {
     }
   }
 
-  private func nextServer(after failures: [String: Failure.Cause]) -> String? {
-    self.servers.withLock { $0.addresses.first { failures[$0] == nil } }
+  private func nextServer(for job: Job, after failures: [String: Failure.Cause]) -> String? {
+    self.servers.withLock { servers in
+      if case .write = job, let leader = servers.leader, failures[leader] == nil { return leader }
+      return servers.addresses.first { failures[$0] == nil }
+    }
   }
 
   private func checkCanGoOn(with request: Request) throws(ClusterError) {
@@ -135,10 +149,18 @@ final class ClientRouter: Sendable {
       }
       // Without a key, this is the only attempt that can be in doubt.
       limit = min(lifetime > .zero ? limit : request.deadline.end - now, allowance)
-      let action = ClientRequest.Action.write(
-        key: key ?? (lifetime > .zero ? request.generatedKey : nil),
-        sentAt: session.serverTime(at: now).nanoseconds, keyLifetime: lifetime.nanoseconds)
-      do { return try await self.send(action, request.payload, to: address, within: limit) } catch {
+      if key == nil, lifetime > .zero, request.generatedKey == nil {
+        let number = self.keyCount.wrappingAdd(1, ordering: .relaxed).newValue
+        request.generatedKey = self.keyPrefix + "-" + String(number, radix: 36)
+      }
+      let write = ClientBatch.Write(
+        key: key ?? (lifetime > .zero ? request.generatedKey : nil), command: request.payload)
+      let attempt = ClientOutbox.Attempt(
+        address: address, sentAt: session.serverTime(at: now).nanoseconds,
+        keyLifetime: lifetime.nanoseconds, start: now, limit: limit)
+      do {
+        return try await self.send(write, attempt, isBatched: session.greeting.takesBatches == true)
+      } catch {
         guard !error.isHarmless else { throw error }
         request.window.noteDoubt(from: now, limit: limit, keyLifetime: lifetime)
         request.lastDoubt = error.error
@@ -155,7 +177,17 @@ final class ClientRouter: Sendable {
     if let session = self.servers.withLock({ $0.session(with: address, at: now) }) {
       return session
     }
-    let bytes = try await self.send(.greet, [], to: address, within: limit)
+    // In a task of its own, since a call over frames cannot be cancelled.
+    let response = Promise<Result<[UInt8], Failure>>()
+    Task(executorPreference: self.clock.taskExecutor) {
+      do throws(Failure) {
+        response.fulfill(
+          .success(try await self.send(.greet, [], to: address, within: limit, overFrames: true)))
+      } catch {
+        response.fulfill(.failure(error))
+      }
+    }
+    guard let bytes = try await response.value()?.get() else { throw .cancelled }
     guard let greeting: ClientGreeting = try? bytes.decoded() else {
       throw Failure(.malformed("it is no greeting"), at: address)
     }
@@ -166,8 +198,54 @@ final class ClientRouter: Sendable {
     return session
   }
 
+  private func send(_ write: ClientBatch.Write, _ attempt: ClientOutbox.Attempt, isBatched: Bool)
+    async throws(Failure) -> [UInt8]
+  {
+    guard isBatched, write.byteCount <= ClientBatch.bytesMax else {
+      return try await self.send(
+        .write(key: write.key, sentAt: attempt.sentAt, keyLifetime: attempt.keyLifetime),
+        write.command, to: attempt.address, within: attempt.limit)
+    }
+    let (position, outcome) = self.outbox.add(write, to: attempt) { await self.send($1, $0) }
+    guard let reply = try await outcome.value()?.get() else {
+      throw Failure(cause: .silence, error: Failure.cancelled.error, isHarmless: false)
+    }
+    do { return try reply.results[position].get() } catch {
+      throw Failure(error, from: attempt.address)
+    }
+  }
+
+  private func send(_ batch: ClientBatch, _ attempt: ClientOutbox.Attempt) async
+    -> ClientOutbox.Outcome
+  {
+    do throws(Failure) {
+      let bytes = try await self.send(
+        .writes(sentAt: attempt.sentAt, keyLifetime: attempt.keyLifetime), batch.bytes,
+        to: attempt.address, within: attempt.limit, overFrames: true, since: attempt.start)
+      guard let reply = try? ClientBatch.Reply(bytes), reply.results.count == batch.writes.count
+      else { throw Failure(.malformed("it is no reply to the writes"), at: attempt.address) }
+      if !reply.leader.isEmpty { self.probe(leader: reply.leader) }
+      return .success(reply)
+    } catch {
+      return .failure(error)
+    }
+  }
+
+  /// Greets the leader beside the writes, which go there only once it has responded.
+  private func probe(leader address: String) {
+    guard self.servers.withLock({ $0.shouldProbe(address, at: self.clock.now()) }) else { return }
+    Task(executorPreference: self.clock.taskExecutor) {
+      guard (try? await self.session(with: address, within: Self.firstLimit)) != nil else { return }
+      self.servers.withLock { $0.noteReached(leader: address) }
+    }
+  }
+
+  /// Sends a call, and returns the payload of the response.
+  ///
+  /// - Parameter start: From when the limit counts; now by default.
   private func send(
-    _ action: ClientRequest.Action, _ payload: [UInt8], to address: String, within limit: Duration
+    _ action: ClientRequest.Action, _ payload: [UInt8], to address: String, within limit: Duration,
+    overFrames: Bool = false, since start: Instant? = nil
   ) async throws(Failure) -> [UInt8] {
     var target = self.target
     target.cluster = self.servers.withLock { $0.cluster }
@@ -176,9 +254,14 @@ final class ClientRouter: Sendable {
     let request = ClientRequest(target: target, action: action, nanoseconds: own.nanoseconds)
     let body: [UInt8]
     do {
-      body = try await self.caller.call(
-        Calls.client, ClientMessage(header: request, payload: payload).bytes,
-        at: address, member: nil, within: limit)
+      let bytes = ClientMessage(header: request, payload: payload).bytes
+      let rest = start.map { max(.zero, $0 + limit - self.clock.now()) } ?? limit
+      body =
+        if overFrames, let transport {
+          try await transport.callOverFrames(bytes, at: address, within: rest)
+        } else {
+          try await self.caller.call(Calls.client, bytes, at: address, member: nil, within: rest)
+        }
     } catch {
       throw Failure(error, at: address)
     }
@@ -203,9 +286,7 @@ extension ClientRouter {
     var lastDoubt: ClusterError?
     private var attemptLimit = ClientRouter.firstLimit
 
-    lazy var generatedKey = (0..<2).map { _ in
-      String(UInt64.random(in: .min ... .max), radix: 36)
-    }.joined(separator: "-")
+    var generatedKey: String?
 
     init(_ job: Job, _ payload: [UInt8], until deadline: Deadline) {
       (self.job, self.payload, self.deadline) = (job, payload, deadline)
@@ -244,6 +325,9 @@ extension ClientRouter {
 }
 
 extension ClientRouter.Failure {
+  fileprivate static let cancelled = Self(
+    cause: .silence, error: ClusterError(.unavailable, "the task was cancelled"))
+
   /// The error that a server has responded with.
   fileprivate init(_ error: ClusterError, from address: String) {
     let cause: Cause =

@@ -6,7 +6,7 @@ import RaftTCPTransport
 /// A request whose header is decoded.
 private struct ClientCall {
   var header: ClientRequest
-  let payload: ArraySlice<UInt8>
+  var payload: ArraySlice<UInt8>
   let application: String?
 }
 
@@ -117,7 +117,7 @@ extension RaftHost: ClientService {
       greeting.servers += hosts.map(\.address).filter { !greeting.servers.contains($0) }
       return [UInt8](encoding: greeting)
     // Its limit counts from when it was sent.
-    case .write: break
+    case .write, .writes: break
     default: call.header.nanoseconds = (deadline.remaining).nanoseconds
     }
     return try await replica.serve(call, of: cluster)
@@ -131,6 +131,11 @@ extension RaftServer: ClientService {
     async throws(ClusterError) -> [UInt8]
   {
     let (limit, bytesMax) = (call.header.limit, self.node.entryBytesMax)
+    if case .writes(let sentAt, let keyLifetime) = call.header.action {
+      return try await self.serveBatch(call, of: cluster) {
+        .write(key: $0, sentAt: sentAt, keyLifetime: keyLifetime)
+      }
+    }
     guard call.payload.count <= bytesMax else {
       throw ClusterError(
         .tooLarge, "the request has \(call.payload.count) bytes, and the limit is \(bytesMax)")
@@ -151,6 +156,7 @@ extension RaftServer: ClientService {
         throw .tooLate
       }
       return try await self.write(command, encodingResponseWith: key, limit - max(age, .zero))
+    case .writes: preconditionFailure("a batch is served above")
     case .query(let name, let isLocal):
       return try await self.run(name, call, isLocal ? .local : .linearizable, limit)
     case .eventPosition:
@@ -160,6 +166,38 @@ extension RaftServer: ClientService {
       try self.checkFilters(.subscribe, of: call)
       return EventBatch.bytes(of: try await self.poll(after: position, within: limit))
     }
+  }
+
+  /// Serves each write of a batch as a call of its own.
+  private func serveBatch(
+    _ call: ClientCall, of cluster: String, _ action: (_ key: String?) -> ClientRequest.Action
+  ) async throws(ClusterError) -> [UInt8] {
+    let writes = try self.decode(call.payload) { try ClientBatch($0.bytes) }.writes
+    var reply = ClientBatch.Reply(results: Array(repeating: .success([]), count: writes.count))
+    await withTaskGroup(of: (Int, Result<[UInt8], ClusterError>).self) { group in
+      for (index, write) in writes.enumerated() {
+        var single = call
+        (single.header.action, single.payload) = (action(write.key), write.command[...])
+        group.addTask { [single] in
+          do throws(ClusterError) {
+            // Swift 6.3 loses the index if the call is inside the returned tuple.
+            let response = try await self.serve(single, of: cluster)
+            return (index, .success(response))
+          } catch {
+            return (index, .failure(error))
+          }
+        }
+      }
+      var room = self.options.transport.messageBytesMax / 2
+      for await (index, result) in group {
+        room -= (try? result.get().count) ?? 0
+        reply.results[index] = room >= 0 || writes.count == 1 ? result : .failure(.batchIsFull)
+      }
+    }
+    if case let metrics = self.node.metrics, let leader = metrics.leader, leader != self.node.id {
+      reply.leader = metrics.effectiveMembership.membership?.member(leader)?.address ?? ""
+    }
+    return reply.bytes
   }
 
   private var keyLifetimeForClients: Int64 {
@@ -175,7 +213,8 @@ extension RaftServer: ClientService {
     let members = self.node.metrics.effectiveMembership.membership?.members ?? []
     return ClientGreeting(
       cluster: cluster, servers: members.filter { $0.role == .replica }.map(\.address),
-      now: self.node.clock.now().nanoseconds, keyLifetime: self.keyLifetimeForClients)
+      now: self.node.clock.now().nanoseconds, keyLifetime: self.keyLifetimeForClients,
+      takesBatches: true)
   }
 
   /// Decodes a command or query, which must have no field that this build would ignore.
@@ -322,6 +361,8 @@ extension RaftOperation {
 }
 
 extension ClusterError {
+  fileprivate static let batchIsFull = ClusterError(
+    .outcomeUnknown, "the responses to concurrent writes are too long for one message")
   fileprivate static let stopping = ClusterError(
     .unavailable, "the server is starting or shutting down")
 }

@@ -18,6 +18,7 @@ struct ServerList {
 
   /// After this time a server is greeted again, since clocks drift and members change.
   private static let sessionLifetime = Duration.seconds(30)
+  private static let probeInterval = Duration.seconds(5)
 
   /// The given servers, which are never forgotten.
   private let peers: [String]
@@ -25,6 +26,10 @@ struct ServerList {
   private var sessions: [String: Session] = [:]
   /// The cluster of the first server that has accepted the client.
   private(set) var cluster: String?
+  /// The leader, if it has responded to a greeting; writes go there first.
+  private(set) var leader: String?
+  /// When each server was last greeted because another had named it as the leader.
+  private var probes: [String: Instant] = [:]
 
   init(_ peers: [String]) { (self.peers, self.addresses) = (peers, peers) }
 
@@ -44,9 +49,20 @@ struct ServerList {
     return true
   }
 
+  /// Whether to greet a server that is said to lead; the client may be unable to reach it.
+  mutating func shouldProbe(_ address: String, at now: Instant) -> Bool {
+    self.probes = self.probes.filter { now < $0.value + Self.probeInterval }
+    guard self.addresses.contains(address), self.probes[address] == nil else { return false }
+    self.probes[address] = now
+    return true
+  }
+
+  mutating func noteReached(leader address: String) { self.leader = address }
+
   /// Moves a server that has failed to the end, and those that it has named to the front.
   mutating func note(failureOf address: String, preferring others: [String]) {
     self.sessions[address] = nil
+    if self.leader == address { self.leader = nil }
     let own = self.addresses.filter { $0 == address && !others.contains($0) }
     self.addresses = others + self.addresses.filter { $0 != address && !others.contains($0) } + own
   }

@@ -26,11 +26,12 @@ enum FrameUpgrade {
     case rejected(String)
   }
 
-  /// The bytes of the request.
-  static func request(to address: SocketAddress, from contact: Contact) -> [UInt8] {
-    var text = "GET \(self.path) HTTP/1.1\r\nHost: \(address)\r\nConnection: Upgrade\r\n"
+  /// The bytes of the request; that of a `RaftClient` has no contact.
+  static func request(to address: SocketAddress, from contact: Contact?) -> [UInt8] {
+    let path = contact == nil ? ServiceRoute.clientPath : self.path
+    var text = "GET \(path) HTTP/1.1\r\nHost: \(address)\r\nConnection: Upgrade\r\n"
     text += "Upgrade: \(self.name)\r\n\(self.statusField): 1\r\n"
-    for field in contact.headers { text += "\(field.name): \(field.value)\r\n" }
+    for field in contact?.headers ?? [:] { text += "\(field.name): \(field.value)\r\n" }
     return Array("\(text)\r\n".utf8)
   }
 
@@ -82,6 +83,12 @@ extension FrameUpgrade {
   /// The upgrade that a raft port offers.
   static func offer(at port: PortContext) -> Upgrade {
     Upgrade(to: self.name) { request, connection in
+      let fields = HTTPHeaders([.init(name: self.bytesMaxField, value: "\(port.frameBytesMax)")])
+      // The port has checked the certificate as for a call at this path.
+      if request.path == ServiceRoute.clientPath {
+        let service = FrameService(connection, ofClient: request.identity?.application, at: port)
+        return .accepted(service, fields)
+      }
       guard request.path == self.path else { return .rejected(.text("not found", .notFound)) }
       let contact: Contact
       do throws(MessageFault) {
@@ -94,7 +101,6 @@ extension FrameUpgrade {
         port.report(connection.peer, "a client", objection)
         return .rejected(.text("\(objection)\n", .forbidden))
       }
-      let fields = HTTPHeaders([.init(name: self.bytesMaxField, value: "\(port.frameBytesMax)")])
       let service = FrameService(connection, from: contact, at: port)
       service.sendsStatus = !request.headers.values(named: self.statusField).isEmpty
       return .accepted(service, fields)

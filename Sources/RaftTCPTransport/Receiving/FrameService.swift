@@ -24,6 +24,8 @@ final class FrameService: UpgradedConnection {
   private let network: GroupNetwork?
   /// Then: how many messages each group is handling.
   private var byGroup: [UInt64: Int] = [:]
+  /// Set if the connection is that of a `RaftClient`, with the name in its certificate.
+  private var application: String??
   private var isPaused = false
   private var isDraining = false
   /// Whether the connection is closed or closing: further input is ignored.
@@ -53,6 +55,14 @@ final class FrameService: UpgradedConnection {
       self?.idleTimedOut()
     }
     self.idleDeadline?.move(to: port.idleTimeout)
+  }
+
+  /// Serves a `RaftClient`, which may send nothing but its call.
+  convenience init(_ connection: Connection, ofClient application: String?, at port: PortContext) {
+    self.init(
+      connection, from: Contact(group: port.group, cluster: nil, sender: 0, receiver: 0), at: port)
+    self.application = .some(application)
+    connection.writeLimit = max(Self.inFlightMax.bytes, port.frameBytesMax)
   }
 
   // MARK: Messages
@@ -89,6 +99,7 @@ final class FrameService: UpgradedConnection {
   }
 
   private func take(_ frame: Frame) {
+    if let application { return self.takeCall(frame, of: application) }
     let contact = self.completed(frame.contact)
     let exchange = frame.exchange
     // The certificate was held against the request for frames alone.
@@ -102,7 +113,7 @@ final class FrameService: UpgradedConnection {
     if let network, case .call(let name, let body) = frame.message {
       let request = ServiceRequest(name: name, body: body, sender: contact.sender)
       return self.ask(exchange, of: group, holding: body.count) {
-        await network.message(respondingTo: request, in: group)
+        await WireMessage(respondingTo: request) { try await network.respond(to: $0, in: group) }
       }
     }
     guard
@@ -155,6 +166,17 @@ final class FrameService: UpgradedConnection {
       }
     default:
       self.send(exchange, .refusal(.unsupported("messages of the kind \(frame.message.kind)")))
+    }
+  }
+
+  private func takeCall(_ frame: Frame, of application: String?) {
+    guard case .call(ServiceRequest.clientCall, let body) = frame.message else {
+      return self.end(because: "it sent something other than the call of a client")
+    }
+    let request = ServiceRequest(
+      name: ServiceRequest.clientCall, body: body, application: application)
+    self.ask(frame.exchange, of: 0, holding: body.count) { [port] in
+      await WireMessage(respondingTo: request, by: port.services)
     }
   }
 
@@ -277,7 +299,8 @@ final class FrameService: UpgradedConnection {
   }
 
   private func report(_ reason: String) {
-    self.port.report(self.connection.peer, "node \(self.upgradeContact.sender)", reason)
+    let peer = self.application == nil ? "node \(self.upgradeContact.sender)" : "a client"
+    self.port.report(self.connection.peer, peer, reason)
   }
 
   func closed(because reason: CloseReason) {
@@ -288,7 +311,7 @@ final class FrameService: UpgradedConnection {
     self.isOver = true
     if let network {
       network.connectionEnded(with: self.upgradeContact.sender)
-    } else if !wasIdle {
+    } else if !wasIdle, self.application == nil {
       self.port.endpoint.connectionEnded(self.upgradeContact.sender)
     }
     switch reason {

@@ -11,12 +11,15 @@ final class PortContext: Sendable {
   let snapshots: IncomingSnapshots
   /// The further groups, if the port is a host's.
   let groups: Guarded<GroupNetwork?>
+  let services: ServiceRequest.Handler
   private let log: ConnectionLog
 
   init(
     _ endpoint: NodeEndpoint, group: UInt64, frameBytesMax: Int, idleTimeout: Duration,
-    _ log: ConnectionLog, groups: Guarded<GroupNetwork?> = Guarded(nil)
+    _ log: ConnectionLog, groups: Guarded<GroupNetwork?> = Guarded(nil),
+    services: @escaping ServiceRequest.Handler = { _ in nil }
   ) {
+    self.services = services
     self.groups = groups
     self.endpoint = endpoint
     self.group = group

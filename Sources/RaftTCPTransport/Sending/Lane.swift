@@ -71,6 +71,9 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
       request.response(.failure(.failed(.unreachable(Self.letGo))))
     } else if case .open(let connection) = self.stage {
       self.send(request, exchange, over: connection)
+    } else if case .pausing = self.stage, self.peer.user == .client {
+      // A client has other servers to try, and HTTP fails without a pause.
+      request.response(.failure(.speaksJSON))
     } else if self.peer.speaksJSON {
       request.response(.failure(.speaksJSON))
       if case .closed = self.stage, self.peer.shouldRetryUpgrade() { self.dial() }
@@ -156,7 +159,8 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     self.idleDeadline = quiescence
     quiescence.move(to: self.peer.connectTimeout)
     self.peer.secure(connection)
-    connection.write(FrameUpgrade.request(to: self.peer.address, from: message))
+    connection.write(
+      FrameUpgrade.request(to: self.peer.address, from: self.peer.user == .client ? nil : message))
   }
 
   /// Handles the response to the request for frames.
@@ -188,8 +192,10 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     guard !self.isEnded else { return }
     self.idleDeadline?.end()
     self.report(reason)
+    // Over HTTP, a client learns why the server has rejected it.
+    let isRejected = if case .asking = self.stage { self.peer.user == .client } else { false }
     self.pause()
-    self.respondToWaiting(.failed(.unreachable(reason)))
+    self.respondToWaiting(isRejected ? .speaksJSON : .failed(.unreachable(reason)))
   }
 
   /// Schedules the next attempt, after a growing pause.

@@ -3,11 +3,17 @@ internal import RaftSockets
 
 /// The state that the lanes to one peer share; confined to their loop.
 final class PeerContext {
+  /// Whose messages the lanes carry.
+  enum User {
+    case node, host, client
+  }
+
   let id: NodeID
   let address: SocketAddress
   let loop: EventLoop
-  /// Whether the groups of a host share the lanes.
-  var isShared = false
+  var user = User.node
+  /// Whether the groups of a host, or the calls of a client, share the lanes.
+  var isShared: Bool { self.user != .node }
   /// The longest body of a response; that to a call of a group may hold an entry.
   var responseBytesMax = 1 << 20
   let connectTimeout = Duration.seconds(3)
@@ -48,8 +54,8 @@ final class PeerContext {
 
   /// Encrypts a new connection, so that only this member can respond.
   func secure(_ connection: Connection) {
-    guard let channel = self.security?.connect(to: self.address, member: self.id.rawValue)
-    else { return }
+    let member = self.user == .client ? nil : self.id.rawValue
+    guard let channel = self.security?.connect(to: self.address, member: member) else { return }
     connection.secure(with: channel)
   }
 

@@ -1,0 +1,81 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+
+/// Collects the concurrent writes of a client to one server into batches.
+///
+/// A batch is one attempt of each of its writes, which keep their own keys and retries.
+final class ClientOutbox: Sendable {
+  /// The header and the time limit of an attempt; a batch has those of its first write.
+  struct Attempt: Sendable {
+    let address: String
+    let sentAt: Int64
+    let keyLifetime: Int64
+    let start: Instant
+    let limit: Duration
+
+    /// Whether a later attempt can share this one: it ends no later, and not much earlier.
+    fileprivate func covers(_ later: Attempt) -> Bool {
+      let loss = (later.start + later.limit) - (self.start + self.limit)
+      return later.keyLifetime == self.keyLifetime && loss >= .zero && loss <= later.limit / 8
+        && later.address == self.address
+    }
+  }
+
+  typealias Outcome = Result<ClientBatch.Reply, ClientRouter.Failure>
+  typealias Send = @Sendable (Attempt, ClientBatch) async -> Outcome
+
+  private struct Open {
+    let attempt: Attempt
+    var batch = ClientBatch()
+    var byteCount = 0
+    let outcome = Promise<Outcome>()
+  }
+
+  /// How long a batch waits for further writes while two others have no response.
+  private static let delay = Duration.milliseconds(1)
+
+  private let clock: any NodeClock
+  private let executor: (any TaskExecutor)?
+  private let state = Guarded<(open: [Open], inFlight: Int)>(([], 0))
+
+  init(clock: any NodeClock, on executor: (any TaskExecutor)?) {
+    (self.clock, self.executor) = (clock, executor ?? clock.taskExecutor)
+  }
+
+  /// Adds a write to a batch; returns its position there, and what the batch will have as its outcome.
+  func add(_ write: ClientBatch.Write, to attempt: Attempt, sentBy send: @escaping Send)
+    -> (position: Int, outcome: Promise<Outcome>)
+  {
+    let size = write.byteCount
+    let (position, outcome) = self.state.withLock { state in
+      let index =
+        state.open.indices.last { index in
+          state.open[index].byteCount + size <= ClientBatch.bytesMax
+            && state.open[index].batch.writes.count < ClientBatch.countMax
+            && state.open[index].attempt.covers(attempt)
+        } ?? state.open.count
+      if index == state.open.count { state.open.append(Open(attempt: attempt)) }
+      state.open[index].batch.writes.append(write)
+      state.open[index].byteCount += size
+      return (state.open[index].batch.writes.count - 1, state.open[index].outcome)
+    }
+    if position == 0 {
+      Task.detached(executorPreference: self.executor) { await self.flush(outcome, send) }
+    }
+    return (position, outcome)
+  }
+
+  /// Sends a batch with the writes that have joined it while this task was being scheduled.
+  private func flush(_ outcome: Promise<Outcome>, _ send: Send) async {
+    if self.state.withLock({ $0.inFlight >= 2 }) { await self.clock.sleep(for: Self.delay) }
+    let open = self.state.withLock { state in
+      state.inFlight += 1
+      return state.open.firstIndex { $0.outcome === outcome }.map { state.open.remove(at: $0) }
+    }
+    guard let open else { preconditionFailure("a batch is sent twice") }
+    let result = await send(open.attempt, open.batch)
+    self.state.withLock { $0.inFlight -= 1 }
+    outcome.fulfill(result)
+  }
+}
