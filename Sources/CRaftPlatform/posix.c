@@ -6,6 +6,9 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/resource.h>
+#ifdef __GLIBC__
+#include <sys/sysmacros.h>
+#endif
 #ifdef __APPLE__
 #include <sys/sysctl.h>
 #endif
@@ -120,4 +123,18 @@ int raft_spawn(
 bool raft_ignores_signal(int signal) {
   struct sigaction action;
   return sigaction(signal, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
+int raft_identify_file(int file, const char *path, struct raft_file_id *id) {
+#ifdef __GLIBC__
+  struct statx found;
+  if (statx(path ? AT_FDCWD : file, path ? path : "", path ? 0 : AT_EMPTY_PATH, STATX_INO, &found) == 0) {
+    *id = (struct raft_file_id){makedev(found.stx_dev_major, found.stx_dev_minor), found.stx_ino};
+    return 0;
+  }
+#endif
+  struct stat status;
+  if ((path ? stat(path, &status) : fstat(file, &status)) != 0) return -1;
+  *id = (struct raft_file_id){(uint64_t)status.st_dev, status.st_ino};
+  return 0;
 }

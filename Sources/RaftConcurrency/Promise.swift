@@ -1,45 +1,30 @@
 /// A value that is set once, and for which tasks can wait.
 package final class Promise<Value: Sendable>: Sendable {
-  private struct State {
-    var value: Value?
-    var waiters: [Int: CheckedContinuation<Value?, Never>] = [:]
-    var nextWaiter = 0
-  }
-
-  private let state = Guarded(State())
+  private let waiters = Waiters()
+  /// Written once, before the waiters are released.
+  @exclusivity(unchecked) private nonisolated(unsafe) var stored: Value?
 
   /// Creates a promise without a value.
   package init() {}
 
   /// Sets the value and resumes the waiting tasks; only the first call has an effect.
   package func fulfill(_ value: Value) {
-    let waiters = self.state.withLock { state -> [CheckedContinuation<Value?, Never>] in
-      guard state.value == nil else { return [] }
-      state.value = value
-      defer { state.waiters = [:] }
-      // In their order, so that simulated runs are deterministic.
-      return state.waiters.sorted { $0.key < $1.key }.map { $0.value }
-    }
-    for waiter in waiters { waiter.resume(returning: value) }
+    self.waiters.release { self.stored = value }
   }
 
   /// The value; `nil` if it is not set yet.
-  package var current: Value? { self.state.withLock { $0.value } }
+  package var current: Value? { self.waiters.areReleased ? self.stored : nil }
 
   /// Waits for the value; `nil` if the task is cancelled before.
   package func value() async -> Value? {
-    let number = self.nextWaiter()
-    return await withTaskCancellationHandler {
-      await self.wait(as: number, isCancellable: true)
-    } onCancel: {
-      let waiter = self.state.withLock { $0.waiters.removeValue(forKey: number) }
-      waiter?.resume(returning: nil)
-    }
+    await self.waiters.wait() ? self.stored : nil
   }
 
   /// Waits for the value; cancellation does not end the wait.
   package func wait() async -> Value {
-    guard let value = await self.wait(as: self.nextWaiter(), isCancellable: false) else {
+    guard await self.waiters.wait(as: self.waiters.nextNumber(), isCancellable: false),
+      let value = self.stored
+    else {
       preconditionFailure("only cancellation ends a wait without a value")
     }
     return value
@@ -75,26 +60,60 @@ package final class Promise<Value: Sendable>: Sendable {
       return first
     }
   }
+}
 
-  private func nextWaiter() -> Int {
+/// The tasks that wait for a promise; it is not generic, so that its code is specialized.
+private struct Waiters: Sendable {
+  private struct State {
+    var isReleased = false
+    var waiting: [Int: CheckedContinuation<Bool, Never>] = [:]
+    var lastNumber = 0
+  }
+
+  private let state = Guarded(State())
+
+  var areReleased: Bool { self.state.withLock { $0.isReleased } }
+
+  /// Runs the body and resumes all tasks, unless that has happened before.
+  func release(after body: () -> Void) {
+    let waiting = self.state.withLock { state -> [Int: CheckedContinuation<Bool, Never>] in
+      guard !exchange(&state.isReleased, with: true) else { return [:] }
+      body()
+      return exchange(&state.waiting, with: [:])
+    }
+    // In their order, so that simulated runs are deterministic.
+    for number in waiting.keys.sorted() { waiting[number]?.resume(returning: true) }
+  }
+
+  func nextNumber() -> Int {
     self.state.withLock { state in
-      state.nextWaiter += 1
-      return state.nextWaiter
+      state.lastNumber += 1
+      return state.lastNumber
     }
   }
 
-  private func wait(as number: Int, isCancellable: Bool) async -> Value? {
+  /// Waits for the release; `false` if the task is cancelled before.
+  func wait() async -> Bool {
+    let number = self.nextNumber()
+    return await withTaskCancellationHandler {
+      await self.wait(as: number, isCancellable: true)
+    } onCancel: {
+      self.state.withLock { $0.waiting.removeValue(forKey: number) }?.resume(returning: false)
+    }
+  }
+
+  func wait(as number: Int, isCancellable: Bool) async -> Bool {
     let time = TestThread.beginWait()
     defer { time?.endWait() }
     return await withCheckedContinuation { continuation in
-      let value = self.state.withLock { state -> Value?? in
-        if let value = state.value { return .some(value) }
+      let isReleased = self.state.withLock { state -> Bool? in
+        if state.isReleased { return true }
         // The task may have been cancelled before the wait began.
-        if isCancellable, Task.isCancelled { return .some(nil) }
-        state.waiters[number] = continuation
+        if isCancellable, Task.isCancelled { return false }
+        state.waiting[number] = continuation
         return nil
       }
-      if let value { continuation.resume(returning: value) }
+      if let isReleased { continuation.resume(returning: isReleased) }
     }
   }
 }

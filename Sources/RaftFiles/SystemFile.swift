@@ -88,13 +88,16 @@ final class SystemFile: File {
   }
 
   fileprivate func isOther(than path: String) -> Bool {
-    var (own, named) = (stat(), stat())
+    var (own, named) = (raft_file_id(), raft_file_id())
     guard
-      (try? self.descriptor.use(.size, path) { (number) throws(FileError) in fstat(number, &own) })
-        == 0
+      (try? self.descriptor.use(.size, path) { (number) throws(FileError) in
+        raft_identify_file(number, nil, &own)
+      }) == 0
     else { return false }
-    guard stat(path, &named) == 0 else { return errno == ENOENT || errno == ENOTDIR }
-    return (own.st_dev, own.st_ino) != (named.st_dev, named.st_ino)
+    guard raft_identify_file(-1, path, &named) == 0 else {
+      return errno == ENOENT || errno == ENOTDIR
+    }
+    return (own.device, own.number) != (named.device, named.number)
   }
 
   private func size(for operation: FileOperation) throws(FileError) -> Int {

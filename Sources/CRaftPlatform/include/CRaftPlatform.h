@@ -52,6 +52,17 @@ static inline uint64_t raft_wall_time(void) { return raft_time(CLOCK_REALTIME); 
 /// writes in a power cut. File systems without F_FULLFSYNC, such as network shares, get an fsync.
 int raft_sync_file(int file);
 
+/// The device and the number of a file.
+struct raft_file_id {
+  uint64_t device, number;
+};
+
+/// Identifies the file at a path, or without one the open file; returns 0, or -1 and sets errno.
+///
+/// glibc: statx, without the times. Once those are read, Linux 6.13 and later change them with the
+/// next write, and its sync may then have to write the inode too.
+int raft_identify_file(int file, const char *path, struct raft_file_id *id);
+
 /// When the content of a file was changed last.
 static inline struct timespec raft_modification_time(const struct stat *status) {
 #ifdef __APPLE__

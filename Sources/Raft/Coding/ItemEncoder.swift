@@ -91,7 +91,10 @@ extension ItemEncoder: SingleValueEncodingContainer {
       return try self.byteString(bytes, isData: true)
     }
     try self.items.check()
-    if self.items.isCanonical, let type = Value.self as? any UnorderedCollection.Type {
+    // A set and a dictionary are one reference, which is cheaper to test than a conformance.
+    if self.items.isCanonical, MemoryLayout<Value>.size == MemoryLayout<Int>.size,
+      let type = Value.self as? any UnorderedCollection.Type
+    {
       self.items.sort(self.reference, inGroupsOf: type.itemsPerMember)
     }
     if self.items.depth(at: self.reference) > ItemLayout.depthMax, Value.self is AnyObject.Type {

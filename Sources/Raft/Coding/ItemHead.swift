@@ -77,6 +77,10 @@ extension [UInt8] {
       self.appendItem(unsafeBitCast(value, to: UInt64.self))
     } else if Value.self == Double.self {
       self.append(ItemLayout.double, bits: unsafeBitCast(value, to: Double.self).bitPattern)
+    } else if Value.self == [UInt8].self {
+      let bytes = unsafeBitCast(value, to: [UInt8].self)
+      self.appendHead(ItemLayout.byteString, UInt64(bytes.count))
+      self += bytes
     } else {
       return false
     }

@@ -22,7 +22,9 @@ extension EngineDriver {
       if !self.rejections.isEmpty || !metrics.refusals.isEmpty {
         changed.formUnion(metrics.show(self.rejections))
       }
-      if self.engine.isPaused { Metrics.put(self.pause, &metrics.pause, .applied, &changed) }
+      if self.engine.isPaused {
+        Metrics.put(self.pause, &metrics.pause, [.applied, .membership], &changed)
+      }
       if !self.clocks.skews.isEmpty || !metrics.clockSkews.isEmpty {
         Metrics.put(self.clocks.skews, &metrics.clockSkews, .peers, &changed)
       }

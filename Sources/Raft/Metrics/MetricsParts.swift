@@ -33,6 +33,7 @@ struct MetricsParts: OptionSet, Sendable {
       || old.committedMembership != new.committedMembership || old.cluster != new.cluster
       || old.removedAt != new.removedAt || old.isHeld != new.isHeld
       || old.reportedProblems != new.reportedProblems || old.isRemoved != new.isRemoved
+      || old.pause != new.pause
     {
       parts.insert(.membership)
     }
@@ -73,7 +74,7 @@ struct MetricsParts: OptionSet, Sendable {
   init(of path: PartialKeyPath<Metrics>) {
     switch path {
     case \Metrics.self: self = .all
-    case \Metrics.applied, \Metrics.applyProgress, \Metrics.pause: self = .applied
+    case \Metrics.applied, \Metrics.applyProgress: self = .applied
     case \Metrics.subscriberProgress: self = [.applied, .membership]
     case \Metrics.server: self = .server
     case \Metrics.data: self = .data
@@ -81,7 +82,7 @@ struct MetricsParts: OptionSet, Sendable {
     case \Metrics.state, \Metrics.leader: self = .leader
     case \Metrics.leadership, \Metrics.knownLeadership: self = [.leader, .vote]
     case \Metrics.effectiveMembership, \Metrics.committedMembership, \Metrics.isHeld,
-      \Metrics.reportedProblems:
+      \Metrics.reportedProblems, \Metrics.pause, \Metrics.failure:
       self = .membership
     case \Metrics.lastLogID, \Metrics.purged: self = .log
     case \Metrics.flushed, \Metrics.flushed.vote, \Metrics.flushed.logID,

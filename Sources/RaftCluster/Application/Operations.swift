@@ -5,34 +5,15 @@ package import Raft
 /// A name must stay for as long as a log or a timer has it. A type with several names is written
 /// under the first.
 public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryLiteral, Sendable {
-  /// One listed type.
-  package final class Entry: Sendable {
-    package let name: String
-    package let type: any RaftOperation.Type
-    /// `nil` unless it is a ``ReplicatedOperation``.
-    let applier: OperationApplier<Application>?
-    /// The part of the response's type that is not `Codable`.
-    package let uncodable: Any.Type?
-    package let encodeResult: OperationResult.Encode
-    /// `nil` for a query; a cast to this protocol for each command would be slow.
-    let writeType: (any WriteOperation.Type)?
-
-    init(_ name: String, _ type: any RaftOperation.Type) {
-      (self.name, self.type, self.uncodable) = (name, type, type.uncodableResponse)
-      (self.encodeResult, self.writeType) = (type.encodeResult, type as? any WriteOperation.Type)
-      self.applier = (type as? any ReplicatedOperation.Type)?.applier as? OperationApplier
-    }
-  }
-
-  package let byName: [String: Entry]
-  package let byType: [ObjectIdentifier: Entry]
+  package let byName: [String: ListedOperation]
+  package let byType: [ObjectIdentifier: ListedOperation]
 
   /// Creates the list.
   ///
   /// - Precondition: No name occurs twice.
   public init(dictionaryLiteral elements: (String, any RaftOperation<Application>.Type)...) {
-    var entries: [Entry] = []
-    for (name, type) in elements { entries.append(Entry(name, type)) }
+    var entries: [ListedOperation] = []
+    for (name, type) in elements { entries.append(ListedOperation(name, type)) }
     self.byName = Dictionary(entries.map { ($0.name, $0) }) { entry, _ in
       preconditionFailure("\(Application.self).operations has the name '\(entry.name)' twice")
     }
@@ -40,22 +21,46 @@ public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryL
   }
 }
 
+/// One type among the operations of an application.
+///
+/// Like the key below, it is not generic, since each use would then look up its type's metadata.
+package final class ListedOperation: Sendable {
+  package let name: String
+  package let type: any RaftOperation.Type
+  /// An ``OperationApplier``; `nil` unless it is a ``ReplicatedOperation``.
+  let applier: (any AnyObject & Sendable)?
+  /// The part of the response's type that is not `Codable`.
+  package let uncodable: Any.Type?
+  package let encodeResult: OperationResult.Encode
+  /// Reads the `Result` of the type.
+  let decodeResult: @Sendable (inout PayloadReader) throws -> (any Sendable)?
+  /// `nil` for a query; a cast to this protocol for each command would be slow.
+  let writeType: (any WriteOperation.Type)?
+
+  init(_ name: String, _ type: any RaftOperation.Type) {
+    (self.name, self.type, self.uncodable) = (name, type, type.uncodableResponse)
+    (self.encodeResult, self.decodeResult) = (type.encodeResult, type.decodeResult)
+    self.writeType = type as? any WriteOperation.Type
+    self.applier = (type as? any ReplicatedOperation.Type)?.applier
+  }
+}
+
+private struct OperationName: CodingKey {
+  let stringValue: String
+  var intValue: Int? { nil }
+
+  init(stringValue: String) { self.stringValue = stringValue }
+  init?(intValue: Int) { nil }
+}
+
 /// One of the operations of an application: the command of its state machine.
 ///
 /// It is encoded as the case of an enum is: as its name, followed by its properties.
 public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
-  private struct Name: CodingKey {
-    let stringValue: String
-    var intValue: Int? { nil }
-
-    init(stringValue: String) { self.stringValue = stringValue }
-    init?(intValue: Int) { nil }
-  }
-
   /// The operation.
   public let operation: any WriteOperation
   /// `nil` if its type is not listed.
-  package let entry: Operations<Application>.Entry?
+  package let entry: ListedOperation?
 
   /// Wraps an operation.
   public init<Operation: WriteOperation<Application>>(_ operation: Operation) {
@@ -75,7 +80,7 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
   private static func element(of decoder: any Decoder) throws
     -> (key: String, value: any SingleValueDecodingContainer)
   {
-    let container = try decoder.container(keyedBy: Name.self)
+    let container = try decoder.container(keyedBy: OperationName.self)
     guard case let names = container.allKeys, names.count == 1 else {
       let names = container.allKeys.prefix(2).map(\.stringValue)
       throw Self.unknown(names.joined(separator: ", "), in: decoder)
@@ -91,8 +96,9 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
 
   /// Encodes the operation under its name.
   public func encode(to encoder: any Encoder) throws {
-    var container = encoder.container(keyedBy: Name.self)
-    try container.encode(self.operation, forKey: Name(stringValue: self.listedEntry().name))
+    var container = encoder.container(keyedBy: OperationName.self)
+    try container.encode(
+      self.operation, forKey: OperationName(stringValue: self.listedEntry().name))
   }
 
   /// Throws unless the operation may enter the log.
@@ -105,7 +111,7 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
     try self.operation.validate()
   }
 
-  private func listedEntry() throws(ClusterError) -> Operations<Application>.Entry {
+  private func listedEntry() throws(ClusterError) -> ListedOperation {
     if let entry { return entry }
     throw ClusterError(
       .invalid, "\(type(of: self.operation)) is not listed in \(Application.self).operations")
@@ -162,16 +168,35 @@ public struct OperationResult: Codable, Sendable {
   ///
   /// - Throws: Also a ``ClusterError`` of the kind `responseDiscarded`.
   public func get<Operation: RaftOperation>(as _: Operation.Type) throws -> Operation.Response {
-    if case .value(let result as Result<Operation.Response, Operation.Failure>, _) = self.content {
+    if case .value(let value, _) = self.content,
+      let result = ResponseCoder<Result<Operation.Response, Operation.Failure>>.cast(value)
+    {
       return try result.get()
     }
     let bytes = (try? self.bytes()) ?? []
     var reader = PayloadReader(bytes)
-    if let result = try? Operation.resultCoder.decode(&reader) { return try result.get() }
+    let listed = Operation.State.operations.byType[ObjectIdentifier(Operation.self)]
+    if let value = try? (listed?.decodeResult ?? Operation.decodeResult)(&reader),
+      let result = ResponseCoder<Result<Operation.Response, Operation.Failure>>.cast(value)
+    {
+      return try result.get()
+    }
     let reason =
       bytes.first == Self.faultTag
       ? String(decoding: bytes.dropFirst(), as: UTF8.self) : "its response has another type"
     throw ClusterError(.responseDiscarded, "the operation took effect, but \(reason)")
+  }
+}
+
+extension ResponseCoder<OperationResult> {
+  /// Writes and reads the bytes of the `Codable` form, without an encoder.
+  static var direct: Self {
+    Self(
+      encode: { result, writer in
+        // The encoder also states why a response cannot be encoded.
+        if let bytes = try? result.bytes() { writer.encode(bytes) } else { writer.encode(result) }
+        return writer.rejection == nil
+      }, decode: { try OperationResult(encoded: $0.decode([UInt8].self)) })
   }
 }
 
@@ -189,7 +214,8 @@ extension OperationResult: OperationResponse {
     _ type: Operation.Type, from response: some Sendable
   ) throws -> Operation.Response {
     guard
-      let result = try response as? Self ?? (response as? any OperationResponse)?.operationResult()
+      let result = try ResponseCoder<Self>.cast(response)
+        ?? (response as? any OperationResponse)?.operationResult()
     else { throw ClusterError(.responseDiscarded, "the machine's response is no OperationResult") }
     return try result.get(as: type)
   }
@@ -200,10 +226,15 @@ extension RaftOperation {
 
   fileprivate static var uncodableResponse: Any.Type? { self.resultCoder.uncodable }
 
+  fileprivate static var decodeResult: @Sendable (inout PayloadReader) throws -> (any Sendable)? {
+    let coder = self.resultCoder
+    return { try coder.decode(&$0) }
+  }
+
   static var encodeResult: OperationResult.Encode {
     let coder = self.resultCoder
     return { result, writer in
-      guard (result as? Result<Response, Failure>).map({ coder.encode($0, &writer) }) != true
+      guard type(of: coder).cast(result).map({ coder.encode($0, &writer) }) != true
       else { return }
       writer.rejection = writer.rejection ?? "the response of \(Self.self) cannot be encoded"
     }

@@ -26,10 +26,12 @@ extension ReplicatedState {
   public mutating func apply(_ command: AnyOperation<Self>, in context: ApplyContext)
     -> OperationResult
   {
-    guard let apply = command.entry?.applier?.apply else {
+    guard let applier = command.entry?.applier else {
       return OperationResult(
         fault: "\(type(of: command.operation)) is no listed ReplicatedOperation")
     }
+    // The list has only operations of this application.
+    let apply = unsafeDowncast(applier, to: OperationApplier<Self>.self).apply
     let result = apply(command.operation, &self, Step(context))
     return context.actions?.fault.map { OperationResult(fault: $0) } ?? result
   }
@@ -83,15 +85,21 @@ public protocol ReplicatedOperation<State>: WriteOperation where State: Replicat
 }
 
 /// Applies the operations of one type without a cast to their protocol, which would be slow.
-struct OperationApplier<State: RaftApplication>: Sendable {
-  let apply: @Sendable (any WriteOperation, inout State, Step<State>) -> OperationResult
+final class OperationApplier<State: RaftApplication>: Sendable {
+  typealias Apply = @Sendable (any WriteOperation, inout State, Step<State>) -> OperationResult
+
+  let apply: Apply
+
+  init(_ apply: @escaping Apply) { self.apply = apply }
 }
 
 extension ReplicatedOperation {
-  static var applier: any Sendable {
+  static var applier: any AnyObject & Sendable {
     let encode = Self.encodeResult
     return OperationApplier<State> { operation, state, step in
-      guard let operation = operation as? Self else { preconditionFailure("another type") }
+      guard let operation = ResponseCoder<Self>.cast(operation) else {
+        preconditionFailure("another type")
+      }
       let result: Result<Response, Failure>
       do throws(Failure) { result = .success(try operation.apply(to: &state, in: step)) } catch {
         step.context.actions?.discard(because: error)

@@ -15,6 +15,7 @@ package struct ResponseCoder<Value>: @unchecked Sendable {
   var isKnown: (Value) -> Bool = { _ in true }
 
   static func make() -> Self {
+    if let coder = ResponseCoder<OperationResult>.direct as? Self { return coder }
     if let type = Value.self as? any Codable.Type, let coder = Self.coder(of: type) { return coder }
     if let coder = (Value.self as? any ComposedResponse.Type)?.coder as? Self { return coder }
     let void = ResponseCoder<Void>(

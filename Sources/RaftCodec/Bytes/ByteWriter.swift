@@ -98,7 +98,7 @@ public struct ByteWriter: Sendable {
 
   /// Adds zero bytes.
   mutating func write(zeros count: Int) {
-    self.bytes.append(contentsOf: [UInt8](repeating: 0, count: count))
+    self.bytes.append(contentsOf: repeatElement(0, count: count))
   }
 
   /// Adds the output of `content` after its length in four bytes.

@@ -69,19 +69,16 @@ public struct FrameHeader: Hashable, Sendable {
     return kind
   }
 
-  /// Writes the header into the bytes reserved for it at `start`.
+  /// Writes the header into the zeros reserved for it at `start`.
   func store(into writer: inout ByteWriter, at start: Int) {
-    var header = ByteWriter(reserving: Self.size)
-    header.write(Self.magic)
-    header.write(UInt8(Self.newestVersion))
-    header.write(self.rawKind)
-    header.write(zeros: 2)
-    header.write(self.exchange)
-    header.write(count: self.bodyLength)
-    header.write(self.bodyChecksum)
-    header.write(zeros: 4)
-    header.write(CRC32C.checksum(of: header.bytes))
-    let bytes = header.takeBytes()
-    writer.fill(from: start) { $0.copyBytes(from: bytes) }
+    precondition(self.bodyLength <= UInt32.max, "a frame of \(self.bodyLength) bytes")
+    writer.overwrite(at: start, with: Self.magic)
+    writer.overwrite(at: start + 4, with: Self.newestVersion | UInt32(self.rawKind) << 8)
+    writer.overwrite(at: start + 8, with: UInt32(truncatingIfNeeded: self.exchange))
+    writer.overwrite(at: start + 12, with: UInt32(self.exchange >> 32))
+    writer.overwrite(at: start + 16, with: UInt32(self.bodyLength))
+    writer.overwrite(at: start + 20, with: self.bodyChecksum)
+    let end = start + Self.checksumOffset
+    writer.overwrite(at: end, with: CRC32C.checksum(of: writer.bytes, in: start..<end))
   }
 }

@@ -100,14 +100,12 @@ extension ByteReader {
     count: Int, byteCount: Int
   ) throws(CodecError) -> [UInt32] {
     let range = try self.skip(4 * count, "the payloads' ends")
-    let ends = self.bytes.withUnsafeBytes { bytes in
-      [UInt32](unsafeUninitializedCapacity: count) { ends, initialized in
-        for index in 0..<count {
-          let end = bytes.loadUnaligned(
-            fromByteOffset: range.lowerBound + 4 * index, as: UInt32.self)
-          (ends.baseAddress! + index).initialize(to: UInt32(littleEndian: end))
-        }
-        initialized = count
+    var ends: [UInt32] = []
+    ends.reserveCapacity(count)
+    self.bytes.withUnsafeBytes { bytes in
+      for offset in stride(from: range.lowerBound, to: range.upperBound, by: 4) {
+        ends.append(
+          UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt32.self)))
       }
     }
     var previous: UInt32 = 0

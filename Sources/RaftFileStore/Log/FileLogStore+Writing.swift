@@ -76,11 +76,10 @@ extension FileLogStore {
   ) -> Bool {
     do throws(StorageError) {
       return try writer.withLock { (writer) throws(StorageError) in
-        guard var open = writer else { return false }
         // After a failure no call may use the files again.
-        writer = nil
+        guard var open = writer.take() else { return false }
         do throws(StorageError) { try body(&open) } catch { throw open.lostSegment ?? error }
-        writer = open
+        writer = consume open
         return true
       }
     } catch {

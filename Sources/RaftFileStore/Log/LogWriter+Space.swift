@@ -28,7 +28,8 @@ extension LogWriter {
     }
     guard end > self.preparedEnd else { return }
     let goal = max(end, min(start + SegmentDirectory.preparedSize, self.segmentSize))
-    let isLarge = size >= SegmentDirectory.preparedSize / 2
+    // From 128 KiB on, reserving is as fast as zeros on ext4 with a journal, and faster without one.
+    let isLarge = size >= SegmentDirectory.preparedSize / 4
     try self.withReserve { (writer) throws(FileError) in
       let file = try writer.current.file()
       if isLarge {

@@ -45,7 +45,7 @@ final class ClientRouter: Sendable {
   private let caller: any ServiceCaller
   private let target: ClientRequest.Target
   private let servers: Guarded<ServerList>
-  private let closed = Promise<Void>()
+  private let isClosed = Atomic(false)
   /// The caller, if it has connections with frames.
   private let transport: TCPTransport?
   private let outbox: ClientOutbox
@@ -65,7 +65,7 @@ final class ClientRouter: Sendable {
   }
 
   /// Ends all requests after their present attempt.
-  func close() { self.closed.fulfill(()) }
+  func close() { self.isClosed.store(true, ordering: .releasing) }
 
   /// Returns the bytes of the result.
   func perform(_ job: Job, _ payload: [UInt8] = [], within limit: Duration)
@@ -116,7 +116,7 @@ final class ClientRouter: Sendable {
   }
 
   private func checkCanGoOn(with request: Request) throws(ClusterError) {
-    guard self.closed.current == nil, !Task.isCancelled else {
+    guard !self.isClosed.load(ordering: .acquiring), !Task.isCancelled else {
       let reason = Task.isCancelled ? "the task was cancelled" : "the client is closed"
       throw request.explained(ClusterError(.unavailable, reason))
     }
