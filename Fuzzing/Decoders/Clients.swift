@@ -38,6 +38,17 @@ extension Decoder {
             isSame: { $0.elementsEqual($1, by: ==) }),
         ]),
       Decoder(
+        "client-batches",
+        oneOf: [
+          Decoder(
+            "writes", [ClientBatch(), ClientBatch(writes: [.init(key: "k", command: [1])])],
+            write: { $0.bytes }, read: { try ClientBatch($0) }),
+          Decoder(
+            "results",
+            [ClientBatch.Reply(leader: "a:1", results: [.success([1]), .failure(.undecodable)])],
+            write: { $0.bytes }, read: { try ClientBatch.Reply($0) }),
+        ]),
+      Decoder(
         "operations", [AnyOperation<Total>(Add(step: 2))], write: { [UInt8](encoding: $0) },
         read: { bytes in
           _ = try? OperationResult(encoded: bytes).get(as: Add.self)
@@ -56,7 +67,7 @@ extension Decoder {
     let target = Request.Target(machine: "M", clusterName: "n", cluster: "c", group: "g")
     let actions: [Request.Action] = [
       .greet, .write(key: "k", sentAt: -1, keyLifetime: 2), .query(name: "q", isLocal: true),
-      .eventPosition, .events(after: Self.eventPosition),
+      .eventPosition, .events(after: Self.eventPosition), .writes(sentAt: -1, keyLifetime: 2),
     ]
     return actions.map {
       ClientMessage(

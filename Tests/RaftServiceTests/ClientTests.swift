@@ -157,7 +157,7 @@ struct ClientTests {
       let lossy = Interceptor(transport: transport) { action, send in
         do throws(TransportError) {
           let response = try await send()
-          guard case .write? = action else { return .success(response) }
+          guard case .writes? = action else { return .success(response) }
           let isLost = count.withLock { count in
             count += 1
             return count % 3 != 0
@@ -170,6 +170,7 @@ struct ClientTests {
       let client = try RaftClient<Entries>(site.addresses, over: lossy)
       for number in 1...5 { #expect(try await client.write(number, within: Self.limit) == number) }
       #expect(try await servers[0].read(within: Self.limit) { $0.numbers } == [1, 2, 3, 4, 5])
+      #expect(count.withLock { $0 } >= 15)
       await transport.close()
     }
   }

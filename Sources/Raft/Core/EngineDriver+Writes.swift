@@ -1,4 +1,12 @@
 extension EngineDriver {
+  /// Moves the batches of the ``WriteSource`` to the mailbox, unless they have to wait.
+  mutating func takeOfferedWrites(of core: RaftCore, holding isHolding: Bool) {
+    guard self.batch.writes.ends.isEmpty, core.mailbox.takeOffer(holding: isHolding) else { return }
+    core.source?.takeBatches(as: self.engine.leadershipNow()) {
+      core.propose($0, form: .batch, token: ReplyToken(raw: UInt(truncatingIfNeeded: $1)))
+    }
+  }
+
   /// Proposes or rejects the writes that were taken from the mailbox.
   ///
   /// They are kept for a later turn while a new leader does not know the cluster's time, or while

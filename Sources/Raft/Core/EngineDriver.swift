@@ -150,11 +150,7 @@ struct EngineDriver {
   /// The core is an argument because reading `self.core` would cost a retain and a release.
   mutating func take(by runner: TurnRunner, of core: RaftCore) -> Bool {
     let isHolding = self.engine.isEveryWindowFull()
-    if core.source != nil, self.batch.writes.ends.isEmpty,
-      core.mailbox.takeOffer(holding: isHolding)
-    {
-      core.takeOfferedWrites(as: self.engine.leadershipNow())
-    }
+    if core.source != nil { self.takeOfferedWrites(of: core, holding: isHolding) }
     guard
       core.mailbox.take(
         into: &self.batch, pendingBytes: self.pendingBytes(of: core), holdingWrites: isHolding,

@@ -67,14 +67,7 @@ extension RaftCore {
     if let rejection { reply.resume(returning: .failure(rejection)) }
   }
 
-  /// Moves the batches of the source to the mailbox; called in a turn.
-  func takeOfferedWrites(as leadership: LeaderID?) {
-    self.source?.takeBatches(as: leadership) {
-      self.propose($0, form: .batch, token: ReplyToken(raw: UInt(truncatingIfNeeded: $1)))
-    }
-  }
-
-  private func propose(_ entries: PreparedEntries, form: Writer.Form, token: ReplyToken)
+  func propose(_ entries: PreparedEntries, form: Writer.Form, token: ReplyToken)
     -> WriteError?
   {
     self.mailbox.propose(

@@ -4,6 +4,31 @@ import Testing
 /// The traps of `raft-sim --hosted` test the rest.
 @Suite("Quiescence on a host")
 struct QuiescenceTests {
+  @Test("After a write to an idle group, its commit notices are the only offers")
+  func noticeIsOffer() {
+    var leader = Fixture.leader(configuration: .with { $0.allowsQuiescence = true })
+    _ = leader.step(.presenceChanged([1, 2, 3]))
+    func offers(in instructions: [Instruction]) -> [NodeID] {
+      instructions.compactMap { instruction in
+        guard case .sendHeartbeat(let peer, _, let header) = instruction else { return nil }
+        return header.promise == 1 ? peer : nil
+      }
+    }
+    // A new leader waits for its heartbeat timer.
+    _ = leader.propose()
+    #expect(offers(in: leader.flush() + leader.acknowledge(2) + leader.acknowledge(3)) == [])
+    #expect(
+      offers(in: leader.advance(by: leader.engine.configuration.heartbeatInterval)) == [2, 3])
+    _ = leader.acknowledge(2) + leader.acknowledge(3)
+    #expect(leader.engine.isQuiescent)
+    _ = leader.propose()
+    #expect(offers(in: leader.flush() + leader.acknowledge(2)) == [2])
+    #expect(offers(in: leader.acknowledge(2) + leader.acknowledge(3)) == [3])
+    #expect(!leader.engine.isQuiescent)
+    _ = leader.acknowledge(3)
+    #expect(leader.engine.isQuiescent)
+  }
+
   @Test("A late append wakes a voter, but no learner, which could not ask for a new offer")
   func lateAppend() {
     var configuration = EngineConfiguration()

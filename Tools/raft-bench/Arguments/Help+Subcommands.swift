@@ -78,6 +78,7 @@ extension Help {
         operation   a ReplicatedOperation
         event       one that publishes its key
         subscriber  the same with one subscriber at the leader
+        client      an operation through a RaftClient in the leader's process
         batch       commands of raw bytes, all in one call of RaftServer.write(contentsOf:)
         groups      writes to random ones of the 1000 groups of a RaftHost
         libraft     the load of the row batch, on libraft

@@ -9,7 +9,7 @@ import Synchronization
 /// Measures the calls of an application that embeds a server, beside libraft.
 struct EmbeddedBench: Sendable {
   enum Call: String, CaseIterable {
-    case write, key, node, follower, operation, event, subscriber, batch, groups, libraft
+    case write, key, node, follower, operation, event, subscriber, client, batch, groups, libraft
   }
 
   private typealias Row = (system: String, figures: Figures)

@@ -72,6 +72,14 @@ struct EmbeddedServer: Sendable {
         try await server.write(
           OperatedMap.Put(key: "k\($0 % keys)", value: value, publishes: publishes))
       }
+    case .client:
+      let server = try await RaftServer(
+        OperatedMap(), at: self.address, in: self.data, peers: self.peers
+      ) { $0.allowsClients = true }
+      let client = self.id == 1 ? try RaftClient<OperatedMap>(self.peers) : nil
+      try await self.run(server) {
+        try await client?.write(OperatedMap.Put(key: "k\($0 % keys)", value: value, publishes: nil))
+      }
     case .batch:
       let server = try await RaftServer(
         ByteMap(), at: self.address, in: self.data, peers: self.peers)

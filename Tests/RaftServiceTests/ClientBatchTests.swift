@@ -1,0 +1,119 @@
+import RaftConcurrency
+import TestPace
+import Testing
+
+@testable import RaftService
+@testable import RaftTCPTransport
+
+/// Notes where each batch goes, and cannot reach one address.
+private struct Recorder: ServiceCaller {
+  let transport: TCPTransport
+  var unreachable: String?
+  let batches = Guarded<[(address: String, count: Int)]>([])
+  let greeted = Guarded<Set<String>>([])
+
+  func call(
+    _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
+  ) async throws(TransportError) -> [UInt8] {
+    if let call = try? ClientMessage<ClientRequest>(body), case .writes = call.header.action {
+      let count = (try? ClientBatch(call.payload).writes.count) ?? 0
+      self.batches.withLock { $0.append((address, count)) }
+    } else {
+      self.greeted.withLock { _ = $0.insert(address) }
+    }
+    guard address != self.unreachable else { throw .unreachable("no route") }
+    return try await self.transport.callOverFrames(body, at: address, within: limit)
+  }
+}
+
+@Suite("A client sends its writes in batches", .realTime, .timeLimit(.minutes(5)))
+struct ClientBatchTests {
+  private static let limit = LoopbackSite.limit
+
+  @Test("Each write gets its own response or error, also over HTTP", arguments: [true, false])
+  func responses(usesFrames: Bool) async throws {
+    try await LoopbackSite.with { site in
+      let servers = try await site.cluster(Entries(), in: "data", of: 1) {
+        ($0.allowsClients, $0.transport.usesFrames) = (true, usesFrames)
+        $0.clientFilter = { $0 as? Int != 7 }
+      }
+      let recorder = Recorder(transport: try TCPTransport(for: Entries.self))
+      let client = try RaftClient<Entries>([servers[0].member.address], over: recorder)
+      try await client.write(0, within: Self.limit)
+      let positions = await withTaskGroup(of: (Int, Int?).self) { group in
+        for number in 1...600 {
+          group.addTask {
+            let position = try? await client.write(number, within: Self.limit)
+            return (number, position)
+          }
+        }
+        return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+      }
+      let numbers = try await servers[0].read(within: Self.limit) { $0.numbers }
+      #expect(numbers.count == 600 && positions.count == 599 && positions[7] == nil)
+      #expect(positions.allSatisfy { numbers[$1 - 1] == $0 })
+      #expect(recorder.batches.withLock { $0.contains { $0.count > 1 } })
+      await recorder.transport.close()
+    }
+  }
+
+  @Test("Writes move to the leader only if the client reaches it", arguments: [true, false])
+  func leader(isReachable: Bool) async throws {
+    try await LoopbackSite.with { site in
+      let servers = try await site.cluster(Entries(), in: "data") { $0.allowsClients = true }
+      try await servers[0].transferLeadership(to: servers[0].member.id, within: Self.limit)
+      let (leader, follower) = (servers[0].member.address, servers[1].member.address)
+      let recorder = Recorder(
+        transport: try TCPTransport(for: Entries.self), unreachable: isReachable ? nil : leader)
+      let client = try RaftClient<Entries>([follower], over: recorder)
+      try await LoopbackSite.until {
+        try await client.write(1, within: Self.limit)
+        return isReachable
+          ? recorder.batches.withLock { $0.last?.address == leader }
+          : recorder.greeted.withLock { $0.contains(leader) }
+      }
+      for _ in 0..<5 { try await client.write(1, within: Self.limit) }
+      #expect(recorder.batches.withLock { $0.contains { $0.address == leader } } == isReachable)
+      await recorder.transport.close()
+    }
+  }
+
+  @Test("The connection of a client carries no other message")
+  func otherMessages() async throws {
+    try await LoopbackSite.with { site in
+      let server = try await site.cluster(Entries(), in: "data", of: 1)[0]
+      let transport = try TCPTransport(for: Entries.self)
+      let connection = try #require(transport.frameConnection(to: server.member, as: .client))
+      let contact = Contact(group: 0, cluster: nil, sender: 0, receiver: 0)
+      let reply = try await connection.call("client", [], contact: contact, within: Self.limit)
+      #expect(try ClientMessage<ClientReply>(reply).header.error?.kind == .unsupported)
+      let error = await #expect(throws: TransportError.self) {
+        try await connection.call("keys", [], contact: contact, within: Self.limit)
+      }
+      if case .connectionLost? = error {} else { Issue.record("\(error as Any)") }
+      await transport.close()
+    }
+  }
+
+  @Test("A batch and its reply have the bytes of version 1")
+  func bytes() throws {
+    let batch = ClientBatch(writes: [.init(key: "k", command: [7]), .init(key: nil, command: [])])
+    let golden = [UInt8](hex: "01 01000000 6b 01000000 07 00 00000000")
+    #expect(try batch.bytes == golden && ClientBatch(golden) == batch)
+    #expect(throws: (any Error).self) { try ClientBatch(golden.dropLast()) }
+    #expect(throws: ClusterError.self) { try ClientBatch(Array(repeating: 0, count: 5 * 257)) }
+    let reply = ClientBatch.Reply(
+      leader: "a:1", results: [.success([7]), .failure(ClusterError(.invalid, "no"))])
+    let replied = [UInt8](
+      hex: """
+        03000000 613a31 00 01000000 07
+        01 01 bf 646b696e64 67696e76616c6964 676d657373616765 626e6f ff
+        """)
+    #expect(try reply.bytes == replied && ClientBatch.Reply(replied) == reply)
+    #expect(
+      [UInt8](encoding: ClientRequest.Action.writes(sentAt: -1, keyLifetime: 2))
+        == [UInt8](
+          hex: "01 bf 66777269746573 bf 6673656e744174 20 6b6b65794c69666574696d65 02 ff ff")
+    )
+  }
+}
