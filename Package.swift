@@ -186,7 +186,10 @@ let package = Package(
     // Frames, and JSON for servers that know none.
     module(
       "RaftTCPTransport",
-      on: ["Raft", "RaftCodec", "RaftConcurrency", "RaftHTTP", "RaftHTTPTransport", "RaftSockets"]),
+      on: [
+        "Raft", "RaftCodec", "RaftConcurrency", "RaftHTTP", "RaftHTTPTransport", "RaftSockets",
+        "RaftPlatform",
+      ]),
     // A server in one object.
     module(
       "RaftService",

@@ -1,32 +1,43 @@
 package import Raft
 internal import RaftConcurrency
 
+/// The connection of a `RaftClient` to one server, which is closed when nothing refers to it any more.
+final class ClientConnection: Sendable {
+  let frames: FramePeerConnection
+
+  init(_ frames: FramePeerConnection) { self.frames = frames }
+
+  deinit { self.frames.close() }
+}
+
 extension TCPTransport {
   /// Sends the call of a `RaftClient` over the one connection with frames that it has to this server.
   ///
-  /// It is sent over HTTP if the server takes no frames from clients. A cancellation does not end it.
+  /// It is sent over HTTP if the server takes no frames from this client. A cancellation does not end it.
   package func callOverFrames(_ body: [UInt8], at address: String, within limit: Duration)
     async throws(TransportError) -> [UInt8]
   {
     let connection = self.clientConnections.withLock { connections in
       if connections[address] == nil {
         connections[address] = self.frameConnection(
-          to: Member(id: 0, address: address), as: .client)
+          to: Member(id: 0, address: address), as: .client
+        )
+        .map(ClientConnection.init)
       }
       return connections[address]
     }
+    defer { extendLifetime(connection) }
     let (name, start) = (ServiceRequest.clientCall, ContinuousClock.now)
     do throws(TransportError) {
       let contact = Contact(group: 0, cluster: nil, sender: 0, receiver: 0)
       if let connection {
-        return try await connection.call(name, body, contact: contact, within: limit)
+        return try await connection.frames.call(name, body, contact: contact, within: limit)
       }
     } catch .unsupported {
     } catch {
-      // The server may be gone without a trace, and another may have its address.
-      if case .timedOut = error {
+      // Further calls get a new connection, which a balancer may give to a server that does not hang.
+      if case .timedOut = error, limit >= .seconds(1) {
         self.clientConnections.withLock { if $0[address] === connection { $0[address] = nil } }
-        connection?.close()
       }
       throw error
     }

@@ -66,7 +66,7 @@ public final class TCPTransport: Transport {
   /// The port that ``serve(_:at:)`` has opened.
   let port = Guarded<RaftPort?>(nil)
   /// The connections of a `RaftClient`, by their addresses.
-  let clientConnections = Guarded<[String: FramePeerConnection]>([:])
+  let clientConnections = Guarded<[String: ClientConnection]>([:])
 
   /// Creates a transport and starts its thread.
   ///
@@ -172,7 +172,8 @@ public final class TCPTransport: Transport {
     if self.configuration.usesFrames {
       let port = PortContext(
         NodeEndpoint(of: node), group: group, frameBytesMax: self.configuration.messageBytesMax,
-        idleTimeout: self.configuration.idleTimeout, self.log, groups: groups, services: services)
+        idleTimeout: self.configuration.idleTimeout, self.log, groups: groups, services: services,
+        connectionsMax: self.configuration.connectionsMax)
       configuration.upgrade = FrameUpgrade.offer(at: port)
     }
     let watch = self.configuration.security.map { security in

@@ -78,6 +78,40 @@ struct ClientBatchTests {
     }
   }
 
+  @Test("A local query sees the client's own write, also after that has moved to the leader")
+  func localQuery() async throws {
+    try await LoopbackSite.with { site in
+      let servers = try await site.cluster(Noticeboard(), in: "data") { $0.allowsClients = true }
+      try await servers[0].transferLeadership(to: servers[0].member.id, within: Self.limit)
+      let recorder = Recorder(transport: try TCPTransport(for: Entries.self))
+      let client = try RaftClient<Noticeboard>([servers[1].member.address], over: recorder)
+      try await LoopbackSite.until {
+        try await client.write(Noticeboard.Clear(), within: Self.limit)
+        return recorder.batches.withLock { $0.last?.address == servers[0].member.address }
+      }
+      for number in 0..<50 {
+        try await client.write(Noticeboard.Pin(name: "\(number)"), within: Self.limit)
+        let query = Noticeboard.Find(name: "\(number)")
+        #expect(try await client.read(query, consistency: .local, within: Self.limit) == number)
+      }
+      await recorder.transport.close()
+    }
+  }
+
+  @Test("Idle clients leave room for others")
+  func crowd() async throws {
+    try await LoopbackSite.with { site in
+      let server = try await site.cluster(Entries(), in: "data", of: 1) {
+        ($0.allowsClients, $0.transport.connectionsMax) = (true, 16)
+      }[0]
+      let clients = try (0..<24).map { _ in try RaftClient<Entries>([server.member.address]) }
+      for (number, client) in clients.enumerated() {
+        #expect(try await client.write(number, within: Self.limit) == number + 1)
+      }
+      for client in clients { await client.close() }
+    }
+  }
+
   @Test("The connection of a client carries no other message")
   func otherMessages() async throws {
     try await LoopbackSite.with { site in

@@ -149,13 +149,13 @@ extension Engine {
 
   /// Sends a commit notice, which is also an offer if the peer then has nothing more to wait for.
   ///
-  /// So a write to an idle group needs one round of heartbeats, and not two. A new leader stays awake
-  /// until its first regular offer, since its heartbeat timer also maintains the membership.
+  /// So a write to an idle group needs one round of heartbeats, and not two. A leader waits for its
+  /// heartbeat timer if it is new, or if that has to change the membership.
   mutating func sendCommitNotice(to index: Int, _ lead: inout Leadership) {
     guard self.configuration.allowsQuiescence, self.quiescence.vote == self.vote,
       self.switches.areHeartbeatsOn, lead.progress[index].matched == self.log.last?.index,
       self.isPresent(lead.progress[index].id), self.isSettled(lead), self.isQuorumPresent,
-      self.hasContact(since: lead.contact)
+      self.hasContact(since: lead.contact), self.dueMaintenance(lead) == nil
     else { return self.sendHeartbeat(to: index, &lead) }
     let first = self.startOfOffers
     self.sendHeartbeat(to: index, &lead, promise: Quiescence.offer)

@@ -109,8 +109,14 @@ final class ClientRouter: Sendable {
   }
 
   private func nextServer(for job: Job, after failures: [String: Failure.Cause]) -> String? {
-    self.servers.withLock { servers in
-      if case .write = job, let leader = servers.leader, failures[leader] == nil { return leader }
+    // A local query goes where the writes go, so that it sees them.
+    let prefersLeader =
+      switch job {
+      case .write, .read(.query(_, isLocal: true)): true
+      case .read: false
+      }
+    return self.servers.withLock { servers in
+      if prefersLeader, let leader = servers.leader, failures[leader] == nil { return leader }
       return servers.addresses.first { failures[$0] == nil }
     }
   }
@@ -227,7 +233,9 @@ final class ClientRouter: Sendable {
       if !reply.leader.isEmpty { self.probe(leader: reply.leader) }
       return .success(reply)
     } catch {
-      return .failure(error)
+      // The next greeting tells whether the server has returned to an older release.
+      guard error.cause == .rejection else { return .failure(error) }
+      return .failure(Failure(cause: .transient, error: error.error, isHarmless: error.isHarmless))
     }
   }
 

@@ -190,8 +190,10 @@ extension RaftServer: ClientService {
       }
       var room = self.options.transport.messageBytesMax / 2
       for await (index, result) in group {
-        room -= (try? result.get().count) ?? 0
-        reply.results[index] = room >= 0 || writes.count == 1 ? result : .failure(.batchIsFull)
+        let size = (try? result.get().count) ?? 0
+        let fits = size <= room || writes.count == 1
+        reply.results[index] = fits ? result : .failure(.batchIsFull)
+        if fits { room -= size }
       }
     }
     if case let metrics = self.node.metrics, let leader = metrics.leader, leader != self.node.id {
@@ -214,7 +216,9 @@ extension RaftServer: ClientService {
     return ClientGreeting(
       cluster: cluster, servers: members.filter { $0.role == .replica }.map(\.address),
       now: self.node.clock.now().nanoseconds, keyLifetime: self.keyLifetimeForClients,
-      takesBatches: true)
+      // A batch can fail as a whole, and only keys let its writes be sent again.
+      takesBatches: self.keyLifetimeForClients > 0
+        && self.options.transport.messageBytesMax >= 2 * ClientBatch.bytesMax)
   }
 
   /// Decodes a command or query, which must have no field that this build would ignore.

@@ -26,7 +26,7 @@ struct ServerList {
   private var sessions: [String: Session] = [:]
   /// The cluster of the first server that has accepted the client.
   private(set) var cluster: String?
-  /// The leader, if it has responded to a greeting; writes go there first.
+  /// The leader, if it has responded to a greeting; writes and local queries go there first.
   private(set) var leader: String?
   /// When each server was last greeted because another had named it as the leader.
   private var probes: [String: Instant] = [:]

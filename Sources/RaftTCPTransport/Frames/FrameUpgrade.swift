@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftConcurrency
 internal import RaftHTTP
 internal import RaftHTTPTransport
 internal import RaftSockets
@@ -17,6 +18,9 @@ enum FrameUpgrade {
   /// clients cannot read it.
   static let statusField = "Raft-Accept-Status"
 
+  /// The field by which a `RaftClient` asks for frames that carry only its calls.
+  static let clientField = "Raft-Client"
+
   /// The result of the request.
   enum Outcome {
     case accepted(frameBytesMax: Int)
@@ -31,7 +35,9 @@ enum FrameUpgrade {
     let path = contact == nil ? ServiceRoute.clientPath : self.path
     var text = "GET \(path) HTTP/1.1\r\nHost: \(address)\r\nConnection: Upgrade\r\n"
     text += "Upgrade: \(self.name)\r\n\(self.statusField): 1\r\n"
-    for field in contact?.headers ?? [:] { text += "\(field.name): \(field.value)\r\n" }
+    for field in contact?.headers ?? [self.clientField: "1"] {
+      text += "\(field.name): \(field.value)\r\n"
+    }
     return Array("\(text)\r\n".utf8)
   }
 
@@ -85,7 +91,9 @@ extension FrameUpgrade {
     Upgrade(to: self.name) { request, connection in
       let fields = HTTPHeaders([.init(name: self.bytesMaxField, value: "\(port.frameBytesMax)")])
       // The port has checked the certificate as for a call at this path.
-      if request.path == ServiceRoute.clientPath {
+      if request.path == ServiceRoute.clientPath, request.headers[self.clientField] != nil,
+        port.clientsLeft.withLock({ $0 > 0 })
+      {
         let service = FrameService(connection, ofClient: request.identity?.application, at: port)
         return .accepted(service, fields)
       }

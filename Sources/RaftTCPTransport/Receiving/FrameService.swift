@@ -63,6 +63,11 @@ final class FrameService: UpgradedConnection {
       connection, from: Contact(group: port.group, cluster: nil, sender: 0, receiver: 0), at: port)
     self.application = .some(application)
     connection.writeLimit = max(Self.inFlightMax.bytes, port.frameBytesMax)
+    port.clientsLeft.withLock { $0 -= 1 }
+  }
+
+  deinit {
+    if self.application != nil { self.port.clientsLeft.withLock { $0 += 1 } }
   }
 
   // MARK: Messages

@@ -27,6 +27,12 @@ struct QuiescenceTests {
     #expect(!leader.engine.isQuiescent)
     _ = leader.acknowledge(3)
     #expect(leader.engine.isQuiescent)
+    // Only the heartbeat timer promotes a learner.
+    _ = leader.step(.presenceChanged([1, 2, 3, 4]))
+    _ = leader.change(.addLearners([Member(id: 4, address: "d", isPromotedWhenCaughtUp: true)]))
+    leader.replicate(to: 2, 3, 4)
+    for _ in 0..<2 { _ = leader.acknowledge(2) + leader.acknowledge(3) + leader.acknowledge(4) }
+    #expect(!leader.engine.isQuiescent)
   }
 
   @Test("A late append wakes a voter, but no learner, which could not ask for a new offer")
