@@ -6,8 +6,13 @@ import Testing
 struct QuiescenceTests {
   @Test("After a write to an idle group, its commit notices are the only offers")
   func noticeIsOffer() {
-    var leader = Fixture.leader(configuration: .with { $0.allowsQuiescence = true })
-    _ = leader.step(.presenceChanged([1, 2, 3]))
+    var configuration = EngineConfiguration.withoutPreVote
+    configuration.allowsQuiescence = true
+    var leader = Fixture.follower(
+      1, log: [.led(0, by: 1)], committed: 0, configuration: configuration)
+    _ = leader.step(.presenceChanged([1, 2, 3])) + leader.step(.electionRequested)
+    _ = leader.flush() + leader.grant(2)
+    leader.replicate(to: 2, 3)
     func offers(in instructions: [Instruction]) -> [NodeID] {
       instructions.compactMap { instruction in
         guard case .sendHeartbeat(let peer, _, let header) = instruction else { return nil }
@@ -18,7 +23,7 @@ struct QuiescenceTests {
     _ = leader.propose()
     #expect(offers(in: leader.flush() + leader.acknowledge(2) + leader.acknowledge(3)) == [])
     #expect(
-      offers(in: leader.advance(by: leader.engine.configuration.heartbeatInterval)) == [2, 3])
+      offers(in: leader.advance(by: configuration.heartbeatInterval / milliseconds)) == [2, 3])
     _ = leader.acknowledge(2) + leader.acknowledge(3)
     #expect(leader.engine.isQuiescent)
     _ = leader.propose()
