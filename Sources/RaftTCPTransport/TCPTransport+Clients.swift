@@ -13,8 +13,23 @@ final class ClientConnection: Sendable {
 extension TCPTransport {
   /// Sends the call of a `RaftClient` over the one connection with frames that it has to this server.
   ///
-  /// It is sent over HTTP if the server takes no frames from this client. A cancellation does not end it.
+  /// It is sent over HTTP if the server takes no frames from this client.
   package func callOverFrames(_ body: [UInt8], at address: String, within limit: Duration)
+    async throws(TransportError) -> [UInt8]
+  {
+    // In a task of its own, since a cancellation does not end the wait for a frame.
+    let result = Promise<Result<[UInt8], TransportError>>()
+    Task(executorPreference: self.executor) {
+      do throws(TransportError) {
+        result.fulfill(.success(try await self.exchange(body, at: address, within: limit)))
+      } catch {
+        result.fulfill(.failure(error))
+      }
+    }
+    return try await (result.value() ?? .failure(.connectionLost("the call was cancelled"))).get()
+  }
+
+  private func exchange(_ body: [UInt8], at address: String, within limit: Duration)
     async throws(TransportError) -> [UInt8]
   {
     let connection = self.clientConnections.withLock { connections in

@@ -183,17 +183,7 @@ final class ClientRouter: Sendable {
     if let session = self.servers.withLock({ $0.session(with: address, at: now) }) {
       return session
     }
-    // In a task of its own, since a call over frames cannot be cancelled.
-    let response = Promise<Result<[UInt8], Failure>>()
-    Task(executorPreference: self.clock.taskExecutor) {
-      do throws(Failure) {
-        response.fulfill(
-          .success(try await self.send(.greet, [], to: address, within: limit, overFrames: true)))
-      } catch {
-        response.fulfill(.failure(error))
-      }
-    }
-    guard let bytes = try await response.value()?.get() else { throw .cancelled }
+    let bytes = try await self.send(.greet, [], to: address, within: limit, overFrames: true)
     guard let greeting: ClientGreeting = try? bytes.decoded() else {
       throw Failure(.malformed("it is no greeting"), at: address)
     }
@@ -214,7 +204,8 @@ final class ClientRouter: Sendable {
     }
     let (position, outcome) = self.outbox.add(write, to: attempt) { await self.send($1, $0) }
     guard let reply = try await outcome.value()?.get() else {
-      throw Failure(cause: .silence, error: Failure.cancelled.error, isHarmless: false)
+      let error = ClusterError(.unavailable, "the task was cancelled")
+      throw Failure(cause: .silence, error: error, isHarmless: false)
     }
     do { return try reply.results[position].get() } catch {
       throw Failure(error, from: attempt.address)
@@ -333,9 +324,6 @@ extension ClientRouter {
 }
 
 extension ClientRouter.Failure {
-  fileprivate static let cancelled = Self(
-    cause: .silence, error: ClusterError(.unavailable, "the task was cancelled"))
-
   /// The error that a server has responded with.
   fileprivate init(_ error: ClusterError, from address: String) {
     let cause: Cause =

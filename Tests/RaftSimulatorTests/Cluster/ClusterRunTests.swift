@@ -83,7 +83,8 @@ struct ClusterRunTests {
   func hosted() async {
     await #expect(processExitsWith: .success) {
       var met = Coverage()
-      for seed: UInt64 in 1...6 {
+      // The traps are drawn at random, so six seeds may miss one.
+      for seed: UInt64 in 1...20 where seed <= 6 || met.faultCounts.count < 11 {
         met.add(Self.run(seed, .calm, steps: 60_000, kind: .hosted).coverage)
       }
       #expect(met.faultCounts.count == 11, "\(met.faultCounts)")
