@@ -90,8 +90,6 @@ struct EngineDriver {
   let isHosted: Bool
   /// The version of the host's present servers that the engine knows.
   var presenceVersion: UInt64 = 0
-  /// When a hosted node last freed its buffers, and where its log ended then.
-  var shrunk: (at: Instant, end: LogIndex) = (Instant(nanoseconds: .min), 0)
   var now: Instant
   /// When the clock was last read: at the start of the turn, or after the core applied entries.
   var clockRead: Instant

@@ -34,20 +34,15 @@ extension EngineDriver {
     let core = self.core
     guard let hosting = core.hosting else { return }
     let (isQuiescent, memory) = (self.engine.isQuiescent, hosting.host.memory)
-    // A group that is written to again and again frees its buffers once a second, and not each time.
-    let isBusy = self.now < self.shrunk.at + .seconds(1) && self.shrunk.end != self.tail.end
-    let shrinks = isQuiescent && !isBusy
-    if shrinks || memory.free < memory.size / 2 { self.tail.shrink() }
+    if isQuiescent || memory.free < memory.size / 2 { self.tail.shrink() }
     let held = max(self.pendingBytes(of: core), self.tail.bytes)
     hosting.settle(
-      isQuiescent: isQuiescent, isAtRest: self.engine.isAtRest, holding: held,
-      until: isQuiescent && isBusy ? min(deadline, self.shrunk.at + .seconds(1)) : deadline)
-    if shrinks { self.shrink() }
+      isQuiescent: isQuiescent, isAtRest: self.engine.isAtRest, holding: held, until: deadline)
+    if isQuiescent { self.shrink() }
   }
 
   /// Frees the buffers that turns reuse.
   private mutating func shrink() {
-    self.shrunk = (self.now, self.tail.end)
     if self.batch.isEmpty { self.batch = Mailbox.Batch() }
     if self.pendingRequests.isEmpty { self.pendingRequests = [:] }
     (self.incoming, self.incomingRuns, self.instructions, self.spareWriters) = ([], [], [], [])

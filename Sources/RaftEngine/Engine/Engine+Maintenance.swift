@@ -18,17 +18,12 @@ extension Engine {
   ///
   /// Each such entry leaves less to update, so the leader does not append them forever.
   mutating func maintainMembership(_ lead: inout Leadership) {
-    guard let next = self.dueMaintenance(lead) else { return }
-    lead.isMaintaining = true
-    self.propose(next, timestamp: self.lastTimestamp, &lead)
-  }
-
-  /// The membership that this leader would append by itself now.
-  mutating func dueMaintenance(_ lead: Leadership) -> Membership? {
-    guard self.canMaintain(lead), let current = self.effective else { return nil }
+    guard self.canMaintain(lead), let current = self.effective else { return }
     let kept = self.withLeaderUpdates(current, lead)
     let next = self.promotion(in: kept, lead) ?? kept
-    return next == current ? nil : next
+    guard next != current else { return }
+    lead.isMaintaining = true
+    self.propose(next, timestamp: self.lastTimestamp, &lead)
   }
 
   /// Whether this leader may start a membership change by itself now.

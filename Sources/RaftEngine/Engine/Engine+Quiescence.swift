@@ -90,12 +90,8 @@ extension Engine {
     guard self.quiescence.vote == self.vote else { return self.interruptQuiescence() }
     guard self.isLeader else { return self.updateFollowerQuiescence() }
     guard let offers = self.quiescence.offers, offers.upperBound == self.lastMessageNumber,
-      self.isSettled(self.leaderships[0])
+      self.isIdle(self.leaderships[0])
     else { return self.interruptQuiescence() }
-    guard self.arePeersCurrent(self.leaderships[0]) else {
-      if self.quiescence.isQuiescent { self.endQuiescence() }
-      return
-    }
     let isQuorumPresent = self.isQuorumPresent
     if isQuorumPresent {
       // Absent peers are skipped: a dead server must not keep its groups awake
@@ -136,38 +132,18 @@ extension Engine {
   /// another leader.
   mutating func offerQuiescence(_ lead: inout Leadership) {
     let isQuorumPresent = self.isQuorumPresent
-    guard self.isHeartbeatDue, self.isSettled(lead), self.arePeersCurrent(lead),
+    guard self.isHeartbeatDue, self.isIdle(lead),
       self.hasContact(since: lead.contact) == isQuorumPresent
     else { return }
-    let first = self.startOfOffers
+    let before = self.quiescence.offers.flatMap {
+      $0.upperBound == self.lastMessageNumber ? $0.lowerBound : nil
+    }
+    let first = before ?? self.lastMessageNumber
     for index in lead.progress.indices where self.isPresent(lead.progress[index].id) {
       self.sendHeartbeat(to: index, &lead, promise: isQuorumPresent ? Quiescence.offer : 0)
     }
     (self.isHeartbeatDue, self.commitNoticeDue) = (false, nil)
     (self.quiescence.offers, self.quiescence.vote) = (first...self.lastMessageNumber, self.vote)
-  }
-
-  /// Sends a commit notice, which is also an offer if the peer then has nothing more to wait for.
-  ///
-  /// So a write to an idle group needs one round of heartbeats, and not two. A leader waits for its
-  /// heartbeat timer if it is new, or if that has to change the membership.
-  mutating func sendCommitNotice(to index: Int, _ lead: inout Leadership) {
-    guard self.configuration.allowsQuiescence, self.quiescence.vote == self.vote,
-      self.switches.areHeartbeatsOn, lead.progress[index].matched == self.log.last?.index,
-      self.isPresent(lead.progress[index].id), self.isSettled(lead), self.isQuorumPresent,
-      self.hasContact(since: lead.contact), self.dueMaintenance(lead) == nil
-    else { return self.sendHeartbeat(to: index, &lead) }
-    let first = self.startOfOffers
-    self.sendHeartbeat(to: index, &lead, promise: Quiescence.offer)
-    self.quiescence.offers = first...self.lastMessageNumber
-  }
-
-  /// The number of the last message that was no offer.
-  private var startOfOffers: UInt64 {
-    guard let offers = self.quiescence.offers, offers.upperBound == self.lastMessageNumber else {
-      return self.lastMessageNumber
-    }
-    return offers.lowerBound
   }
 
   /// Becomes quiescent if the offer proved that the whole log matches, and the leader is present.
@@ -178,16 +154,12 @@ extension Engine {
     (self.quiescence.isQuiescent, self.quiescence.vote) = (true, self.vote)
   }
 
-  /// Whether no request is pending.
-  private func isSettled(_ lead: borrowing Leadership) -> Bool {
+  /// Whether no request is pending, and each present peer has the whole log.
+  private func isIdle(_ lead: borrowing Leadership) -> Bool {
     guard lead.reads.isEmpty, lead.transfer == nil, !lead.isChanging,
-      !self.isUnhealthy || lead.transferRetryAt != nil || self.isAlone
+      !self.isUnhealthy || lead.transferRetryAt != nil || self.isAlone,
+      self.committed == self.log.last || lead.hasAbandonedWrites && !self.isQuorumPresent
     else { return false }
-    return self.committed == self.log.last || lead.hasAbandonedWrites && !self.isQuorumPresent
-  }
-
-  /// Whether each present peer has the whole log.
-  private func arePeersCurrent(_ lead: borrowing Leadership) -> Bool {
     // Without a quorum the leader sends no entries, so it does not wait for peers to catch up.
     guard self.isQuorumPresent else { return true }
     return lead.progress.allSatisfy {
