@@ -42,7 +42,7 @@ public struct Guarded<State>: @unchecked Sendable {
     pthread_mutex_lock(self.mutex)
     defer {
       pthread_mutex_unlock(self.mutex)
-      extendLifetime(self.storage)
+      withExtendedLifetime(self.storage) {}
     }
     return try body(&self.state.pointee)
   }
@@ -55,7 +55,7 @@ public struct Guarded<State>: @unchecked Sendable {
     pthread_mutex_lock(self.mutex)
     defer {
       pthread_mutex_unlock(self.mutex)
-      extendLifetime(self.storage)
+      withExtendedLifetime(self.storage) {}
     }
     return body(&self.state.pointee, value)
   }
