@@ -101,6 +101,8 @@ struct HTTPClientFaultTests {
       { connection in
         _ = try await connection.readRequest()
         try await connection.write(Self.ok)
+        // A program that another test is starting may hold a copy of the socket, and delay its end.
+        await connection.finishWriting()
         await connection.close()
         closed.finish()
       }, Self.respondAlways)
