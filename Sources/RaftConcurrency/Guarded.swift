@@ -42,7 +42,8 @@ public struct Guarded<State>: @unchecked Sendable {
     pthread_mutex_lock(self.mutex)
     defer {
       pthread_mutex_unlock(self.mutex)
-      withExtendedLifetime(self.storage) {}
+      // The public functions for this are calls here, with a retain and a release.
+      _fixLifetime(self.storage)
     }
     return try body(&self.state.pointee)
   }
@@ -55,7 +56,7 @@ public struct Guarded<State>: @unchecked Sendable {
     pthread_mutex_lock(self.mutex)
     defer {
       pthread_mutex_unlock(self.mutex)
-      withExtendedLifetime(self.storage) {}
+      _fixLifetime(self.storage)
     }
     return body(&self.state.pointee, value)
   }

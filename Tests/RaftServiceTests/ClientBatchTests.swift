@@ -26,6 +26,13 @@ private struct Recorder: ServiceCaller {
   }
 }
 
+/// Responds with a text of the length that the command gives.
+private struct Printer: StateMachine, Codable {
+  func apply(_ length: Int, in context: ApplyContext) -> String {
+    String(repeating: "x", count: length)
+  }
+}
+
 @Suite("A client sends its writes in batches", .realTime, .timeLimit(.minutes(5)))
 struct ClientBatchTests {
   private static let limit = LoopbackSite.limit
@@ -54,6 +61,53 @@ struct ClientBatchTests {
       #expect(positions.allSatisfy { numbers[$1 - 1] == $0 })
       #expect(recorder.batches.withLock { $0.contains { $0.count > 1 } })
       await recorder.transport.close()
+    }
+  }
+
+  @Test("The responses to a batch may be longer than a message between servers")
+  func longResponses() async throws {
+    try await LoopbackSite.with { site in
+      let server = try await site.cluster(Printer(), in: "data", of: 1) {
+        ($0.allowsClients, $0.transport.messageBytesMax) = (true, 256 << 10)
+        $0.configuration.appendBytesMax = 64 << 10
+      }[0]
+      var configuration = TCPTransport.Configuration()
+      configuration.messageBytesMax = 256 << 10
+      let transport = try TCPTransport(for: Printer.self, configuration)
+      let action = ClientRequest.Action.writes(
+        sentAt: server.node.clock.now().nanoseconds,
+        keyLifetime: server.options.keyLifetime.nanoseconds)
+      let batch = ClientBatch(
+        writes: (0..<32).map { .init(key: "\($0)", command: [UInt8](encoding: 64 << 10)) })
+      let call = ClientMessage(
+        header: ClientRequest(target: .init(), action: action, nanoseconds: Self.limit.nanoseconds),
+        payload: batch.bytes)
+      let body = try await transport.callOverFrames(
+        call.bytes, at: server.member.address, within: Self.limit)
+      let results = try ClientBatch.Reply(ClientMessage<ClientReply>(body).payload).results
+      #expect(try results.count { try $0.get().count > 64 << 10 } == 32)
+      await transport.close()
+    }
+  }
+
+  @Test("The batches for a group reach its leader among the hosts")
+  func hosts() async throws {
+    try await LoopbackCluster<RaftHost<Entries>>.run(addresses: 3) { cluster in
+      let hosts = try await cluster.startHosts { _ in
+        Entries()
+      } configure: {
+        $0.server.allowsClients = true
+      }
+      try await hosts[0].createGroup("acme", within: Self.limit)
+      let client = try RaftClient<Entries>(cluster.addresses, group: "acme")
+      let positions = try await withThrowingTaskGroup(of: Int.self) { group in
+        for number in 1...300 {
+          group.addTask { try await client.write(number, within: Self.limit) }
+        }
+        return try await group.reduce(into: Set()) { $0.insert($1) }
+      }
+      #expect(positions == Set(1...300))
+      await client.close()
     }
   }
 

@@ -11,10 +11,10 @@ struct WaitingWrites {
   static var batchBytesMax: Int { 1 << 18 }
 
   /// All their calls wait.
-  private var queue = Deque<WriteBatch>()
+  private var queue = Deque<OutboxBatch>()
   private var isInOrder = true
   /// By their numbers; one that has ended stays as an empty batch until it is the first.
-  private var sent = Deque<WriteBatch>()
+  private var sent = Deque<OutboxBatch>()
   /// How many calls wait, and how many of them are in the queue.
   private(set) var count = 0
   private(set) var queuedCount = 0
@@ -34,7 +34,7 @@ struct WaitingWrites {
     let (range, last) = (0..<entries.count, self.queue.count - 1)
     let joins =
       last >= 0 && self.queue[last].hasRoom(for: range, of: entries, bytesMax: Self.batchBytesMax)
-    if !joins { self.queue.append(WriteBatch()) }
+    if !joins { self.queue.append(OutboxBatch()) }
     self.earliest = min(self.earliest, write.deadline)
     self.queue[self.queue.count - 1].add(write, range, of: entries)
     (self.count, self.queuedCount) = (self.count + 1, self.queuedCount + 1)
@@ -186,8 +186,8 @@ struct WaitingWrites {
   }
 
   /// Removes a sent batch.
-  private mutating func take(_ index: Int) -> WriteBatch {
-    var empty = WriteBatch()
+  private mutating func take(_ index: Int) -> OutboxBatch {
+    var empty = OutboxBatch()
     empty.number = self.sent[index].number
     let batch = exchange(&self.sent[index], with: empty)
     while !self.sent.isEmpty, self.sent[0].waitingCount == 0 { _ = self.sent.removeFirst() }
@@ -195,7 +195,7 @@ struct WaitingWrites {
   }
 
   /// Queues the waiting calls of a batch that is neither queued nor sent any more.
-  private mutating func requeue(_ batch: WriteBatch, bytesMax: Int) {
+  private mutating func requeue(_ batch: OutboxBatch, bytesMax: Int) {
     self.charge(-batch.entries.bytes.count)
     for part in batch.repacked(bytesMax: bytesMax) {
       self.charge(part.entries.bytes.count)

@@ -49,10 +49,6 @@ final class ClientRouter: Sendable {
   /// The caller, if it has connections with frames.
   private let transport: TCPTransport?
   private let outbox: ClientOutbox
-  /// A generated key is a random text and a number.
-  private let keyPrefix = (0..<2).map { _ in String(UInt64.random(in: .min ... .max), radix: 36) }
-    .joined()
-  private let keyCount = Atomic<UInt64>(0)
 
   init(
     _ peers: [String], _ target: ClientRequest.Target, caller: any ServiceCaller,
@@ -156,8 +152,9 @@ final class ClientRouter: Sendable {
       // Without a key, this is the only attempt that can be in doubt.
       limit = min(lifetime > .zero ? limit : request.deadline.end - now, allowance)
       if key == nil, lifetime > .zero, request.generatedKey == nil {
-        let number = self.keyCount.wrappingAdd(1, ordering: .relaxed).newValue
-        request.generatedKey = self.keyPrefix + "-" + String(number, radix: 36)
+        // A counter would give equal keys in the clones of a process.
+        func part() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
+        request.generatedKey = part() + "-" + part()
       }
       let write = ClientBatch.Write(
         key: key ?? (lifetime > .zero ? request.generatedKey : nil), command: request.payload)

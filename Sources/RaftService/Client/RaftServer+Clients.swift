@@ -131,16 +131,14 @@ extension RaftServer: ClientService {
     async throws(ClusterError) -> [UInt8]
   {
     let (limit, bytesMax) = (call.header.limit, self.node.entryBytesMax)
-    if case .writes(let sentAt, let keyLifetime) = call.header.action {
+    switch call.header.action {
+    case .writes(let sentAt, let keyLifetime):
       return try await self.serveBatch(call, of: cluster) {
         .write(key: $0, sentAt: sentAt, keyLifetime: keyLifetime)
       }
-    }
-    guard call.payload.count <= bytesMax else {
+    case _ where call.payload.count > bytesMax:
       throw ClusterError(
         .tooLarge, "the request has \(call.payload.count) bytes, and the limit is \(bytesMax)")
-    }
-    switch call.header.action {
     case .greet:
       return [UInt8](encoding: try await self.greeting(of: cluster))
     case .write(let key, let sentAt, let keyLifetime):
@@ -156,7 +154,6 @@ extension RaftServer: ClientService {
         throw .tooLate
       }
       return try await self.write(command, encodingResponseWith: key, limit - max(age, .zero))
-    case .writes: preconditionFailure("a batch is served above")
     case .query(let name, let isLocal):
       return try await self.run(name, call, isLocal ? .local : .linearizable, limit)
     case .eventPosition:
@@ -188,7 +185,7 @@ extension RaftServer: ClientService {
           }
         }
       }
-      var room = self.options.transport.messageBytesMax / 2
+      var room = ServiceRequest.clientResponseBytesMax - 1 << 20
       for await (index, result) in group {
         let size = (try? result.get().count) ?? 0
         let fits = size <= room || writes.count == 1

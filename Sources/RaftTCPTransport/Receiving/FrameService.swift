@@ -62,7 +62,7 @@ final class FrameService: UpgradedConnection {
     self.init(
       connection, from: Contact(group: port.group, cluster: nil, sender: 0, receiver: 0), at: port)
     self.application = .some(application)
-    connection.writeLimit = max(Self.inFlightMax.bytes, port.frameBytesMax)
+    connection.writeLimit = ServiceRequest.clientResponseBytesMax
     port.clientsLeft.withLock { $0 -= 1 }
   }
 

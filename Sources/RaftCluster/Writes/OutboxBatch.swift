@@ -40,7 +40,7 @@ struct WaitingWrite: Sendable {
 }
 
 /// Calls whose entries are in one buffer, and enter the log together.
-struct WriteBatch: Sendable {
+struct OutboxBatch: Sendable {
   /// The ID of the first call, by which batches keep their order when they are sent again.
   var order: UInt64 { self.writes.first?.id ?? 0 }
   var entries = EncodedEntries()
@@ -78,11 +78,11 @@ struct WriteBatch: Sendable {
   }
 
   /// New batches with what is left of the calls; one that is longer than `bytesMax` gets its own.
-  func repacked(bytesMax: Int) -> [WriteBatch] {
-    var batches: [WriteBatch] = []
+  func repacked(bytesMax: Int) -> [OutboxBatch] {
+    var batches: [OutboxBatch] = []
     for write in self.writes where write.writer != nil {
       if batches.last?.hasRoom(for: write.rest, of: self.entries, bytesMax: bytesMax) != true {
-        batches.append(WriteBatch())
+        batches.append(OutboxBatch())
       }
       batches[batches.count - 1].add(write, write.rest, of: self.entries)
     }
