@@ -5,7 +5,7 @@
 ///
 /// The types of this module are public so that other modules can specialize them.
 public struct Deque<Element>: RandomAccessCollection, MutableCollection {
-  /// The capacity is a power of two, and `mask` is one less.
+  /// The capacity is 0 or a power of two, and `mask` is one less.
   @usableFromInline typealias Header = (mask: Int, head: Int, count: Int)
 
   @usableFromInline
@@ -37,7 +37,7 @@ public struct Deque<Element>: RandomAccessCollection, MutableCollection {
   /// Creates an empty queue.
   @inlinable
   public init() {
-    self.storage = .make(capacity: 2)
+    self.storage = .make(capacity: 0)
   }
 
   /// Always 0.
@@ -64,7 +64,7 @@ public struct Deque<Element>: RandomAccessCollection, MutableCollection {
   public mutating func append(_ element: consuming Element) {
     self.makeUnique()
     let count = self.count
-    if count > self.storage.ring.pointee.mask { self.reallocate(capacity: 2 * count) }
+    if count > self.storage.ring.pointee.mask { self.reallocate(capacity: Swift.max(2, 2 * count)) }
     self.storage.slot(count).initialize(to: element)
     self.storage.ring.pointee.count = count &+ 1
   }

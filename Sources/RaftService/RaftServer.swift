@@ -187,7 +187,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     node.reportWarnings(to: logger)
   }
 
-  var options: ServerOptions { self.shared.options }
+  /// It is inlined, so that reading one option does not copy all.
+  @inline(__always) var options: ServerOptions { self.shared.options }
   var transport: any ServerTransport { self.shared.transport }
   package var forwarding: Forwarding<Machine> { self.replica.forwarding }
   var formation: Formation<Machine>? { self.replica.formation }

@@ -43,6 +43,13 @@ static inline uint64_t raft_boot_time(void) { return raft_time(RAFT_BOOT_CLOCK);
 /// The time since 1970, as the system's date has it.
 static inline uint64_t raft_wall_time(void) { return raft_time(CLOCK_REALTIME); }
 
+/// Asks the processor to load this memory into its cache, all at once.
+static inline void raft_prefetch(const void *start, size_t count) {
+  for (size_t offset = 0; offset < count; offset += 64) {
+    __builtin_prefetch((const char *)start + offset, 1);
+  }
+}
+
 // MARK: Files
 
 /// Makes all bytes of a file durable that were written before, and its size.

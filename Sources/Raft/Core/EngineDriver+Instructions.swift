@@ -42,7 +42,9 @@ extension EngineDriver {
       self.sendAppend(
         to: peer, header, through: through, message: message, isSized: isSized)
     case .sendHeartbeat(let peer, let message, let header):
-      self.sendHeartbeat(to: peer, header, message: message)
+      self.sendHeartbeat(to: peer, header, message: message, isNotice: false)
+    case .sendCommitNotice(let peer, let message, let header):
+      self.sendHeartbeat(to: peer, header, message: message, isNotice: true)
     case .requestVote(let peer, let request):
       self.requestVote(of: peer, request)
     case .requestPreVote(let peer, let request):

@@ -52,7 +52,7 @@ extension EngineDriver {
         plan.recorder?.add(1, to: .elections)
       }
     case .requestVote, .requestPreVote: plan.recorder?.add(1, to: .voteRequests)
-    case .sendHeartbeat: plan.recorder?.add(1, to: .heartbeats)
+    case .sendHeartbeat, .sendCommitNotice: plan.recorder?.add(1, to: .heartbeats)
     case .sendAppend: plan.recorder?.add(1, to: .appends)
     case .sendSnapshot: plan.recorder?.add(1, to: .snapshotsSent)
     case .rejectProposed: plan.recorder?.add(1, to: .refusals)

@@ -106,7 +106,9 @@ extension EngineDriver {
         through: entries[entries.count - 1].last, byteCount: entries.memoryByteCount, sent))
   }
 
-  mutating func sendHeartbeat(to id: NodeID, _ header: AppendHeader, message: UInt64) {
+  mutating func sendHeartbeat(
+    to id: NodeID, _ header: AppendHeader, message: UInt64, isNotice: Bool
+  ) {
     guard let link = self.link(to: id) else { return }
     let sent = SentRequest(
       peer: id, session: header.session, message: message, at: self.now, promise: header.promise)
@@ -114,7 +116,7 @@ extension EngineDriver {
     if let stream = link.stream {
       stream(
         AppendRequest(contact: contact, header: header, entries: []),
-        AppendReply(to: self.core, sent))
+        isNotice ? .unwanted : AppendReply(to: self.core, sent))
     } else {
       link.send(PeerLink.Heartbeat(contact: contact, header: header, sent: sent))
     }

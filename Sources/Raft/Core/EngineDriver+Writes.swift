@@ -14,8 +14,8 @@ extension EngineDriver {
   /// quorum contact is lost.
   mutating func proposeWrites(of core: RaftCore) {
     if !self.batch.writes.bounds.isEmpty {
-      let misplaced = self.batch.writes.takeWriters(boundToOtherThan: self.engine.leadership)
-      core.machine.reject(misplaced, .notLeader(self.presentLeader))
+      let misplaced = self.batch.writes.takeWriters(boundToOtherThan: self.engine.leadershipNow())
+      if !misplaced.isEmpty { core.machine.reject(misplaced, .notLeader(self.presentLeader)) }
     }
     if self.problems.withheld.contains(.requests) {
       return core.machine.reject(self.takeBatch().writers, .notLeader(self.leaderHint))

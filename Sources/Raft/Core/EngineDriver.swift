@@ -108,7 +108,7 @@ struct EngineDriver {
     self.clockRead = self.now
     self.alarm = self.now
     self.inlineApplyFrom = self.now
-    self.observer = core.observer.withLock { $0 }
+    self.observer = core.setup.withLock { $0.observer }
     let time = core.clock.timestamp()
     self.pause = core.worker.workerState.pause
     self.clocks = ClusterClock(of: core.id)
@@ -116,7 +116,7 @@ struct EngineDriver {
     configuration.machineVersion = core.machineVersion
     self.isHosted = core.hosting != nil
     configuration.allowsQuiescence = self.isHosted
-    let supervision = core.supervision.withLock { $0 }
+    let supervision = core.setup.withLock { $0.supervision }
     configuration.refillsRolledBackPeers = supervision?.refillsRolledBackPeers ?? self.isHosted
     self.engine = Engine(
       id: core.id, configuration: configuration, recovered: recovery.engine,

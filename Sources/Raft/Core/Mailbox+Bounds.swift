@@ -2,6 +2,7 @@ extension Mailbox.WriteBatch {
   /// Removes the writes that are bound to another leadership than this one, and returns their
   /// writers.
   mutating func takeWriters(boundToOtherThan leadership: LeaderID?) -> [Writer] {
+    guard self.bounds.contains(where: { $0.leadership != leadership }) else { return [] }
     let misplaced = Set(self.bounds.lazy.filter { $0.leadership != leadership }.map(\.writer))
     return self.takeWriters(at: misplaced)
   }

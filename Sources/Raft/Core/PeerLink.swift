@@ -31,8 +31,9 @@ final class PeerLink: Sendable {
   ///
   /// It is a function because an existential would be copied for each append.
   let stream: (@Sendable (consuming AppendRequest, consuming AppendReply) -> Void)?
-  private let appends = JobQueue<Outgoing>()
-  private let heartbeats = JobQueue<Heartbeat>()
+  /// `nil` for a streaming connection.
+  private let appends: JobQueue<Outgoing>?
+  private let heartbeats: JobQueue<Heartbeat>?
 
   init(to member: Member, over transport: any Transport) {
     self.id = member.id
@@ -41,35 +42,36 @@ final class PeerLink: Sendable {
     self.connection = connection
     if let streaming = connection as? any AppendStreaming {
       self.stream = { streaming.stream($0, reply: $1) }
+      (self.appends, self.heartbeats) = (nil, nil)
     } else {
-      self.stream = nil
+      (self.stream, self.appends, self.heartbeats) = (nil, JobQueue(), JobQueue())
     }
   }
 
   func send(_ append: Outgoing) {
-    self.appends.add(append)
+    self.appends?.add(append)
   }
 
   func send(_ heartbeat: Heartbeat) {
-    self.heartbeats.replaceAll(with: heartbeat)
+    self.heartbeats?.replaceAll(with: heartbeat)
   }
 
   func close() {
-    self.appends.close()
-    self.heartbeats.close()
+    self.appends?.close()
+    self.heartbeats?.close()
     self.connection.close()
   }
 
   /// Sends the waiting appends in order until the link is closed.
   func runAppends(_ core: RaftCore) async {
-    while let append = await self.appends.next() {
+    while let append = await self.appends?.next() {
       await self.deliver(append, core)
     }
   }
 
   /// Sends the newest heartbeats until the link is closed.
   func runHeartbeats(_ core: RaftCore) async {
-    while let heartbeat = await self.heartbeats.next() {
+    while let heartbeat = await self.heartbeats?.next() {
       let request = AppendRequest(
         contact: heartbeat.contact, header: heartbeat.header, entries: [])
       await self.exchange(request, heartbeat.sent, core)
@@ -113,7 +115,7 @@ final class PeerLink: Sendable {
       reply(.success(response))
     } catch {
       // The peer would reject the appends after a lost one, so fail them now and not by timeout.
-      let lost = request.entries.isEmpty ? [] : self.appends.removeAll()
+      let lost = request.entries.isEmpty ? [] : self.appends?.removeAll() ?? []
       reply(.failure(error))
       for append in lost { core.post(.input(.peerFailed(.lost, append.sent))) }
     }

@@ -28,9 +28,6 @@ final class RaftCore: Sendable {
   let withheld = Atomic<UInt8>(0)
   /// While the newest snapshot is missing: how many builds had failed before.
   let failuresBeforeLostSnapshot = Guarded<Int?>(nil)
-  let problemObserver = Guarded<(@Sendable ([ReplicaProblem]) -> Void)?>(nil)
-  /// The logger for messages to the operator; `nil` for standard error.
-  let warnings = Guarded<NodeLogger?>(nil)
   /// How many snapshots could not be built, how many of them for lack of space, and the last error.
   let snapshotFailures = Guarded((count: 0, fullCount: 0, reason: ""))
   let machine: any UntypedMachine
@@ -45,8 +42,6 @@ final class RaftCore: Sendable {
   let joining = Guarded<[NodeID: Member]>([:])
   /// `nil` before the stores are read.
   let identity = Guarded<NodeIdentity?>(nil)
-  /// `nil` for a node without a server; read once, when the core begins to run.
-  let supervision = Guarded<Supervision?>(nil)
   let switches: Guarded<EngineSwitches>
   let mailbox: Mailbox
   /// Set before the node runs.
@@ -56,17 +51,27 @@ final class RaftCore: Sendable {
   let instruments = Instruments()
   /// The flight recording; `nil` before the stores are read, or if nothing is recorded.
   let flight = Guarded<FlightMapping?>(nil)
-  /// Called with every input of the engine; read once, when the core begins to run.
-  let observer = Guarded<(@Sendable (Input) -> Void)?>(nil)
+  let setup = Guarded(Setup())
   /// The next time at which an input `.elapsed` is due, in nanoseconds of the node's clock.
   private let deadline = Atomic<Int64>(0)
   /// How often the ticker checks whether the deadline has moved, in nanoseconds.
   let tickInterval: Int64
-  /// Timers of the executor on which the core runs; `nil` if it offers none.
-  private let timer = Guarded<(any TimingExecutor)?>(nil)
   private let phase = Guarded(Phase.made)
   /// Fulfilled with the reason when the node stops accepting requests.
   private let ended = Promise<NodeFailure>()
+
+  /// What the node is given after its creation.
+  struct Setup {
+    var problemObserver: (@Sendable ([ReplicaProblem]) -> Void)?
+    /// The logger for messages to the operator; `nil` for standard error.
+    var warnings: NodeLogger?
+    /// `nil` for a node without a server; read once, when the core begins to run.
+    var supervision: Supervision?
+    /// Called with every input of the engine; read once, when the core begins to run.
+    var observer: (@Sendable (Input) -> Void)?
+    /// Timers of the executor on which the core runs; `nil` if it offers none.
+    fileprivate var timer: (any TimingExecutor)?
+  }
 
   private enum Phase {
     case made
@@ -141,7 +146,7 @@ final class RaftCore: Sendable {
   func log(_ level: NodeLogger.Level, _ message: String, _ fields: [String: Any]) {
     // Simulated nodes have no operator.
     let logger =
-      self.warnings.withLock { $0 } ?? (self.clock is SystemClock ? .standardError() : nil)
+      self.setup.withLock { $0.warnings } ?? (self.clock is SystemClock ? .standardError() : nil)
     logger?.of(self.id).log(level, message, fields)
   }
 
@@ -153,7 +158,7 @@ final class RaftCore: Sendable {
     self.snapshotFailures.withLock { $0 = ($0.count + 1, $0.fullCount + (isFull ? 1 : 0), reason) }
     if case EncodingError.invalidValue(_, let context) = error {
       self.log(.error, "snapshot failed", ["reason": context.debugDescription])
-    } else if self.warnings.withLock({ $0 != nil }) {
+    } else if self.setup.withLock({ $0.warnings != nil }) {
       self.log(.warning, "snapshot failed", ["reason": error])
     }
   }
@@ -213,7 +218,9 @@ final class RaftCore: Sendable {
       return nil
     }
     // The executor's timers follow the system clock, so any other clock uses its own `sleep`.
-    if self.clock is SystemClock { self.timer.withLock { $0 = executor as? any TimingExecutor } }
+    if self.clock is SystemClock {
+      self.setup.withLock { $0.timer = executor as? any TimingExecutor }
+    }
     let start: (Recovery, MachineWorker.Position)
     do throws(NodeFailure) {
       start = try await self.completeUnsafeRecovery(self.recover())
@@ -370,14 +377,14 @@ final class RaftCore: Sendable {
 
   /// Sends the core `.elapsed` after some nanoseconds; `false` if its executor has no timers.
   func postElapsed(after nanoseconds: Int64) -> Bool {
-    guard let timer = self.timer.withLock({ $0 }) else { return false }
+    guard let timer = self.setup.withLock({ $0.timer }) else { return false }
     timer.run(after: max(0, nanoseconds)) { self.post(.input(.elapsed)) }
     return true
   }
 
   /// Waits until this time, or until the task is cancelled; for the tasks of the core.
   func sleep(until deadline: Instant) async {
-    guard let timer = self.timer.withLock({ $0 }) else {
+    guard let timer = self.setup.withLock({ $0.timer }) else {
       return await self.clock.sleep(until: deadline)
     }
     let nanoseconds = self.clock.now().nanoseconds(to: deadline)

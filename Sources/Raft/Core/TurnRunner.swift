@@ -1,4 +1,5 @@
 import RaftConcurrency
+import RaftPlatform
 
 /// Runs the turns of a core, in the core's own task or on a calling thread.
 ///
@@ -68,7 +69,11 @@ final class TurnRunner: @unchecked Sendable {
   /// Has the event loop of the node's host run a turn, for which the mailbox has admitted a guest.
   @inline(never)
   func submitTurnToHost() {
-    let isAccepted = self.core.hosting?.host.timer?.submit { self.runTurnOnCaller() }
+    let isAccepted = self.core.hosting?.host.timer?.submit {
+      // The turns of other groups have displaced the driver.
+      raft_prefetch(self.driver, MemoryLayout<EngineDriver>.size)
+      self.runTurnOnCaller()
+    }
     if isAccepted != true { self.leave(isSlow: false) }
   }
 

@@ -36,9 +36,11 @@ extension EngineDriver {
     let (isQuiescent, memory) = (self.engine.isQuiescent, hosting.host.memory)
     if isQuiescent || memory.free < memory.size / 2 { self.tail.shrink() }
     let held = max(self.pendingBytes(of: core), self.tail.bytes)
-    hosting.settle(
+    let wasAwake = hosting.settle(
       isQuiescent: isQuiescent, isAtRest: self.engine.isAtRest, holding: held, until: deadline)
-    if isQuiescent { self.shrink() }
+    guard isQuiescent else { return }
+    if wasAwake { core.worker.add(.rest) }
+    self.shrink()
   }
 
   /// Frees the buffers that turns reuse.

@@ -136,15 +136,21 @@ package final class HostedNode: Sendable {
   func note(isOutsider: Bool) { self.state.withLock { $0.isOutsider = isOutsider } }
 
   /// Notes the end of a turn, and sets a timer unless an earlier one is set.
-  func settle(isQuiescent: Bool, isAtRest: Bool, holding byteCount: Int, until deadline: Instant) {
-    let (isEarlier, endOfRest) = self.state.withLock { state in
+  ///
+  /// - Returns: Whether the node was awake before.
+  func settle(isQuiescent: Bool, isAtRest: Bool, holding byteCount: Int, until deadline: Instant)
+    -> Bool
+  {
+    let (wasAwake, isEarlier, endOfRest) = self.state.withLock { state in
+      let wasAwake = state.isAwake
       self.count(isLeader: state.isLeader, isAwake: !isQuiescent, held: byteCount, &state)
       (state.deadline, state.isAtRest) = (deadline, isAtRest)
       let isEarlier = exchange(&state.alarm, with: min(state.alarm, deadline)) > deadline
-      return (isEarlier, isAtRest ? nil : state.endOfRest.take())
+      return (wasAwake, isEarlier, isAtRest ? nil : state.endOfRest.take())
     }
     endOfRest?.fulfill(())
     if isEarlier { self.setTimer(for: deadline) }
+    return wasAwake
   }
 
   private func setTimer(for time: Instant) {

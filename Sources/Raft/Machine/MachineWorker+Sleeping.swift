@@ -54,7 +54,7 @@ extension MachineWorker.Job {
     case .apply, .applyStored, .install: true
     case .lend(let loan): loan.needsDatabase
     case .buildSnapshot, .abandon, .digestIfIdle: false
-    case .sleep: nil
+    case .sleep, .rest: nil
     }
   }
 }

@@ -20,6 +20,8 @@ final class MachineWorker: Sendable {
     case digestIfIdle
     /// Close the database until it is needed again.
     case sleep
+    /// Notice that the group has become quiescent.
+    case rest
   }
 
   /// An access to the machine by the application; exactly one of the functions is called, once.
@@ -172,8 +174,8 @@ final class MachineWorker: Sendable {
     guard self.hosting != nil else { return await self.serve(report) }
     self.endUse(for: nil)
     self.startComparisonOnDemand(report)
-    // A task retains its peak stack memory, so each burst of jobs gets a new task and an idle group
-    // stays small.
+    // A task retains its peak stack memory, so each time of activity gets a new task and a
+    // quiescent group stays small.
     while await self.queue.waitForJob() {
       await withDiscardingTaskGroup { $0.addTask { await self.serve(report) } }
     }
@@ -181,15 +183,16 @@ final class MachineWorker: Sendable {
     self.comparison?.close()
   }
 
-  /// Does jobs until the queue is closed; on a host, until there is nothing to do.
+  /// Does jobs until the queue is closed; on a host, until the group is quiescent without any.
   @inline(never)
   private func serve(_ report: @escaping @Sendable (Event) -> Void) async {
     let isHosted = self.hosting != nil
     await withDiscardingTaskGroup { group in
       if !isHosted { self.startComparison(in: &group, report) }
-      while !isHosted || !self.queue.isEmpty || self.builds.load(ordering: .acquiring) > 0,
-        let job = await self.queue.next()
+      while self.hosting?.isQuiescent != true || !self.queue.isEmpty
+        || self.builds.load(ordering: .acquiring) > 0, let job = await self.queue.next()
       {
+        if case .rest = job { continue }
         guard self.workerState.failure == nil else {
           self.reject(job)
           if self.workerState.pause != nil { self.skip(job, report) }
@@ -225,7 +228,7 @@ final class MachineWorker: Sendable {
     case .buildSnapshot: report(.input(.snapshotBuildFailed))
     case .install(let snapshot):
       report(.workerReport(.snapshotInstalled(through: snapshot.meta.lastLogID)))
-    case .applyStored, .abandon, .lend, .digestIfIdle, .sleep: break
+    case .applyStored, .abandon, .lend, .digestIfIdle, .sleep, .rest: break
     }
   }
 
@@ -235,7 +238,7 @@ final class MachineWorker: Sendable {
       loan.reject()
     case .apply(let items):
       for item in items { self.machine.reject(item.writers, .outcomeUnknown) }
-    case .applyStored, .buildSnapshot, .install, .abandon, .digestIfIdle, .sleep:
+    case .applyStored, .buildSnapshot, .install, .abandon, .digestIfIdle, .sleep, .rest:
       break
     }
   }
@@ -269,6 +272,8 @@ final class MachineWorker: Sendable {
       self.reportDigestIfIdle(position, report)
     case .sleep:
       if let (store, account) = self.durability?.shared { account.sendToSleep(store) }
+    case .rest:
+      break
     }
   }
 

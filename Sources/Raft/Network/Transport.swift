@@ -124,6 +124,14 @@ public struct AppendReply: Sendable {
     self.report = nil
   }
 
+  /// The reply to a commit notice, whose response nobody reads.
+  static var unwanted: AppendReply { AppendReply() }
+
+  private init() { (self.core, self.sent, self.report) = (nil, nil, nil) }
+
+  /// Whether the peer has to respond.
+  package var isWanted: Bool { self.core != nil || self.report != nil }
+
   /// Makes a reply that calls this closure.
   ///
   /// The library makes its own replies; use this initializer in tests of transports.

@@ -21,7 +21,7 @@ package struct Supervision: Sendable {
 extension RaftNode {
   /// Sets the decisions of the server; call it before the node runs.
   package func supervise(_ supervision: Supervision) {
-    self.core.supervision.withLock { $0 = supervision }
+    self.core.setup.withLock { $0.supervision = supervision }
   }
 
   /// Stops the node at once, as if its disk had failed.

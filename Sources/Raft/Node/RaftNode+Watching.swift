@@ -5,7 +5,7 @@ extension RaftNode {
   ///
   /// It must be set before the node runs. The node's core calls the observer and waits for it.
   package func observeInputs(_ observer: @escaping @Sendable (Input) -> Void) {
-    self.core.observer.withLock { $0 = observer }
+    self.core.setup.withLock { $0.observer = observer }
   }
 
   /// The node's state at the end of its last turn.
@@ -81,6 +81,6 @@ extension RaftNode {
   /// Call it before ``run()``. `logEvents(to:)` of `RaftService` does this, and logs all events
   /// too.
   public func reportWarnings(to logger: NodeLogger) {
-    self.core.warnings.withLock { $0 = logger }
+    self.core.setup.withLock { $0.warnings = logger }
   }
 }

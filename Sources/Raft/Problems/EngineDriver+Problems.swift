@@ -28,7 +28,7 @@ extension EngineDriver {
       $0.kind != .diverged || self.core.configuration.digestInterval > 0
     }
     if case .lost(let last)? = stored[.rolledBack]?.evidence { self.engine.lostThrough = last }
-    if let supervision = self.core.supervision.withLock({ $0 }),
+    if let supervision = self.core.setup.withLock({ $0.supervision }),
       let membership = self.engine.effective,
       let reason = try supervision.holds(membership, self.incarnation)
     {
@@ -105,7 +105,7 @@ extension EngineDriver {
     else { return }
     (metrics.reportedProblems, metrics.isRemoved) = (self.problems.reported, isRemoved)
     self.core.withheld.store(self.problems.withheld.rawValue, ordering: .releasing)
-    self.core.problemObserver.withLock { $0 }?(metrics.problems)
+    self.core.setup.withLock { $0.problemObserver }?(metrics.problems)
     self.core.board.publish(metrics)
   }
 

@@ -48,7 +48,7 @@ extension RaftNode {
   /// Sets the function that the core calls when it has other reported problems, or was removed; call
   /// it before the node runs.
   package func observeProblems(_ observer: @escaping @Sendable ([ReplicaProblem]) -> Void) {
-    self.core.problemObserver.withLock { $0 = observer }
+    self.core.setup.withLock { $0.problemObserver = observer }
   }
 
   /// Sends a reader to another server if a problem keeps this one from the duty.

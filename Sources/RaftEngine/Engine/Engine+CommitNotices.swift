@@ -19,7 +19,7 @@ extension Engine {
     self.commitNoticeDue = nil
     for index in lead.progress.indices
     where lead.progress[index].needsCommitNotice(self.committed?.index) {
-      self.sendHeartbeat(to: index, &lead)
+      self.sendHeartbeat(to: index, &lead, isNotice: true)
     }
   }
 
@@ -40,7 +40,7 @@ extension Engine {
     lead.isCommitAwaited = false
     for index in lead.progress.indices where lead.progress[index].awaitedEnd > 0 {
       if lead.progress[index].needsCommitNotice(self.committed?.index) {
-        self.sendHeartbeat(to: index, &lead)
+        self.sendHeartbeat(to: index, &lead, isNotice: true)
       }
       let end = max(lead.progress[index].awaitedEnd, self.log.last.nextIndex)
       if lead.progress[index].committedSent.nextIndex < end {

@@ -96,6 +96,7 @@ extension Engine {
         ? ProposedRange(
           first: run.first, last: run.last,
           byteCount: byteCount + count * self.configuration.entryOverhead) : nil)
+    if self.configuration.allowsQuiescence, kind == .command { self.postponeHeartbeats(&lead) }
   }
 
   /// Whether the leader has quorum contact: the given time is less than one election timeout ago,

@@ -126,6 +126,20 @@ extension Engine {
 
   // MARK: Offers
 
+  /// Lets appends stand in for the next heartbeats, so that only a group without writes gets offers.
+  ///
+  /// Each peer must have responded to all earlier appends: heartbeats do not wait behind entries.
+  mutating func postponeHeartbeats(_ lead: inout Leadership) {
+    for index in lead.progress.indices {
+      guard lead.progress[index].inflight.count == 1,
+        lead.progress[index].inflight[0].at == self.now
+      else { return }
+    }
+    let interval = self.configuration.heartbeatInterval
+    lead.heartbeatDue = self.now.advanced(byNanoseconds: interval)
+    lead.maintenanceDue = min(lead.maintenanceDue, self.now.advanced(byNanoseconds: 4 * interval))
+  }
+
   /// Sends offers to quiesce instead of the regular heartbeats, if the leader is idle.
   ///
   /// If no quorum is present it sends probes instead, since its followers must stay free to elect

@@ -191,7 +191,9 @@ extension Engine {
   /// only entries known to match (transcript `commit-only-what-is-proven`).
   ///
   /// Without quorum contact it is a probe: it asks for no promise.
-  mutating func sendHeartbeat(to index: Int, _ lead: inout Leadership, promise: Int64? = nil) {
+  mutating func sendHeartbeat(
+    to index: Int, _ lead: inout Leadership, promise: Int64? = nil, isNotice: Bool = false
+  ) {
     let matched = lead.progress[index].matched.flatMap { self.log.logID(at: $0) }
     let header = AppendHeader(
       vote: self.vote, previous: matched ?? self.lostPosition(of: lead.progress[index]),
@@ -201,8 +203,11 @@ extension Engine {
     let message = self.nextMessage()
     lead.progress[index].recordCommitSent(
       committed: self.committed?.index, proving: matched?.index, message: message)
+    let peer = lead.progress[index].id
     self.instructions.append(
-      .sendHeartbeat(to: lead.progress[index].id, message: message, header))
+      isNotice && self.configuration.allowsQuiescence
+        ? .sendCommitNotice(to: peer, message: message, header)
+        : .sendHeartbeat(to: peer, message: message, header))
   }
 
   mutating func appendResponded(

@@ -97,9 +97,12 @@ extension Engine {
 
   private mutating func leaderElapsed() {
     guard !self.quiescence.isQuiescent, var lead = self.takeLeaderState() else { return }
-    if self.now >= lead.heartbeatDue {
-      lead.heartbeatDue = self.now.advanced(byNanoseconds: self.configuration.heartbeatInterval)
-      self.isHeartbeatDue = self.switches.areHeartbeatsOn
+    if self.now >= min(lead.heartbeatDue, lead.maintenanceDue) {
+      if self.now >= lead.heartbeatDue {
+        lead.heartbeatDue = self.now.advanced(byNanoseconds: self.configuration.heartbeatInterval)
+        self.isHeartbeatDue = self.switches.areHeartbeatsOn
+      }
+      lead.maintenanceDue = .distantFuture
       self.dropRemovedPeers(&lead)
       self.maintainMembership(&lead)
       if self.configuration.refillsRolledBackPeers { self.refillRolledBackPeers(&lead) }

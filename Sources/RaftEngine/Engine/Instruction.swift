@@ -35,6 +35,8 @@ package enum Instruction: Hashable, Sendable {
     to: NodeID, through: LogIndex, message: UInt64, AppendHeader, isSized: Bool = false)
   /// Send a heartbeat, which does not count toward the window of appends in flight.
   case sendHeartbeat(to: NodeID, message: UInt64, AppendHeader)
+  /// Send a heartbeat whose response may be left out; only a group on a host has such.
+  case sendCommitNotice(to: NodeID, message: UInt64, AppendHeader)
   /// Ask for a vote.
   case requestVote(to: NodeID, VoteRequest)
   /// Ask in a pre-vote whether the peer would vote for this node.

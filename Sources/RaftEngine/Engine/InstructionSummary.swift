@@ -65,7 +65,8 @@ package struct InstructionSummary: OptionSet, Hashable, Sendable {
     case .adoptCluster, .noteCommitted: self = .other
     case .rejectProposed, .abandonWrites: self = .rejectWrites
     case .sendAppend(let peer, _, _, _, _): self.init(.sendAppend, to: peer)
-    case .sendHeartbeat(let peer, _, _): self.init(.sendHeartbeat, to: peer)
+    case .sendHeartbeat(let peer, _, _), .sendCommitNotice(let peer, _, _):
+      self.init(.sendHeartbeat, to: peer)
     case .requestVote(let peer, _): self.init(.requestVote, to: peer)
     case .requestPreVote(let peer, _): self.init(.requestPreVote, to: peer)
     case .sendTransfer(let peer, _): self.init(.sendTransfer, to: peer)

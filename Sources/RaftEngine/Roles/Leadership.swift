@@ -31,6 +31,8 @@ package struct Leadership: Hashable, Sendable {
   package internal(set) var contact: Instant
   /// When the next heartbeats are due.
   var heartbeatDue: Instant
+  /// While appends postpone the heartbeats: when the work that comes with them is due anyway.
+  var maintenanceDue = Instant.distantFuture
   /// Whether writers were notified that their outcome is unknown.
   var hasAbandonedWrites = false
   /// Peers that wait to get a snapshot, in their order.
@@ -86,7 +88,8 @@ package struct Leadership: Hashable, Sendable {
   /// The time at which the leader's next timeout expires.
   @inline(__always)
   var deadline: Instant {
-    var deadline = min(self.heartbeatDue, self.transfer?.deadline ?? self.heartbeatDue)
+    var deadline = min(self.heartbeatDue, self.maintenanceDue)
+    deadline = min(deadline, self.transfer?.deadline ?? deadline)
     guard !self.reads.isEmpty else { return deadline }
     for index in self.reads.indices { deadline = min(deadline, self.reads[index].deadline) }
     return self.hasReadsAwaitingRound ? min(deadline, self.nextReadRound) : deadline

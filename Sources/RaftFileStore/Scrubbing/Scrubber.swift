@@ -140,7 +140,8 @@ final class Scrubber: Sendable {
       }
       guard isGoingOn else { return false }
     }
-    for source in catalogs() {
+    let sources = catalogs()
+    for source in sources {
       guard let snapshot = source.catalog.withLock({ $0.list.snapshots.last }) else { continue }
       let isGoingOn = Self.attempt(.snapshot(group: source.group, snapshot.meta.lastLogID), state) {
         () throws(StorageError) in
@@ -155,7 +156,8 @@ final class Scrubber: Sendable {
       state.found = state.found.filter { state.passed[$0.error] != false }
       state.passed = state.passed.filter(\.value).mapValues { _ in false }
     }
-    return !Self.mustStop(within: Self.roundPause, state)
+    // Looking at a group costs time even if it has no snapshot.
+    return !Self.mustStop(within: max(Self.roundPause, Int64(sources.count) * 2_000_000), state)
   }
 
   /// Runs a read and notes the corruption it finds; `false` if the scrubber must stop.

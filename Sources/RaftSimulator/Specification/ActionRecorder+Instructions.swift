@@ -26,7 +26,8 @@ extension ActionRecorder {
         number, header.vote, founder: self.node.engine.neededFounder == peer ? peer : nil)
       let entries = self.entries(from: header.previous.nextIndex, through: last)
       self.send(self.append(header, entries, to: peer, origin))
-    case .sendHeartbeat(let peer, let number, let header):
+    case .sendHeartbeat(let peer, let number, let header),
+      .sendCommitNotice(let peer, let number, let header):
       self.send(self.append(header, [], to: peer, self.register(number, header.vote)))
     case .sendSnapshot(_, let vote, _, let number):
       guard let snapshot = self.node.disk.snapshot else { break }

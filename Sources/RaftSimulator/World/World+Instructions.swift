@@ -55,7 +55,8 @@ extension World {
       try self.checkers?.configurationOverlap.sends(
         through: through, to: peer, by: node, among: self.nodes)
       self.sendAppend(header, entries, to: peer, message, isSized: isSized, of: node)
-    case .sendHeartbeat(let peer, let message, let header):
+    case .sendHeartbeat(let peer, let message, let header),
+      .sendCommitNotice(let peer, let message, let header):
       // A change that this step begins counts from the next one on.
       if header.promise > 0, node.engine.membership.isEffectiveCommitted {
         try self.checkers?.quorumContact.asks(

@@ -258,6 +258,7 @@ final class FrameService: UpgradedConnection {
 
   private func send(_ exchange: UInt64, _ message: WireMessage) {
     guard !self.isOver else { return }
+    guard exchange != Lane.oneWay || self.network == nil else { return self.closeIfDrained() }
     let contact = Contact(
       group: self.port.group, cluster: nil, sender: self.port.endpoint.id,
       receiver: self.upgradeContact.sender)

@@ -42,6 +42,8 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   ///
   /// All groups of a host may campaign at once.
   private var requestsMax: Int { self.peer.isShared ? 1 << 17 : 4096 }
+  /// The exchange of a group's commit notice, which needs no response.
+  static let oneWay: UInt64 = 0
   /// How long a peer may take to accept the bytes of a message, and to respond to any.
   static let quiescenceMax = Duration.seconds(10)
   /// After how long without messages the connection is closed; shorter than the peer's own limit.
@@ -86,6 +88,13 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     return exchange
   }
 
+  /// Sends a heartbeat to which the peer need not respond; `false` unless the lane is open.
+  func notify(_ heartbeat: AppendRequest) -> Bool {
+    guard case .open(let connection) = self.stage else { return false }
+    _ = self.write(.heartbeat(heartbeat.header), heartbeat.contact, Lane.oneWay, connection)
+    return true
+  }
+
   private static let letGo = "this node closed the connection"
 
   private func send(_ query: PendingRequest, _ exchange: UInt64, over connection: Connection) {
@@ -103,9 +112,9 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
         self.peer.isShared
         ? self.gatherer.write(head, blocks, to: connection) : connection.write(head, blocks)
     case .append(let request):
-      outcome = self.write(.heartbeat(request.header), query, exchange, connection)
+      outcome = self.write(.heartbeat(request.header), query.contact, exchange, connection)
     case .message(let message):
-      outcome = self.write(message, query, exchange, connection)
+      outcome = self.write(message, query.contact, exchange, connection)
     case .nothing:
       return query.response(.success(.snapshotProgress(0)))
     }
@@ -118,10 +127,10 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   }
 
   private func write(
-    _ message: WireMessage, _ request: PendingRequest, _ exchange: UInt64, _ connection: Connection
+    _ message: WireMessage, _ contact: Contact, _ exchange: UInt64, _ connection: Connection
   ) -> WriteOutcome {
     var writer = ByteWriter(reserving: 256)
-    Frame(contact: request.contact, exchange: exchange, message: message).encode(into: &writer)
+    Frame(contact: contact, exchange: exchange, message: message).encode(into: &writer)
     guard self.peer.isShared else { return connection.write(writer.takeBytes()) }
     return self.gatherer.write(writer.bytes, [], to: connection)
   }

@@ -38,6 +38,7 @@ final class PeerLanes {
 
   /// Sends an append, as JSON if the peer does not support frames.
   func stream(_ request: AppendRequest, _ reply: AppendReply) {
+    if !reply.isWanted, self.control.notify(request) { return }
     let lane = request.entries.isEmpty ? self.control : self.entries
     let size = self.peer.isShared ? request.entries.reduce(0) { $0 + $1.byteCount } & ~4095 : 0
     guard size == 0 || self.held[request.contact.group] ?? 0 < self.budget.free else {

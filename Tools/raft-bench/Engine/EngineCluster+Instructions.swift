@@ -19,7 +19,8 @@ extension EngineCluster {
       self.purge(index, through: logID.index)
     case .sendAppend(let peer, let last, let message, let header, let isSized):
       try self.send(header, through: last, from: index, to: peer, message, isSized: isSized)
-    case .sendHeartbeat(let peer, let message, let header):
+    case .sendHeartbeat(let peer, let message, let header),
+      .sendCommitNotice(let peer, let message, let header):
       self.deliver(header, [], from: index, to: peer, message)
     case .requestVote(let peer, let request):
       self.ask(peer, of: index, .vote(candidate: index, under: request.vote)) {
