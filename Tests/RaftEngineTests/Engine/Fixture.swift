@@ -134,7 +134,8 @@ struct Fixture {
     for command in commands {
       switch command {
       case .sendAppend(let peer, _, let message, let header, _),
-        .sendHeartbeat(let peer, let message, let header):
+        .sendHeartbeat(let peer, let message, let header),
+        .sendCommitNotice(let peer, let message, let header):
         self.sent[peer] = SentRequest(
           peer: peer, session: header.session, message: message, at: self.now,
           promise: header.promise)

@@ -192,6 +192,37 @@ struct PortTests {
     }
   }
 
+  @Test("A host does not respond to the commit notice of a group")
+  func commitNotice() async throws {
+    try await withServers(1) { servers in
+      let server = servers[0]
+      let endpoint = ServerEndpoint(of: server.node) { _ in nil }
+      await server.port.close()
+      _ = try await server.transport.serve(endpoint, at: server.port.address)
+      let host = try NodeHost(
+        id: 1, on: nil, clock: SystemClock(), memoryBytesMax: 1 << 26, flightRecords: 0)
+      let network = GroupNetwork(over: server.transport, at: endpoint, as: server.member, for: host)
+      defer { network.close() }
+      let peer = try await RawPeer(to: server)
+      let contact = Contact(group: 1, cluster: nil, sender: 2, receiver: 1)
+      try await peer.askForFrames(from: contact)
+      let header = AppendHeader(
+        vote: .initial, previous: nil, committed: nil, promise: 0, session: 1)
+      var writer = ByteWriter()
+      for exchange in [Lane.oneWay, 5] {
+        Frame(contact: contact, exchange: exchange, message: .heartbeat(header))
+          .encode(into: &writer)
+      }
+      try await peer.connection.write(writer.bytes)
+      var (reader, frames) = (FrameReader(bodyBytesMax: 1 << 20), [Frame]())
+      while frames.isEmpty, let bytes = try await peer.connection.read() {
+        frames += try reader.frames(in: bytes)
+      }
+      #expect(frames.map(\.exchange) == [5])
+      await peer.connection.close()
+    }
+  }
+
   @Test("A peer that says nothing is let go, and so is one that asks for frames wrongly")
   func silent() async throws {
     // Without a cluster, whose own connections would time out and use up the lines of a second.
