@@ -204,10 +204,11 @@ extension Engine {
     lead.progress[index].recordCommitSent(
       committed: self.committed?.index, proving: matched?.index, message: message)
     let peer = lead.progress[index].id
-    self.instructions.append(
-      isNotice && self.configuration.allowsQuiescence
-        ? .sendCommitNotice(to: peer, message: message, header)
-        : .sendHeartbeat(to: peer, message: message, header))
+    if isNotice, self.configuration.allowsQuiescence {
+      self.instructions.append(.sendCommitNotice(to: peer, message: message, header))
+    } else {
+      self.instructions.append(.sendHeartbeat(to: peer, message: message, header))
+    }
   }
 
   mutating func appendResponded(

@@ -185,8 +185,8 @@ extension Engine {
   /// send it a higher vote. A leader that became a learner tries once for each membership, and
   /// otherwise keeps leading, since it can still serve clients.
   mutating func transferIfNotVoter() {
-    guard self.isLeader, self.membership.isEffectiveCommitted, let membership = self.effective,
-      !membership.isJoint, !membership.isVoter(self.id),
+    guard self.isLeader, self.effective?.isVoter(self.id) == false,
+      self.membership.isEffectiveCommitted, let membership = self.effective, !membership.isJoint,
       self.committed.isAtLeast(self.leaderships[0].first)
     else { return }
     let logID = self.membership.effective.logID
