@@ -45,7 +45,10 @@ extension Decoder {
             write: { $0.bytes }, read: { try ClientBatch($0) }),
           Decoder(
             "results",
-            [ClientBatch.Reply(leader: "a:1", results: [.success([1]), .failure(.undecodable)])],
+            [
+              ClientBatch.Reply(
+                leader: "a:1", results: [.success([1]), .failure(.undecodable), .held(token: 7)])
+            ],
             write: { $0.bytes }, read: { try ClientBatch.Reply($0) }),
         ]),
       Decoder(

@@ -30,6 +30,7 @@ final class SharedResources: Sendable {
   let endpoint: ServerEndpoint
   let listeningAddress: String
   let repairs = RepairHistory()
+  let heldResponses = HeldResponses()
 
   init(
     _ options: ServerOptions, _ transport: any ServerTransport, _ endpoint: ServerEndpoint,

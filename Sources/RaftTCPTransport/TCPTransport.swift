@@ -51,8 +51,6 @@ public final class TCPTransport: Transport {
     /// After how long without messages a connection to this server's port is closed; longer than
     /// the time after which peers close an unused connection.
     var idleTimeout = Duration.seconds(120)
-    /// The longest response over HTTP, if that is more than ``messageBytesMax``.
-    package var responseBytesMax = 0
 
     /// The default settings.
     public init() {}
@@ -99,8 +97,7 @@ public final class TCPTransport: Transport {
     self.shared = LoopConfined(PeerContext.SharedState(self.log), to: self.loop)
     var client = HTTPClient.Configuration()
     client.security = configuration.security
-    client.limits.bodyBytes = max(
-      client.limits.bodyBytes, configuration.messageBytesMax, configuration.responseBytesMax)
+    client.limits.bodyBytes = max(client.limits.bodyBytes, configuration.messageBytesMax)
     self.http = HTTPClient(on: self.loop, client)
     self.json = HTTPTransport(
       over: self.http, for: machine,
@@ -135,8 +132,7 @@ public final class TCPTransport: Transport {
       offersFrames: self.configuration.usesFrames, self.configuration.security)
     peer.user = user
     if peer.isShared {
-      let least = user == .client ? ServiceRequest.clientResponseBytesMax : peer.responseBytesMax
-      peer.responseBytesMax = max(least, self.configuration.messageBytesMax)
+      peer.responseBytesMax = max(peer.responseBytesMax, self.configuration.messageBytesMax)
     }
     return FramePeerConnection(
       LoopConfined(PeerLanes(to: peer, or: json), to: self.loop), json: json, pace: self.pace)

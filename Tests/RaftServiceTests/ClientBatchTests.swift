@@ -9,27 +9,39 @@ import Testing
 private struct Recorder: ServiceCaller {
   let transport: TCPTransport
   var unreachable: String?
+  var fetchesToLose = Guarded(0)
+  let longestReply = Guarded(0)
   let batches = Guarded<[(address: String, count: Int)]>([])
   let greeted = Guarded<Set<String>>([])
 
   func call(
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
   ) async throws(TransportError) -> [UInt8] {
-    if let call = try? ClientMessage<ClientRequest>(body), case .writes = call.header.action {
+    let call = try? ClientMessage<ClientRequest>(body)
+    if let call, case .writes = call.header.action {
       let count = (try? ClientBatch(call.payload).writes.count) ?? 0
       self.batches.withLock { $0.append((address, count)) }
     } else {
       self.greeted.withLock { _ = $0.insert(address) }
     }
     guard address != self.unreachable else { throw .unreachable("no route") }
-    return try await self.transport.callOverFrames(body, at: address, within: limit)
+    let reply = try await self.transport.callOverFrames(body, at: address, within: limit)
+    guard case .response? = call?.header.action else {
+      self.longestReply.withLock { $0 = max($0, reply.count) }
+      return reply
+    }
+    if self.fetchesToLose.withLock({ exchange(&$0, with: $0 - 1) }) > 0 { throw .timedOut }
+    return reply
   }
 }
 
 /// Responds with a text of the length that the command gives.
 private struct Printer: StateMachine, Codable {
-  func apply(_ length: Int, in context: ApplyContext) -> String {
-    String(repeating: "x", count: length)
+  var count = 0
+
+  mutating func apply(_ length: Int, in context: ApplyContext) -> String {
+    self.count += 1
+    return String(repeating: "x", count: length)
   }
 }
 
@@ -64,29 +76,26 @@ struct ClientBatchTests {
     }
   }
 
-  @Test("The responses to a batch may be longer than a message between servers")
-  func longResponses() async throws {
+  @Test("Responses beyond the room of a reply are fetched one by one", arguments: [0, 2])
+  func longResponses(lostCount: Int) async throws {
     try await LoopbackSite.with { site in
-      let server = try await site.cluster(Printer(), in: "data", of: 1) {
-        ($0.allowsClients, $0.transport.messageBytesMax) = (true, 256 << 10)
-        $0.configuration.appendBytesMax = 64 << 10
-      }[0]
-      var configuration = TCPTransport.Configuration()
-      configuration.messageBytesMax = 256 << 10
-      let transport = try TCPTransport(for: Printer.self, configuration)
-      let action = ClientRequest.Action.writes(
-        sentAt: server.node.clock.now().nanoseconds,
-        keyLifetime: server.options.keyLifetime.nanoseconds)
-      let batch = ClientBatch(
-        writes: (0..<32).map { .init(key: "\($0)", command: [UInt8](encoding: 64 << 10)) })
-      let call = ClientMessage(
-        header: ClientRequest(target: .init(), action: action, nanoseconds: Self.limit.nanoseconds),
-        payload: batch.bytes)
-      let body = try await transport.callOverFrames(
-        call.bytes, at: server.member.address, within: Self.limit)
-      let results = try ClientBatch.Reply(ClientMessage<ClientReply>(body).payload).results
-      #expect(try results.count { try $0.get().count > 64 << 10 } == 32)
-      await transport.close()
+      let server = try await site.cluster(Printer(), in: "data", of: 1) { $0.allowsClients = true }[
+        0]
+      let recorder = Recorder(
+        transport: try TCPTransport(for: Printer.self), fetchesToLose: Guarded(lostCount))
+      let client = try RaftClient<Printer>([server.member.address], over: recorder)
+      let lengths = [1, 300 << 10, 301 << 10, 600 << 10]
+      try await withThrowingDiscardingTaskGroup { group in
+        for length in lengths {
+          group.addTask {
+            let text = try await client.write(length, within: Self.limit)
+            #expect(text.utf8.count == length)
+          }
+        }
+      }
+      #expect(try await server.read(within: Self.limit) { $0.count } == lengths.count)
+      #expect(recorder.longestReply.withLock { $0 } < ClientBatch.responseBytesMax + 4096)
+      await recorder.transport.close()
     }
   }
 
@@ -191,11 +200,13 @@ struct ClientBatchTests {
     #expect(throws: (any Error).self) { try ClientBatch(golden.dropLast()) }
     #expect(throws: ClusterError.self) { try ClientBatch(Array(repeating: 0, count: 5 * 257)) }
     let reply = ClientBatch.Reply(
-      leader: "a:1", results: [.success([7]), .failure(ClusterError(.invalid, "no"))])
+      leader: "a:1",
+      results: [.success([7]), .failure(ClusterError(.invalid, "no")), .held(token: 9)])
     let replied = [UInt8](
       hex: """
         03000000 613a31 00 01000000 07
         01 01 bf 646b696e64 67696e76616c6964 676d657373616765 626e6f ff
+        02 0900000000000000
         """)
     #expect(try reply.bytes == replied && ClientBatch.Reply(replied) == reply)
     #expect(

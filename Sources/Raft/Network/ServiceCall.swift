@@ -25,8 +25,6 @@ package struct ServiceRequest: Sendable {
   package static let operatorPrefix = "admin/"
   /// The only name that is for a `RaftClient`.
   package static let clientCall = "client"
-  /// The longest response to that call, which has those of all writes of a batch.
-  package static let clientResponseBytesMax = 1 << 30
 
   package let name: String
   package let body: [UInt8]

@@ -128,10 +128,10 @@ extension Engine {
 
   /// Lets appends stand in for the next heartbeats, so that only a group without writes gets offers.
   ///
-  /// Each peer must have responded to all earlier appends: heartbeats do not wait behind entries.
+  /// Each peer must have accepted all earlier appends: heartbeats get through where entries do not.
   mutating func postponeHeartbeats(_ lead: inout Leadership) {
     for index in lead.progress.indices {
-      guard lead.progress[index].inflight.count == 1,
+      guard lead.progress[index].state == .replicating, lead.progress[index].inflight.count == 1,
         lead.progress[index].inflight[0].at == self.now
       else { return }
     }

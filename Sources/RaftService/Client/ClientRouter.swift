@@ -162,7 +162,8 @@ final class ClientRouter: Sendable {
         address: address, sentAt: session.serverTime(at: now).nanoseconds,
         keyLifetime: lifetime.nanoseconds, start: now, limit: limit)
       do {
-        return try await self.send(write, attempt, isBatched: session.greeting.takesBatches == true)
+        return try await self.send(
+          write, attempt, isBatched: session.greeting.takesBatches == true, until: request.deadline)
       } catch {
         guard !error.isHarmless else { throw error }
         request.window.noteDoubt(from: now, limit: limit, keyLifetime: lifetime)
@@ -191,9 +192,10 @@ final class ClientRouter: Sendable {
     return session
   }
 
-  private func send(_ write: ClientBatch.Write, _ attempt: ClientOutbox.Attempt, isBatched: Bool)
-    async throws(Failure) -> [UInt8]
-  {
+  private func send(
+    _ write: ClientBatch.Write, _ attempt: ClientOutbox.Attempt, isBatched: Bool,
+    until deadline: Deadline
+  ) async throws(Failure) -> [UInt8] {
     guard isBatched, write.byteCount <= ClientBatch.bytesMax else {
       return try await self.send(
         .write(key: write.key, sentAt: attempt.sentAt, keyLifetime: attempt.keyLifetime),
@@ -204,8 +206,18 @@ final class ClientRouter: Sendable {
       let error = ClusterError(.unavailable, "the task was cancelled")
       throw Failure(cause: .silence, error: error, isHarmless: false)
     }
-    do { return try reply.results[position].get() } catch {
-      throw Failure(error, from: attempt.address)
+    switch reply.results[position] {
+    case .success(let response): return response
+    case .failure(let error): throw Failure(error, from: attempt.address)
+    case .held(let token):
+      do {
+        // Half of the time is left for a retry by the key.
+        let limit = min(deadline.remaining / 2, HeldResponses.lifetime)
+        return try await self.send(
+          .response(token: token), [], to: attempt.address, within: limit)
+      } catch {
+        throw Failure(cause: .transient, error: error.error, isHarmless: false)
+      }
     }
   }
 

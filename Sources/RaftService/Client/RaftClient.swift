@@ -40,7 +40,6 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     let peers = try Self.addresses(of: peers)
     var configuration = TCPTransport.Configuration()
     configuration.security = security
-    configuration.responseBytesMax = ServiceRequest.clientResponseBytesMax
     let transport = try TCPTransport(for: Machine.self, configuration)
     // In a random order, so that many clients spread over the servers.
     self.init(

@@ -154,6 +154,9 @@ extension RaftServer: ClientService {
         throw .tooLate
       }
       return try await self.write(command, encodingResponseWith: key, limit - max(age, .zero))
+    case .response(let token):
+      guard let response = self.shared.heldResponses.take(token) else { throw .responseIsGone }
+      return response
     case .query(let name, let isLocal):
       return try await self.run(name, call, isLocal ? .local : .linearizable, limit)
     case .eventPosition:
@@ -171,7 +174,8 @@ extension RaftServer: ClientService {
   ) async throws(ClusterError) -> [UInt8] {
     let writes = try self.decode(call.payload) { try ClientBatch($0.bytes) }.writes
     var reply = ClientBatch.Reply(results: Array(repeating: .success([]), count: writes.count))
-    await withTaskGroup(of: (Int, Result<[UInt8], ClusterError>).self) { group in
+    var (room, tokens) = (ClientBatch.responseBytesMax, [UInt64]())
+    await withTaskGroup(of: (Int, ClientBatch.Outcome).self) { group in
       for (index, write) in writes.enumerated() {
         var single = call
         (single.header.action, single.payload) = (action(write.key), write.command[...])
@@ -185,14 +189,19 @@ extension RaftServer: ClientService {
           }
         }
       }
-      var room = ServiceRequest.clientResponseBytesMax - 1 << 20
       for await (index, result) in group {
-        let size = (try? result.get().count) ?? 0
-        let fits = size <= room || writes.count == 1
-        reply.results[index] = fits ? result : .failure(.batchIsFull)
-        if fits { room -= size }
+        reply.results[index] = result
+        guard case .success(let response) = result else { continue }
+        if response.count <= room {
+          room -= response.count
+        } else {
+          let token = self.shared.heldResponses.hold(response)
+          tokens.append(token)
+          reply.results[index] = .held(token: token)
+        }
       }
     }
+    self.shared.heldResponses.expire(tokens, on: self.node.clock)
     if case let metrics = self.node.metrics, let leader = metrics.leader, leader != self.node.id {
       reply.leader = metrics.effectiveMembership.membership?.member(leader)?.address ?? ""
     }
@@ -362,8 +371,8 @@ extension RaftOperation {
 }
 
 extension ClusterError {
-  fileprivate static let batchIsFull = ClusterError(
-    .outcomeUnknown, "the responses to concurrent writes are too long for one message")
+  fileprivate static let responseIsGone = ClusterError(
+    .outcomeUnknown, "the server no longer holds the response")
   fileprivate static let stopping = ClusterError(
     .unavailable, "the server is starting or shutting down")
 }

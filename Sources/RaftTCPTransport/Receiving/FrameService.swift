@@ -62,7 +62,7 @@ final class FrameService: UpgradedConnection {
     self.init(
       connection, from: Contact(group: port.group, cluster: nil, sender: 0, receiver: 0), at: port)
     self.application = .some(application)
-    connection.writeLimit = ServiceRequest.clientResponseBytesMax
+    connection.writeLimit = max(Self.inFlightMax.bytes, port.frameBytesMax)
     port.clientsLeft.withLock { $0 -= 1 }
   }
 

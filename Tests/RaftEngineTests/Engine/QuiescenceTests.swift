@@ -10,6 +10,7 @@ struct QuiescenceTests {
     configuration.allowsQuiescence = true
     configuration.heartbeatInterval = 40 * milliseconds
     configuration.commitNoticeDelay = 40 * milliseconds
+    (configuration.backoffMin, configuration.backoffMax) = (milliseconds, milliseconds)
     var leader = Fixture.follower(
       1, log: [.led(0, by: 1)], committed: 0, configuration: configuration)
     _ = leader.step(.presenceChanged([1, 2, 3])) + leader.step(.electionRequested)
@@ -38,6 +39,18 @@ struct QuiescenceTests {
     for _ in 0..<3 {
       _ = leader.propose()
       leader.replicate(to: 2)
+      heartbeats += leader.advance(by: 30).heartbeats
+    }
+    #expect(heartbeats.contains(3))
+  }
+
+  @Test("A peer whose appends fail gets its heartbeats in a busy group")
+  func failingAppends() throws {
+    var (leader, heartbeats) = (Self.leader(), [NodeID]())
+    for _ in 0..<4 {
+      _ = leader.propose()
+      leader.replicate(to: 2)
+      _ = leader.step(.peerFailed(.lost, try #require(leader.sentAppends[3])))
       heartbeats += leader.advance(by: 30).heartbeats
     }
     #expect(heartbeats.contains(3))
