@@ -54,7 +54,8 @@ package struct InstructionSummary: OptionSet, Hashable, Sendable {
 
   /// The summary of one instruction.
   ///
-  /// Inlined where an instruction is made, the switch costs nothing.
+  /// Inlined where an instruction is made, the switch costs nothing. A case with two patterns that
+  /// bind a value prevents that.
   @inline(__always)
   init(of command: borrowing Instruction) {
     switch copy command {
@@ -65,8 +66,8 @@ package struct InstructionSummary: OptionSet, Hashable, Sendable {
     case .adoptCluster, .noteCommitted: self = .other
     case .rejectProposed, .abandonWrites: self = .rejectWrites
     case .sendAppend(let peer, _, _, _, _): self.init(.sendAppend, to: peer)
-    case .sendHeartbeat(let peer, _, _), .sendCommitNotice(let peer, _, _):
-      self.init(.sendHeartbeat, to: peer)
+    case .sendHeartbeat(let peer, _, _): self.init(.sendHeartbeat, to: peer)
+    case .sendCommitNotice(let peer, _, _): self.init(.sendHeartbeat, to: peer)
     case .requestVote(let peer, _): self.init(.requestVote, to: peer)
     case .requestPreVote(let peer, _): self.init(.requestPreVote, to: peer)
     case .sendTransfer(let peer, _): self.init(.sendTransfer, to: peer)
