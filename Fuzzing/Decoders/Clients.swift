@@ -47,7 +47,7 @@ extension Decoder {
             "results",
             [
               ClientBatch.Reply(
-                leader: "a:1", results: [.success([1]), .failure(.undecodable), .held(token: 7)])
+                leader: "a:1", rest: 7, results: [.success([1]), .failure(.undecodable)])
             ],
             write: { $0.bytes }, read: { try ClientBatch.Reply($0) }),
         ]),

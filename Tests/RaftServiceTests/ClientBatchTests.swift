@@ -9,7 +9,7 @@ import Testing
 private struct Recorder: ServiceCaller {
   let transport: TCPTransport
   var unreachable: String?
-  var fetchesToLose = Guarded(0)
+  var losesRests = false
   let longestReply = Guarded(0)
   let batches = Guarded<[(address: String, count: Int)]>([])
   let greeted = Guarded<Set<String>>([])
@@ -26,11 +26,8 @@ private struct Recorder: ServiceCaller {
     }
     guard address != self.unreachable else { throw .unreachable("no route") }
     let reply = try await self.transport.callOverFrames(body, at: address, within: limit)
-    guard case .response? = call?.header.action else {
-      self.longestReply.withLock { $0 = max($0, reply.count) }
-      return reply
-    }
-    if self.fetchesToLose.withLock({ exchange(&$0, with: $0 - 1) }) > 0 { throw .timedOut }
+    self.longestReply.withLock { $0 = max($0, reply.count) }
+    if self.losesRests, case .rest? = call?.header.action { throw .timedOut }
     return reply
   }
 }
@@ -76,15 +73,16 @@ struct ClientBatchTests {
     }
   }
 
-  @Test("Responses beyond the room of a reply are fetched one by one", arguments: [0, 2])
-  func longResponses(lostCount: Int) async throws {
+  @Test(
+    "Responses beyond the room of a reply are fetched, or else retried", arguments: [false, true])
+  func longResponses(losesRests: Bool) async throws {
     try await LoopbackSite.with { site in
       let server = try await site.cluster(Printer(), in: "data", of: 1) { $0.allowsClients = true }[
         0]
       let recorder = Recorder(
-        transport: try TCPTransport(for: Printer.self), fetchesToLose: Guarded(lostCount))
+        transport: try TCPTransport(for: Printer.self), losesRests: losesRests)
       let client = try RaftClient<Printer>([server.member.address], over: recorder)
-      let lengths = [1, 300 << 10, 301 << 10, 600 << 10]
+      let lengths = [1, 2] + (1...6).map { $0 * 100 << 10 }
       try await withThrowingDiscardingTaskGroup { group in
         for length in lengths {
           group.addTask {
@@ -94,9 +92,25 @@ struct ClientBatchTests {
         }
       }
       #expect(try await server.read(within: Self.limit) { $0.count } == lengths.count)
-      #expect(recorder.longestReply.withLock { $0 } < ClientBatch.responseBytesMax + 4096)
+      #expect(recorder.longestReply.withLock { $0 } < 601 << 10)
       await recorder.transport.close()
     }
+  }
+
+  @Test("Replies have all results in their order, and the oldest rests give way to new ones")
+  func heldResponses() throws {
+    let (held, clock) = (HeldResponses(bytesMax: 2 << 20), SystemClock())
+    let lengths = [300, 200, 600, 0, 400, 400].map { $0 << 10 }
+    let results = HeldResponses.Results(lengths.map { .success(Array(repeating: 1, count: $0)) })
+    let oldest = held.reply(with: results, on: clock)
+    var replies = [held.reply(with: results, on: clock)]
+    #expect(held.take(oldest.rest) == nil)
+    while let token = replies.last?.rest, token != 0 {
+      replies.append(held.reply(with: try #require(held.take(token)), on: clock))
+      #expect(held.take(token) == nil)
+    }
+    let sent = try replies.map { try $0.results.map { try $0.get().count >> 10 } }
+    #expect(sent == [[300, 200], [600], [0, 400], [400]])
   }
 
   @Test("The batches for a group reach its leader among the hosts")
@@ -200,13 +214,12 @@ struct ClientBatchTests {
     #expect(throws: (any Error).self) { try ClientBatch(golden.dropLast()) }
     #expect(throws: ClusterError.self) { try ClientBatch(Array(repeating: 0, count: 5 * 257)) }
     let reply = ClientBatch.Reply(
-      leader: "a:1",
-      results: [.success([7]), .failure(ClusterError(.invalid, "no")), .held(token: 9)])
+      leader: "a:1", rest: 9,
+      results: [.success([7]), .failure(ClusterError(.invalid, "no"))])
     let replied = [UInt8](
       hex: """
-        03000000 613a31 00 01000000 07
+        03000000 613a31 0900000000000000 00 01000000 07
         01 01 bf 646b696e64 67696e76616c6964 676d657373616765 626e6f ff
-        02 0900000000000000
         """)
     #expect(try reply.bytes == replied && ClientBatch.Reply(replied) == reply)
     #expect(

@@ -10,26 +10,19 @@ struct ClientBatch: Hashable, Sendable {
     var byteCount: Int { 9 + (self.key?.utf8.count ?? 0) + self.command.count }
   }
 
-  enum Outcome: Hashable, Sendable {
-    case success([UInt8])
-    case failure(ClusterError)
-    /// The write took effect, and the server holds its response.
-    case held(token: UInt64)
-  }
-
   /// The payload of the response.
   struct Reply: Hashable, Sendable {
     /// The address of the leader; empty if that is the server itself, or unknown.
     var leader = ""
-    /// One for each write.
-    var results: [Outcome] = []
+    /// The token under which the server holds the results of the further writes; 0 if there are none.
+    var rest: UInt64 = 0
+    /// In the order of the writes.
+    var results: [Result<[UInt8], ClusterError>] = []
   }
 
   static var countMax: Int { 256 }
   /// A longer write is sent alone; a server decodes shorter calls on the thread of its sockets.
   static var bytesMax: Int { 60 << 10 }
-  /// The most bytes of responses in a reply.
-  static var responseBytesMax: Int { 512 << 10 }
 
   var writes: [Write] = []
 }
@@ -60,20 +53,17 @@ extension ClientBatch {
 extension ClientBatch.Reply {
   init(_ bytes: [UInt8]) throws {
     var reader = PayloadReader(bytes)
-    self.leader = try reader.read()
+    (self.leader, self.rest) = try (reader.read(), reader.read())
     while !reader.isAtEnd {
-      switch try reader.read(UInt8.self) {
-      case 0: self.results.append(.success(try reader.readCounted()))
-      case 1: self.results.append(.failure(try reader.decode()))
-      case 2: self.results.append(.held(token: try reader.read()))
-      case let tag: throw ClusterError(.invalid, "an outcome has the tag \(tag)")
-      }
+      self.results.append(
+        try reader.readFlag() ? .failure(reader.decode()) : .success(reader.readCounted()))
     }
   }
 
   var bytes: [UInt8] {
     var writer = PayloadWriter()
     writer.write(self.leader)
+    writer.write(self.rest)
     for result in self.results {
       switch result {
       case .success(let response):
@@ -82,9 +72,6 @@ extension ClientBatch.Reply {
       case .failure(let error):
         writer.write(UInt8(1))
         writer.encode(error)
-      case .held(let token):
-        writer.write(UInt8(2))
-        writer.write(token)
       }
     }
     return writer.bytes

@@ -10,8 +10,8 @@ struct ClientRequest: Hashable, Codable, Sendable {
     case write(key: String?, sentAt: Int64, keyLifetime: Int64)
     /// The same for the writes of a ``ClientBatch``.
     case writes(sentAt: Int64, keyLifetime: Int64)
-    /// Fetches a response that the reply to a batch has left out.
-    case response(token: UInt64)
+    /// Fetches the results that the reply to a batch has left out.
+    case rest(token: UInt64)
     case query(name: String, isLocal: Bool)
     case eventPosition
     case events(after: EventPosition)

@@ -22,7 +22,14 @@ final class ClientOutbox: Sendable {
     }
   }
 
-  typealias Outcome = Result<ClientBatch.Reply, ClientRouter.Failure>
+  /// The results of the first writes of a batch, and those of the others once they are fetched.
+  struct Results: Sendable {
+    let first: [Result<[UInt8], ClusterError>]
+    /// It lacks those that could not be fetched.
+    var rest: Promise<[Result<[UInt8], ClusterError>]>?
+  }
+
+  typealias Outcome = Result<Results, ClientRouter.Failure>
   typealias Send = @Sendable (Attempt, ClientBatch) async -> Outcome
 
   private struct Open {

@@ -34,12 +34,14 @@ final class ClientRouter: Sendable {
     let error: ClusterError
     /// Whether the request had no effect.
     var isHarmless = true
+    /// Whether the result was left out of the reply to a batch, and could not be fetched.
+    var isResponseLost = false
   }
 
   /// The time for a greeting and for a first attempt; it doubles whenever it was too short.
-  private static let firstLimit = Duration.seconds(2)
+  static let firstLimit = Duration.seconds(2)
   /// The same for a request that waits for events.
-  private static let firstPollLimit = Duration.seconds(4)
+  static let firstPollLimit = Duration.seconds(4)
 
   let clock: any NodeClock
   private let caller: any ServiceCaller
@@ -162,9 +164,10 @@ final class ClientRouter: Sendable {
         address: address, sentAt: session.serverTime(at: now).nanoseconds,
         keyLifetime: lifetime.nanoseconds, start: now, limit: limit)
       do {
-        return try await self.send(
-          write, attempt, isBatched: session.greeting.takesBatches == true, until: request.deadline)
+        let isBatched = session.greeting.takesBatches == true && !request.needsOwnCall
+        return try await self.send(write, attempt, isBatched: isBatched, until: request.deadline)
       } catch {
+        if error.isResponseLost { request.needsOwnCall = true }
         guard !error.isHarmless else { throw error }
         request.window.noteDoubt(from: now, limit: limit, keyLifetime: lifetime)
         request.lastDoubt = error.error
@@ -206,19 +209,16 @@ final class ClientRouter: Sendable {
       let error = ClusterError(.unavailable, "the task was cancelled")
       throw Failure(cause: .silence, error: error, isHarmless: false)
     }
-    switch reply.results[position] {
-    case .success(let response): return response
-    case .failure(let error): throw Failure(error, from: attempt.address)
-    case .held(let token):
-      do {
-        // Half of the time is left for a retry by the key.
-        let limit = min(deadline.remaining / 2, HeldResponses.lifetime)
-        return try await self.send(
-          .response(token: token), [], to: attempt.address, within: limit)
-      } catch {
-        throw Failure(cause: .transient, error: error.error, isHarmless: false)
-      }
+    var result = reply.first.dropFirst(position).first
+    if result == nil {
+      let rest = await reply.rest?.value(within: deadline.remaining, on: self.clock)
+      result = rest?.dropFirst(position - reply.first.count).first
     }
+    guard let result else {
+      let error = ClusterError(.unavailable, "\(attempt.address) has not sent the response")
+      throw Failure(cause: .transient, error: error, isHarmless: false, isResponseLost: true)
+    }
+    do { return try result.get() } catch { throw Failure(error, from: attempt.address) }
   }
 
   private func send(_ batch: ClientBatch, _ attempt: ClientOutbox.Attempt) async
@@ -228,15 +228,38 @@ final class ClientRouter: Sendable {
       let bytes = try await self.send(
         .writes(sentAt: attempt.sentAt, keyLifetime: attempt.keyLifetime), batch.bytes,
         to: attempt.address, within: attempt.limit, overFrames: true, since: attempt.start)
-      guard let reply = try? ClientBatch.Reply(bytes), reply.results.count == batch.writes.count
+      guard let reply = try? ClientBatch.Reply(bytes),
+        (reply.rest == 0) == (reply.results.count == batch.writes.count)
       else { throw Failure(.malformed("it is no reply to the writes"), at: attempt.address) }
       if !reply.leader.isEmpty { self.probe(leader: reply.leader) }
-      return .success(reply)
+      let rest = reply.rest == 0 ? nil : self.fetch(reply.rest, of: attempt)
+      return .success(ClientOutbox.Results(first: reply.results, rest: rest))
     } catch {
       // The next greeting tells whether the server has returned to an older release.
       guard error.cause == .rejection else { return .failure(error) }
       return .failure(Failure(cause: .transient, error: error.error, isHarmless: error.isHarmless))
     }
+  }
+
+  /// Fetches the rest of a batch's results, in the same way, so that a balancer keeps the server.
+  private func fetch(_ token: UInt64, of attempt: ClientOutbox.Attempt)
+    -> Promise<[Result<[UInt8], ClusterError>]>
+  {
+    let rest = Promise<[Result<[UInt8], ClusterError>]>()
+    Task(executorPreference: self.clock.taskExecutor) {
+      var fetched = ClientBatch.Reply(rest: token)
+      while fetched.rest != 0, fetched.results.count < ClientBatch.countMax,
+        let bytes = try? await self.send(
+          .rest(token: fetched.rest), [], to: attempt.address, within: attempt.limit,
+          overFrames: true),
+        let next = try? ClientBatch.Reply(bytes), !next.results.isEmpty
+      {
+        fetched.rest = next.rest
+        fetched.results += next.results
+      }
+      rest.fulfill(fetched.results)
+    }
+    return rest
   }
 
   /// Greets the leader beside the writes, which go there only once it has responded.
@@ -279,100 +302,4 @@ final class ClientRouter: Sendable {
     if let error = reply.header.error { throw Failure(error, from: address) }
     return reply.payload
   }
-}
-
-extension ClientRouter {
-  /// A job, and what its attempts have shown.
-  private struct Request {
-    let job: Job
-    let payload: [UInt8]
-    let deadline: Deadline
-    var window = RetryWindow()
-    var rejection: ClusterError?
-    var lastResponse: ClusterError?
-    var lastSilence: ClusterError?
-    var lastDoubt: ClusterError?
-    private var attemptLimit = ClientRouter.firstLimit
-
-    var generatedKey: String?
-
-    init(_ job: Job, _ payload: [UInt8], until deadline: Deadline) {
-      (self.job, self.payload, self.deadline) = (job, payload, deadline)
-      if case .read(.events) = job { self.attemptLimit = ClientRouter.firstPollLimit }
-    }
-
-    func limit(at now: Instant) -> Duration { min(self.attemptLimit, self.deadline.end - now) }
-
-    mutating func note(_ failure: Failure, after time: Duration) {
-      switch failure.cause {
-      case .silence: self.lastSilence = failure.error
-      case .rejection: self.rejection = failure.error
-      case .transient:
-        // The last attempt has hardly any time, and must not hide why the others failed.
-        let isLate = failure.error.cause == .tooLate
-        if !isLate || self.lastResponse == nil { self.lastResponse = failure.error }
-      case .redirection, .final: self.lastSilence = self.lastSilence ?? failure.error
-      }
-      // The query is slow and not the server, so short attempts would only use up its time.
-      if failure.error.cause == .slowQuery {
-        self.attemptLimit = ClientRequest.limitMax
-      }
-      guard time >= self.attemptLimit / 2 else { return }
-      // A subscription can outlast a long failure, and must still notice a server that hangs.
-      let most: Duration =
-        if case .read(.events) = self.job { .seconds(16) } else { ClientRequest.limitMax }
-      self.attemptLimit = min(self.attemptLimit * 2, most)
-    }
-
-    /// The error for the caller, which accounts for the earlier attempts.
-    func explained(_ error: ClusterError) -> ClusterError {
-      guard self.window.isInDoubt, !error.mayHaveTakenEffect else { return error }
-      return ClusterError(.outcomeUnknown, error.message)
-    }
-  }
-}
-
-extension ClientRouter.Failure {
-  /// The error that a server has responded with.
-  fileprivate init(_ error: ClusterError, from address: String) {
-    let cause: Cause =
-      switch error.kind {
-      case .unsupported: .rejection
-      case .misdirected: .redirection
-      default: error.isTransient ? .transient : .final
-      }
-    let isOfServer = cause == .rejection || cause == .transient
-    self.init(
-      cause: cause,
-      error: isOfServer
-        ? ClusterError(error.kind, "\(address): \(error.message)", cause: error.cause) : error,
-      isHarmless: !error.mayHaveTakenEffect)
-  }
-
-  fileprivate init(_ error: TransportError, at address: String) {
-    let failure = ClusterError(error, "\(address): \(error)")
-    var (kind, text) = (failure.mayHaveTakenEffect ? .unavailable : failure.kind, failure.message)
-    switch error {
-    case .unsupported(let what):
-      text =
-        "\(address) does not accept \(what.prefix { $0 != ";" }) (an older release accepts no "
-        + "clients, and takes their certificates for those of another cluster)"
-    case .malformed: kind = .unsupported
-    case .unreachable, .connectionLost: if failure.cause == .encryption { kind = .unsupported }
-    default: break
-    }
-    self.init(
-      cause: kind == .unavailable ? .silence : .rejection, error: ClusterError(kind, text),
-      isHarmless: !failure.mayHaveTakenEffect)
-  }
-}
-
-extension ClusterError {
-  static let tooLate = ClusterError(
-    .unavailable, "the request came too late, or the server has restarted", cause: .tooLate)
-
-  static let otherCluster = ClusterError(
-    .unsupported,
-    "the server belongs to another cluster than the first that this client reached: correct the "
-      + "peers, or create a new client after a restore")
 }

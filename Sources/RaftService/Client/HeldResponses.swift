@@ -1,32 +1,58 @@
 import Raft
+import RaftCluster
 import RaftConcurrency
 
-/// The responses that did not fit into the reply to their batch, until the client fetches each.
+/// Cuts the results of a batch into replies, and holds the rest until the client fetches it.
 ///
 /// One long reply would stop the thread of the sockets, and could not arrive within one attempt.
 final class HeldResponses: Sendable {
-  static let lifetime = Duration.seconds(10)
+  typealias Results = ArraySlice<Result<[UInt8], ClusterError>>
 
-  private let responses = Guarded<[UInt64: [UInt8]]>([:])
-
-  /// Keeps a response, and returns its token, which another client cannot guess.
-  func hold(_ response: [UInt8]) -> UInt64 {
-    let token = UInt64.random(in: .min ... .max)
-    self.responses.withLock { $0[token] = response }
-    return token
+  private struct Rest {
+    /// Another client cannot guess it.
+    let token = UInt64.random(in: 1 ... .max)
+    let results: Results
+    let byteCount: Int
   }
 
-  /// Removes and returns a response; `nil` if it is no longer held.
-  func take(_ token: UInt64) -> [UInt8]? {
-    self.responses.withLock { $0.removeValue(forKey: token) }
-  }
+  /// The most bytes of responses in a reply, unless it has only one.
+  static let replyBytesMax = 512 << 10
+  private static let lifetime = Duration.seconds(10)
 
-  /// Drops those of these responses that are not fetched within ``lifetime``.
-  func expire(_ tokens: [UInt64], on clock: any NodeClock) {
-    guard !tokens.isEmpty else { return }
-    Task(executorPreference: clock.taskExecutor) { [weak self] in
+  private let bytesMax: Int
+  /// The oldest comes first.
+  private let rests = Guarded<[Rest]>([])
+
+  /// - Parameter bytesMax: Beyond it, the oldest rests are dropped, though never the newest.
+  init(bytesMax: Int = 512 << 20) { self.bytesMax = bytesMax }
+
+  /// Returns the first results, and holds the others.
+  func reply(with results: Results, on clock: any NodeClock) -> ClientBatch.Reply {
+    let sizes = results.map { (try? $0.get().count) ?? 0 }
+    var (count, size) = (0, 0)
+    while count < sizes.count, count == 0 || size + sizes[count] <= Self.replyBytesMax {
+      (count, size) = (count + 1, size + sizes[count])
+    }
+    guard count < sizes.count else { return ClientBatch.Reply(results: Array(results)) }
+    // A copy, since a slice would keep the responses that are sent.
+    let rest = Rest(
+      results: Results(Array(results.dropFirst(count))), byteCount: sizes.reduce(-size, +))
+    self.rests.withLock { rests in
+      var total = rests.reduce(rest.byteCount) { $0 + $1.byteCount }
+      while total > self.bytesMax, !rests.isEmpty { total -= rests.removeFirst().byteCount }
+      rests.append(rest)
+    }
+    Task(executorPreference: clock.taskExecutor) { [weak self, token = rest.token] in
       await clock.sleep(for: Self.lifetime)
-      for token in tokens { _ = self?.take(token) }
+      _ = self?.take(token)
+    }
+    return ClientBatch.Reply(rest: rest.token, results: Array(results.prefix(count)))
+  }
+
+  /// Removes and returns a rest; `nil` if it is no longer held.
+  func take(_ token: UInt64) -> Results? {
+    self.rests.withLock { rests in
+      rests.firstIndex { $0.token == token }.map { rests.remove(at: $0).results }
     }
   }
 }

@@ -50,6 +50,10 @@ extension RaftServer {
       header: head.header, payload: body.dropFirst(start.count - head.payload.count),
       application: application)
     try self.checkFilters(.connect, of: call)
+    if case .rest(let token) = call.header.action, let rest = self.shared.heldResponses.take(token)
+    {
+      return self.shared.heldResponses.reply(with: rest, on: self.node.clock).bytes
+    }
     guard self.replica.stopping.current == nil, case .standalone(let lifecycle) = self.role,
       let service = self.isRegistry ? self.host as? any ClientService : self
     else { throw .stopping }
@@ -154,9 +158,8 @@ extension RaftServer: ClientService {
         throw .tooLate
       }
       return try await self.write(command, encodingResponseWith: key, limit - max(age, .zero))
-    case .response(let token):
-      guard let response = self.shared.heldResponses.take(token) else { throw .responseIsGone }
-      return response
+    // A rest that is held is served without a replica.
+    case .rest: throw .responseIsGone
     case .query(let name, let isLocal):
       return try await self.run(name, call, isLocal ? .local : .linearizable, limit)
     case .eventPosition:
@@ -173,9 +176,8 @@ extension RaftServer: ClientService {
     _ call: ClientCall, of cluster: String, _ action: (_ key: String?) -> ClientRequest.Action
   ) async throws(ClusterError) -> [UInt8] {
     let writes = try self.decode(call.payload) { try ClientBatch($0.bytes) }.writes
-    var reply = ClientBatch.Reply(results: Array(repeating: .success([]), count: writes.count))
-    var (room, tokens) = (ClientBatch.responseBytesMax, [UInt64]())
-    await withTaskGroup(of: (Int, ClientBatch.Outcome).self) { group in
+    var results = HeldResponses.Results(repeating: .success([]), count: writes.count)
+    await withTaskGroup(of: (Int, Result<[UInt8], ClusterError>).self) { group in
       for (index, write) in writes.enumerated() {
         var single = call
         (single.header.action, single.payload) = (action(write.key), write.command[...])
@@ -189,19 +191,9 @@ extension RaftServer: ClientService {
           }
         }
       }
-      for await (index, result) in group {
-        reply.results[index] = result
-        guard case .success(let response) = result else { continue }
-        if response.count <= room {
-          room -= response.count
-        } else {
-          let token = self.shared.heldResponses.hold(response)
-          tokens.append(token)
-          reply.results[index] = .held(token: token)
-        }
-      }
+      for await (index, result) in group { results[index] = result }
     }
-    self.shared.heldResponses.expire(tokens, on: self.node.clock)
+    var reply = self.shared.heldResponses.reply(with: results, on: self.node.clock)
     if case let metrics = self.node.metrics, let leader = metrics.leader, leader != self.node.id {
       reply.leader = metrics.effectiveMembership.membership?.member(leader)?.address ?? ""
     }

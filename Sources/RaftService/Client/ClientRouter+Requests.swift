@@ -1,0 +1,99 @@
+import Raft
+import RaftCluster
+
+extension ClientRouter {
+  /// A job, and what its attempts have shown.
+  struct Request {
+    let job: Job
+    let payload: [UInt8]
+    let deadline: Deadline
+    var window = RetryWindow()
+    var rejection: ClusterError?
+    var lastResponse: ClusterError?
+    var lastSilence: ClusterError?
+    var lastDoubt: ClusterError?
+    private var attemptLimit = ClientRouter.firstLimit
+
+    var generatedKey: String?
+    var needsOwnCall = false
+
+    init(_ job: Job, _ payload: [UInt8], until deadline: Deadline) {
+      (self.job, self.payload, self.deadline) = (job, payload, deadline)
+      if case .read(.events) = job { self.attemptLimit = ClientRouter.firstPollLimit }
+    }
+
+    func limit(at now: Instant) -> Duration { min(self.attemptLimit, self.deadline.end - now) }
+
+    mutating func note(_ failure: Failure, after time: Duration) {
+      switch failure.cause {
+      case .silence: self.lastSilence = failure.error
+      case .rejection: self.rejection = failure.error
+      case .transient:
+        // The last attempt has hardly any time, and must not hide why the others failed.
+        let isLate = failure.error.cause == .tooLate
+        if !isLate || self.lastResponse == nil { self.lastResponse = failure.error }
+      case .redirection, .final: self.lastSilence = self.lastSilence ?? failure.error
+      }
+      // The query is slow and not the server, so short attempts would only use up its time.
+      if failure.error.cause == .slowQuery {
+        self.attemptLimit = ClientRequest.limitMax
+      }
+      guard time >= self.attemptLimit / 2 else { return }
+      // A subscription can outlast a long failure, and must still notice a server that hangs.
+      let most: Duration =
+        if case .read(.events) = self.job { .seconds(16) } else { ClientRequest.limitMax }
+      self.attemptLimit = min(self.attemptLimit * 2, most)
+    }
+
+    /// The error for the caller, which accounts for the earlier attempts.
+    func explained(_ error: ClusterError) -> ClusterError {
+      guard self.window.isInDoubt, !error.mayHaveTakenEffect else { return error }
+      return ClusterError(.outcomeUnknown, error.message)
+    }
+  }
+}
+
+extension ClientRouter.Failure {
+  /// The error that a server has responded with.
+  init(_ error: ClusterError, from address: String) {
+    let cause: Cause =
+      switch error.kind {
+      case .unsupported: .rejection
+      case .misdirected: .redirection
+      default: error.isTransient ? .transient : .final
+      }
+    let isOfServer = cause == .rejection || cause == .transient
+    self.init(
+      cause: cause,
+      error: isOfServer
+        ? ClusterError(error.kind, "\(address): \(error.message)", cause: error.cause) : error,
+      isHarmless: !error.mayHaveTakenEffect)
+  }
+
+  init(_ error: TransportError, at address: String) {
+    let failure = ClusterError(error, "\(address): \(error)")
+    var (kind, text) = (failure.mayHaveTakenEffect ? .unavailable : failure.kind, failure.message)
+    switch error {
+    case .unsupported(let what):
+      text =
+        "\(address) does not accept \(what.prefix { $0 != ";" }) (an older release accepts no "
+        + "clients, and takes their certificates for those of another cluster)"
+    case .malformed: kind = .unsupported
+    case .unreachable, .connectionLost: if failure.cause == .encryption { kind = .unsupported }
+    default: break
+    }
+    self.init(
+      cause: kind == .unavailable ? .silence : .rejection, error: ClusterError(kind, text),
+      isHarmless: !failure.mayHaveTakenEffect)
+  }
+}
+
+extension ClusterError {
+  static let tooLate = ClusterError(
+    .unavailable, "the request came too late, or the server has restarted", cause: .tooLate)
+
+  static let otherCluster = ClusterError(
+    .unsupported,
+    "the server belongs to another cluster than the first that this client reached: correct the "
+      + "peers, or create a new client after a restore")
+}
