@@ -1,4 +1,5 @@
 import RaftConcurrency
+import TestNodes
 import TestPace
 import Testing
 
@@ -97,12 +98,16 @@ struct ClientBatchTests {
     }
   }
 
-  @Test("Replies have all results in their order, and the oldest rests give way to new ones")
+  @Test("Replies have all results in their order, and abandoned rests give way to new ones")
   func heldResponses() throws {
-    let (held, clock) = (HeldResponses(bytesMax: 2 << 20), SystemClock())
+    let (held, clock) = (HeldResponses(bytesMax: 2 << 20), ManualClock())
     let lengths = [300, 200, 600, 0, 400, 400].map { $0 << 10 }
     let results = HeldResponses.Results(lengths.map { .success(Array(repeating: 1, count: $0)) })
-    let oldest = held.reply(with: results, on: clock)
+    let (fetched, oldest) = (
+      held.reply(with: results, on: clock), held.reply(with: results, on: clock)
+    )
+    #expect(held.take(fetched.rest) != nil)
+    clock.advance(by: .seconds(1))
     var replies = [held.reply(with: results, on: clock)]
     #expect(held.take(oldest.rest) == nil)
     while let token = replies.last?.rest, token != 0 {

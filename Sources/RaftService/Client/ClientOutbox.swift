@@ -25,8 +25,8 @@ final class ClientOutbox: Sendable {
   /// The results of the first writes of a batch, and those of the others once they are fetched.
   struct Results: Sendable {
     let first: [Result<[UInt8], ClusterError>]
-    /// It lacks those that could not be fetched.
-    var rest: Promise<[Result<[UInt8], ClusterError>]>?
+    /// One for each further write; its value is `nil` if the result could not be fetched.
+    var rest: [Promise<Result<[UInt8], ClusterError>?>] = []
   }
 
   typealias Outcome = Result<Results, ClientRouter.Failure>

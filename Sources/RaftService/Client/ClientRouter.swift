@@ -209,11 +209,11 @@ final class ClientRouter: Sendable {
       let error = ClusterError(.unavailable, "the task was cancelled")
       throw Failure(cause: .silence, error: error, isHarmless: false)
     }
-    var result = reply.first.dropFirst(position).first
-    if result == nil {
-      let rest = await reply.rest?.value(within: deadline.remaining, on: self.clock)
-      result = rest?.dropFirst(position - reply.first.count).first
-    }
+    let result =
+      position < reply.first.count
+      ? reply.first[position]
+      : await reply.rest[position - reply.first.count]
+        .value(within: deadline.remaining, on: self.clock) ?? nil
     guard let result else {
       let error = ClusterError(.unavailable, "\(attempt.address) has not sent the response")
       throw Failure(cause: .transient, error: error, isHarmless: false, isResponseLost: true)
@@ -229,10 +229,11 @@ final class ClientRouter: Sendable {
         .writes(sentAt: attempt.sentAt, keyLifetime: attempt.keyLifetime), batch.bytes,
         to: attempt.address, within: attempt.limit, overFrames: true, since: attempt.start)
       guard let reply = try? ClientBatch.Reply(bytes),
-        (reply.rest == 0) == (reply.results.count == batch.writes.count)
+        case let missing = batch.writes.count - reply.results.count,
+        reply.rest == 0 ? missing == 0 : missing > 0
       else { throw Failure(.malformed("it is no reply to the writes"), at: attempt.address) }
       if !reply.leader.isEmpty { self.probe(leader: reply.leader) }
-      let rest = reply.rest == 0 ? nil : self.fetch(reply.rest, of: attempt)
+      let rest = missing == 0 ? [] : self.fetch(missing, under: reply.rest, of: attempt)
       return .success(ClientOutbox.Results(first: reply.results, rest: rest))
     } catch {
       // The next greeting tells whether the server has returned to an older release.
@@ -242,22 +243,21 @@ final class ClientRouter: Sendable {
   }
 
   /// Fetches the rest of a batch's results, in the same way, so that a balancer keeps the server.
-  private func fetch(_ token: UInt64, of attempt: ClientOutbox.Attempt)
-    -> Promise<[Result<[UInt8], ClusterError>]>
+  private func fetch(_ count: Int, under token: UInt64, of attempt: ClientOutbox.Attempt)
+    -> [Promise<Result<[UInt8], ClusterError>?>]
   {
-    let rest = Promise<[Result<[UInt8], ClusterError>]>()
+    let rest = (0..<count).map { _ in Promise<Result<[UInt8], ClusterError>?>() }
     Task(executorPreference: self.clock.taskExecutor) {
-      var fetched = ClientBatch.Reply(rest: token)
-      while fetched.rest != 0, fetched.results.count < ClientBatch.countMax,
+      var (token, open) = (token, rest[...])
+      while token != 0, !open.isEmpty,
         let bytes = try? await self.send(
-          .rest(token: fetched.rest), [], to: attempt.address, within: attempt.limit,
-          overFrames: true),
+          .rest(token: token), [], to: attempt.address, within: attempt.limit, overFrames: true),
         let next = try? ClientBatch.Reply(bytes), !next.results.isEmpty
       {
-        fetched.rest = next.rest
-        fetched.results += next.results
+        token = next.rest
+        for result in next.results { open.popFirst()?.fulfill(result) }
       }
-      rest.fulfill(fetched.results)
+      for promise in open { promise.fulfill(nil) }
     }
     return rest
   }

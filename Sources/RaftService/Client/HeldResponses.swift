@@ -13,17 +13,20 @@ final class HeldResponses: Sendable {
     let token = UInt64.random(in: 1 ... .max)
     let results: Results
     let byteCount: Int
+    let since: Instant
   }
 
   /// The most bytes of responses in a reply, unless it has only one.
   static let replyBytesMax = 512 << 10
   private static let lifetime = Duration.seconds(10)
+  /// A client that still wants a rest asks for it within this time.
+  private static let fetchTime = Duration.seconds(1)
 
   private let bytesMax: Int
   /// The oldest comes first.
   private let rests = Guarded<[Rest]>([])
 
-  /// - Parameter bytesMax: Beyond it, the oldest rests are dropped, though never the newest.
+  /// - Parameter bytesMax: Beyond it, the oldest rests are dropped, unless they are being fetched.
   init(bytesMax: Int = 512 << 20) { self.bytesMax = bytesMax }
 
   /// Returns the first results, and holds the others.
@@ -36,10 +39,13 @@ final class HeldResponses: Sendable {
     guard count < sizes.count else { return ClientBatch.Reply(results: Array(results)) }
     // A copy, since a slice would keep the responses that are sent.
     let rest = Rest(
-      results: Results(Array(results.dropFirst(count))), byteCount: sizes.reduce(-size, +))
+      results: Results(Array(results.dropFirst(count))), byteCount: sizes.reduce(-size, +),
+      since: clock.now())
     self.rests.withLock { rests in
       var total = rests.reduce(rest.byteCount) { $0 + $1.byteCount }
-      while total > self.bytesMax, !rests.isEmpty { total -= rests.removeFirst().byteCount }
+      while total > self.bytesMax, let oldest = rests.first,
+        oldest.since + Self.fetchTime <= rest.since
+      { total -= rests.removeFirst().byteCount }
       rests.append(rest)
     }
     Task(executorPreference: clock.taskExecutor) { [weak self, token = rest.token] in
