@@ -21,14 +21,21 @@ public struct Guarded<State>: @unchecked Sendable {
   }
 
   @usableFromInline let storage: AnyObject
-  @usableFromInline let mutex: UnsafeMutablePointer<pthread_mutex_t>
   @usableFromInline let state: UnsafeMutablePointer<State>
+
+  /// It follows the object's own header; a stored pointer would cost each group of a host 400 bytes.
+  @inlinable
+  var mutex: UnsafeMutablePointer<pthread_mutex_t> {
+    (Unmanaged.passUnretained(self.storage).toOpaque() + 2 * MemoryLayout<Int>.size)
+      .assumingMemoryBound(to: pthread_mutex_t.self)
+  }
 
   /// Creates a lock around this value.
   public init(_ state: sending State) {
     let storage = Storage.create(minimumCapacity: 1) { _ in pthread_mutex_t() }
     self.storage = storage
-    (self.mutex, self.state) = storage.withUnsafeMutablePointers { ($0, $1) }
+    self.state = storage.withUnsafeMutablePointerToElements { $0 }
+    precondition(self.mutex == storage.withUnsafeMutablePointerToHeader { $0 }, "unknown layout")
     self.state.initialize(to: state)
     let failure = raft_prepare_mutex(self.mutex)
     precondition(failure == 0, "cannot create a mutex: errno \(failure)")
