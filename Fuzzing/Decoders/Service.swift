@@ -39,6 +39,9 @@ extension Decoder {
           Decoder(
             "reply", [.accepted, .notLeading, .rejected(ClusterError(.overloaded, "full"))],
             write: { $0.bytes }, read: { ForwardedBatch.Reply($0) }),
+          Decoder(
+            "shared", [SharedParts(batches.map { .init(group: 7, bytes: $0.bytes) })],
+            write: { $0.bytes }, read: { try SharedParts($0) }),
         ]),
       Decoder("service-calls", oneOf: serviceCalls),
       // Only a node writes the state, so the bytes stay as they are.

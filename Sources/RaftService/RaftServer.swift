@@ -174,7 +174,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   /// Creates the replica of a group, which shares the port and the options of the host's own server.
   init(
     _ node: RaftNode<Machine>, beside host: RaftServer<GroupRegistry>, caller: any ServiceCaller,
-    logger: NodeLogger
+    sharing: SharedForwarding? = nil, logger: NodeLogger
   ) {
     (self.node, self.member, self.shared) = (node, host.member, host.shared)
     (self.logger, self.role, self.backups) = (logger, .group, nil)
@@ -183,7 +183,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       Forwarding(
         node, caller: caller, on: host.executor, keyLifetime: host.options.keyLifetime,
         keys: host.forwarding.keys, isStateInMemory: host.options.isStateInMemory,
-        limits: host.options.applicationLimits), on: host.executor)
+        limits: host.options.applicationLimits, shared: sharing), on: host.executor)
     node.reportWarnings(to: logger)
   }
 

@@ -20,6 +20,8 @@ package final class GroupNetwork: Sendable {
 
   /// The group that service calls for the host itself name.
   package static let hostGroup = UInt64.max
+  /// The group that calls for several groups name; unlike those for the host, they are not urgent.
+  package static let allGroups = UInt64.max - 1
 
   package let snapshots: IncomingSnapshots
   private let transport: any ServerTransport

@@ -13,6 +13,7 @@ package struct ServiceCall<Request: Codable & Sendable, Response: Codable & Send
 /// release says that it lacks a call, but not that it lacks a case.
 package enum Calls {
   static let write = "write"
+  package static let writes = "writes"
   static let versions = "keys"
   static let repair = RepairRequest.call
   static let digests = StateAudit.call

@@ -29,6 +29,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   package let application: ApplicationService?
   let ledger = Guarded(BatchLedger())
   private let executor: (any TaskExecutor)?
+  /// `nil` unless the replica belongs to a host.
+  private let shared: SharedForwarding?
 
   /// Lets the outbox and the node call their owner without a reference cycle.
   private final class Sender: WriteSource, @unchecked Sendable {
@@ -59,15 +61,15 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   /// Creates it before the node runs; the seed must differ between all servers and starts.
   ///
-  /// The core of a leader takes the batches itself. Each other batch is sent by a task of its own on the
+  /// The core of a leader takes the batches itself. Each other batch is sent by a task on the
   /// executor, so an idle replica needs no task.
   package init(
     _ node: RaftNode<Machine>, caller: any ServiceCaller, on executor: (any TaskExecutor)? = nil,
     seed: UInt64 = .random(in: .min ... .max), keyLifetime: Duration = .seconds(600),
     keys: KeyService? = nil, isStateInMemory: Bool = false,
-    limits: ApplicationLimits = ApplicationLimits()
+    limits: ApplicationLimits = ApplicationLimits(), shared: SharedForwarding? = nil
   ) {
-    (self.node, self.caller, self.keys) = (node, caller, keys)
+    (self.node, self.caller, self.keys, self.shared) = (node, caller, keys, shared)
     self.versions = keys?.versions ?? PeerVersions(node, caller: caller)
     self.keyLifetime = UInt64(clamping: keyLifetime.nanoseconds)
     let sender = Sender()
@@ -215,16 +217,56 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   }
 
   private func startSender() {
-    Task.detached(executorPreference: self.executor) { [weak self] in await self?.sendNextBatch() }
+    // Commands that run on the leader may be slow, and a reply waits for them.
+    if let shared, self.pipeline == nil {
+      return shared.add { [weak self] in self?.takeSharedBatch() }
+    }
+    Task.detached(executorPreference: self.executor) { [weak self] in
+      await self?.deliver(self?.takeBatch())
+    }
   }
 
-  /// Sends the batch that is due, or waits until one is.
+  /// Takes the batch that is due.
   ///
-  /// The batch is taken here and not by the writer, so that it includes the writes that arrived while
-  /// this task was being scheduled.
-  private func sendNextBatch() async {
-    if let batch = self.outbox.nextBatch() {
-      self.outbox.wakeIfNeeded()
+  /// The writer does not take it, so that it includes the writes that arrive until a task runs.
+  private func takeBatch() -> ForwardedBatch? {
+    let batch = self.outbox.nextBatch()
+    if batch != nil { self.outbox.wakeIfNeeded() }
+    return batch
+  }
+
+  /// Returns the batch that is due if it can share a call, and otherwise delivers it.
+  private func takeSharedBatch() -> SharedForwarding.Batch? {
+    let taken = self.takeBatch()
+    guard let batch = taken, batch.leadership.node != self.node.id,
+      batch.envelopes.bytes.count <= SharedForwarding.batchBytesMax,
+      self.application == nil || self.versions.isKnownToAll(.actions),
+      let group = self.node.hosting?.group, let (leader, body) = self.request(for: batch)
+    else {
+      Task.detached(executorPreference: self.executor) { await self.deliver(taken) }
+      return nil
+    }
+    let version = self.pendingVersion
+    return .init(leader: leader, part: .init(group: group, bytes: body)) { outcome in
+      var isFirst = true
+      switch outcome {
+      case .success(.accepted): return self.finishBatch(batch.number, raising: version, nil)
+      case .success(.rejected(let error)):
+        return self.finishBatch(batch.number, raising: version, error)
+      case .success(.notLeading): isFirst = false
+      case .failure(let error): isFirst = !ClusterError(error, "").mayHaveTakenEffect
+      case nil: break
+      }
+      Task.detached(executorPreference: self.executor) { [isFirst] in
+        let rejection = await self.send(body, of: batch.number, to: leader, isFirst: isFirst)
+        self.finishBatch(batch.number, raising: version, rejection)
+      }
+    }
+  }
+
+  /// Appends or sends a batch; without one, it waits until one is due.
+  private func deliver(_ batch: ForwardedBatch?) async {
+    if let batch {
       let version = self.pendingVersion
       let rejection =
         await batch.leadership.node == self.node.id ? self.append(batch) : self.send(batch)
@@ -249,24 +291,38 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     return required > 1 && self.node.metrics.machineVersion < required ? required : nil
   }
 
-  /// Sends a batch until the leader replies; returns the reason if it never enters the log.
-  private func send(_ batch: ForwardedBatch) async -> ClusterError? {
+  /// The leader, and the body of the call to it; `nil` if its address is unknown.
+  @inline(never)
+  private func request(for batch: ForwardedBatch) -> (leader: Member, body: [UInt8])? {
     let (metrics, leader) = (self.node.metrics, batch.leadership.node)
-    // An older leader would not check this.
-    if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
-      return error
-    }
     // A leader that removes itself is only in the committed membership.
     let member =
       metrics.effectiveMembership.membership?.member(leader)
       ?? metrics.committedMembership.membership?.member(leader)
-    guard let address = member?.address else {
-      return ClusterError(.unavailable, "the address of the leader is not known yet")
-    }
     var batch = batch
     (batch.cluster, batch.sender) = (metrics.cluster ?? batch.cluster, self.node.id)
-    let body = batch.bytes
-    var (isFirst, waitReason) = (true, "")
+    return member.map { ($0, batch.bytes) }
+  }
+
+  private func send(_ batch: ForwardedBatch) async -> ClusterError? {
+    // An older leader would not check this.
+    if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
+      return error
+    }
+    guard let (leader, body) = self.request(for: batch) else {
+      return ClusterError(.unavailable, "the address of the leader is not known yet")
+    }
+    return await self.send(body, of: batch.number, to: leader, isFirst: true)
+  }
+
+  /// Sends a batch until the leader replies; returns the reason if it never enters the log.
+  ///
+  /// - Parameter isFirst: Whether no earlier attempt can have been delivered.
+  private func send(_ body: [UInt8], of number: UInt64, to member: Member, isFirst: Bool) async
+    -> ClusterError?
+  {
+    let (leader, address) = (member.id, member.address)
+    var (isFirst, waitReason) = (isFirst, "")
     // Batches and their retries share the connection, so retries must not crowd out the rest.
     var timeout = 2 + min(body.count >> 15, 8) + body.count >> 20
     let timeoutMax = 4 * timeout
@@ -291,7 +347,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       isFirst = false
       self.node.hosting?.wake()
       await self.node.clock.sleep(for: Outbox.tick)
-    } while !Task.isCancelled && self.outbox.shouldResend(batch.number, after: waitReason)
+    } while !Task.isCancelled && self.outbox.shouldResend(number, after: waitReason)
     return nil
   }
 }

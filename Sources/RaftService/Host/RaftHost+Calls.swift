@@ -29,6 +29,7 @@ extension RaftHost: GroupHost {
       }
       return server.replica
     }
+    table.handle(Calls.writes) { [table] in try await self.forwarding.respond(to: $0, by: table) }
     table.handle(Calls.replica) { try await self.report(on: $1.group, $0) }
     self.heartbeats.register(in: &table)
     self.network.serve(GroupCalls(table, self.heartbeats))

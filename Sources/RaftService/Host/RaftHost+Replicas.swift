@@ -100,7 +100,9 @@ extension RaftHost {
         self.options)
       _ = node.join(self.nodes, as: group)
       replica = Replica(
-        log: log, server: RaftServer(node, beside: self.registry, caller: view, logger: logger))
+        log: log,
+        server: RaftServer(
+          node, beside: self.registry, caller: view, sharing: self.forwarding, logger: logger))
       self.allowRepairs(of: node, on: log, by: view)
       replica.server?.forwarding.application?.name = name
     } catch {

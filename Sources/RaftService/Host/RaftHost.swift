@@ -32,6 +32,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let nodes: NodeHost
   let network: GroupNetwork
   let heartbeats: HostHeartbeats
+  let forwarding: SharedForwarding
   let health: HostHealth
   let makeNode: MakeNode
   let replicas = Guarded(ReplicaTable<Machine>())
@@ -136,6 +137,9 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       self.nodes, caller: self.network.view(of: GroupNetwork.hostGroup),
       timeout: options.configuration.electionTimeoutMax
     ) { [health] in health.beat }
+    self.forwarding = SharedForwarding(
+      caller: self.network.view(of: GroupNetwork.allGroups), clock: registry.node.clock,
+      on: registry.executor, timeout: options.configuration.appendTimeout * 2)
   }
 
   /// This server, with the address at which the others reach it.
