@@ -141,6 +141,15 @@ int raft_own_path(char *path) {
   return 0;
 }
 
+uint64_t raft_boot_number(void) {
+  uint64_t words[4] = {0};
+  int descriptor = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0) return 0;
+  ssize_t count = read(descriptor, words, sizeof words);
+  close(descriptor);
+  return count > 0 ? words[0] + 3 * words[1] + 5 * words[2] + 7 * words[3] : 0;
+}
+
 int raft_end_with_parent(void) { return prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL); }
 
 int64_t raft_processor_time(pid_t process) {

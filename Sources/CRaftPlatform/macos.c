@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/sysctl.h>
 #include <unistd.h>
 
 // MARK: Files
@@ -117,6 +118,13 @@ int raft_own_path(char *path) {
     return -1;
   }
   return realpath(image.dli_fname, path) == NULL ? -1 : 0;
+}
+
+uint64_t raft_boot_number(void) {
+  uint64_t words[5] = {0};
+  size_t size = sizeof words;
+  if (sysctlbyname("kern.bootsessionuuid", words, &size, NULL, 0) != 0) return 0;
+  return words[0] + 3 * words[1] + 5 * words[2] + 7 * words[3];
 }
 
 static void *wait_for_parent(void *queue) {

@@ -14,11 +14,13 @@ package struct AdministrationCall: Sendable, Codable {
     case promote(NodeID)
     /// Replaces the description of a member, if this membership is still in force.
     case describe(Member, if: LogID)
+    /// Proposes or decides to skip an entry, or withdraws the proposal.
+    case skip(LogIndex, isDecided: Bool?)
 
     fileprivate var call: ServiceCall<AdministrationCall, ClusterError?> {
       switch self {
       case .remove, .demote, .transfer: Calls.manage
-      case .makeLearner, .promote, .describe: Calls.manageMember
+      case .makeLearner, .promote, .describe, .skip: Calls.manageMember
       }
     }
   }
@@ -33,8 +35,8 @@ package struct Administration<Machine: StateMachine>: Sendable {
 
   private static var attempt: Duration { .seconds(2) }
 
-  private let node: RaftNode<Machine>
-  private let caller: any ServiceCaller
+  let node: RaftNode<Machine>
+  let caller: any ServiceCaller
 
   init(_ node: RaftNode<Machine>, caller: any ServiceCaller) {
     (self.node, self.caller) = (node, caller)
@@ -100,6 +102,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
       do { try await self.node.changeMembership(.updateMembers([member]), if: expected) } catch {
         return ClusterError(error)
       }
+    case .skip(let index, let isDecided): return await self.record(index, isDecided: isDecided)
     case .transfer(let target, let former):
       let id = self.node.id
       guard target.map({ $0 != id }) ?? (former ?? id == id) else { return nil }

@@ -14,6 +14,8 @@ package final class PeerVersions: Sendable {
     case effectEntries = 3
     /// The timers, side effects and events of a ``RaftApplication``.
     case actions = 4
+    /// Each ``ApplicationEntry``.
+    case confirmations = 5
   }
 
   private struct State {
@@ -21,6 +23,8 @@ package final class PeerVersions: Sendable {
     var versions: [NodeID: UInt8]
     /// The lowest of them; 0 before the first survey ends.
     var lowestKnown: UInt8 = 0
+    /// Whether each member had responded by then.
+    var isComplete = false
     /// The lowest version after the last survey of all members, or 0 if one has never responded.
     var lowestConfirmed = UInt8.max
     /// The last survey of all members, and when it began.
@@ -51,6 +55,11 @@ package final class PeerVersions: Sendable {
   /// Whether no replica has responded without the feature, and each was asked.
   func isKnownToAll(_ feature: Feature) -> Bool {
     self.state.withLock { $0.lowestKnown >= feature.rawValue }
+  }
+
+  /// Whether each replica has responded with the feature.
+  func isSupportedByAll(_ feature: Feature) -> Bool {
+    self.state.withLock { $0.isComplete && $0.lowestKnown >= feature.rawValue }
   }
 
   /// The replicas that have responded without the feature; those that are down are not waited for.
@@ -106,7 +115,8 @@ package final class PeerVersions: Sendable {
       // The ID of a removed member may return with another release.
       state.versions = state.versions.filter { ids.contains($0.key) }
       state.lowestKnown = state.versions.values.min() ?? 0
-      return state.versions.count == ids.count ? state.lowestKnown : 0
+      state.isComplete = state.versions.count == ids.count
+      return state.isComplete ? state.lowestKnown : 0
     }
   }
 

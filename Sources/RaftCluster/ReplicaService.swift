@@ -54,6 +54,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     table.handle(Calls.versions) { try replica($0.group).forwarding.versions.response }
     table.handle(Calls.repair) { try await replica($0.group).node.respond(toRepair: $0.body) }
     table.handle(Calls.digests) { try await replica($0.group).node.respond(toAudit: $0.body) }
+    table.handle(Calls.skip) { try replica($1.group).administration.respond(to: $0) }
     for call in [Calls.manage, Calls.manageMember] {
       table.handle(call) { try await replica($1.group).administration.respond(to: $0) }
     }
@@ -118,6 +119,17 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     await wait { $0.lockHolders.withLock { $0 > 0 } }
     for replica in replicas { replica.forwarding.beginShutdown() }
     await wait { !$0.forwarding.isIdle }
+    // Otherwise the next build could add actions to the last commands when it replays them.
+    let open = Guarded(0)
+    for replica in replicas where replica.forwarding.application != nil && shouldWait() {
+      guard let leadership = replica.node.metrics.leadership else { continue }
+      open.withLock { $0 += 1 }
+      Task(executorPreference: replica.node.clock.taskExecutor) {
+        await replica.application.confirmActions(as: leadership)
+        open.withLock { $0 -= 1 }
+      }
+    }
+    await wait { _ in open.withLock { $0 > 0 } }
   }
 
   /// Stops the node; a leader transfers its leadership first.

@@ -35,7 +35,7 @@ extension RaftServer {
   /// 3. Locks are released, and writes in flight end.
   /// 4. A leader transfers its leadership, and the node stops.
   ///
-  /// The ``executor`` runs until the work has returned.
+  /// The ``executor`` runs until the work has returned, but for at most another `drainTimeout`.
   ///
   /// - Throws: `NodeFailure` if the node stopped by itself; the work's error, unless it was cancelled.
   public func run(alongside work: @escaping @Sendable () async throws -> Void) async throws {
@@ -129,7 +129,15 @@ extension RaftServer {
     }.value
     await node.value
     maintenance.cancel()
-    _ = await (maintenance.value, application.value)
+    await maintenance.value
+    // Work that ignores its cancellation has had its time, but a host has yet to close its store.
+    if drained.current == nil, !self.isRegistry {
+      _ = await Task(executorPreference: self.node.clock.taskExecutor) {
+        await drained.value(within: self.options.drainTimeout, on: self.node.clock)
+      }.value
+    } else {
+      await application.value
+    }
     await self.close(lifecycle)
     guard let failure = failure.current else { return }
     self.options.rebuilder?.note(failure)
@@ -148,6 +156,7 @@ extension RaftServer {
   /// Ends the application's work, then drains and stops the replica.
   private func stop(_ application: Task<Void, Never>, until drained: Promise<Void>) async {
     self.replica.stopping.fulfill(())
+    self.shared.stopping.fulfill(())
     let (clock, limit) = (self.node.clock, self.options.drainTimeout)
     if drained.current == nil, self.node.metrics.failure == nil {
       await clock.sleep(for: self.options.shutdownDelay)

@@ -31,6 +31,10 @@ final class SharedResources: Sendable {
   let listeningAddress: String
   let repairs = RepairHistory()
   let heldResponses = HeldResponses()
+  /// Tells this start from others, and from other servers.
+  let run = UInt64.random(in: 0 ... .max)
+  /// Kept when the shutdown of the server or host begins.
+  let stopping = Promise<Void>()
 
   init(
     _ options: ServerOptions, _ transport: any ServerTransport, _ endpoint: ServerEndpoint,

@@ -25,6 +25,27 @@ extension Site {
     return nil
   }
 
+  /// Keeps the first mistake that a running replica has found in the application.
+  func collectMistakes() {
+    for (id, running, _) in self.running {
+      let groups = running.process.groups.map { ("group '\($0.group)': ", $0.server) }
+      for (prefix, replica) in [("", running.process.main)] + groups {
+        guard let text = replica?.application?.mistake else { continue }
+        self.mistake.withLock { $0 = $0 ?? TestClusterError("\(prefix)server \(id): \(text)") }
+      }
+    }
+  }
+
+  /// Whether a test that has waited for so long, as for an event that never comes, must be ended.
+  func givesUp(after time: Duration) -> Bool {
+    let hasTimers = self.groups.contains { $0.leader?.replica.application?.nextDue != nil }
+    let hours = hasTimers ? 48 : 1
+    guard time > .seconds(hours * 3600) else { return false }
+    let text = "the test has waited in vain for \(hours) h of the cluster's time"
+    self.endlessWait.withLock { $0 = TestClusterError(text) }
+    return true
+  }
+
   /// Heals the network, restarts the servers, and compares the replicas when they have caught up.
   func check() async throws {
     await self.clock.settle()
@@ -55,6 +76,16 @@ extension Site {
     }
     if let obstacle { throw TestClusterError("the cluster does not recover: \(obstacle)") }
     for (group, states) in states { try Self.compare(states, in: group) }
+    self.collectMistakes()
+    if let mistake = self.mistake.withLock({ $0 }), !self.allowsMistakes.withLock({ $0 }) {
+      throw mistake
+    }
+    for (group, states) in states {
+      guard let path = states.lazy.compactMap(\.state.unsavedField).first else { continue }
+      throw TestClusterError(
+        "\(group.prefix)\(path) has another value after a snapshot is restored: encode it, or "
+          + "compute it in init(from:)")
+    }
   }
 
   private static func states(of group: ReplicaGroup) async throws -> [(

@@ -56,6 +56,9 @@ final class Site: Sendable {
   let peers: [String]
   let servers = Guarded<[NodeID: Server]>([:])
   let records = Guarded<[NodeLogger.Record]>([])
+  let mistake = Guarded<TestClusterError?>(nil)
+  let allowsMistakes = Guarded(false)
+  let endlessWait = Guarded<TestClusterError?>(nil)
   let isCheckedAtEnd = Guarded(true)
   /// The real directory for the files of machines, once one has asked for it.
   private let root = Guarded<String?>(nil)
@@ -174,6 +177,7 @@ final class Site: Sendable {
   /// Cuts a server off from its network and its disk at once, and then ends its tasks.
   func crash(_ id: NodeID, _ mode: CrashMode = .dropUnsynced) async throws {
     let (running, disk) = try (self.running(id), self.server(id).disk)
+    self.collectMistakes()
     running.transport.disconnect()
     // The old process keeps a disk that takes no more changes.
     disk.failEverything(with: .crashed)
@@ -200,6 +204,7 @@ final class Site: Sendable {
   /// Stops a server in order, and returns its error if it has failed.
   func shutDown(_ id: NodeID) async throws -> (any Error)? {
     let running = try self.running(id)
+    self.collectMistakes()
     self.servers.withLock { $0[id]?.running = nil }
     Task(executorPreference: self.clock) { await running.process.shutdown() }
     return try await self.end(of: running, id)

@@ -82,6 +82,9 @@ extension TestCluster {
   /// Compares the replicas now, as at the end.
   package func check() async throws { try await self.site.check() }
 
+  /// Lets the test pass although replicas ask for different timers, events or effects.
+  package func allowMistakes() { self.site.allowsMistakes.withLock { $0 = true } }
+
   package var network: InProcessNetwork { self.site.network }
 
   /// Empties the disk and the directory of a server that is not running.

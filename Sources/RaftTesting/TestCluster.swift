@@ -44,9 +44,10 @@ public struct TestCluster<Server: Sendable>: Sendable {
   ) async throws -> Value {
     let site = try Site(serverCount: count)
     let result: Result<Value, any Error> = await site.clock.run {
+      site.clock.watchWaits { [weak site] in site?.givesUp(after: $0) ?? false }
       let result = await Self(site: site, program: program).result(of: body)
       await site.close()
-      return result
+      return site.endlessWait.withLock { $0 }.map { .failure($0) } ?? result
     }
     await site.clock.end()
     return try result.get()
@@ -252,7 +253,16 @@ public struct TestCluster<Server: Sendable>: Sendable {
   func upgrade<New>(_ id: NodeID, running program: @escaping Site.Program) async throws
     -> TestCluster<New>
   {
-    if try self.site.server(id).running != nil { try await self.stop(id) }
+    if let process = try self.site.server(id).running?.process {
+      // The new build must read the snapshots of the former one on some servers, and its log on others.
+      if !id.rawValue.isMultiple(of: 2) {
+        for replica in process.groups.compactMap(\.server) + [process.main] {
+          replica.triggers.buildSnapshot()
+        }
+        await self.site.clock.settle()
+      }
+      try await self.stop(id)
+    }
     try await self.site.start(id, with: program)
     try await self.site.recover()
     return TestCluster<New>(site: self.site, program: program)

@@ -42,6 +42,9 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
     var settling = Deque<UnsafeContinuation<Void, Never>>()
     /// The task of the test's body, while that runs.
     var body: UnsafeCurrentTask?
+    /// Since when it waits for a signal.
+    var wait: (start: Int64, real: ContinuousClock.Instant, nextCheck: Int64)?
+    var givesUp: (@Sendable (Duration) -> Bool)?
     /// After the test: how many more sleeps end, so that a task that sleeps in a loop keeps no thread.
     var lastSleeps: Int?
     var hasEnded = false
@@ -56,6 +59,10 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
     mutating func nextTurn() -> Turn? {
       if let job = self.jobs.popFirst() { return .run(job) }
       guard self.holds <= self.stuckHolds ?? 0 else { return nil }
+      if let wait, wait.nextCheck <= self.now {
+        self.wait?.nextCheck = self.now + VirtualClock.checkInterval
+        return .checkWait
+      }
       let mayMove = self.lastSleeps != nil || self.demand > 0 && self.settling.isEmpty
       if let time = self.sleepers.nextTime, time <= self.now || mayMove, self.lastSleeps != 0 {
         self.now = max(self.now, time)
@@ -73,10 +80,12 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
   private enum Turn {
     case run(UnownedJob)
     case resume(UnsafeContinuation<Void, Never>)
+    case checkWait
     case end
   }
 
   static let owner = TaskLocal<Owner?>(wrappedValue: nil)
+  private static let checkInterval: Int64 = 600_000_000_000
   /// The beginning of the year 2030.
   private static let start: UInt64 = 1_893_456_000_000_000_000
 
@@ -99,6 +108,7 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
       case .run(let job): job.runSynchronously(on: self.asUnownedTaskExecutor())
       case .resume(let continuation): continuation.resume()
       case nil: self.state.withLock { state in state.stuckHolds? = state.holds }
+      case .checkWait: self.checkWait()
       case .end: return self.ended.fulfill(())
       }
     }
@@ -195,12 +205,27 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
       self.change { state in
         guard task != nil, task == state.body else { return false }
         state.demand += 1
+        state.wait = (state.now, .now, state.now + Self.checkInterval)
         return true
       }
     }
   }
 
-  func endWait() { self.change { $0.demand -= 1 } }
+  func endWait() { self.change { ($0.demand, $0.wait) = ($0.demand - 1, nil) } }
+
+  /// Sets the function that decides, by the time for which it has waited, whether to cancel the test.
+  func watchWaits(_ givesUp: @escaping @Sendable (Duration) -> Bool) {
+    self.change { $0.givesUp = givesUp }
+  }
+
+  /// The time may also run while the test waits for another thread, so some real time must pass too.
+  private func checkWait() {
+    let (wait, now, givesUp) = self.state.withLock { ($0.wait, $0.now, $0.givesUp) }
+    guard let wait, ContinuousClock.now - wait.real > .seconds(5),
+      givesUp?(.nanoseconds(now - wait.start)) == true
+    else { return }
+    self.state.withLock { $0.body }?.cancel()
+  }
 
   // MARK: Time
 

@@ -58,6 +58,7 @@ struct ReplicaProblemTests {
   private typealias Cluster = TestCluster<RaftServer<Sum>>
 
   private static func diverge(_ id: NodeID, in cluster: Cluster) async throws {
+    cluster.allowMistakes()
     try await cluster[id].spoil()
     try await cluster[id].write(Raise())
     try await cluster.wait { try cluster[id].problemKinds == [.diverged] }
@@ -148,6 +149,7 @@ struct ReplicaProblemTests {
       try await cluster.advance(by: .seconds(3))
       _ = try await node.respond(
         toAudit: [UInt8](message: StateAudit(cluster: node.metrics.cluster, suspects: [1, 2, 3])))
+      cluster.allowMistakes()
       for id in 2...3 { try await cluster[id].spoil(by: id) }
       for _ in 0..<5 {
         try await cluster[1].write(Raise())
@@ -222,6 +224,7 @@ struct ReplicaProblemTests {
     } body: { hosts in
       for name in ["a", "b"] { try await hosts[1].createGroup(name) }
       try await hosts[1].group("a").write(Raise())
+      hosts.allowMistakes()
       try await hosts[1].group("a").spoil()
       for _ in 0..<2 {
         try await hosts.advance(by: .seconds(70))

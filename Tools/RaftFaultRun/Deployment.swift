@@ -79,6 +79,7 @@ final class Deployment<Server: DeployedServer> {
       for task in self.requests + self.subscribers + self.commands + [time] { task.cancel() }
       self.cluster.hangDisk(of: nil)
     }
+    if self.plan.uses(.changedBuilds) { self.cluster.allowMistakes() }
     try await self.form()
     for (load, access) in zip(self.loads, self.accesses) {
       try await (self.cluster[1] as? RaftHost<Server.Machine>)?.createGroup(load.group)

@@ -12,6 +12,7 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   /// What the application and its operator use.
   enum Feature: CaseIterable {
     case hosts, sqlite, keys, locks, timers, effects, subscribers, clients, autopilot, latency
+    case changedBuilds, hangingHandlers, balancer
   }
 
   /// A broken promise; the text begins with the name of its check and a colon.
@@ -32,8 +33,11 @@ package struct FaultRun: Sendable, CustomStringConvertible {
 
   package init(seed: UInt64, stepCount: Int = 10) {
     var random = SeededGenerator(seed: seed)
-    var features: [Feature] = []
-    for feature in Feature.allCases
+    // These have numbers of their own, so that a seed keeps its steps.
+    let later: [Feature] = [.changedBuilds, .hangingHandlers, .balancer]
+    var other = SeededGenerator(seed: ~seed)
+    var features = later.filter { _ in other.happens(oneIn: 3) }
+    for feature in Feature.allCases.dropLast(later.count)
     where random.draw(0...5) < ([.hosts, .sqlite].contains(feature) ? 3 : 4) {
       features.append(feature)
     }

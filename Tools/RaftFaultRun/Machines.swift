@@ -47,9 +47,18 @@ final class Machines<Server: DeployedServer> {
     let clock = self.cluster.clock
     let base = self.cluster.network.makeTransport(
       on: clock.taskExecutor ?? globalConcurrentExecutor)
+    let transport = FaultyTransport(base: base, clock: clock, conditions: self.network)
+    let (addresses, group) = (self.all.map(self.cluster.address), group.isEmpty ? nil : group)
+    guard self.plan.uses(.balancer) else {
+      return RaftClient(ofAnyMachineAt: addresses, group: group, over: transport, clock: clock)
+    }
+    let balancer = Balancer(
+      base: transport, clock: clock, random: .init(.init(seed: self.random.next()))
+    ) {
+      [cluster] in cluster.ids.map { cluster.address(Int($0.rawValue)) }
+    }
     return RaftClient(
-      ofAnyMachineAt: self.all.map(self.cluster.address), group: group.isEmpty ? nil : group,
-      over: FaultyTransport(base: base, clock: clock, conditions: self.network), clock: clock)
+      ofAnyMachineAt: [Balancer.address], group: group, over: balancer, clock: clock)
   }
 
   /// Boots a machine, whose monotonic clock then begins anywhere.

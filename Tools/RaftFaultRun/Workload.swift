@@ -77,6 +77,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
         write: state.writeCount, timer: state.random.draw(1...20),
         delay: state.random.draw(0...4000))
       entry.version = state.version
+      entry.isUnsteady = self.plan.uses(.changedBuilds) && state.random.happens(oneIn: 3)
       return entry
     }
   }
@@ -175,7 +176,15 @@ final class Workload<Machine: JournalMachine>: Sendable {
   func work(at server: RaftServer<Machine>) async {
     async let _: Void = self.holdLock(at: server)
     if self.plan.uses(.effects) {
-      try? await server.performEffects { entry, id in
+      try? await server.performEffects(timeout: .seconds(2)) { entry, id in
+        guard entry.number > 0 else { return }
+        if self.plan.uses(.hangingHandlers), self.draw({ $0.happens(oneIn: 30) }) {
+          let clock = server.node.clock
+          await Task(executorPreference: clock.taskExecutor) {
+            await clock.sleep(for: .seconds(200))
+          }.value
+          throw CancellationError()
+        }
         await server.node.clock.sleep(for: self.draw { $0.time(upTo: 200) })
         if self.draw({ $0.happens(oneIn: 30) }) { throw CancellationError() }
         self.history.withLock { $0.effects.append("\(id) \(entry)") }

@@ -214,6 +214,9 @@ int raft_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t 
 /// That is the program, except in tests on macOS, which another program loads from their bundle.
 int raft_own_path(char *path);
 
+/// A number that changes whenever the computer starts; 0 if it is unknown.
+uint64_t raft_boot_number(void);
+
 /// Starts the program `words[0]` with this standard output; returns an error number, or 0.
 ///
 /// Unless `errors` is NULL, the child appends its standard error to that file, and has an empty

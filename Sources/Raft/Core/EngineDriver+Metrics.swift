@@ -31,7 +31,10 @@ extension EngineDriver {
       return changed
     }
     let core = self.core
-    if changed.contains(.membership) { self.publishProblems() }
+    if changed.contains(.membership) {
+      self.publishProblems()
+      self.noteSkippedEntries()
+    }
     if changed.contains(.membership),
       let terms = (self.engine.membership.committed.membership ?? self.engine.effective)?.terms
     {

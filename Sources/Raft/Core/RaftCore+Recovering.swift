@@ -35,7 +35,7 @@ extension RaftCore {
       }
       self.log(.warning, "server would not start with an empty log", ["reason": objection])
     }
-    self.openApplyMarker()
+    self.openApplyMarker(through: recovery.engine.log.last?.index)
     let position = MachineWorker.Position(applied: nil, membership: .none, persisted: kept)
     while let snapshot = recovery.snapshot {
       do throws(NodeFailure) {
@@ -53,14 +53,18 @@ extension RaftCore {
 
   /// Logs the entry that the previous process was applying when it ended, and starts to mark
   /// entries for this process.
-  private func openApplyMarker() {
-    guard let marker = self.configuration.applyMarker.flatMap(ApplyMarker.init) else { return }
+  private func openApplyMarker(through last: LogIndex?) {
+    guard self.worker.marker == nil,
+      let file = self.hosting?.host.markers
+        ?? self.configuration.applyMarker.flatMap(MarkerFile.init),
+      let marker = file.marker(of: self.hosting?.group ?? 0, through: last)
+    else { return }
+    self.worker.marker = marker
     self.machine.markEntries(in: marker)
     guard let index = marker.interrupted else { return }
-    let hint = """
-      if this one does too, the state machine traps on that command: see it with `raftctl log dump`, \
-      and deploy a build that handles it
-      """
+    guard !marker.crashes.again else { return self.worker.changeStops { $0.crashed = index } }
+    let hint =
+      "if this one does too, the next start pauses before that entry, and names its operation"
     self.log(.warning, "previous process ended while it applied", ["entry": index, "hint": hint])
   }
 

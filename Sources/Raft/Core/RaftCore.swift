@@ -234,6 +234,7 @@ final class RaftCore: Sendable {
       let problems = try await self.logStore.storedProblems(of: recovery)
       var driver = try EngineDriver(self, recovery)
       try driver.restore(problems, wasMember: identity.wasMember)
+      driver.noteSkippedEntries()
       runner = TurnRunner(driver)
     } catch {
       return self.exitUnsupported(.storage(error))

@@ -39,6 +39,7 @@ package final class NodeHost: Sendable {
   private let stops = Atomic<UInt64>(0)
   private let backlog = Guarded(Backlog())
   private let threads = Guarded<[String: (all: [BackgroundThread], next: Int)]>([:])
+  package let markers: MarkerFile?
   package let databases: DatabaseBudget
 
   /// Creates a host whose nodes run on this executor.
@@ -46,8 +47,10 @@ package final class NodeHost: Sendable {
   /// - Throws: `StorageError` if there is no memory for the flight recorder.
   package init(
     id: NodeID, on executor: (any TaskExecutor)?, clock: any NodeClock, memoryBytesMax: Int,
-    flightRecords: Int, openDatabasesMax: Int = DatabaseBudget.defaultSlotCount
+    flightRecords: Int, openDatabasesMax: Int = DatabaseBudget.defaultSlotCount,
+    markers: MarkerFile? = nil
   ) throws(StorageError) {
+    self.markers = markers
     (self.id, self.executor, self.clock) = (id, executor, clock)
     self.timer = clock is SystemClock ? executor as? any TimingExecutor : nil
     self.memory = Budget(memoryBytesMax)

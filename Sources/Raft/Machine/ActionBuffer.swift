@@ -1,5 +1,5 @@
-import RaftConcurrency
-import Synchronization
+package import RaftConcurrency
+package import Synchronization
 
 /// A change of the timers, events or side effects that are replicated beside the machine.
 package enum Action: Hashable, Sendable {
@@ -20,15 +20,29 @@ package final class ActionBuffer: Sendable {
     package var fault: String?
     /// The error with which the command has failed.
     package var failure: (any Error)?
+    /// What the application should do otherwise, although the command is complete.
+    package var mistake: String?
   }
 
   /// Encodes the command of a timer as the node's machine does.
   package let encodeCommand: @Sendable (any Sendable, inout PayloadWriter) -> Void
+  /// Whether commands are searched for mistakes, whatever that costs.
+  package let isUnderTest: Bool
+  /// Whether a timer is set although its operation is not listed.
+  package let keepsUnlistedTimers = Atomic(false)
+  package let marker = Guarded<ApplyMarker?>(nil)
+  private let decodeName: @Sendable (PayloadReader) throws -> String
+  /// The names of the commands that have added to a long backlog of side effects.
+  private let asking = Guarded<Set<String>>([])
   private let content = Guarded(Content())
   /// Whether there is content, so that a command without any takes no lock.
   private let isUsed = Atomic(false)
 
-  package init<Machine: StateMachine>(for _: Machine.Type) {
+  package init<Machine: StateMachine>(for _: Machine.Type, isUnderTest: Bool = false) {
+    self.isUnderTest = isUnderTest
+    self.decodeName = {
+      commandName(of: try Machine.decode($0.rejectingUnknownFields(of: Machine.self)))
+    }
     self.encodeCommand = { command, writer in
       guard let command = command as? Machine.Command else {
         return writer.reject("\(type(of: command)) is no command of \(Machine.self)", from: 0)
@@ -45,6 +59,18 @@ package final class ActionBuffer: Sendable {
 
   package func note(fault: String) { self.change { $0.fault = $0.fault ?? fault } }
 
+  package func note(mistake: String) { self.change { $0.mistake = $0.mistake ?? mistake } }
+
+  /// The name of an encoded command.
+  package func name(of command: PayloadReader) throws -> String { try self.decodeName(command) }
+
+  @usableFromInline
+  package func noteAsksForEffects(_ name: String) { self.asking.withLock { _ = $0.insert(name) } }
+
+  package func asksForEffects(_ name: String) -> Bool { self.asking.withLock { $0.contains(name) } }
+
+  package func forgetWhatAsksForEffects() { self.asking.withLock { $0 = [] } }
+
   /// Drops the actions of a command that has failed.
   package func discard(because error: any Error) { self.change { $0 = Content(failure: error) } }
 
@@ -59,4 +85,19 @@ package final class ActionBuffer: Sendable {
     self.isUsed.store(false, ordering: .relaxed)
     return self.content.withLock { exchange(&$0, with: Content()) }
   }
+}
+
+/// A command that stands for one of several operations.
+package protocol NamedCommand {
+  var commandName: String { get }
+}
+
+/// The name of a command's operation, case or type, without its content.
+@usableFromInline
+package func commandName(of command: Any) -> String {
+  if let command = command as? any NamedCommand { return command.commandName }
+  guard case let mirror = Mirror(reflecting: command), mirror.displayStyle == .enum else {
+    return "\(type(of: command))"
+  }
+  return mirror.children.first?.label ?? "\(command)"
 }

@@ -1,42 +1,199 @@
+import RaftConcurrency
 import RaftPlatform
 
-/// A memory-mapped file with the index of the entry being applied, so that it survives a crash.
-///
-/// Its first word is the entry's index plus one, or 0 between entries.
-@usableFromInline
-final class ApplyMarker: Sendable {
-  private let page: FlightMapping
-  /// The entry that the previous process was applying when it ended.
-  let interrupted: LogIndex?
+/// A memory-mapped file with an ``ApplyMarker`` for each replica of a process; FORMATS.md has the layout.
+package final class MarkerFile: Sendable {
+  private struct State {
+    var mapping: FlightMapping
+    /// The slots by their owners.
+    var slots: [UInt64: Int] = [:]
+    var free: [Int] = []
+
+    var slotCount: Int {
+      FlightMapping.byteCount(self.mapping.capacity) / 8 / ApplyMarker.wordCount
+    }
+  }
+
+  private let path: String
+  private let state: Guarded<State>
 
   /// Opens or creates the file; `nil` if that fails, which must not keep a node from running.
-  init?(path: String) {
+  package init?(path: String) {
+    guard let mapping = Self.map(path, growing: false) else { return nil }
+    var state = State(mapping: mapping)
+    for slot in (0..<state.slotCount).reversed() {
+      let owner = mapping.word(at: slot * ApplyMarker.wordCount + ApplyMarker.Word.owner.rawValue)
+      if owner == 0 { state.free.append(slot) } else { state.slots[owner] = slot }
+    }
+    (self.path, self.state) = (path, Guarded(state))
+  }
+
+  private static func map(_ path: String, growing: Bool) -> FlightMapping? {
     let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0o640)
     guard descriptor >= 0 else { return nil }
-    let size = FlightMapping.byteCount(0)
-    // A file of another size is not a marker. Space is reserved, since a write to the mapping on a
+    let found = max(Int(lseek(descriptor, 0, SEEK_END)), 0)
+    let (least, size) = (FlightMapping.byteCount(0), growing ? 2 * found : found)
+    // A file of another size has no markers. Space is reserved, since a write to the mapping on a
     // full disk would kill the process.
-    guard [0, size].contains(Int(lseek(descriptor, 0, SEEK_END))),
-      raft_reserve(descriptor, Int64(size)) == 0
+    guard size == 0 || size >= least && size.nonzeroBitCount == 1,
+      raft_reserve(descriptor, Int64(max(size, least))) == 0
     else {
       close(descriptor)
       return nil
     }
-    guard let page = try? FlightMapping(capacity: 0, path: path, descriptor: descriptor) else {
-      return nil
+    let capacity = max(size - least, 0) / FlightLayout.recordBytes
+    let mapping = try? FlightMapping(capacity: capacity, path: path, descriptor: descriptor)
+    mapping?.release()
+    return mapping
+  }
+
+  /// The marker of a group's replica, which has applied at most this entry unless the marker knows more.
+  func marker(of group: UInt64, through last: LogIndex?) -> ApplyMarker? {
+    self.state.withLock { state in
+      if state.slots[group &+ 1] == nil, state.free.isEmpty,
+        let mapping = Self.map(self.path, growing: true)
+      {
+        let count = state.slotCount
+        state.mapping = mapping
+        state.free = (count..<state.slotCount).reversed()
+      }
+      guard let slot = state.slots[group &+ 1] ?? state.free.popLast() else { return nil }
+      state.slots[group &+ 1] = slot
+      return ApplyMarker(state.mapping, slot: slot, owner: group &+ 1, through: last)
     }
-    page.release()
-    let word = page.word(at: 0)
-    self.page = page
-    self.interrupted = (1...1 << 62).contains(word) ? LogIndex(word - 1) : nil
-    self.clear()
+  }
+
+  /// Frees the marker of a replica that is deleted.
+  package func remove(_ group: UInt64) {
+    self.state.withLock { state in
+      guard let slot = state.slots.removeValue(forKey: group &+ 1) else { return }
+      for word in 0..<ApplyMarker.wordCount {
+        state.mapping.store(0, at: slot * ApplyMarker.wordCount + word)
+      }
+      state.free.append(slot)
+    }
+  }
+}
+
+/// Names the entry or the timer that a replica is applying, so that this survives a crash.
+///
+/// After two crashes in the same one, the next start holds it back. The start after that tries it again,
+/// since it may have a fix.
+@usableFromInline
+package final class ApplyMarker: Sendable {
+  fileprivate enum Word: Int {
+    /// An index plus one, a timer with the highest bit set, or 0 between them.
+    case item
+    case owner
+    /// One more than the highest index that may have been applied.
+    case passed
+    /// The item of the last crash, and whether it is held back.
+    case suspect, isHeld
+    case build, boot
+    /// The first of the timers that are held back.
+    case timers
+  }
+
+  fileprivate static let wordCount = 12
+  private static let timerBit: UInt64 = 1 << 63
+  private static let boot = raft_boot_number()
+  /// The size of the program, which tells most builds apart.
+  private static let build: UInt64 = {
+    var (path, status) = ([CChar](repeating: 0, count: Int(PATH_MAX)), stat())
+    return raft_own_path(&path) == 0 && stat(path, &status) == 0 ? UInt64(status.st_size) : 0
+  }()
+
+  private let page: FlightMapping
+  private let start: Int
+  /// The entry that the previous process was applying when it ended.
+  let interrupted: LogIndex?
+  /// Whether that has happened before, and whether even when the entry was only decoded.
+  let crashes: (again: Bool, inDecoding: Bool)
+
+  fileprivate init(_ page: FlightMapping, slot: Int, owner: UInt64, through last: LogIndex?) {
+    let start = slot * Self.wordCount
+    func word(_ word: Word) -> UInt64 { page.word(at: start + word.rawValue) }
+    let (item, wasHeld, isSameBuild) = (word(.item), word(.isHeld) == 1, word(.build) == Self.build)
+    let isAgain = item != 0 && item == word(.suspect) && isSameBuild
+    (self.page, self.start) = (page, start)
+    self.interrupted = (1...1 << 62).contains(item) ? LogIndex(item - 1) : nil
+    self.crashes = (isAgain, isAgain && wasHeld)
+    // Unless they were synced, the words may be older than the log after a loss of power.
+    let isCurrent = wasHeld || word(.boot) == Self.boot && Self.boot != 0
+    let passed = isCurrent ? self.interrupted?.rawValue ?? 0 : last.map { $0.rawValue + 1 } ?? 0
+    self[.passed] = max(self[.passed], passed)
+    var timers = item != 0 && isSameBuild ? self.heldTimers : []
+    if isAgain, item & Self.timerBit != 0 { timers.insert(item, at: 0) }
+    for index in 0..<Self.wordCount - Word.timers.rawValue {
+      page.store(timers.dropFirst(index).first ?? 0, at: start + Word.timers.rawValue + index)
+    }
+    if item != 0 { self[.suspect] = item }
+    (self[.item], self[.owner], self[.build], self[.boot]) = (0, owner, Self.build, Self.boot)
+    self[.isHeld] = isAgain && self.interrupted != nil ? 1 : 0
+    if wasHeld || isAgain { self.sync() }
+  }
+
+  private subscript(word: Word) -> UInt64 {
+    get { self.page.word(at: self.start + word.rawValue) }
+    set { self.page.store(newValue, at: self.start + word.rawValue) }
+  }
+
+  private func sync() {
+    _ = msync(self.page.words, FlightMapping.byteCount(self.page.capacity), MS_SYNC)
   }
 
   /// Stores the index; not inlined, so that the compiler cannot move a trap of the machine before
   /// it.
   @usableFromInline @inline(never)
-  func mark(_ index: LogIndex) { self.page.store(index.rawValue &+ 1, at: 0) }
+  func mark(_ index: LogIndex) { self.page.store(index.rawValue &+ 1, at: self.start) }
 
+  /// Ends the marked entry, which then counts as applied.
   @usableFromInline @inline(never)
-  func clear() { self.page.store(0, at: 0) }
+  func clear() { (self[.passed], self[.item]) = (max(self[.passed], self[.item]), 0) }
+
+  /// Marks something that is not applied by the body.
+  func marking<Value>(_ index: LogIndex, _ body: () -> Value) -> Value {
+    self.mark(index)
+    defer { self[.item] = 0 }
+    return body()
+  }
+
+  func mayHaveApplied(_ index: LogIndex) -> Bool { index.rawValue < self[.passed] }
+
+  /// Notes that the held entry is skipped, so that the replica applies further ones.
+  func release() {
+    guard self[.isHeld] == 1 else { return }
+    self[.isHeld] = 0
+    self.sync()
+  }
+
+  // MARK: Timers whose commands run only on the leader
+
+  /// Marks a timer, which stands for its number and the name of its command, while the body runs.
+  @inline(never)
+  package func marking<Value, Failure>(
+    timer number: UInt64, named name: String, _ body: () throws(Failure) -> Value
+  ) throws(Failure) -> Value {
+    self[.item] = Self.item(number, name)
+    defer { self[.item] = 0 }
+    return try body()
+  }
+
+  /// Whether some timers have ended this server twice.
+  package var holdsTimers: Bool { self[.timers] != 0 }
+
+  package func holds(timer number: UInt64, named name: String) -> Bool {
+    self.heldTimers.contains(Self.item(number, name))
+  }
+
+  private var heldTimers: [UInt64] {
+    let first = Word.timers.rawValue
+    return self.page.words(from: self.start + first, count: Self.wordCount - first).filter {
+      $0 != 0
+    }
+  }
+
+  private static func item(_ number: UInt64, _ name: String) -> UInt64 {
+    name.utf8.reduce(number) { $0 &* 1_099_511_628_211 &+ UInt64($1) } | Self.timerBit
+  }
 }

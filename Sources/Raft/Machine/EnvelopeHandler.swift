@@ -14,10 +14,16 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func finish(with response: any Sendable)
   /// Ends the last envelope, whose command a durable machine had applied before the start.
   func finishReplay()
+  /// Ends the last envelope, whose command an operator has skipped.
+  func finishSkipped()
+  /// The command that an envelope would apply, without any effect.
+  func command(in envelope: PayloadReader) -> PayloadReader?
   /// Where commands leave their timers, events and side effects; `nil` if the machine has none.
   var actions: ActionBuffer? { get }
   /// Applies the actions of the last command, before anybody gets its response.
-  func finishActions(in context: ApplyContext)
+  ///
+  /// - Returns: Whether the command adds to a long backlog of side effects.
+  func finishActions(in context: ApplyContext) -> Bool
   /// Applies the actions of a command that a durable machine had applied before the start.
   func replayActions(in context: ApplyContext) throws
   /// Notes that all entries of earlier leaderships are applied.
@@ -64,8 +70,9 @@ extension PayloadWriter {
 extension MachineBox {
   /// Applies the actions of the command that the machine has just applied.
   @inlinable @inline(__always)
-  func finishActions(in context: ApplyContext) {
-    if context.actions != nil { self.envelopes?.finishActions(in: context) }
+  func finishActions(of command: Machine.Command, in context: ApplyContext) {
+    guard context.actions != nil, self.envelopes?.finishActions(in: context) == true else { return }
+    context.actions?.noteAsksForEffects(commandName(of: command))
   }
 
   /// Opens an envelope, and returns the command that the machine shall apply.
@@ -109,7 +116,7 @@ extension MachineBox {
       self.marker?.mark(context.logID.index)
       if let (command, needsResponse) = try self.open(payload, in: context) {
         let response = try self.machine.apply(command, in: context)
-        self.finishActions(in: context)
+        self.finishActions(of: command, in: context)
         if needsResponse { self.envelopes?.finish(with: response) }
       }
       self.respondToEnvelope(at: context.logID, offset: offset, writers, &next)

@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 /// Owns a node's state machine; only the thread that does the worker's work may use it.
 @usableFromInline
 final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendable {
@@ -52,7 +54,10 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   }
 
   @usableFromInline
-  func markEntries(in marker: ApplyMarker) { self.marker = marker }
+  func markEntries(in marker: ApplyMarker) {
+    self.marker = marker
+    self.actions?.marker.withLock { $0 = marker }
+  }
 
   /// Decodes the command of an entry.
   @inlinable @inline(__always)
@@ -88,7 +93,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       if self.hasEnvelopes, payload.isEnvelope {
         if let (command, needsResponse) = try self.open(payload, in: context) {
           let response = try await self.machine.apply(command, in: context)
-          self.finishActions(in: context)
+          self.finishActions(of: command, in: context)
           if needsResponse { self.envelopes?.finish(with: response) }
         }
         var next = 0
@@ -97,7 +102,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       }
       let command = try self.decode(payload, at: index)
       let response = try await self.machine.apply(command, in: context)
-      self.finishActions(in: context)
+      self.finishActions(of: command, in: context)
       if isAwaited, let writer = self.writers.writer(at: index) {
         self.respond(writer, response, at: index)
       }
@@ -211,7 +216,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       logID: logID, timestamp: timestamp, version: self.levels.version,
       featureLevel: self.levels.feature, actions: self.actions)
     let response = try self.machine.apply(command, in: context)
-    self.finishActions(in: context)
+    self.finishActions(of: command, in: context)
     return response
   }
 

@@ -38,7 +38,8 @@ extension MachineWorker {
   func enter(received installs: UInt64) -> Bool {
     guard self.applying.inline != nil, self.queue.enter() else { return false }
     guard self.workerState.failure == nil, self.workerState.installs == installs,
-      !self.isSuperseded(self.workerState.position.applied)
+      !self.isSuperseded(self.workerState.position.applied),
+      !self.hasStop(after: self.workerState.position.applied)
     else {
       self.queue.leave()
       return false

@@ -33,6 +33,7 @@ extension MachineWorker {
     _ snapshot: any StoredSnapshot, _ position: Position
   ) async throws(NodeFailure) -> Position {
     let meta = snapshot.meta
+    self.stops.withLock { $0.first = meta.lastLogID.index.next }
     try self.adopt(meta.membership.membership, at: meta.lastLogID.index)
     guard let kept = position.persisted, kept.index >= meta.lastLogID.index else {
       guard !self.isMark(meta) else {
@@ -125,6 +126,11 @@ extension MachineWorker {
     guard !terms.hasEnvelopes || self.machine.acceptsEnvelopes else {
       throw self.pause(
         ApplyPause(at: index, reason: "the cluster forwards writes, which needs a RaftServer"))
+    }
+    if let skipped = membership.flatMap(self.wronglyApplied(before:)) {
+      let reason =
+        "it has applied entry \(skipped), which the others have skipped: empty its directory"
+      throw self.pause(ApplyPause(at: index, reason: reason))
     }
     if let durability, let cluster = terms.cluster {
       do { try durability.adopt(cluster) } catch { throw .storage(error) }

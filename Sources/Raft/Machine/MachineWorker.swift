@@ -84,6 +84,11 @@ final class MachineWorker: Sendable {
   private let backlog = Atomic<Int>(0)
   /// How many snapshots are being written.
   let builds = Atomic<Int>(0)
+  /// Set before the worker runs.
+  @exclusivity(unchecked) nonisolated(unsafe) var marker: ApplyMarker?
+  let stops = Guarded(EntryStops())
+  /// The index after the last of them.
+  let endOfStops = Atomic<UInt64>(0)
   /// The log is purged before this index.
   private let purged = Atomic<UInt64>(0)
 
@@ -255,7 +260,7 @@ final class MachineWorker: Sendable {
     case .apply(let items):
       try await self.apply(items, &position, report)
     case .applyStored(let range):
-      try await self.applyStored(range, &position, report)
+      try await self.applyAroundStops(through: range.upperBound, &position, report)
     case .buildSnapshot:
       try await self.buildSnapshot(position, &group, report)
     case .install(let snapshot):
@@ -264,6 +269,7 @@ final class MachineWorker: Sendable {
       self.workerState.installs += 1
       report(.workerReport(.snapshotInstalled(through: snapshot.meta.lastLogID)))
       self.reportDigest(position, report)
+      self.endWait(before: position, report)
     case .abandon(let index):
       self.machine.abandon(from: index)
     case .lend(let loan):
@@ -280,10 +286,16 @@ final class MachineWorker: Sendable {
   private func apply(
     _ items: [LogTail.Item], _ position: inout Position, _ report: @Sendable (Event) -> Void
   ) async throws(NodeFailure) {
-    guard !self.isSuperseded(position.applied) else {
+    let last = items.last?.slice.last ?? 0
+    // After a wait, earlier entries may still have to be read.
+    let isInTurn = items.first?.slice.first == position.applied.nextIndex
+    guard !self.isSuperseded(position.applied), isInTurn,
+      self.stop(after: position.applied, through: last) == nil
+    else {
       self.reject(.apply(items))
       for item in items { self.forget(item) }
-      return
+      guard !self.isSuperseded(position.applied) else { return }
+      return try await self.applyAroundStops(through: last, &position, report)
     }
     // Note all writers first, so that each gets a response even if an entry cannot be applied.
     for item in items where !item.writers.isEmpty {
@@ -301,7 +313,7 @@ final class MachineWorker: Sendable {
   }
 
   /// Commits a batch to the database, if there is one, and reports it as applied.
-  private func commitAndReport(_ position: Position, _ byteCount: Int, _ report: (Event) -> Void)
+  func commitAndReport(_ position: Position, _ byteCount: Int, _ report: (Event) -> Void)
     throws(NodeFailure)
   {
     guard let applied = position.applied else { return }
@@ -324,7 +336,7 @@ final class MachineWorker: Sendable {
   }
 
   /// Applies entries, and takes a digest after each one at which replicas are compared.
-  private func apply(
+  func apply(
     _ slice: EntrySlice, _ position: inout Position, _ report: (Event) -> Void
   ) async throws(NodeFailure) {
     var part = slice
@@ -351,45 +363,5 @@ final class MachineWorker: Sendable {
       throw self.failure(applying: news ?? slice, error)
     }
     position.markApplied(slice)
-  }
-
-  /// Applies entries of the log store, on the task that owns the machine.
-  func applyStored(
-    _ range: ClosedRange<LogIndex>, _ position: inout Position,
-    _ report: @Sendable (Event) -> Void
-  ) async throws(NodeFailure) {
-    var found = await self.storedEntries(
-      from: position.applied.nextIndex, through: range.upperBound)
-    while position.applied.nextIndex <= range.upperBound, !self.isSuperseded(position.applied) {
-      let next = position.applied.nextIndex
-      let slices: [EntrySlice]
-      do {
-        slices = try found.get()
-      } catch {
-        if error.kind == .missing, self.isSuperseded(position.applied) { return }
-        throw .storage(error)
-      }
-      guard slices.first?.first == next, let last = slices.last?.last else {
-        throw .storage(StorageError(.missing, "the log store gave no entries from \(next) on"))
-      }
-      // The store reads the next entries while the machine applies these.
-      async let following = self.storedEntries(from: last.next, through: range.upperBound)
-      for slice in slices { try await self.apply(slice, &position, report) }
-      try self.commitAndReport(position, slices.reduce(0) { $0 + $1.byteCount }, report)
-      found = await following
-    }
-  }
-
-  /// The first of these entries, up to 1 MiB; empty if the range is empty.
-  private func storedEntries(
-    from first: LogIndex, through last: LogIndex
-  ) async -> Result<[EntrySlice], StorageError> {
-    guard first <= last else { return .success([]) }
-    do throws(StorageError) {
-      return .success(
-        try await self.entries(from: first, through: last, byteLimit: 1 << 20))
-    } catch {
-      return .failure(error)
-    }
   }
 }

@@ -13,6 +13,10 @@ protocol UntypedMachine: AnyObject, Sendable {
   func adopt(_ terms: Membership.Terms)
   /// Records each entry's index in the marker while it is applied.
   func markEntries(in marker: ApplyMarker)
+  /// The name of the command in this one entry; `nil` if it has none.
+  func nameOfCommand(in slice: EntrySlice) -> String?
+  /// Applies this one entry without its command.
+  func skip(_ slice: EntrySlice) throws
   /// Opens what the machine kept; returns the last entry that it contains.
   func recover() async throws -> LogID?
   /// Notes the writers of a batch whose first entry has this index; ``EntryApplying`` responds to

@@ -15,6 +15,8 @@ final class WitnessMachine: UntypedMachine {
   var hasCostlyCoding: Bool { self.writers.hasCostlyCoding }
   func makeDurablePart() -> DurablePart? { nil }
   func adopt(_ terms: Membership.Terms) {}
+  func nameOfCommand(in slice: EntrySlice) -> String? { nil }
+  func skip(_ slice: EntrySlice) {}
   func markEntries(in marker: ApplyMarker) {}
   func recover() -> LogID? { nil }
   func expect(_ writers: [Writer], from first: LogIndex) {

@@ -62,9 +62,11 @@ extension RaftNode {
     var terms = backup.meta.membership.membership?.terms ?? Membership.Terms()
     terms.largestPromise = self.configuration.engine.promise
     // Reuses the cluster ID that an interrupted bootstrap stored; no other node knows it.
+    // A client knows the restored cluster by the first half of the ID.
     terms.cluster =
       try await self.withState(\.cluster)
-      ?? ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
+      ?? ClusterID(
+        high: terms.cluster?.high ?? .random(in: 0 ... .max), low: .random(in: 0 ... .max))
     let membership = try Membership(voters: members, terms: terms)
     // A machine with a database may have the state of an interrupted restore.
     let kept = try await core.withMachine { core.worker.workerState.position.persisted }

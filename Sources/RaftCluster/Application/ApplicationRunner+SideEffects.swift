@@ -1,6 +1,7 @@
 import Raft
 import RaftCollections
 import RaftConcurrency
+import Synchronization
 
 /// A side effect that is not performed yet.
 public struct PendingEffect<Effect: Sendable>: Sendable {
@@ -24,18 +25,13 @@ extension ApplicationService {
 // The leader performs side effects, and reports the outcomes to the log. An effect stays in the
 // replicated state until such a report removes it, so the next leader repeats what was not reported.
 extension ApplicationRunner {
-  /// What one leadership is doing.
-  private struct Attempts {
-    /// The effects whose attempt has begun and is not in the state yet.
-    var begun: Set<Stamp> = []
-    var runningCount = 0
-    var reports: [EffectReport] = []
-    var isReporting = false
-  }
+  private typealias Handler = @Sendable ([UInt8], _ id: String) async throws -> Void
 
   /// Performs side effects whenever this node leads, until it stops or the task is cancelled.
+  ///
+  /// - Parameter grace: How long running attempts may go on after the cancellation.
   package func performEffects<Effect: Decodable & Sendable>(
-    concurrency: Int, timeout: Duration,
+    concurrency: Int, timeout: Duration, grace: () -> Duration = { .zero },
     _ handler: @escaping @Sendable (Effect, _ id: String) async throws -> Void
   ) async throws(ClusterError) {
     guard self.node.configuration.role == .replica else { return await self.waitForStop() }
@@ -46,36 +42,54 @@ extension ApplicationRunner {
         "call performEffects once for each server, with a positive concurrency and timeout")
     }
     defer { _ = application.setPerforming(false) }
-    let clock = self.node.clock
-    await self.node.whileLeading { leadership in
-      await self.perform(of: application, concurrency, as: leadership.leaderID) { bytes, id in
-        await Self.failure(within: timeout, on: clock) {
-          var reader = PayloadReader(bytes)
-          let effect = try reader.decode(Effect.self)
+    let (clock, draining, ended) = (self.node.clock, Promise<Void>(), Promise<Void>())
+    let task = Task(executorPreference: clock.taskExecutor) {
+      await self.node.whileLeading { leadership in
+        await self.perform(
+          of: application, concurrency, timeout, as: leadership.leaderID, until: draining
+        ) { bytes, id in
+          let effect = try bytes.decoded(as: Effect.self)
           try await ApplicationService.isInHandler.withValue(true) { try await handler(effect, id) }
         }
+        if draining.current != nil { ended.fulfill(()) }
+      }
+      ended.fulfill(())
+    }
+    if await ended.value() == nil, case let grace = grace(), grace > .zero {
+      draining.fulfill(())
+      application.wake(.effectTask)
+      if self.node.metrics.leadership != nil {
+        await Task(executorPreference: clock.taskExecutor) {
+          _ = await ended.value(within: grace, on: clock)
+        }.value
       }
     }
+    task.cancel()
+    await task.value
   }
 
   private func waitForStop() async { for await _ in self.node.watch(\.failure) {} }
 
   private func perform(
-    of application: ApplicationService, _ concurrency: Int, as leadership: LeaderID,
-    attempt: @escaping @Sendable ([UInt8], _ id: String) async -> String?
+    of application: ApplicationService, _ concurrency: Int, _ timeout: Duration,
+    as leadership: LeaderID, until draining: Promise<Void>, _ handler: @escaping Handler
   ) async {
-    let (attempts, clock) = (Guarded(Attempts()), self.node.clock)
+    let (attempts, clock) = (Guarded(Attempts(concurrency: concurrency)), self.node.clock)
     var confirmedUntil = clock.now()
+    // The effects through this number may have ended an earlier leader.
+    var inherited: UInt64?
+    @Sendable func note(_ report: EffectReport) {
+      attempts.withLock { $0.reports.append(report) }
+      application.wake(.effectTask)
+    }
     await withDiscardingTaskGroup { group in
       while !Task.isCancelled {
         let (signal, now) = (application.signal(for: .effectTask), self.forwarding.now)
-        // While reports cannot enter the log, few further effects begin.
-        let (begun, room, reports) = attempts.withLock { state in
+        let (present, reports) = attempts.withLock { state in
           let reports = Array(state.reports.prefix(state.isReporting ? 0 : self.batchCountMax))
           state.reports.removeFirst(reports.count)
           state.isReporting = state.isReporting || !reports.isEmpty
-          let room = state.reports.count < 256 ? concurrency - state.runningCount : 0
-          return (state.begun, room, reports)
+          return (state, reports)
         }
         if !reports.isEmpty {
           group.addTask {
@@ -87,39 +101,67 @@ extension ApplicationRunner {
             application.wake(.effectTask)
           }
         }
-        let (due, next) = application.read { state in
-          let waiting = state.attempts.lazy.filter { !begun.contains($0.value) }
-          let due = waiting.prefix { $0.key.time <= now }.prefix(room)
-          let effects = due.map { ($0.value, state.effects[$0.value]?.bytes ?? []) }
-          return (Array(effects), room > 0 ? waiting.first?.key.time : nil)
-        }
-        guard !due.isEmpty else {
-          await self.wait(for: signal, until: next)
+        if draining.current != nil, present.begun.isEmpty { break }
+        let (due, next) = application.read { present.due(in: $0, at: now) }
+        guard !due.isEmpty, draining.current == nil else {
+          await self.wait(for: signal, until: draining.current == nil ? next : nil)
           continue
         }
         // A leader that still replays its log, or that was replaced, would repeat effects.
-        guard clock.now() < confirmedUntil else {
+        guard clock.now() < confirmedUntil, let inherited else {
           if await self.confirm(leadership) {
             confirmedUntil = clock.now() + self.node.configuration.heartbeatInterval
+            inherited = inherited ?? application.read { $0.lastNumber }
           }
           continue
         }
-        attempts.withLock { state in
-          state.begun.formUnion(due.map(\.0))
-          state.runningCount += due.count
-        }
-        for (effect, bytes) in due {
+        let admitted = await self.admit(due, inherited: inherited, of: application, as: leadership)
+        for (stamp, effect) in admitted {
+          attempts.withLock { state in
+            state.begun.insert(stamp)
+            if !effect.isBegun { state.count(effect, 1) }
+          }
+          guard !effect.isBegun else {
+            note(EffectReport(stamp, failure: EffectReport.interruption))
+            continue
+          }
           group.addTask {
-            let failure = await attempt(bytes, application.id(of: effect))
-            attempts.withLock { state in
-              state.runningCount -= 1
-              state.reports.append(EffectReport(effect, failure: failure))
+            let failure = await Self.failure(within: timeout, on: clock) {
+              try await handler(effect.bytes, application.id(of: stamp))
+            } ifLate: {
+              note(EffectReport(stamp, failure: nil))
             }
-            application.wake(.effectTask)
+            attempts.withLock { $0.count(effect, -1) }
+            note(EffectReport(stamp, failure: failure))
           }
         }
       }
     }
+  }
+
+  /// Logs the beginning of the attempts that may end this server, so that the next leader counts them as
+  /// failures. Returns the effects without those for which that has not worked.
+  private func admit(
+    _ due: [Attempts.Due], inherited: UInt64, of application: ApplicationService,
+    as leadership: LeaderID
+  ) async -> [Attempts.Due] {
+    let risky = due.filter {
+      !$0.effect.isBegun && ($0.effect.order <= inherited || $0.effect.interruptions > 0)
+    }.map(\.stamp)
+    guard !risky.isEmpty,
+      application.isConfirming.load(ordering: .relaxed) || self.forwarding.canBeginConfirming
+    else { return due }
+    for start in stride(from: 0, to: risky.count, by: self.batchCountMax) {
+      let entries = risky[start...].prefix(self.batchCountMax).map {
+        WriteEnvelope(entry: .attempt($0))
+      }
+      _ = await self.append(entries, as: leadership)
+    }
+    let missing = application.read { state in
+      Set(risky.filter { state.effects[$0]?.isBegun != true })
+    }
+    if !missing.isEmpty { await self.node.clock.sleep(for: Outbox.tick) }
+    return due.filter { !missing.contains($0.stamp) }
   }
 
   /// Whether a majority confirms the leadership, and this node has applied all earlier entries.
@@ -137,24 +179,25 @@ extension ApplicationRunner {
   }
 
   /// Runs an attempt; returns its error, or `nil` if it succeeds.
+  ///
+  /// It does not wait for a handler that ignores its cancellation, but `ifLate` is called if that succeeds.
   private static func failure(
     within timeout: Duration, on clock: any NodeClock,
-    of attempt: @escaping @Sendable () async throws -> Void
+    of attempt: @escaping @Sendable () async throws -> Void, ifLate: @escaping @Sendable () -> Void
   ) async -> String? {
-    await withTaskGroup(of: String?.self) { group in
-      group.addTask {
-        do { try await attempt() } catch { return String("\(error)".unicodeScalars.prefix(200)) }
-        return nil
+    let outcome = Promise<String?>()
+    let task = Task(executorPreference: clock.taskExecutor) {
+      do { try await attempt() } catch {
+        return outcome.fulfill(String("\(error)".unicodeScalars.prefix(200)))
       }
-      group.addTask {
-        await clock.sleep(for: timeout)
-        return "the handler took more than \(timeout)"
-      }
-      let first = await group.next() ?? nil
-      group.cancelAll()
-      // A handler that succeeds late has still succeeded.
-      return await group.next() == .some(nil) ? nil : first
+      outcome.fulfill(nil)
+      if outcome.current != .some(nil) { ifLate() }
     }
+    if await outcome.value(within: timeout, on: clock) == nil {
+      outcome.fulfill("the handler took more than \(timeout)")
+      task.cancel()
+    }
+    return outcome.current ?? nil
   }
 
   /// Appends the reports, unless the leadership ends first.
@@ -169,7 +212,10 @@ extension ApplicationRunner {
           "failing": max(application.counts.failing, reports.count { $0.failure != nil }),
         ])
     }
-    let envelopes = reports.map { WriteEnvelope(report: $0) }
+    let envelopes = reports.map {
+      $0.failure == EffectReport.interruption
+        ? WriteEnvelope(entry: .interruption($0.effect)) : WriteEnvelope(report: $0)
+    }
     var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
     while !Task.isCancelled, await self.append(envelopes, as: leadership) != nil {
       await self.node.clock.sleep(for: backoff.next())
@@ -180,9 +226,9 @@ extension ApplicationRunner {
   package func pendingEffects<Effect: Decodable>(limit count: Int, within limit: Duration)
     async throws(ClusterError) -> [PendingEffect<Effect>]
   {
-    let application = try self.requireApplication()
-    try await self.node.read(.linearizable, retryingFor: limit) { _ in }
-    return application.read { Array($0.effects.prefix(max(count, 0))) }.map { stamp, effect in
+    let application = try await self.current(within: limit)
+    let effects = application.read(\.effects).sorted { $0.value.order < $1.value.order }
+    return effects.prefix(max(count, 0)).map { stamp, effect in
       var reader = PayloadReader(effect.bytes)
       return PendingEffect(
         id: application.id(of: stamp), effect: try? reader.decode(Effect.self),
@@ -201,5 +247,21 @@ extension ApplicationRunner {
     if let error = await self.forwarding.olderReleaseError() { throw error }
     let envelope = WriteEnvelope(report: EffectReport(stamp, failure: nil))
     return try await self.forwarding.write(envelope, within: limit)
+  }
+
+  /// Removes the timer or the side effect with this ID; returns whether one was pending.
+  package func removeTimerOrEffect(_ id: String, within limit: Duration) async throws(ClusterError)
+    -> Bool
+  {
+    let application = try await self.current(within: limit)
+    guard let stamp = id.split(separator: "/").last.flatMap(Stamp.init(text:)) else { return false }
+    guard application.read({ $0.timers[stamp] != nil }) else {
+      return try await self.removeEffect(application.id(of: stamp), within: limit)
+    }
+    guard application.isConfirming.load(ordering: .relaxed) || self.forwarding.canBeginConfirming
+    else {
+      throw ClusterError(.unsupported, "this needs this release of the library on all members")
+    }
+    return try await self.forwarding.write(WriteEnvelope(entry: .removal(stamp)), within: limit)
   }
 }

@@ -1,11 +1,13 @@
 package import Raft
 import RaftCollections
 import RaftConcurrency
+import Synchronization
 
 /// Fires the timers of a ``RaftApplication``, performs its side effects, and serves its events.
 ///
 /// The leader fires timers by entries that name them. Every replica then checks that the timer is
-/// pending and due, so an entry that is repeated, late or early does nothing.
+/// pending and due, so an entry that is repeated, late or early does nothing. The same task logs each
+/// ``Confirmation``.
 package struct ApplicationRunner<Machine: StateMachine>: Sendable {
   let forwarding: Forwarding<Machine>
 
@@ -60,46 +62,103 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
     -> ClusterError?
   {
     if let error = await self.forwarding.olderReleaseError() { return error }
-    var batch = ForwardedBatch(leadership: leadership, origin: 0, number: 0, oldest: 0)
-    batch.version = version
-    for envelope in envelopes {
-      var writer = PayloadWriter()
-      envelope.write(to: &writer)
-      batch.envelopes.append(writer.bytes[...])
-    }
-    return await self.forwarding.append(batch)
+    return await self.forwarding.append(ForwardedBatch(envelopes, version: version, as: leadership))
   }
 
-  /// Fires timers while this node leads and has any.
+  /// Logs what the applied commands have asked for; returns whether there was anything to log.
+  @discardableResult
+  func confirmActions(as leadership: LeaderID) async -> Bool {
+    // It is read first, so that the state has the actions of that command.
+    guard let application = self.forwarding.application,
+      case let last = LogIndex(application.lastCommand.load(ordering: .acquiring)),
+      let confirmation = application.read({
+        $0.confirmation(through: last, bytesMax: self.node.entryBytesMax / 2)
+      })
+    else { return false }
+    let batch = ForwardedBatch([WriteEnvelope(entry: .confirmation(confirmation))], as: leadership)
+    _ = await self.forwarding.propose(batch)
+    return application.read { $0.confirmed ?? 0 >= confirmation.through }
+  }
+
+  /// Confirms actions and fires timers while this node leads and has any.
   private func fireTimers(of application: ApplicationService) async {
     let clock = self.node.clock
     // These cannot fire for now, and must not hold up the others.
     var held: (timers: Set<Stamp>, until: Instant) = ([], clock.now())
+    // The timers through this one wait for room in the backlog of effects.
+    var waiting = Stamp(time: .epoch, number: 0)
+    var rounds = (count: 0, at: Timestamp.epoch)
     var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
     while case let signal = application.signal(for: .timerTask),
       let leadership = application.nextRound()
     {
-      if held.until <= clock.now() { held = ([], clock.now() + .seconds(60)) }
-      let now = self.forwarding.now
-      let (due, next) = application.read { state in
-        let timers = state.timers.lazy.filter { !held.timers.contains($0.key) }
-        return (
-          Array(timers.prefix { $0.key.time <= now }.prefix(self.batchCountMax)),
-          timers.first?.key.time
-        )
-      }
-      guard !due.isEmpty else {
-        await self.wait(for: signal, until: next ?? now + .seconds(60))
+      let needsConfirmation = application.hasUnconfirmedActions
+      if needsConfirmation, await !self.confirmActions(as: leadership) {
+        await clock.sleep(for: backoff.next())
         continue
       }
-      // Timers wait like other commands while the backlog of effects is full.
-      if case let room = application.effectRoom, room > 0 {
-        let timers = Array(due.prefix(room))
-        held.timers.formUnion(await self.fire(timers, of: application, as: leadership))
+      if held.until <= clock.now() {
+        (held, waiting) = (([], clock.now() + .seconds(60)), Stamp(time: .epoch, number: 0))
       }
+      let (now, room) = (self.forwarding.now, application.effectRoom)
+      var (due, next) = application.read { state in
+        let timers = state.timers.elements(
+          from: room > 0 ? Stamp(time: .epoch, number: 0) : waiting
+        )
+        .lazy.filter { !held.timers.contains($0.key) && (room > 0 || $0.key > waiting) }
+        let count = room > 0 ? min(room, self.batchCountMax) : self.batchCountMax
+        return (Array(timers.prefix { $0.key.time <= now }.prefix(count)), timers.first?.key.time)
+      }
+      guard !due.isEmpty else {
+        backoff.reset()
+        if needsConfirmation { continue }
+        let latest = now + .seconds(room > 0 ? 60 : 1)
+        await self.wait(for: signal, until: room > 0 ? next ?? latest : min(next ?? latest, latest))
+        continue
+      }
+      if room <= 0 {
+        let (buffer, last) = (application.buffer, due[due.count - 1].key)
+        due.removeAll {
+          (try? buffer.asksForEffects(buffer.name(of: PayloadReader($0.value.command)))) == true
+        }
+        guard !due.isEmpty else {
+          waiting = last
+          await Task.yield()
+          continue
+        }
+      }
+      // The time of a test stands still while there is work.
+      if application.buffer.isUnderTest {
+        rounds = rounds.at == now || rounds.count > 5000 ? (rounds.count + 1, now) : (0, now)
+        if rounds.count > 5000 {
+          application.noteMistake(
+            "timers have set each other 5000 times without any time in between")
+          held.timers.formUnion(due.map(\.key))
+          continue
+        }
+      }
+      held.timers.formUnion(await self.fire(due, of: application, as: leadership))
       let isStuck = application.read { state in due.allSatisfy { state.timers[$0.key] != nil } }
       if isStuck { await clock.sleep(for: backoff.next()) } else { backoff.reset() }
     }
+  }
+
+  /// The pending timers that have ended this server twice, by the names of their commands.
+  ///
+  /// Other timers with such a command are likely to do the same, and wait too.
+  private func fatalTimers(of application: ApplicationService) -> [String: Stamp] {
+    guard let marker = application.buffer.marker.withLock({ $0 }), marker.holdsTimers else {
+      return [:]
+    }
+    var fatal: [String: Stamp] = [:]
+    let now = self.forwarding.now
+    for (due, timer) in application.read(\.timers).lazy.prefix(while: { $0.key.time <= now }) {
+      guard let name = try? application.buffer.name(of: PayloadReader(timer.command)) else {
+        continue
+      }
+      if marker.holds(timer: due.number, named: name) { fatal[name] = due }
+    }
+    return fatal
   }
 
   /// Appends an entry for each timer, and returns those that this cluster cannot apply now.
@@ -109,15 +168,25 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
   ) async -> [Stamp] {
     var (versions, held, reason) = (SortedMap<Int, [Stamp]>(), [Stamp](), "")
     let inForce = self.node.metrics.machineVersion
+    let fatal = self.fatalTimers(of: application)
     for (due, timer) in timers {
       do {
         // Every replica would pause at a command that it cannot decode.
         let reader = PayloadReader(timer.command).rejectingUnknownFields(of: Machine.self)
-        let version = Machine.version(of: try Machine.decode(reader))
+        let command = try Machine.decode(reader)
+        if !fatal.isEmpty, case let name = commandName(of: command), let first = fatal[name] {
+          held.append(due)
+          reason =
+            "the operation '\(name)' of a timer has ended this server twice: restart it with a build that "
+            + "handles it, or run 'raftctl skip \(first.text) ADDR'"
+          continue
+        }
+        let version = Machine.version(of: command)
         versions[version > inForce ? version : 1, default: []].append(due)
       } catch {
         held.append(due)
-        reason = "the command of '\(timer.id ?? due.text)' cannot be decoded: \(error)"
+        reason =
+          "the command of the timer \(due.text)\(timer.id.map { " '\($0)'" } ?? "") cannot be decoded: \(error)"
       }
     }
     for (version, timers) in versions {

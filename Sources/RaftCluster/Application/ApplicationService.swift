@@ -1,6 +1,7 @@
 package import Raft
 import RaftCollections
 import RaftConcurrency
+import Synchronization
 
 /// The limits of the events and side effects of one replica; replicas need not agree on them.
 package struct ApplicationLimits: Sendable {
@@ -17,14 +18,14 @@ package struct ApplicationLimits: Sendable {
 /// The state has its own lock, so that these tasks neither wait for the machine nor open its database.
 package final class ApplicationService: Sendable {
   /// Who waits for a change.
-  enum Waiter: Int, CaseIterable { case subscribers, timerTask, effectTask }
+  enum Waiter: Int, CaseIterable { case subscribers, timerTask, effectTask, readers }
 
   private struct State {
     var replicated = ApplicationState()
     /// For each waiter; a promise is taken when it is kept.
     var signals: [Promise<Void>?] = Waiter.allCases.map { _ in nil }
     var leadership: LeaderID?
-    /// The task that fires the timers; it exists only on a leader that has some.
+    /// The task that confirms actions and fires timers; it exists only on a leader that has some.
     var timerTask: Task<Void, Never>?
     var isPerforming = false
     /// How many more commands pass a full backlog; none once side effects are performed here.
@@ -33,7 +34,16 @@ package final class ApplicationService: Sendable {
     /// Why subscribers get no events for now, not even those that are kept.
     var suspended: String?
     var name: String?
+    var mistake: String?
+    var hasUndecodable = false
+
+    var hasLeaderWork: Bool {
+      !self.replicated.timers.isEmpty || !self.replicated.unconfirmed.causes.isEmpty
+    }
   }
+
+  /// With more unconfirmed actions, writes are rejected.
+  private static let unconfirmedBytesMax = 64 << 20
 
   /// Whether this task is performing a side effect.
   static let isInHandler = TaskLocal(wrappedValue: false)
@@ -43,11 +53,39 @@ package final class ApplicationService: Sendable {
   let log: @Sendable (NodeLogger.Level, String, [String: Any]) -> Void
   /// Fires timers until ``nextRound()`` returns `nil`; set before the node runs.
   let fireTimers = Guarded<@Sendable () -> Task<Void, Never>?>({ nil })
+  /// The index of the last command that this replica has run.
+  let lastCommand = Atomic<UInt64>(0)
+  /// Whether actions wait for a ``Confirmation``.
+  let isConfirming = Atomic(false)
+  private let canRollBack: Bool
+  /// Throw unless this build can decode an event, or an effect.
+  private let checks: (event: Check, effect: Check)
   private let state = Guarded(State())
 
-  init<Machine>(for node: RaftNode<Machine>, limits: ApplicationLimits) {
-    (self.buffer, self.limits) = (ActionBuffer(for: Machine.self), limits)
-    self.log = node.log
+  private typealias Check = @Sendable ([UInt8]) throws -> Void
+
+  init<Machine, Application: RaftApplication>(
+    _: Application.Type, for node: RaftNode<Machine>, limits: ApplicationLimits
+  ) {
+    self.buffer = ActionBuffer(for: Machine.self, isUnderTest: node.clock.executing != nil)
+    (self.limits, self.log) = (limits, node.log)
+    self.canRollBack = Machine.self is any EffectMachine.Type
+    self.checks = (
+      { _ = try $0.decoded(as: Application.Event.self) },
+      { _ = try $0.decoded(as: Application.Effect.self) }
+    )
+  }
+
+  /// The first thing that the application has done wrong since this replica has started.
+  package var mistake: String? { self.state.withLock { $0.mistake } }
+
+  /// Returns whether it is the first one.
+  @discardableResult
+  func noteMistake(_ text: String) -> Bool {
+    self.state.withLock { state in
+      defer { state.mistake = state.mistake ?? text }
+      return state.mistake == nil
+    }
   }
 
   /// The name of the group, with which the IDs of its side effects begin.
@@ -65,6 +103,9 @@ package final class ApplicationService: Sendable {
     self.read { ($0.timers.count, $0.effects.count, $0.retries.count) }
   }
 
+  /// Whether some actions wait for the leader to log them.
+  package var hasUnconfirmedActions: Bool { self.read { !$0.unconfirmed.causes.isEmpty } }
+
   /// The time of the next timer, or of the next retry of a side effect if this server performs them.
   package var nextDue: Timestamp? {
     self.state.withLock { state in
@@ -79,31 +120,43 @@ package final class ApplicationService: Sendable {
       let stamps = Array(state.timers.keys) + Array(state.attempts.keys)
       let hash = stamps.reduce(UInt64(0)) { ($0 &* 31 &+ $1.time.nanoseconds) &* 31 &+ $1.number }
       return "\(state.timers.count) timers, \(state.effects.count) effects (\(hash)), "
-        + "events through \(state.events.last)"
+        + "events through \(state.events.last), and actions of \(state.unconfirmed.causes.count) commands that the leader has not logged"
     }
   }
 
   /// How many more side effects the backlog takes.
-  var effectRoom: Int { max(self.limits.effectCountMax, 1) - self.read { $0.effects.count } }
+  var effectRoom: Int { max(self.limits.effectCountMax, 1) - self.read { $0.effectLoad } }
 
-  /// Why further commands must be rejected; `nil` unless the backlog of side effects is full.
+  /// Whether these actions have an effect, and the backlog is at least half full with them.
+  func fillsBacklog(_ actions: [Action]) -> Bool {
+    let count = actions.count { if case .perform = $0 { true } else { false } }
+    return count > 0 && 2 * (self.effectRoom - count) <= self.limits.effectCountMax
+  }
+
+  /// Why commands with these names must be rejected.
   ///
-  /// The backlog could never shrink without the writes of handlers, and without those that a program
-  /// makes before it starts its handler, such as migrations. So these pass.
-  func rejection(ofCommands commands: Int, areOfClient: Bool = false) -> ClusterError? {
-    guard self.effectRoom <= 0, !Self.isInHandler.get() else { return nil }
-    let count = self.state.withLock { state -> Int? in
-      guard !areOfClient, state.startupAllowance >= commands else {
-        return state.replicated.effects.count
-      }
-      state.startupAllowance -= commands
-      return nil
+  /// A state in memory cannot be rolled back, so a full backlog of side effects holds back the kinds of
+  /// commands that have helped to fill it. It could never shrink without the writes of handlers, and
+  /// without those that a program makes before it starts its handler, such as migrations. So these pass.
+  func rejection(areOfClient: Bool = false, of names: () -> [String]) -> ClusterError? {
+    let (load, bytes) = self.read { ($0.effectLoad, $0.unconfirmed.byteCount) }
+    guard bytes <= Self.unconfirmedBytesMax else {
+      return ClusterError(
+        .overloaded, "the leader has not logged the last timers, events and effects")
     }
-    guard let count else { return nil }
+    guard load >= max(self.limits.effectCountMax, 1), !Self.isInHandler.get(),
+      case let names = names(), names.contains(where: self.buffer.asksForEffects)
+    else { return nil }
+    let passes = self.state.withLock { state in
+      guard !areOfClient, state.startupAllowance >= names.count else { return false }
+      state.startupAllowance -= names.count
+      return true
+    }
+    guard !passes else { return nil }
     return ClusterError(
       .overloaded,
-      "\(count) effects are not performed yet: see pendingEffects(), and check that every server "
-        + "calls performEffects")
+      "the backlog of effects is full, and this operation asks for more: see pendingEffects(), and "
+        + "check that every server calls performEffects")
   }
 
   // MARK: Changes
@@ -112,7 +165,7 @@ package final class ApplicationService: Sendable {
   private func change(_ body: (inout State) -> [Waiter]) {
     let signals = self.state.withLock { state in
       let signals = body(&state).compactMap { state.signals[$0.rawValue].take() }
-      if state.leadership != nil, state.timerTask == nil, !state.replicated.timers.isEmpty {
+      if state.leadership != nil, state.timerTask == nil, state.hasLeaderWork {
         state.timerTask = self.fireTimers.withLock { $0() }
       }
       return signals
@@ -120,36 +173,86 @@ package final class ApplicationService: Sendable {
     for signal in signals { signal.fulfill(()) }
   }
 
-  func apply(_ actions: [Action], at time: Timestamp) {
-    guard !actions.isEmpty else { return }
+  /// Changes the replicated state, and wakes those for whom there is something new.
+  private func changeReplicated(_ body: (inout ApplicationState) -> Void) {
     self.change { state in
       // Before the new events, so that a large one is not dropped at once.
       state.replicated.events.trim(to: self.limits.eventBytesMax)
-      var waiters: [Waiter] = []
-      for action in actions {
-        let waiter: Waiter? =
-          switch action {
-          case .publish: .subscribers
-          case .perform: .effectTask
-          case .schedule(_, let due, _):
-            state.replicated.timers.first?.key.time ?? due >= due ? .timerTask : nil
-          case .cancel: nil
-          }
-        state.replicated.apply(action, at: time)
-        if let waiter, state.signals[waiter.rawValue] != nil { waiters.append(waiter) }
+      let before = state.replicated.progress
+      body(&state.replicated)
+      let after = state.replicated.progress
+      return Waiter.allCases.filter {
+        switch $0 {
+        case .subscribers: after.event != before.event
+        case .timerTask: after.timer != before.timer || after.isConfirmed != before.isConfirmed
+        case .effectTask: after.effectCount != before.effectCount
+        case .readers: after.confirmed != before.confirmed
+        }
       }
-      return waiters
     }
   }
 
-  /// Applies the report of a side effect, and returns whether that was pending.
-  func apply(_ report: EffectReport, at time: Timestamp) -> Bool {
-    var wasPending = false
-    self.change { state in
-      wasPending = state.replicated.apply(report, at: time)
-      return [.effectTask]
+  /// Takes the actions of a command.
+  ///
+  /// - Parameter isLogged: Whether they come from the log, and so need no confirmation.
+  func add(_ cause: Cause, isLogged: Bool = false) {
+    self.changeReplicated { state in
+      if state.confirmed == nil || isLogged && state.unconfirmed.causes.isEmpty {
+        state.apply(cause)
+      } else {
+        state.unconfirmed.append(cause)
+      }
     }
+  }
+
+  /// Returns whether the entry has found its timer or effect.
+  func apply(_ entry: ApplicationEntry, at time: Timestamp) throws(ClusterError) -> Bool {
+    switch entry {
+    case .confirmation(let confirmation): try self.apply(confirmation)
+    case .attempt(let effect): self.state.withLock { $0.replicated.begin(effect) }
+    case .interruption(let effect):
+      let report = EffectReport(effect, failure: EffectReport.interruption)
+      return self.apply(report, isInterruption: true, at: time)
+    case .removal(let due): return self.removeTimer(due) != nil
+    }
+    return true
+  }
+
+  private func apply(_ confirmation: Confirmation) throws(ClusterError) {
+    var differing = Result<LogIndex?, ClusterError>.success(nil)
+    self.changeReplicated { state in
+      differing = Result { () throws(ClusterError) in try state.apply(confirmation) }
+    }
+    self.noteConfirming(true)
+    guard let index = try differing.get() else { return }
+    let reason =
+      "entry \(index) asks for other timers, events or effects here than at the leader, whose record "
+      + "is used: make apply deterministic, and change it only under a new version"
+    if self.noteMistake(reason) { self.log(.error, "replicas differ", ["reason": reason]) }
+    self.reportUndecodable(confirmation.causes.flatMap { $0.actions ?? [] })
+  }
+
+  private func noteConfirming(_ isConfirming: Bool) {
+    self.isConfirming.store(isConfirming, ordering: .relaxed)
+    self.buffer.keepsUnlistedTimers.store(isConfirming && !self.canRollBack, ordering: .relaxed)
+  }
+
+  /// Applies the report of a side effect, and returns whether that was pending.
+  func apply(_ report: EffectReport, isInterruption: Bool = false, at time: Timestamp) -> Bool {
+    var (wasPending, load) = (false, 0)
+    self.change { state in
+      wasPending = state.replicated.apply(report, isInterruption: isInterruption, at: time)
+      load = state.replicated.effectLoad
+      return load + 1 == self.limits.effectCountMax ? [.effectTask, .timerTask] : [.effectTask]
+    }
+    if 2 * load < self.limits.effectCountMax / 2 { self.buffer.forgetWhatAsksForEffects() }
     return wasPending
+  }
+
+  func checkNumber(of stamp: Stamp) throws(ClusterError) {
+    try self.state.withLock { state throws(ClusterError) in
+      try state.replicated.checkNumber(of: stamp)
+    }
   }
 
   func removeTimer(_ due: Stamp) -> ApplicationState.Timer? {
@@ -161,6 +264,31 @@ package final class ApplicationService: Sendable {
       state.replicated = replicated
       return Waiter.allCases
     }
+    self.noteConfirming(replicated.confirmed != nil)
+    self.reportUndecodable(replicated.pendingActions)
+  }
+
+  /// Says now what this build would find only when it is due.
+  private func reportUndecodable(_ actions: some Sequence<Action>) {
+    var (count, first) = (0, String?.none)
+    for action in actions {
+      do {
+        switch action {
+        case .schedule(let command, _, _): _ = try self.buffer.name(of: PayloadReader(command))
+        case .publish(let bytes): try self.checks.event(bytes)
+        case .perform(let bytes): try self.checks.effect(bytes)
+        case .cancel: break
+        }
+      } catch {
+        (count, first) = (count + 1, first ?? "\("\(error)".prefix(300))")
+      }
+    }
+    guard let first,
+      !self.state.withLock({ exchange(&$0.hasUndecodable, with: true) })
+    else { return }
+    let text = "this build cannot decode pending timers, effects or events"
+    self.log(.error, text, ["count": count, "first": first])
+    self.state.withLock { $0.mistake = "\(text): \(first)" }
   }
 
   /// Notes this node's own leadership, or that it has none.
@@ -229,7 +357,7 @@ package final class ApplicationService: Sendable {
   /// The leadership under which the timer task goes on; `nil` if the task must end.
   func nextRound() -> LeaderID? {
     self.state.withLock { state in
-      let leadership = state.replicated.timers.isEmpty ? nil : state.leadership
+      let leadership = state.hasLeaderWork ? state.leadership : nil
       if leadership == nil { state.timerTask = nil }
       return leadership
     }
@@ -245,6 +373,24 @@ package final class ApplicationService: Sendable {
 }
 
 extension ApplicationState {
+  /// What is yet to be fired, performed or delivered.
+  fileprivate var pendingActions: [Action] {
+    let timers = self.timers.map { Action.schedule($0.value.command, at: $0.key.time, id: nil) }
+    return timers + self.effects.map { .perform($0.value.bytes) }
+      + self.events.events.map { .publish($0.bytes) }
+      + self.unconfirmed.causes.flatMap { $0.actions ?? [] }
+  }
+
+  /// What tasks wait for.
+  fileprivate var progress:
+    (event: EventPosition, timer: Stamp?, effectCount: Int, confirmed: LogIndex?, isConfirmed: Bool)
+  {
+    (
+      self.events.last, self.timers.first?.key, self.effects.count, self.confirmed,
+      self.unconfirmed.causes.isEmpty
+    )
+  }
+
   /// The attempts of the side effects that have failed.
   var retries: SortedMap<Stamp, Stamp>.SubSequence {
     self.attempts.elements(from: Stamp(time: Timestamp(nanoseconds: 1), number: 0))

@@ -87,9 +87,65 @@ extension [Action] {
   }
 }
 
+extension PayloadWriter {
+  fileprivate mutating func write(_ cause: Cause) {
+    self.write(cause.index.rawValue)
+    self.write(cause.time.nanoseconds)
+    self.write(UInt8((cause.timer == nil ? 0 : 1) | (cause.actions == nil ? 0 : 2)))
+    if let timer = cause.timer { self.write(timer) }
+    if let actions = cause.actions { self.write(counted: actions.bytes) }
+  }
+
+  mutating func write(_ entry: ApplicationEntry) {
+    switch entry {
+    case .confirmation(let confirmation):
+      self.write(UInt8(1))
+      self.write(confirmation.after.rawValue)
+      self.write(confirmation.through.rawValue)
+      self.write(confirmation.lastNumber)
+      for cause in confirmation.causes { self.write(cause) }
+    case .attempt(let stamp): self.write(2, stamp)
+    case .interruption(let stamp): self.write(3, stamp)
+    case .removal(let stamp): self.write(4, stamp)
+    }
+  }
+
+  private mutating func write(_ kind: UInt8, _ stamp: Stamp) {
+    self.write(kind)
+    self.write(stamp)
+  }
+}
+
+extension PayloadReader {
+  fileprivate mutating func readIndex() throws -> LogIndex { LogIndex(try self.read(UInt64.self)) }
+
+  fileprivate mutating func readCause() throws -> Cause {
+    var cause = try Cause(index: self.readIndex(), time: self.readTime(), actions: nil)
+    guard case let flags = try self.read(UInt8.self), flags <= 3 else { throw unknownForm }
+    if flags & 1 != 0 { cause.timer = try self.readStamp() }
+    if flags & 2 != 0 { cause.actions = try [Action](decoding: self.readCounted()) }
+    return cause
+  }
+
+  mutating func readApplicationEntry() throws -> ApplicationEntry {
+    switch try self.read(UInt8.self) {
+    case 1:
+      let (after, through, last) = try (self.readIndex(), self.readIndex(), self.read(UInt64.self))
+      var causes: [Cause] = []
+      while !self.isAtEnd { try causes.append(self.readCause()) }
+      return .confirmation(
+        Confirmation(after: after, through: through, lastNumber: last, causes: causes))
+    case 2: return .attempt(try self.readStamp())
+    case 3: return .interruption(try self.readStamp())
+    case 4: return .removal(try self.readStamp())
+    default: throw unknownForm
+    }
+  }
+}
+
 extension ApplicationState {
   /// Reads what ``write(to:)`` wrote.
-  init(from reader: PiecewiseReader) async throws {
+  init(from reader: PiecewiseReader, isConfirming: Bool) async throws {
     self.init()
     var head = PayloadReader(try await reader.read(24))
     self.lastNumber = try head.read()
@@ -98,20 +154,34 @@ extension ApplicationState {
     while var piece = try await reader.nextPiece() {
       while !piece.isAtEnd {
         let due = try piece.readStamp()
-        try self.add(Timer(id: piece.readOptionalText(), command: piece.readCounted()), at: due)
+        let timer = try Timer(
+          id: piece.readOptionalText(), command: piece.readCounted(),
+          origin: isConfirming ? piece.read() : due.number)
+        self.add(timer, at: due)
       }
     }
     while var piece = try await reader.nextPiece() {
       while !piece.isAtEnd {
         let stamp = try piece.readStamp()
-        let effect = try SideEffect(
-          bytes: piece.readCounted(), failures: piece.read(), lastFailure: piece.read(),
-          nextAttempt: piece.readTime())
+        var effect = try SideEffect(
+          bytes: piece.readCounted(), order: stamp.number, failures: piece.read(),
+          lastFailure: piece.read(), nextAttempt: piece.readTime())
+        if isConfirming {
+          effect.order = try piece.read()
+          guard case let flags = try piece.read(UInt8.self), flags < 10 else { throw unknownForm }
+          (effect.isBegun, effect.interruptions) = (flags & 1 != 0, flags >> 1)
+        }
         self.add(effect, as: stamp)
       }
     }
     while var piece = try await reader.nextPiece() {
       while !piece.isAtEnd { try self.events.append(piece.readCounted(), at: piece.readTime()) }
+    }
+    guard isConfirming else { return }
+    var tail = PayloadReader(try await reader.read(8))
+    self.confirmed = try tail.readIndex()
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd { try self.unconfirmed.append(piece.readCause()) }
     }
   }
 
@@ -124,6 +194,7 @@ extension ApplicationState {
       writer.write(timer.key)
       writer.write(optional: timer.value.id)
       writer.write(counted: timer.value.command)
+      if self.confirmed != nil { writer.write(timer.value.origin) }
     }
     try await sink.write(piecesOf: self.effects) { writer, effect in
       writer.write(effect.key)
@@ -131,11 +202,17 @@ extension ApplicationState {
       writer.write(effect.value.failures)
       writer.write(effect.value.lastFailure)
       writer.write(effect.value.nextAttempt.nanoseconds)
+      guard self.confirmed != nil else { return }
+      writer.write(effect.value.order)
+      writer.write(effect.value.interruptions << 1 | (effect.value.isBegun ? 1 : 0))
     }
     try await sink.write(piecesOf: self.events.events) { writer, event in
       writer.write(counted: event.bytes)
       writer.write(event.time.nanoseconds)
     }
+    guard let confirmed else { return }
+    try await sink.write { $0.write(confirmed.rawValue) }
+    try await sink.write(piecesOf: self.unconfirmed.causes) { $0.write($1) }
   }
 }
 

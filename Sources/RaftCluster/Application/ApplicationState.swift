@@ -1,6 +1,7 @@
 package import Raft
 import RaftCollections
 import RaftCoordination
+import RaftSessions
 
 /// A time and a number, which together identify a timer or a side effect, also after a restore.
 package struct Stamp: Hashable, Comparable, Sendable {
@@ -27,6 +28,8 @@ package struct Stamp: Hashable, Comparable, Sendable {
 
 /// How an attempt to perform a side effect has ended.
 package struct EffectReport: Hashable, Sendable {
+  static let interruption = "its server has crashed or lost the leadership during the attempt"
+
   package let effect: Stamp
   /// `nil` if the effect is done, or shall be removed.
   package let failure: String?
@@ -39,18 +42,26 @@ package struct EffectReport: Hashable, Sendable {
 /// The timers, side effects and recent events that are replicated beside the machine.
 ///
 /// Only entries of the log change it. So it is equal on all replicas, but for the number of old
-/// events that they keep.
+/// events that they keep, and for what is not confirmed yet.
 package struct ApplicationState: Sendable {
   struct Timer {
     let id: String?
     let command: [UInt8]
+    /// Stands for the command that has set it, and is the same if that runs again after a restore.
+    let origin: UInt64
   }
 
   struct SideEffect {
     let bytes: [UInt8]
+    /// Its number among the timers and side effects.
+    var order: UInt64
     var failures: UInt32 = 0
     var lastFailure = ""
     var nextAttempt = Timestamp.epoch
+    /// Whether the log has the beginning of an attempt, but not its end.
+    var isBegun = false
+    /// How many attempts in a row were never reported.
+    var interruptions: UInt8 = 0
   }
 
   /// The number of the last timer or side effect.
@@ -62,22 +73,47 @@ package struct ApplicationState: Sendable {
   private(set) var effects = SortedMap<Stamp, SideEffect>()
   /// The same, by the time of their next attempt; first attempts come first.
   private(set) var attempts = SortedMap<Stamp, Stamp>()
+  private var confirmedLoad = 0
   var events = EventBuffer()
+  /// The last index that a ``Confirmation`` covers; before the first one, actions take effect at once.
+  var confirmed: LogIndex?
+  var unconfirmed = UnconfirmedActions()
 
   /// Whether no command has used any of it.
-  var isUnused: Bool { self.lastNumber == 0 && self.events.last == .start }
+  var isUnused: Bool {
+    self.lastNumber == 0 && self.events.last == .start && self.unconfirmed.causes.isEmpty
+  }
 
-  mutating func apply(_ action: Action, at time: Timestamp) {
-    switch action {
-    case .schedule(let command, let due, let id):
-      self.lastNumber += 1
-      self.add(Timer(id: id, command: command), at: Stamp(time: due, number: self.lastNumber))
-    case .cancel(let id):
-      if let due = self.timersByID.removeValue(forKey: Text(id)) { self.timers[due] = nil }
-    case .publish(let bytes): self.events.append(bytes, at: time)
-    case .perform(let bytes):
-      self.lastNumber += 1
-      self.add(SideEffect(bytes: bytes), as: Stamp(time: time, number: self.lastNumber))
+  /// How much of the backlog the pending side effects take.
+  var effectLoad: Int { self.confirmedLoad + self.unconfirmed.effectLoad }
+
+  static func load(of effect: [UInt8]) -> Int { 1 + effect.count >> 14 }
+
+  mutating func apply(_ cause: Cause) {
+    // After a restore a timer fires again, at another position and time.
+    let source = cause.timer ?? Stamp(time: cause.time, number: cause.index.rawValue)
+    var counts: [[UInt8]: UInt64] = [:]
+    // Each kind is counted apart, since the operation may then leave out an action of another kind.
+    func identity(of bytes: [UInt8], _ tag: UInt8) -> Stamp {
+      guard self.confirmed != nil else { return Stamp(time: cause.time, number: self.lastNumber) }
+      let kind = [tag] + PayloadReader(bytes).firstKey
+      counts[kind, default: 0] += 1
+      return Stamp(time: source.time, number: source.hashed(with: counts[kind, default: 0], kind))
+    }
+    for action in cause.actions ?? [] {
+      switch action {
+      case .schedule(let command, let due, let id):
+        self.lastNumber += 1
+        let timer = Timer(id: id, command: command, origin: identity(of: command, 0).number)
+        self.add(timer, at: Stamp(time: due, number: self.lastNumber))
+      case .cancel(let id):
+        if let due = self.timersByID.removeValue(forKey: Text(id)) { self.timers[due] = nil }
+      case .publish(let bytes): self.events.append(bytes, at: cause.time)
+      case .perform(let bytes):
+        self.lastNumber += 1
+        let stamp = identity(of: bytes, 1)
+        self.add(SideEffect(bytes: bytes, order: self.lastNumber), as: stamp)
+      }
     }
   }
 
@@ -89,28 +125,75 @@ package struct ApplicationState: Sendable {
   }
 
   mutating func add(_ effect: SideEffect, as stamp: Stamp) {
+    _ = self.removeEffect(stamp)
     self.effects[stamp] = effect
-    self.attempts[Stamp(time: effect.nextAttempt, number: stamp.number)] = stamp
+    self.attempts[Stamp(time: effect.nextAttempt, number: effect.order)] = stamp
+    self.confirmedLoad += Self.load(of: effect.bytes)
   }
 
-  /// Removes a timer and returns it; `nil` if it has fired, or was cancelled or replaced.
+  private mutating func removeEffect(_ stamp: Stamp) -> SideEffect? {
+    guard let effect = self.effects.removeValue(forKey: stamp) else { return nil }
+    self.attempts[Stamp(time: effect.nextAttempt, number: effect.order)] = nil
+    self.confirmedLoad -= Self.load(of: effect.bytes)
+    return effect
+  }
+
+  /// `nil` if the timer has fired, or was cancelled or replaced.
+  func pendingTimer(_ due: Stamp) -> Timer? {
+    self.timers[due].flatMap { self.unconfirmed.replaces($0) ? nil : $0 }
+  }
+
   mutating func removeTimer(_ due: Stamp) -> Timer? {
     guard let timer = self.timers.removeValue(forKey: due) else { return nil }
     if let id = timer.id { self.timersByID[Text(id)] = nil }
     return timer
   }
 
+  /// Notes that an attempt of a side effect begins.
+  mutating func begin(_ stamp: Stamp) { self.effects[stamp]?.isBegun = true }
+
   /// Removes a side effect, or postpones it after a failure; returns whether it was pending.
-  mutating func apply(_ report: EffectReport, at time: Timestamp) -> Bool {
-    guard var effect = self.effects.removeValue(forKey: report.effect) else { return false }
-    self.attempts[Stamp(time: effect.nextAttempt, number: report.effect.number)] = nil
+  mutating func apply(_ report: EffectReport, isInterruption: Bool = false, at time: Timestamp)
+    -> Bool
+  {
+    guard !isInterruption || self.effects[report.effect]?.isBegun == true,
+      var effect = self.removeEffect(report.effect)
+    else { return false }
     guard let failure = report.failure else { return true }
-    // From a second to five minutes, and up to a quarter more, so that retries spread out.
-    let pause = min(1000 << Int(min(effect.failures, 9)), 300_000)
-    let spread = pause * Int(report.effect.number % 64) / 256
-    effect.nextAttempt = time + .milliseconds(pause + spread)
+    // From a second to five minutes, and up to a quarter more, so that retries spread out. An attempt
+    // that may end its server waits eight times as long each time, up to an hour.
+    let pause =
+      isInterruption
+      ? min(1000 << (3 * Int(effect.interruptions)), 3_600_000)
+      : min(1000 << Int(min(effect.failures, 9)), 300_000)
+    effect.nextAttempt = time + .milliseconds(pause + pause * Int(effect.order % 64) / 256)
     (effect.failures, effect.lastFailure) = (min(effect.failures, .max - 1) + 1, failure)
+    (effect.isBegun, effect.interruptions) = (
+      false, isInterruption ? min(effect.interruptions + 1, 4) : 0
+    )
     self.add(effect, as: report.effect)
     return true
+  }
+}
+
+extension Stamp {
+  /// A number that no counter reaches.
+  fileprivate func hashed(with count: UInt64, _ kind: [UInt8]) -> UInt64 {
+    var writer = PayloadWriter()
+    writer.write(self)
+    writer.write(count)
+    writer.write(kind)
+    return writer.bytes.withUnsafeBytes(Fingerprint.of) >> 2 | 1 << 62
+  }
+}
+
+extension PayloadReader {
+  /// The first key of a `Codable` value, which is the name of an enum's case; empty if it has none.
+  fileprivate var firstKey: [UInt8] {
+    let bytes = self.bytes
+    guard bytes.dropFirst().first == ItemLayout.map,
+      let head = ItemHead(at: 2, in: bytes, upTo: bytes.count), head.major == ItemLayout.text
+    else { return [] }
+    return Array(bytes.dropFirst(head.end).prefix(Int(clamping: head.number)))
   }
 }

@@ -1,33 +1,71 @@
 import Raft
 import RaftCollections
+import Synchronization
+
+/// A timer whose command is applied.
+struct FiredTimer {
+  let name: String
+  /// See ``Cause/timer``.
+  let origin: Stamp
+
+  init(_ timer: ApplicationState.Timer, _ due: Stamp) {
+    (self.name, self.origin) = (timer.id ?? due.text, Stamp(time: due.time, number: timer.origin))
+  }
+}
 
 // Applies what commands and the leader do to timers, events and side effects.
 extension EnvelopeApplier {
   var actions: ActionBuffer? { self.application?.buffer }
 
-  func finishActions(in context: ApplyContext) {
-    guard let application else { return }
-    let actions = application.takeActions(at: context, of: self.firedTimer.take())
-    guard !actions.isEmpty else { return }
-    // A durable machine does not apply the command again after a restart.
-    self.journal?.add(actions.bytes, of: .actions, at: context.logID.index)
-    application.apply(actions, at: context.timestamp)
+  func finishActions(in context: ApplyContext) -> Bool {
+    guard let application else { return false }
+    let (timer, index) = (self.firedTimer.take(), context.logID.index)
+    let actions = application.takeActions(at: context, of: timer?.name)
+    // A leader confirms also that commands ask for nothing, which bounds what a differing build keeps.
+    if !actions.isEmpty || index.rawValue & 0xffff == 0 {
+      // A durable machine does not apply the command again after a restart.
+      if !actions.isEmpty { self.journal?.add(actions.bytes, of: .actions, at: index) }
+      application.add(
+        Cause(index: index, time: context.timestamp, timer: timer?.origin, actions: actions))
+    }
+    application.lastCommand.store(index.rawValue, ordering: .releasing)
+    return application.fillsBacklog(actions)
   }
 
   func replayActions(in context: ApplyContext) throws {
-    self.firedTimer = nil
+    let (timer, index) = (self.firedTimer.take(), context.logID.index)
     _ = self.application?.buffer.take()
-    guard let bytes = self.journal?.take(of: .actions, at: context.logID.index) else { return }
-    try self.requireApplication().apply([Action](decoding: bytes), at: context.timestamp)
+    guard let bytes = self.journal?.take(of: .actions, at: index) else { return }
+    try self.requireApplication().add(
+      Cause(
+        index: index, time: context.timestamp, timer: timer?.origin,
+        actions: [Action](decoding: bytes)))
   }
 
   /// Removes a timer and returns its command, if it is pending and due.
   func fire(_ due: Stamp, at time: Timestamp) throws -> PayloadReader? {
-    guard due.time <= time, let timer = try self.requireApplication().removeTimer(due) else {
-      return nil
-    }
-    self.firedTimer = timer.id ?? due.text
+    guard due.time <= time else { return nil }
+    let application = try self.requireApplication()
+    try application.checkNumber(of: due)
+    guard application.read({ $0.pendingTimer(due) != nil }),
+      let timer = application.removeTimer(due)
+    else { return nil }
+    self.firedTimer = FiredTimer(timer, due)
     return PayloadReader(timer.command)
+  }
+
+  /// Returns whether the entry has found its timer or effect.
+  func apply(_ entry: ApplicationEntry, at time: Timestamp) throws -> Bool {
+    // A later build of this machine may be an application, and needs to know this from its snapshots.
+    if self.application == nil, case .confirmation(let confirmation) = entry,
+      confirmation.causes.allSatisfy({ $0.actions == [] })
+    {
+      var state = self.state.application ?? ApplicationState()
+      _ = try state.apply(confirmation)
+      self.state.application = state
+      return true
+    }
+    return try self.requireApplication().apply(entry, at: time)
   }
 
   func requireApplication() throws(ClusterError) -> ApplicationService {
@@ -48,8 +86,9 @@ extension ApplicationService {
   /// - Parameter timer: The name of the timer whose command it is.
   func takeActions(at context: ApplyContext, of timer: String?) -> [Action] {
     let content = self.buffer.take()
-    if let fault = content.fault {
-      self.log(.error, "command is incomplete", ["entry": context.logID.index, "reason": fault])
+    if let reason = content.fault ?? content.mistake {
+      self.log(.error, "command is incomplete", ["entry": context.logID.index, "reason": reason])
+      self.noteMistake("entry \(context.logID.index): \(reason)")
     }
     if let timer, let failure = content.failure {
       self.log(.warning, "command of a timer failed", ["timer": timer, "reason": failure])

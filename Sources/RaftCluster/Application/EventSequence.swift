@@ -1,4 +1,6 @@
 import Raft
+import RaftCollections
+import RaftConcurrency
 
 /// The events of an application in the order of their publication, each with its position.
 ///
@@ -12,20 +14,26 @@ public struct EventSequence<Event: Decodable & Sendable>: AsyncSequence, Sendabl
   /// The state of one subscriber.
   public struct AsyncIterator: AsyncIteratorProtocol {
     fileprivate let source: Source
+    fileprivate let reportUnknown: (@Sendable (ClusterError) -> Void)?
     fileprivate var position: EventPosition
     fileprivate var batch: ArraySlice<EncodedEvent> = []
 
     /// Waits for the next event.
     ///
     /// - Throws: ``ClusterError``; of the kind `unsupported` if this build cannot decode the event.
+    ///   The next call then goes on after it.
     public mutating func next() async throws(ClusterError) -> (
       event: Event, position: EventPosition
     )? {
-      if self.batch.isEmpty { self.batch = try await self.source(self.position)[...] }
-      guard !Task.isCancelled, let (bytes, position) = self.batch.first else { return nil }
-      let event = try Self.decode(bytes, at: position)
-      (self.batch, self.position) = (self.batch.dropFirst(), position)
-      return (event, position)
+      while true {
+        if self.batch.isEmpty { self.batch = try await self.source(self.position)[...] }
+        guard !Task.isCancelled, let (bytes, position) = self.batch.popFirst() else { return nil }
+        self.position = position
+        do { return (try Self.decode(bytes, at: position), position) } catch {
+          guard let reportUnknown else { throw error }
+          reportUnknown(error)
+        }
+      }
     }
 
     private static func decode(_ bytes: [UInt8], at position: EventPosition) throws(ClusterError)
@@ -40,24 +48,52 @@ public struct EventSequence<Event: Decodable & Sendable>: AsyncSequence, Sendabl
 
   private let first: EventPosition
   private let source: Source
+  private var reportUnknown: (@Sendable (ClusterError) -> Void)?
 
   package init(after position: EventPosition, from source: @escaping Source) {
     (self.first, self.source) = (position, source)
   }
 
+  /// The same events without those that this build cannot decode, such as new cases of an enum.
+  ///
+  /// - Parameter report: Gets the error for each of them.
+  public func skippingUnknown(_ report: @escaping @Sendable (ClusterError) -> Void = { _ in })
+    -> Self
+  {
+    var sequence = self
+    sequence.reportUnknown = report
+    return sequence
+  }
+
   /// Starts at the position for which the sequence was created.
   public func makeAsyncIterator() -> AsyncIterator {
-    AsyncIterator(source: self.source, position: self.first)
+    AsyncIterator(source: self.source, reportUnknown: self.reportUnknown, position: self.first)
   }
 }
 
 extension ApplicationRunner {
   /// The position of the last event of all writes that any server has acknowledged.
   package func eventPosition(within limit: Duration) async throws(ClusterError) -> EventPosition {
-    let application = try self.requireApplication()
-    return try await self.node.read(.linearizable, retryingFor: limit) { _ in
-      application.read { $0.events.last }
+    try await self.current(within: limit).read { $0.events.last }
+  }
+
+  /// Waits until this replica has the actions of all writes that any server has acknowledged.
+  func current(within limit: Duration) async throws(ClusterError) -> ApplicationService {
+    let (application, deadline) = (
+      try self.requireApplication(), self.node.clock.deadline(in: limit)
+    )
+    let last = try await self.node.read(.linearizable, retryingFor: limit) { _ in
+      application.read { $0.unconfirmed.causes.last?.index }
     }
+    while let last, case let signal = application.signal(for: .readers),
+      application.read({ $0.confirmed ?? last < last })
+    {
+      guard !deadline.isOver, !Task.isCancelled, self.node.metrics.failure == nil else {
+        throw ClusterError(.unavailable, "the leader has not logged the actions of entry \(last)")
+      }
+      _ = await signal.value(within: deadline.remaining, on: self.node.clock)
+    }
+    return application
   }
 
   /// Waits for the events after a position, and returns at least one; none only if it is cancelled.

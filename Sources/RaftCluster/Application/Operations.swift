@@ -71,10 +71,17 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
   /// Decodes an operation of the type that is listed under its name.
   public init(from decoder: any Decoder) throws {
     let (name, value) = try decoder.onlyElement ?? Self.element(of: decoder)
-    guard let entry = Application.operations.byName[name], let type = entry.writeType else {
+    guard let entry = Application.operations.byName[name] ?? Self.entry(ofUnlisted: name),
+      let type = entry.writeType
+    else {
       throw Self.unknown(name, in: decoder)
     }
     (self.operation, self.entry) = (try type.decode(from: value), entry)
+  }
+
+  /// The operation of a timer that a build without it in its list has set.
+  private static func entry(ofUnlisted name: String) -> ListedOperation? {
+    Application.operations.byType.values.first { UnlistedOperation.name(of: $0.type) == name }
   }
 
   private static func element(of decoder: any Decoder) throws
@@ -115,6 +122,23 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
     if let entry { return entry }
     throw ClusterError(
       .invalid, "\(type(of: self.operation)) is not listed in \(Application.self).operations")
+  }
+}
+
+extension AnyOperation: NamedCommand {
+  package var commandName: String { self.entry?.name ?? "\(type(of: self.operation))" }
+}
+
+/// Encodes an operation that is not listed under the name of its type.
+struct UnlistedOperation: Encodable {
+  let operation: any WriteOperation
+
+  fileprivate static func name(of type: Any.Type) -> String { "?\(type)" }
+
+  func encode(to encoder: any Encoder) throws {
+    var container = encoder.container(keyedBy: OperationName.self)
+    let name = Self.name(of: type(of: self.operation))
+    try container.encode(self.operation, forKey: OperationName(stringValue: name))
   }
 }
 
@@ -166,7 +190,8 @@ public struct OperationResult: Codable, Sendable {
 
   /// Returns the response of an operation of this type, or throws its error.
   ///
-  /// - Throws: Also a ``ClusterError`` of the kind `responseDiscarded`.
+  /// - Throws: Also a ``ClusterError``: `unsupported` for an error that this build cannot decode, and
+  ///   `responseDiscarded` for such a response.
   public func get<Operation: RaftOperation>(as _: Operation.Type) throws -> Operation.Response {
     if case .value(let value, _) = self.content,
       let result = ResponseCoder<Result<Operation.Response, Operation.Failure>>.cast(value)
@@ -181,11 +206,17 @@ public struct OperationResult: Codable, Sendable {
     {
       return try result.get()
     }
+    guard bytes.first != ResponseCoder<Self>.failureTag else { throw ClusterError.unknownFailure }
     let reason =
       bytes.first == Self.faultTag
       ? String(decoding: bytes.dropFirst(), as: UTF8.self) : "its response has another type"
     throw ClusterError(.responseDiscarded, "the operation took effect, but \(reason)")
   }
+}
+
+extension ClusterError {
+  package static let unknownFailure = ClusterError(
+    .unsupported, "the operation has failed with an error that this build cannot decode")
 }
 
 extension ResponseCoder<OperationResult> {

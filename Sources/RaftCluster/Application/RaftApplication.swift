@@ -1,5 +1,6 @@
 public import Raft
 import RaftConcurrency
+import Synchronization
 
 /// An application with timers, events, side effects or typed operations.
 ///
@@ -44,7 +45,15 @@ public struct Step<Application: RaftApplication> {
   public func schedule<Operation: WriteOperation<Application>>(
     _ operation: Operation, at time: Timestamp, id: String? = nil
   ) {
-    self.schedule(command: AnyOperation(operation), at: time, id: id)
+    let command = AnyOperation(operation)
+    guard command.entry == nil, let buffer, buffer.keepsUnlistedTimers.load(ordering: .relaxed)
+    else { return self.schedule(command: command, at: time, id: id) }
+    // The state cannot be rolled back, so the timer waits for a build that lists it.
+    buffer.note(
+      mistake:
+        "its timer cannot fire until \(Operation.self) is listed in \(Application.self).operations")
+    let action = { Action.schedule($0, at: time, id: id) }
+    self.add("a timer", action) { $1.encode(UnlistedOperation(operation: operation)) }
   }
 
   /// Sets a timer, which applies the command once when the log's time has reached `time`.
@@ -79,6 +88,8 @@ public struct Step<Application: RaftApplication> {
   ) {
     guard let buffer else { return }
     var writer = PayloadWriter()
+    // So that replicas can compare sets and dictionaries.
+    writer.isCanonical = true
     encode(buffer, &writer)
     if let reason = writer.rejection { return buffer.note(fault: "\(name) was dropped: \(reason)") }
     // The copy has no spare capacity, which would stay in memory with it.

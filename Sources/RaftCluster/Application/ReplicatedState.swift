@@ -95,17 +95,33 @@ final class OperationApplier<State: RaftApplication>: Sendable {
 
 extension ReplicatedOperation {
   static var applier: any AnyObject & Sendable {
-    let encode = Self.encodeResult
+    let (encode, canFail) = (Self.encodeResult, Failure.self != Never.self)
     return OperationApplier<State> { operation, state, step in
       guard let operation = ResponseCoder<Self>.cast(operation) else {
         preconditionFailure("another type")
       }
+      let before = step.context.actions?.isUnderTest == true && canFail ? state : nil
       let result: Result<Response, Failure>
       do throws(Failure) { result = .success(try operation.apply(to: &state, in: step)) } catch {
         step.context.actions?.discard(because: error)
+        if let before, before.canonicalBytes != state.canonicalBytes {
+          step.context.actions?.note(
+            mistake:
+              "\(Self.self) has changed the state and then thrown \(error), which keeps that "
+              + "change: check first, or return the failure as a response")
+        }
         result = .failure(error)
       }
       return OperationResult(result, encode)
     }
+  }
+}
+
+extension ReplicatedState {
+  fileprivate var canonicalBytes: [UInt8] {
+    var writer = PayloadWriter()
+    writer.isCanonical = true
+    writer.encode(self)
+    return writer.bytes
   }
 }

@@ -19,6 +19,7 @@ package enum Calls {
   static let digests = StateAudit.call
   static let manage = ServiceCall<AdministrationCall, ClusterError?>("manage")
   static let manageMember = ServiceCall<AdministrationCall, ClusterError?>("manage-member")
+  static let skip = ServiceCall<SkipQuery, SkipStanding>("skip")
   static let hello = ServiceCall<DiscoveryMessage, DiscoveryMessage?>("hello")
   static let join = ServiceCall<Member, ClusterError?>("join")
   static let joinLearner = ServiceCall<Member, ClusterError?>("join-learner")

@@ -22,20 +22,24 @@ extension EnvelopeApplier {
     for (offset, write) in writes.enumerated() {
       let (envelope, response) = (write.envelope, responses.prefix(write.responseLength))
       responses = responses.dropFirst(write.responseLength)
-      if let timer = envelope.timer, write.kind == .ran {
-        _ = try self.requireApplication().removeTimer(timer)
-      }
-      if write.actionsLength > 0 {
-        let actions = try [Action](decoding: Array(responses.prefix(write.actionsLength)))
-        responses = responses.dropFirst(write.actionsLength)
-        try self.requireApplication().apply(actions, at: last.timestamp)
-      }
-      let isOwn = envelope.origin == self.outbox.origin
-      guard isOwn || envelope.flags != 0 else { continue }
       // The entry follows one placeholder for each of its other writes.
       let index =
         last.logID.index.rawValue
         - min(last.logID.index.rawValue, UInt64(writes.count - 1 - offset))
+      var timer: FiredTimer?
+      if let due = envelope.timer, write.kind == .ran {
+        timer = try self.requireApplication().removeTimer(due).map { FiredTimer($0, due) }
+      }
+      if write.actionsLength > 0 {
+        let actions = try [Action](decoding: Array(responses.prefix(write.actionsLength)))
+        responses = responses.dropFirst(write.actionsLength)
+        try self.requireApplication().add(
+          Cause(
+            index: LogIndex(index), time: last.timestamp, timer: timer?.origin, actions: actions),
+          isLogged: true)
+      }
+      let isOwn = envelope.origin == self.outbox.origin
+      guard isOwn || envelope.flags != 0 else { continue }
       let context = ApplyContext(
         logID: LogID(leader: last.logID.leader, index: LogIndex(index)), timestamp: last.timestamp,
         version: last.version, featureLevel: last.featureLevel)

@@ -1,5 +1,6 @@
 import Raft
 import RaftCollections
+import RaftConcurrency
 
 /// Runs writes on the leader: it decides keys and fences, also against writes in flight, and lets the store
 /// run the commands that remain.
@@ -102,8 +103,8 @@ struct WriteEvaluator {
         actions: self.applier.actions)
       // What a failed command has left must not count for the next one.
       defer { _ = self.applier.actions?.take() }
-      let (kind, response) = try self.run(reader, in: envelope, context)
-      let actions = kind == .ran ? self.takeActions(at: context, of: timer, envelope) : []
+      let (kind, response) = try self.runMarked(reader, in: envelope, context)
+      let actions = kind == .ran ? self.takeActions(reader, context, of: timer, envelope) : []
       batch.writes.append(.init(envelope, kind, responseLength: response.count))
       batch.writes[batch.writes.count - 1].actionsLength = actions.count
       batch.responses += response + actions
@@ -116,7 +117,8 @@ struct WriteEvaluator {
   ///
   /// Otherwise the leader asks again if the timer outlasts those writes.
   private mutating func fire(_ due: Stamp) -> ApplicationState.Timer? {
-    guard due.time <= self.time, let timer = self.applier.application?.read({ $0.timers[due] })
+    guard due.time <= self.time,
+      let timer = self.applier.application?.read({ $0.pendingTimer(due) })
     else { return nil }
     func touches(_ additions: Additions) -> Bool {
       additions.firedTimers.contains(due) || timer.id.map(additions.timerIDs.contains) == true
@@ -131,10 +133,14 @@ struct WriteEvaluator {
 
   /// Returns the encoded actions of the command that has just run.
   private mutating func takeActions(
-    at context: ApplyContext, of timer: ApplicationState.Timer?, _ envelope: WriteEnvelope
+    _ command: PayloadReader, _ context: ApplyContext, of timer: ApplicationState.Timer?,
+    _ envelope: WriteEnvelope
   ) -> [UInt8] {
     guard let application = self.applier.application else { return [] }
     let actions = application.takeActions(at: context, of: timer?.id ?? envelope.timer?.text)
+    if application.fillsBacklog(actions), let name = try? application.buffer.name(of: command) {
+      application.buffer.noteAsksForEffects(name)
+    }
     for action in actions {
       switch action {
       case .schedule(_, _, let id?), .cancel(let id): self.unproposed.timerIDs.insert(id)
@@ -142,6 +148,18 @@ struct WriteEvaluator {
       }
     }
     return actions.bytes
+  }
+
+  /// A timer that ends the leader is in no entry, and would end each further one.
+  private mutating func runMarked(
+    _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext
+  ) throws(StorageError) -> (EffectEntry.Write.Kind, response: [UInt8]) {
+    guard let due = envelope.timer, let buffer = context.actions,
+      let marker = buffer.marker.withLock({ $0 })
+    else { return try self.run(command, in: envelope, context) }
+    return try marker.marking(timer: due.number, named: (try? buffer.name(of: command)) ?? "") {
+      () throws(StorageError) in try self.run(command, in: envelope, context)
+    }
   }
 
   private mutating func run(
@@ -161,6 +179,14 @@ struct WriteEvaluator {
     }
     if let error = self.applier.rejection(
       of: envelope, at: context.timestamp, pendingKeys: self.keys.count)
+    {
+      return failure(error)
+    }
+    // Only this server knows which commands ask for effects, and it has checked its own writes.
+    if envelope.origin != 0, envelope.origin != self.applier.outbox.origin,
+      let application = self.applier.application,
+      let error = application.rejection(
+        areOfClient: true, of: { [(try? application.buffer.name(of: command)) ?? ""] })
     {
       return failure(error)
     }

@@ -14,8 +14,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   let outbox: Outbox
   /// `nil` unless the machine is a ``RaftApplication``.
   let application: ApplicationService?
-  /// The name of the timer whose command the machine is applying.
-  var firedTimer: String?
+  /// The timer whose command the machine is applying.
+  @exclusivity(unchecked) var firedTimer: FiredTimer?
   /// Set before the node runs, if the machine has effects.
   var effects: (store: any EffectStore, sequencer: EffectSequencer)?
   /// Returns the bytes of a response, or else the response itself if it stays in memory.
@@ -27,6 +27,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private(set) var journal: ResponseJournal?
   /// The time of the last applied envelope.
   @exclusivity(unchecked) private var time = Timestamp.epoch
+
+  /// Takes the place of the hash of a command that an operator has skipped.
+  private static let skipped: UInt64 = 0
 
   init(
     _ outbox: Outbox, application: ApplicationService? = nil,
@@ -101,7 +104,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
         guard earlier.fingerprint != key.fingerprint else {
           return earlier.value.map { .applied($0) } ?? .encoded(earlier.response)
         }
-        return .failed(.keyReused)
+        return .failed(earlier.fingerprint == Self.skipped ? .skipped : .keyReused)
       }
     }
     return self.rejection(of: envelope, at: context.timestamp).map { .failed($0) }
@@ -112,8 +115,12 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     -> Outbox.Outcome?
   {
     if let report = envelope.report {
-      return .applied(try self.requireApplication().apply(report, at: context.timestamp))
+      let application = try self.requireApplication()
+      // A writer can name any effect.
+      if envelope.origin == 0 { try application.checkNumber(of: report.effect) }
+      return .applied(application.apply(report, at: context.timestamp))
     }
+    if let entry = envelope.entry { return .applied(try self.apply(entry, at: context.timestamp)) }
     guard let command = envelope.coordination else { return nil }
     let response = self.state.coordination.apply(command, in: context)
     self.signals.noteApplied(response, to: self.state.coordination)
@@ -162,6 +169,29 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.keep(bytes ?? [], nil, for: key, in: context)
   }
 
+  func finishSkipped() {
+    self.firedTimer = nil
+    if let serial = self.plain.take() { self.outbox.complete(serial, with: .failed(.skipped)) }
+    guard let (envelope, context) = self.current.take() else { return }
+    // A retry must not end the servers again.
+    if let key = envelope.key {
+      self.keep(
+        [], nil, for: .init(text: key.text, fingerprint: Self.skipped, lifetime: key.lifetime),
+        in: context)
+    }
+    guard envelope.origin == self.outbox.origin else { return }
+    self.outbox.complete(envelope.serial, with: .failed(.skipped))
+  }
+
+  func command(in envelope: PayloadReader) -> PayloadReader? {
+    var reader = envelope
+    guard let envelope = try? WriteEnvelope(from: &reader), !envelope.isForLibrary else {
+      return nil
+    }
+    guard let due = envelope.timer else { return reader }
+    return self.application?.read { $0.timers[due]?.command }.map { PayloadReader($0) }
+  }
+
   func keep(
     _ response: [UInt8], _ value: (any Sendable)?, for key: WriteEnvelope.Key,
     in context: ApplyContext
@@ -182,7 +212,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
 
   func freeze(before machine: any FrozenState, hasEnvelopes: Bool) -> any FrozenState {
     var state = self.state
-    state.application = self.application?.read { $0.isUnused ? nil : $0 }
+    if let application {
+      state.application = application.read { $0.isUnused && $0.confirmed == nil ? nil : $0 }
+    }
     guard hasEnvelopes || state.application != nil else { return machine }
     return ServiceState.Frozen(state: state, machine: machine)
   }
@@ -194,7 +226,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.effects?.sequencer.reach(nil)
     self.state = ServiceState()
     let (state, rest) = try await ServiceState.read(from: snapshot, content)
-    guard state.application == nil || self.application != nil else {
+    guard state.application?.isUnused != false || self.application != nil else {
       throw ApplyPause(at: snapshot.lastLogID.index, reason: ClusterError.noApplication.message)
     }
     self.state = state
@@ -207,6 +239,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
 
 extension ClusterError {
   static let keyReused = ClusterError(.keyReused, "the idempotency key belongs to another command")
+
+  fileprivate static let skipped = ClusterError(
+    .invalid, "the command has ended the servers, and an operator has skipped it")
 
   fileprivate static func tooManyKeys(_ keysMax: Int?) -> ClusterError {
     ClusterError(

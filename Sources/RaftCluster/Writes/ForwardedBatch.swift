@@ -28,6 +28,16 @@ struct ForwardedBatch: Hashable, Sendable {
 }
 
 extension ForwardedBatch {
+  /// Creates a batch of the leader's own envelopes, which have no writer.
+  init(_ envelopes: [WriteEnvelope], version: Int = 1, as leadership: LeaderID) {
+    self.init(leadership: leadership, origin: 0, number: 0, oldest: 0, version: version)
+    for envelope in envelopes {
+      var writer = PayloadWriter()
+      envelope.write(to: &writer)
+      self.envelopes.append(writer.bytes[...])
+    }
+  }
+
   init(_ bytes: [UInt8]) throws {
     var reader = PayloadReader(bytes)
     try self.init(

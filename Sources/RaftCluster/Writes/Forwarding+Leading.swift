@@ -52,6 +52,17 @@ extension Forwarding {
     if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
       return error
     }
+    if self.canBeginConfirming {
+      let first = [WriteEnvelope(entry: .confirmation(.first))]
+      if let error = await self.propose(ForwardedBatch(first, as: batch.leadership)) {
+        return error
+      }
+    }
+    return await self.propose(batch)
+  }
+
+  /// The same without preparations for an application.
+  func propose(_ batch: ForwardedBatch) async -> ClusterError? {
     do throws(WriteError) {
       if !self.node.allowsEnvelopes {
         let lacking = try await self.node.allowEnvelopes(as: batch.leadership)

@@ -9,7 +9,9 @@ extension Forwarding {
     isOfClient: Bool = false, within limit: Duration
   ) async throws(ClusterError) -> Machine.Response {
     var limit = limit
-    if let error = self.application?.rejection(ofCommands: 1, areOfClient: isOfClient) {
+    if let error = self.application?.rejection(
+      areOfClient: isOfClient, of: { [commandName(of: command)] })
+    {
       // The retry of a write that took effect adds nothing, and must get its response.
       guard let key else { throw error }
       let deadline = self.node.clock.now() + limit
@@ -33,7 +35,9 @@ extension Forwarding {
     guard commands.count <= EncodedCall.commandsMax else {
       throw ClusterError(.tooLarge, "one call takes at most \(EncodedCall.commandsMax) commands")
     }
-    if let error = self.application?.rejection(ofCommands: commands.count) { throw error }
+    if let error = self.application?.rejection(of: { commands.map(commandName(of:)) }) {
+      throw error
+    }
     var version = 1
     for index in commands.indices { version = max(version, try self.admit(commands[index])) }
     let call = try self.encode(commands.count, in: WriteEnvelope(), version: version) {
@@ -134,6 +138,7 @@ extension ResponseCoder {
     case .encoded(let bytes):
       if Value.self == Void.self, let response = () as? Value { return response }
       if let response = self.value(in: bytes) { return response }
+      if bytes.first == Self.failureTag { throw .unknownFailure }
     case .several: break
     }
     throw ClusterError(.responseDiscarded, "the command took effect, but its response was not kept")

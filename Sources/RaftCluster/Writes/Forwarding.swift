@@ -78,8 +78,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       host: node.hosting?.host
     ) { sender.forwarding?.sendWrites(to: $0, isFull: $1) }
     self.executor = executor
-    self.application =
-      Machine.self is any RaftApplication.Type ? ApplicationService(for: node, limits: limits) : nil
+    self.application = (Machine.self as? any RaftApplication.Type).map {
+      ApplicationService($0, for: node, limits: limits)
+    }
     // Weak, since the service holds the node, which holds the applier.
     self.applier = EnvelopeApplier(self.outbox, application: self.application) {
       [coder, weak keys] in Self.encode($0, coder, keys)
@@ -164,7 +165,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   }
 
   /// The cluster's time if this node knows it, or else that of its own clock.
-  var now: Timestamp { self.node.clusterTime ?? self.node.clock.timestamp() }
+  package var now: Timestamp { self.node.clusterTime ?? self.node.clock.timestamp() }
 
   /// A client of the locks and the configuration that are replicated beside the machine.
   package var coordination: CoordinationClient {
@@ -208,7 +209,14 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   /// Whether a batch needs no preparation before it enters this node's log.
   private var isReadyToAppend: Bool {
     self.pipeline == nil && self.node.allowsEnvelopes
-      && (self.application == nil || self.versions.isKnownToAll(.actions))
+      && (self.application == nil
+        || self.versions.isKnownToAll(.actions) && !self.canBeginConfirming)
+  }
+
+  /// Whether the log has no ``Confirmation`` yet, although all members could apply one.
+  var canBeginConfirming: Bool {
+    self.application?.isConfirming.load(ordering: .relaxed) == false
+      && self.versions.isSupportedByAll(.confirmations)
   }
 
   private func sendWrites(to leadership: LeaderID, isFull: Bool) {

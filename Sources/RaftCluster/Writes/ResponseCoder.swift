@@ -46,6 +46,9 @@ extension ResponseCoder {
     self.init(encode: encoding, decode: decoding, isKnown: isKnown)
   }
 
+  /// Begins the bytes of a `Result` that is a failure.
+  package static var failureTag: UInt8 { 4 }
+
   static func make(for machine: Any.Type) -> Self {
     (machine as? any ResponseCoding.Type)?.responseCoder as? Self ?? Self.make()
   }

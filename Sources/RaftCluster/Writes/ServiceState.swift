@@ -11,11 +11,11 @@ package struct ServiceState: Sendable {
   var effectTime = Timestamp.epoch
   /// The responses in the entries of an effect that is not complete yet.
   var responses: [UInt8] = []
-  /// Only on the way to and from a snapshot; otherwise the ``ApplicationService`` has it.
+  /// Only on the way to and from a snapshot; otherwise the ``ApplicationService`` has it, if there is one.
   var application: ApplicationState?
 
   /// The newest version of the state in snapshots.
-  package static let version: UInt8 = 4
+  package static let version: UInt8 = 5
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws
@@ -32,7 +32,7 @@ package struct ServiceState: Sendable {
     if version == 2 {
       var limit = PayloadReader(try await reader.read(4))
       state.keys.keysMax = Int(try limit.read(UInt32.self))
-    } else if version == 3 || version == 4 {
+    } else if (3...Self.version).contains(version) {
       var fields = PayloadReader(try await reader.read(28))
       if case let limit = Int(try fields.read(UInt32.self)), limit > 0 {
         state.keys.keysMax = limit
@@ -47,7 +47,9 @@ package struct ServiceState: Sendable {
     }
     state.coordination = try locks.decode()
     try await state.keys.read(from: reader)
-    if version == 4 { state.application = try await ApplicationState(from: reader) }
+    if version >= 4 {
+      state.application = try await ApplicationState(from: reader, isConfirming: version == 5)
+    }
     return (state, reader)
   }
 
@@ -74,7 +76,8 @@ package struct ServiceState: Sendable {
         $0.write(PayloadReader.envelopeMark)
         // The lowest version that suffices, so that older releases can read it for longer.
         let version: UInt8 =
-          self.application != nil ? 4 : self.lastEffect != 0 ? 3 : self.keys.keysMax != nil ? 2 : 1
+          self.application.map { $0.confirmed == nil ? 4 : 5 }
+          ?? (self.lastEffect != 0 ? 3 : self.keys.keysMax != nil ? 2 : 1)
         $0.write(version)
         if version >= 2 { $0.write(UInt32(self.keys.keysMax ?? 0)) }
         guard version >= 3 else { return }

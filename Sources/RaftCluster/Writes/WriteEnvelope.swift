@@ -42,15 +42,17 @@ package struct WriteEnvelope: Hashable, Sendable {
   package var timer: Stamp?
   /// Takes the place of the application's command.
   package var report: EffectReport?
+  /// Takes the place of the application's command.
+  package var entry: ApplicationEntry?
 
   /// Whether it has a command of the library, which the machine never sees.
-  var isForLibrary: Bool { self.coordination != nil || self.report != nil }
+  var isForLibrary: Bool { self.coordination != nil || self.report != nil || self.entry != nil }
 
   /// One bit for each part that needs the state beside the machine.
   var flags: UInt8 {
     (self.key == nil ? 0 : 1) | (self.fence == nil ? 0 : 2) | (self.coordination == nil ? 0 : 4)
       | (self.key?.keysMax == nil ? 0 : 8) | (self.timer == nil ? 0 : 32)
-      | (self.report == nil ? 0 : 64)
+      | (self.report == nil ? 0 : 64) | (self.entry == nil ? 0 : 128)
   }
 }
 
@@ -58,7 +60,8 @@ extension WriteEnvelope {
   /// Reads the envelope, and leaves the reader before the command.
   package init(from reader: inout PayloadReader) throws {
     guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,
-      case let flags = try reader.read(UInt8.self), flags <= 4 || [9, 11, 32, 64].contains(flags)
+      case let flags = try reader.read(UInt8.self),
+      flags <= 4 || [9, 11, 32, 64, 128].contains(flags)
     else { throw ClusterError(.unsupported, "the envelope has an unknown form") }
     self.origin = try reader.read()
     self.serial = try reader.read()
@@ -75,6 +78,7 @@ extension WriteEnvelope {
     if flags & 2 != 0 { self.fence = try Fence(name: reader.read(), token: reader.read()) }
     if flags & 4 != 0 { self.coordination = try Coordination.decode(reader) }
     if flags == 32 { self.timer = try reader.readStamp() }
+    if flags == 128 { self.entry = try reader.readApplicationEntry() }
     if flags == 64 {
       self.report = try EffectReport(reader.readStamp(), failure: reader.readOptionalText())
     }
@@ -112,6 +116,7 @@ extension WriteEnvelope {
     }
     if let coordination { Coordination.encode(coordination, into: &writer) }
     if let timer { writer.write(timer) }
+    if let entry { writer.write(entry) }
     if let report {
       writer.write(report.effect)
       writer.write(optional: report.failure)

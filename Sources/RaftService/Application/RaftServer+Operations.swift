@@ -1,5 +1,6 @@
 public import Raft
 public import RaftCluster
+import RaftConcurrency
 
 extension RaftServer {
   /// Replicates an operation from any server, applies it exactly once, and returns its response.
@@ -78,7 +79,8 @@ extension RaftServer where Machine: RaftApplication {
   /// - Parameters:
   ///   - concurrency: How many effects are performed at once.
   ///   - timeout: After how long the handler is cancelled, which counts as a failure. It is also
-  ///     cancelled when the leadership ends.
+  ///     cancelled when the leadership ends. At a shutdown it can go on for most of
+  ///     ``ServerOptions/drainTimeout``.
   ///   - handler: Performs an effect, or throws.
   /// - Throws: `ClusterError` if another call runs on this server.
   public func performEffects(
@@ -86,7 +88,13 @@ extension RaftServer where Machine: RaftApplication {
     _ handler: @escaping @Sendable (Machine.Effect, _ id: String) async throws -> Void
   ) async throws(ClusterError) {
     try await self.replica.application.performEffects(
-      concurrency: concurrency, timeout: timeout, handler)
+      concurrency: concurrency, timeout: timeout,
+      // The rest of the time is for the reports.
+      grace: { self.isStopping ? self.options.drainTimeout * 0.9 : .zero }, handler)
+  }
+
+  private var isStopping: Bool {
+    self.replica.stopping.current != nil || self.shared.stopping.current != nil
   }
 
   /// The oldest side effects that are not performed yet, with their failures; call it on any server.

@@ -89,6 +89,7 @@ extension RaftHost {
     var registry = GroupRegistry()
     let first = LogID(leader: LeaderID(term: 0, node: self.member.id), index: 0)
     var terms = Membership.Terms(featureLevel: Membership.Terms.initialFeatureLevel)
+    terms.cluster = backup.cluster
     func apply(_ command: GroupRegistry.Command) throws {
       terms.machineVersion = max(terms.machineVersion, GroupRegistry.version(of: command))
       let response = registry.apply(command, in: ApplyContext(logID: first, timestamp: .epoch))

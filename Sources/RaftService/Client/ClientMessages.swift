@@ -25,6 +25,14 @@ struct ClientRequest: Hashable, Codable, Sendable {
     var group: String?
   }
 
+  /// When a write left, for the case that a balancer gives it to another server than the greeted one.
+  struct Departure: Hashable, Codable, Sendable {
+    /// The ``ClientGreeting/run`` whose clock `sentAt` is of.
+    var run: UInt64
+    /// The same instant in the cluster's time.
+    var time: Timestamp
+  }
+
   /// The longest time for which a server works on a request.
   static let limitMax = Duration.seconds(240)
   /// The longest header.
@@ -33,6 +41,8 @@ struct ClientRequest: Hashable, Codable, Sendable {
   var target: Target
   var action: Action
   var nanoseconds: Int64
+  /// Of a write; 0.4.0 omits and ignores it.
+  var departure: Departure?
 
   var limit: Duration { min(.nanoseconds(max(self.nanoseconds, 0)), Self.limitMax) }
 }
@@ -54,6 +64,11 @@ struct ClientGreeting: Hashable, Codable, Sendable {
   var keyLifetime: Int64
   /// Release 0.4.0 omits it, and takes one write in a call.
   var takesBatches: Bool?
+  /// A random number of this start of the server, and the cluster's time; 0.4.0 omits them, and the next.
+  var run: UInt64?
+  var time: Timestamp?
+  /// How many voters are a minority.
+  var minority: Int?
 }
 
 /// The body of a client's call or of its response; FORMATS.md has the layout.

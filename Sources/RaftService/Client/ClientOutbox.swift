@@ -13,12 +13,15 @@ final class ClientOutbox: Sendable {
     let keyLifetime: Int64
     let start: Instant
     let limit: Duration
+    var departure: ClientRequest.Departure?
+    /// The cluster that was greeted, which the client may have left since.
+    var cluster: String?
 
     /// Whether a later attempt can share this one: it ends no later, and not much earlier.
     fileprivate func covers(_ later: Attempt) -> Bool {
       let loss = (later.start + later.limit) - (self.start + self.limit)
       return later.keyLifetime == self.keyLifetime && loss >= .zero && loss <= later.limit / 8
-        && later.address == self.address
+        && later.address == self.address && later.cluster == self.cluster
     }
   }
 

@@ -46,7 +46,7 @@ final class ClientRouter: Sendable {
   let clock: any NodeClock
   private let caller: any ServiceCaller
   private let target: ClientRequest.Target
-  private let servers: Guarded<ServerList>
+  let servers: Guarded<ServerList>
   private let isClosed = Atomic(false)
   /// The caller, if it has connections with frames.
   private let transport: TCPTransport?
@@ -95,6 +95,11 @@ final class ClientRouter: Sendable {
           self.servers.withLock { $0.note(failureOf: address, preferring: others) }
         }
       }
+      // No server of the client's own cluster has responded.
+      if !failures.values.contains(.transient), self.servers.withLock({ $0.followRestore() }) {
+        request.rejection = nil
+        continue
+      }
       // During an upgrade or a change of options, the servers that would accept may just be down.
       if let rejection = request.rejection, !failures.values.contains(.transient),
         failures.values.count(where: { $0 == .rejection })
@@ -135,17 +140,27 @@ final class ClientRouter: Sendable {
   private func attempt(_ request: inout Request, at address: String) async throws(Failure)
     -> [UInt8]
   {
-    let session = try await self.session(with: address, within: request.limit(at: self.clock.now()))
+    let isQuery = if case .read(.query) = request.job { true } else { false }
+    let session = try await self.reach(
+      address, isRecent: isQuery, within: request.limit(at: self.clock.now()))
     let now = self.clock.now()
     var limit = request.limit(at: now)
     guard limit > .zero else {
       throw Failure(cause: .silence, error: ClusterError(.unavailable, "\(address) is too slow"))
     }
     switch request.job {
+    case .read(let action) where isQuery:
+      return try await self.query(action, &request, at: address, session, within: limit)
     case .read(let action):
       return try await self.send(action, request.payload, to: address, within: limit)
     case .write(let key):
       let lifetime = session.keyLifetime
+      guard !request.window.isInDoubt || request.cluster == session.greeting.cluster else {
+        let error = ClusterError(
+          .outcomeUnknown, "the cluster was restored while the write was sent")
+        throw Failure(cause: .final, error: error)
+      }
+      request.cluster = session.greeting.cluster
       guard let allowance = request.window.allowance(at: now, keyLifetime: lifetime) else {
         let reason = request.lastDoubt?.message ?? "no response"
         let error = ClusterError(.outcomeUnknown, "\(reason); no idempotency key protects a retry")
@@ -162,7 +177,8 @@ final class ClientRouter: Sendable {
         key: key ?? (lifetime > .zero ? request.generatedKey : nil), command: request.payload)
       let attempt = ClientOutbox.Attempt(
         address: address, sentAt: session.serverTime(at: now).nanoseconds,
-        keyLifetime: lifetime.nanoseconds, start: now, limit: limit)
+        keyLifetime: lifetime.nanoseconds, start: now, limit: limit,
+        departure: session.departure(at: now), cluster: session.greeting.cluster)
       do {
         let isBatched = session.greeting.takesBatches == true && !request.needsOwnCall
         return try await self.send(write, attempt, isBatched: isBatched, until: request.deadline)
@@ -176,25 +192,6 @@ final class ClientRouter: Sendable {
     }
   }
 
-  /// Greets a server unless it has responded recently; so one that hangs puts no write in doubt.
-  private func session(with address: String, within limit: Duration) async throws(Failure)
-    -> ServerList.Session
-  {
-    let now = self.clock.now()
-    if let session = self.servers.withLock({ $0.session(with: address, at: now) }) {
-      return session
-    }
-    let bytes = try await self.send(.greet, [], to: address, within: limit, overFrames: true)
-    guard let greeting: ClientGreeting = try? bytes.decoded() else {
-      throw Failure(.malformed("it is no greeting"), at: address)
-    }
-    let session = ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
-    guard self.servers.withLock({ $0.begin(session, with: address) }) else {
-      throw Failure(.otherCluster, from: address)
-    }
-    return session
-  }
-
   private func send(
     _ write: ClientBatch.Write, _ attempt: ClientOutbox.Attempt, isBatched: Bool,
     until deadline: Deadline
@@ -202,7 +199,7 @@ final class ClientRouter: Sendable {
     guard isBatched, write.byteCount <= ClientBatch.bytesMax else {
       return try await self.send(
         .write(key: write.key, sentAt: attempt.sentAt, keyLifetime: attempt.keyLifetime),
-        write.command, to: attempt.address, within: attempt.limit)
+        write.command, to: attempt.address, within: attempt.limit, as: attempt)
     }
     let (position, outcome) = self.outbox.add(write, to: attempt) { await self.send($1, $0) }
     guard let reply = try await outcome.value()?.get() else {
@@ -227,7 +224,7 @@ final class ClientRouter: Sendable {
     do throws(Failure) {
       let bytes = try await self.send(
         .writes(sentAt: attempt.sentAt, keyLifetime: attempt.keyLifetime), batch.bytes,
-        to: attempt.address, within: attempt.limit, overFrames: true, since: attempt.start)
+        to: attempt.address, within: attempt.limit, overFrames: true, as: attempt)
       guard let reply = try? ClientBatch.Reply(bytes),
         case let missing = batch.writes.count - reply.results.count,
         reply.rest == 0 ? missing == 0 : missing > 0
@@ -262,31 +259,26 @@ final class ClientRouter: Sendable {
     return rest
   }
 
-  /// Greets the leader beside the writes, which go there only once it has responded.
-  private func probe(leader address: String) {
-    guard self.servers.withLock({ $0.shouldProbe(address, at: self.clock.now()) }) else { return }
-    Task(executorPreference: self.clock.taskExecutor) {
-      guard (try? await self.session(with: address, within: Self.firstLimit)) != nil else { return }
-      self.servers.withLock { $0.noteReached(leader: address) }
-    }
-  }
-
   /// Sends a call, and returns the payload of the response.
   ///
-  /// - Parameter start: From when the limit counts; now by default.
-  private func send(
+  /// - Parameters:
+  ///   - write: The attempt, if it is a write; the limit then counts from its start.
+  ///   - patience: How long to wait for the response, if longer than the limit.
+  func send(
     _ action: ClientRequest.Action, _ payload: [UInt8], to address: String, within limit: Duration,
-    overFrames: Bool = false, since start: Instant? = nil
+    overFrames: Bool = false, as write: ClientOutbox.Attempt? = nil, patience: Duration? = nil
   ) async throws(Failure) -> [UInt8] {
     var target = self.target
-    target.cluster = self.servers.withLock { $0.cluster }
+    // A greeting tells which cluster is there.
+    if action != .greet { target.cluster = write?.cluster ?? self.servers.withLock { $0.cluster } }
     // The server gives up first, and so can say that a write had no effect.
     let own = limit - min(limit / 4, .seconds(1))
-    let request = ClientRequest(target: target, action: action, nanoseconds: own.nanoseconds)
+    let request = ClientRequest(
+      target: target, action: action, nanoseconds: own.nanoseconds, departure: write?.departure)
     let body: [UInt8]
     do {
       let bytes = ClientMessage(header: request, payload: payload).bytes
-      let rest = start.map { max(.zero, $0 + limit - self.clock.now()) } ?? limit
+      let rest = write.map { max(.zero, $0.start + limit - self.clock.now()) } ?? patience ?? limit
       body =
         if overFrames, let transport {
           try await transport.callOverFrames(bytes, at: address, within: rest)
@@ -298,6 +290,9 @@ final class ClientRouter: Sendable {
     }
     guard let reply = try? ClientMessage<ClientReply>(body) else {
       throw Failure(.malformed("it is no reply to a client"), at: address)
+    }
+    if case .query = action {
+      self.servers.withLock { $0.noteResponse(of: address, at: self.clock.now()) }
     }
     if let error = reply.header.error { throw Failure(error, from: address) }
     return reply.payload

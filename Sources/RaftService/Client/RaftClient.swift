@@ -113,6 +113,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
   ) async throws(ClusterError) -> Machine.Response {
     let bytes = try await self.router.perform(.write(key: key), Self.encode(command), within: limit)
     guard let response = self.coder.value(in: bytes) else {
+      guard bytes.first != type(of: self.coder).failureTag else { throw .unknownFailure }
       throw ClusterError(
         .responseDiscarded,
         "the command took effect, but its response is no \(Machine.Response.self)"

@@ -152,16 +152,19 @@ extension RaftServer: ClientService {
         try await (Machine.self as? any DatabaseMachine.Type)?.prepareForCommand(
           at: self, within: limit / 2)
       }
-      // A request that was held up, say in a frozen process, must not outlive the key of its retry.
-      let age = self.node.clock.now() - Instant(nanoseconds: sentAt)
-      guard max(age, .zero - age) < limit, keyLifetime == self.keyLifetimeForClients else {
-        throw .tooLate
-      }
-      return try await self.write(command, encodingResponseWith: key, limit - max(age, .zero))
+      let rest = try self.timeLeft(for: call.header, sentAt: sentAt, keyLifetime: keyLifetime)
+      return try await self.write(command, encodingResponseWith: key, rest)
     // A rest that is held is served without a replica.
     case .rest: throw .responseIsGone
     case .query(let name, let isLocal):
-      return try await self.run(name, call, isLocal ? .local : .linearizable, limit)
+      let result = try await self.run(name, call, isLocal ? .local : .linearizable, limit)
+      guard case let most = self.options.transport.messageBytesMax, result.count > most - 1024
+      else {
+        return result
+      }
+      throw ClusterError(
+        .tooLarge,
+        "the result is too large: it has \(result.count) bytes, and a message at most \(most)")
     case .eventPosition:
       try self.checkFilters(.subscribe, of: call)
       return [UInt8](encoding: try await self.replica.application.eventPosition(within: limit))
@@ -169,6 +172,24 @@ extension RaftServer: ClientService {
       try self.checkFilters(.subscribe, of: call)
       return EventBatch.bytes(of: try await self.poll(after: position, within: limit))
     }
+  }
+
+  /// A request that was held up, say in a frozen process, must not outlive the key of its retry.
+  private func timeLeft(for write: ClientRequest, sentAt: Int64, keyLifetime: Int64)
+    throws(ClusterError) -> Duration
+  {
+    guard keyLifetime == self.keyLifetimeForClients else { throw .tooLate }
+    guard let departure = write.departure, departure.run != self.shared.run else {
+      let age = self.node.clock.now() - Instant(nanoseconds: sentAt)
+      guard max(age, .zero - age) < write.limit else { throw .tooLate }
+      return write.limit - max(age, .zero)
+    }
+    // Retries end after half of the lifetime, so a quarter is left for the clocks of two servers to differ.
+    let age = self.forwarding.now - departure.time
+    guard keyLifetime == 0 || max(age, .zero - age) < .nanoseconds(keyLifetime / 4) else {
+      throw .tooLate
+    }
+    return write.limit
   }
 
   /// Serves each write of a batch as a call of its own.
@@ -216,7 +237,8 @@ extension RaftServer: ClientService {
       now: self.node.clock.now().nanoseconds, keyLifetime: self.keyLifetimeForClients,
       // A batch can fail as a whole, and only keys let its writes be sent again.
       takesBatches: self.keyLifetimeForClients > 0
-        && self.options.transport.messageBytesMax >= 2 * ClientBatch.bytesMax)
+        && self.options.transport.messageBytesMax >= 2 * ClientBatch.bytesMax,
+      run: self.shared.run, time: self.forwarding.now, minority: (self.node.voterIDs.count - 1) / 2)
   }
 
   /// Decodes a command or query, which must have no field that this build would ignore.

@@ -7,6 +7,7 @@ struct ServerList {
   struct Session {
     let greeting: ClientGreeting
     let receivedAt: Instant
+    var heardAt: Instant?
 
     var keyLifetime: Duration { .nanoseconds(max(self.greeting.keyLifetime, 0)) }
 
@@ -14,10 +15,16 @@ struct ServerList {
     func serverTime(at now: Instant) -> Instant {
       Instant(nanoseconds: self.greeting.now) + (now - self.receivedAt)
     }
+
+    func departure(at now: Instant) -> ClientRequest.Departure? {
+      guard let run = self.greeting.run, let time = self.greeting.time else { return nil }
+      return .init(run: run, time: time + (now - self.receivedAt))
+    }
   }
 
   /// After this time a server is greeted again, since clocks drift and members change.
   private static let sessionLifetime = Duration.seconds(30)
+  private static let recentTime = Duration.milliseconds(250)
   private static let probeInterval = Duration.seconds(5)
 
   /// The given servers, which are never forgotten.
@@ -26,6 +33,9 @@ struct ServerList {
   private var sessions: [String: Session] = [:]
   /// The cluster of the first server that has accepted the client.
   private(set) var cluster: String?
+  /// A cluster at one of the given peers whose ID begins as that one's does.
+  private var restored: String?
+  private var reached: Set<String> = []
   /// The leader, if it has responded to a greeting; writes and local queries go there first.
   private(set) var leader: String?
   /// When each server was last greeted because another had named it as the leader.
@@ -33,19 +43,46 @@ struct ServerList {
 
   init(_ peers: [String]) { (self.peers, self.addresses) = (peers, peers) }
 
-  func session(with address: String, at now: Instant) -> Session? {
-    self.sessions[address].flatMap { now < $0.receivedAt + Self.sessionLifetime ? $0 : nil }
+  /// - Parameter isRecent: Whether the server must have shown just now that it runs.
+  func session(with address: String, isRecent: Bool = false, at now: Instant) -> Session? {
+    guard let session = self.sessions[address], now < session.receivedAt + Self.sessionLifetime,
+      !isRecent || now < (session.heardAt ?? session.receivedAt) + Self.recentTime
+    else { return nil }
+    return session
+  }
+
+  mutating func noteResponse(of address: String, at now: Instant) {
+    self.sessions[address]?.heardAt = now
+  }
+
+  /// Whether the client has been told the address, and has never reached it.
+  func isUnproven(_ address: String) -> Bool {
+    !self.peers.contains(address) && !self.reached.contains(address)
+  }
+
+  /// Turns to a restore of the client's cluster, if a given peer has just shown one.
+  mutating func followRestore() -> Bool {
+    guard let restored = self.restored.take() else { return false }
+    self = ServerList(self.peers)
+    self.cluster = restored
+    return true
   }
 
   /// Takes over the servers of a greeting; `false` if it is from another cluster.
   mutating func begin(_ session: Session, with address: String) -> Bool {
     let greeting = session.greeting
-    guard self.cluster ?? greeting.cluster == greeting.cluster else { return false }
-    self.cluster = greeting.cluster
+    if let cluster, cluster != greeting.cluster {
+      if self.peers.contains(address), cluster.prefix(16) == greeting.cluster.prefix(16) {
+        self.restored = greeting.cluster
+      }
+      return false
+    }
+    (self.cluster, self.restored) = (greeting.cluster, nil)
     self.addresses.removeAll { !self.peers.contains($0) && !greeting.servers.contains($0) }
     self.addresses += greeting.servers.filter { !self.addresses.contains($0) }
     self.sessions = self.sessions.filter { self.addresses.contains($0.key) }
     self.sessions[address] = session
+    self.reached = self.reached.union([address]).intersection(self.addresses)
     return true
   }
 

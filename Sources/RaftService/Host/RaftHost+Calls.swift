@@ -59,6 +59,12 @@ extension RaftHost: GroupHost {
       try await self.demoteServer($0.member, within: $0.limit)
       return .changedRole
     }
+    self.registry.handle(.skip, in: &table) { change in
+      guard let name = change.group else {
+        throw ClusterError(.invalid, "the server is a host: name a group")
+      }
+      return try await self.group(name, within: change.limit).skip(change)
+    }
     self.registry.handle(.rebalance, in: &table) { try await self.rebalance($0) }
   }
 

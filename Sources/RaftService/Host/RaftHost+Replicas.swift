@@ -359,6 +359,7 @@ extension RaftHost {
   }
 
   private func delete(_ replica: Replica, _ order: Directive) async {
+    defer { self.nodes.markers?.remove(replica.log.group) }
     self.replicas.withLock { table in
       guard let name = replica.log.identity?.name, table.running[name] === replica.server else {
         return

@@ -113,7 +113,10 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       self.nodes = try NodeHost(
         id: id, on: registry.executor, clock: options.server.clock,
         memoryBytesMax: options.memoryBytesMax, flightRecords: options.configuration.flightRecords,
-        openDatabasesMax: options.openDatabasesMax)
+        openDatabasesMax: options.openDatabasesMax,
+        markers: options.server.configuration.applyMarker.flatMap {
+          MarkerFile(path: $0 + "-GROUPS")
+        })
       let groups = FilePath.joining(root, "groups")
       self.store = try await forGroups.open(groups, of: id, on: disk) {
         try await SharedStore.open(

@@ -3,16 +3,16 @@ package import RaftCluster
 
 /// The service calls of operators, after `ServiceRequest.operatorPrefix`.
 enum OperatorCall: String {
-  case status, transfer, remove, backup, groups, recover, promote, demote, rebalance
+  case status, transfer, remove, backup, groups, recover, promote, demote, rebalance, skip
   case canStop = "can-stop"
   case hostBackup = "host-backup"
 
   var name: String { ServiceRequest.operatorPrefix + self.rawValue }
   var changesState: Bool {
-    [.transfer, .remove, .recover, .promote, .demote, .rebalance].contains(self)
+    [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
   }
 
-  /// The body of the calls that concern a member, and of `rebalance`.
+  /// The body of the calls that concern a member, and of `rebalance` and `skip`.
   struct Change: Hashable, Codable {
     /// The longest time for which a server retries.
     static let millisecondsMax: UInt32 = 240_000
@@ -21,6 +21,9 @@ enum OperatorCall: String {
     let milliseconds: UInt32
     var movesAtOnce: Int?
     var movesPerSecond: Int?
+    /// For `skip`: the index of an entry, or the ID of a timer or an effect.
+    var item: String?
+    var group: String?
 
     var limit: Duration { .milliseconds(min(self.milliseconds, Self.millisecondsMax)) }
 
@@ -39,6 +42,7 @@ enum OperatorCall: String {
     case notMember
     case checked(ProbeResult)
     case changedRole
+    case skipped
     case rebalanced(moves: Int, isDone: Bool)
     case failed(ClusterError)
   }
@@ -107,6 +111,11 @@ package struct OperatorClient: Sendable {
     return (moves, isDone)
   }
 
+  /// Skips the entry with this index, or removes the timer or the effect with this ID.
+  package func skip(_ item: String, in group: String?) async throws(ClusterError) {
+    _ = try await self.change(.skip, nil, item: item, group: group)
+  }
+
   /// Whether the cluster keeps its majorities without this member.
   package func canStop(_ id: NodeID) async throws(ClusterError) -> ProbeResult {
     guard case .checked(let result) = try await self.change(.canStop, id) else {
@@ -165,13 +174,14 @@ package struct OperatorClient: Sendable {
   }
 
   private func change(
-    _ call: OperatorCall, _ id: NodeID?, movesAtOnce: Int? = nil, movesPerSecond: Int? = nil
+    _ call: OperatorCall, _ id: NodeID?, movesAtOnce: Int? = nil, movesPerSecond: Int? = nil,
+    item: String? = nil, group: String? = nil
   ) async throws(ClusterError)
     -> OperatorCall.Outcome
   {
     let change = OperatorCall.Change(
       node: id, milliseconds: UInt32(clamping: Int(self.timeout / .milliseconds(1))),
-      movesAtOnce: movesAtOnce, movesPerSecond: movesPerSecond)
+      movesAtOnce: movesAtOnce, movesPerSecond: movesPerSecond, item: item, group: group)
     let outcome: OperatorCall.Outcome = try self.decode(
       await self.call(call, [UInt8](encoding: change), within: change.limit + Self.margin))
     if case .failed(let error) = outcome { throw error }

@@ -10,7 +10,9 @@ extension RaftServer {
       let lead = self.node.logLeadSeconds.map { ["the log's time is \($0) s ahead of the clocks"] }
       return ServerStatus(
         self.node.metrics, at: self.member.address, readiness: readiness,
-        failuresTolerated: self.failuresTolerated, notes: self.repairWarnings + (lead ?? []))
+        failuresTolerated: self.failuresTolerated,
+        notes: self.repairWarnings + (lead ?? [])
+          + [self.forwarding.application?.mistake].compactMap(\.self))
     }
   }
 
@@ -32,6 +34,10 @@ extension RaftServer {
     self.handle(.demote, in: &table) {
       try await self.demoteMember($0.member, within: $0.limit)
       return .changedRole
+    }
+    self.handle(.skip, in: &table) { change in
+      guard change.group == nil else { throw ClusterError(.invalid, "the server has no groups") }
+      return try await self.skip(change)
     }
     // An unknown call would look like an older release.
     self.handle(.rebalance, in: &table) { _ in
@@ -57,6 +63,16 @@ extension RaftServer {
       }
       do { return try await body(change) } catch let error as ClusterError { return .failed(error) }
     }
+  }
+
+  func skip(_ change: OperatorCall.Change) async throws(ClusterError) -> OperatorCall.Outcome {
+    let item = change.item ?? ""
+    if let index = UInt64(item) {
+      try await self.replica.administration.skip(LogIndex(index), within: change.limit)
+    } else if try await !self.replica.application.removeTimerOrEffect(item, within: change.limit) {
+      throw ClusterError(.notFound, "no pending timer or effect has the ID '\(item.prefix(100))'")
+    }
+    return .skipped
   }
 
   private func transfer(_ change: OperatorCall.Change) async throws(ClusterError)

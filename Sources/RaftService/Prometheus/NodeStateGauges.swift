@@ -39,7 +39,8 @@ struct NodeStateGauges {
     page.gauge(
       "raft_machine_version", self.metrics.machineVersion, "The state machine's version in force.")
     page.gauge(
-      "raft_apply_paused", self.metrics.pause == nil ? 0 : 1, "Whether applying has paused.")
+      "raft_apply_paused", self.metrics.problems[.paused] == nil ? 0 : 1,
+      "Whether applying has paused.")
     page.gauge(
       "raft_failures_tolerated", self.failuresTolerated,
       "How many more voters may fail before a group that this server leads stops.")

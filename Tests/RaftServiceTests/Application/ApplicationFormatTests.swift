@@ -57,7 +57,7 @@ struct ApplicationFormatTests {
         """)
     var state = ServiceState()
     state.application = ApplicationState()
-    for action in Self.actions { state.application?.apply(action, at: Self.time(5)) }
+    state.application?.apply(Cause(index: 1, time: Self.time(5), actions: Self.actions))
     let report = EffectReport(Stamp(time: Self.time(5), number: 2), failure: "no")
     #expect(state.application?.apply(report, at: Self.time(6)) == true)
 
@@ -72,7 +72,7 @@ struct ApplicationFormatTests {
       from: KeyTableTests.meta(), KeyTableTests.stored { try await $0.write(written) })
     #expect(try await bytes(of: read.state) == written)
     var restored = try #require(read.state.application)
-    restored.apply(.cancel(id: "t"), at: Self.time(8))
+    restored.apply(Cause(index: 2, time: Self.time(8), actions: [.cancel(id: "t")]))
     #expect(restored.timers.isEmpty)
     #expect(restored.retries.count == 1)
   }
@@ -103,7 +103,7 @@ struct ApplicationFormatTests {
   func backoff() {
     var state = ApplicationState()
     state.lastNumber = 63
-    state.apply(.perform([]), at: .epoch)
+    state.apply(Cause(index: 1, time: .epoch, actions: [.perform([])]))
     let report = EffectReport(Stamp(time: .epoch, number: 64), failure: "no")
     let pauses = (0..<11).map { _ in
       _ = state.apply(report, at: .epoch)

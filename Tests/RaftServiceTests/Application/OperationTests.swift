@@ -19,18 +19,30 @@ struct OperationTests {
     }
   }
 
-  @Test("An operation that is not listed is named, whether it is written or scheduled")
+  @Test("An operation that is not listed is rejected; its timer waits for a build that lists it")
   func unlisted() async throws {
+    struct Listed: ReplicatedState {
+      struct Forget: ReplicatedOperation {
+        func apply(to state: inout Listed, in step: Step<Listed>) {
+          step.schedule(Unlisted(), at: step.now)
+        }
+      }
+      struct Unlisted: ReplicatedOperation {
+        func apply(to state: inout Listed, in step: Step<Listed>) { state.rung.append("fired") }
+      }
+      static let operations: Operations<Self> = ["forget": Forget.self, "late": Unlisted.self]
+      var rung: [String] = []
+    }
     try await TestCluster.run(Alarms(), servers: 1) { cluster in
       let written = await #expect(throws: ClusterError.self) {
         try await cluster[1].write(Alarms.Unlisted())
       }
       #expect(written == ClusterError(.invalid, "Unlisted is not listed in Alarms.operations"))
-      let scheduled = await #expect(throws: ClusterError.self) {
-        try await cluster[1].write(Alarms.Forget())
-      }
-      #expect(scheduled?.kind == .responseDiscarded)
-      #expect(scheduled?.message.contains("Unlisted is not listed") == true)
+      try await cluster[1].write(Alarms.Forget())
+      #expect(try await cluster[1].status.warnings.contains { $0.contains("Unlisted is listed") })
+      cluster.allowMistakes()
+      let upgraded = try await cluster.upgrade(1, to: Listed())
+      try await upgraded.wait { try await upgraded[1].read { $0.rung } == ["fired"] }
     }
   }
 

@@ -21,6 +21,9 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   var token: Int64 = 0
   /// The version of the machine that it needs.
   var version = 1
+  /// Whether each replica and each replay asks for further timers and effects by chance, as builds would
+  /// that differ. Those have the number 0.
+  var isUnsteady: Bool?
 
   package init(kind: Kind, write: Int, timer: Int, delay: Int = 0) {
     (self.kind, self.write, self.timer, self.delay) = (kind, write, timer, delay)
@@ -35,6 +38,11 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   ) -> Self where Application.Event == Self, Application.Effect == Self {
     var entry = self
     (entry.number, entry.time) = (number, Int64(step.now.nanoseconds))
+    entry.isUnsteady = nil
+    let extra = Self(kind: .fire, write: 0, timer: 0)
+    if self.isUnsteady == true, Bool.random() {
+      step.schedule(operation(extra), at: step.now + .seconds(1 << 30))
+    }
     if self.kind == .set {
       let fire = operation(Self(kind: .fire, write: self.write, timer: self.timer))
       step.schedule(fire, at: step.now + .milliseconds(self.delay), id: "\(self.timer)")
@@ -42,6 +50,7 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
     if self.kind == .cancel { step.cancelTimer("\(self.timer)") }
     step.publish(entry)
     step.perform(entry)
+    if self.isUnsteady == true, Bool.random() { step.perform(extra) }
     return entry
   }
 }

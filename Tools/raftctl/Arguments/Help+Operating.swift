@@ -80,6 +80,20 @@ extension Help {
       """,
     examples: ["raftctl demote 4 10.0.0.1:7000"])
 
+  static let skip = Help(
+    summary: "Skips an entry that ends the servers, or removes a timer or an effect.",
+    operands: ["ITEM", "ADDR"],
+    options: [Option("group", "NAME", "The group, if the server is a host that has it.")]
+      + connecting,
+    text: """
+      ITEM is the index of the entry at which the servers have paused, or the ID of a timer or an
+      effect, as their logs give it. No server applies that entry's command, and they go on without a
+      restart. This is rejected unless all servers run, and none may have applied the entry.
+
+      \(access)
+      """,
+    examples: ["raftctl skip 4711 10.0.0.1:7000"])
+
   static let rebalance = Help(
     summary: "Spreads the replicas of running hosts over their servers and zones.",
     operands: ["ADDR"],

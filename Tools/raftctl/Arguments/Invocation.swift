@@ -17,6 +17,7 @@ enum Invocation: Command, Equatable {
   case remove(NodeID, OperatorOptions)
   case changeRole(NodeID, toVoter: Bool, OperatorOptions)
   case rebalance(atOnce: Int?, perSecond: Int?, OperatorOptions)
+  case skip(String, group: String?, OperatorOptions)
   case canStop(NodeID, OperatorOptions)
   case recover(RecoverSubcommand)
   case recoverDirectory(DirectoryRecovery)
@@ -44,6 +45,9 @@ enum Invocation: Command, Equatable {
         atOnce: $0.number("at-once", in: 1...1000),
         perSecond: $0.number("per-second", in: 1...10_000),
         OperatorOptions($0))
+    },
+    .init("skip", .skip) {
+      try .skip($0.operands[0], group: $0.value("group"), OperatorOptions($0))
     },
     .init("can-stop", .canStop) { try .canStop(Self.id($0), OperatorOptions($0)) },
     .init("recover", .recover) { arguments throws(UsageError) in
@@ -112,6 +116,8 @@ enum Invocation: Command, Equatable {
       try await MemberSubcommands(options: options).changeRole(of: id, toVoter: toVoter)
     case .rebalance(let atOnce, let perSecond, let options):
       try await MemberSubcommands(options: options).rebalance(atOnce, perSecond, until: stop)
+    case .skip(let item, let group, let options):
+      try await MemberSubcommands(options: options).skip(item, in: group)
     case .canStop(let id, let options): try await MemberSubcommands(options: options).canStop(id)
     case .recover(let subcommand): try await subcommand.perform()
     case .recoverDirectory(let recovery): try await recovery.perform()

@@ -55,6 +55,18 @@ struct MemberSubcommands {
     }
   }
 
+  func skip(_ item: String, in group: String?) async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      do throws(ClusterError) {
+        try await client(self.options.servers[0]).skip(item, in: group)
+      } catch {
+        guard error.kind == .notFound else { throw error }
+        throw Failure(.noMatch, error.message)
+      }
+      return self.report("\(item) is skipped", json: "{\"skipped\":true}")
+    }
+  }
+
   func canStop(_ id: NodeID) async throws(Failure) -> Report {
     try await self.options.connect { client in
       let result: ProbeResult

@@ -1,0 +1,196 @@
+import RaftConcurrency
+import Synchronization
+
+extension Membership {
+  private static let skippedKey = "raft.skipped"
+
+  /// The entries that no replica may apply: `true` if that is decided, `false` while it is proposed.
+  ///
+  /// They are in the membership, since a replica knows that before it has applied the entries ahead of it.
+  package var skippedEntries: [LogIndex: Bool] {
+    let texts = self.members.compactMap { $0.metadata[Self.skippedKey] }
+    let entries = texts.flatMap { $0.split(separator: " ") }.compactMap { word in
+      UInt64(word.drop { $0 == "?" }).map { (LogIndex($0), word.first != "?") }
+    }
+    return Dictionary(entries) { $0 || $1 }
+  }
+
+  /// The members with these entries; each has them, since any of them may leave.
+  package func members(skipping entries: [LogIndex: Bool]) -> [Member] {
+    let words = entries.sorted { $0.key < $1.key }.suffix(256).map {
+      ($1 ? "" : "?") + "\($0.rawValue)"
+    }
+    return self.members.map { member in
+      var member = member
+      member.metadata[Self.skippedKey] = words.isEmpty ? nil : words.joined(separator: " ")
+      return member
+    }
+  }
+}
+
+/// The entries before which the worker stops.
+struct EntryStops: Sendable {
+  /// The entry that has ended this server twice.
+  var crashed: LogIndex?
+  /// See ``Membership/skippedEntries``.
+  var listed: [LogIndex: Bool] = [:]
+  /// The entry before which the worker waits, and the last one that it has been given.
+  var waiting: ClosedRange<LogIndex>?
+  /// The first entry that this process has not taken from a snapshot, and those that it has skipped.
+  var first: LogIndex = 0
+  var skipped: Set<LogIndex> = []
+
+  fileprivate var indexes: [LogIndex] { self.listed.keys + [self.crashed].compactMap(\.self) }
+}
+
+/// What a replica knows about an entry that an operator wants to skip.
+package struct SkipStanding: Codable, Sendable {
+  package let mayHaveApplied: Bool
+  /// Whether it waits before the entry, and whether it would do so after a restart.
+  package let isWaiting: Bool
+  package let isListed: Bool
+}
+
+extension RaftNode {
+  package func standing(toSkip index: LogIndex) -> SkipStanding {
+    let stops = self.core.worker.stops.withLock { $0 }
+    return SkipStanding(
+      mayHaveApplied: self.metrics.applied.nextIndex > index
+        || self.core.worker.marker?.mayHaveApplied(index) != false,
+      isWaiting: stops.waiting?.lowerBound == index, isListed: stops.listed[index] != nil)
+  }
+}
+
+// Waits before an entry that ends the process, until it is skipped or the server is restarted.
+extension MachineWorker {
+  /// Changes the stops, and lets a waiting worker look at them again.
+  func changeStops(_ change: (inout EntryStops) -> Void) {
+    let waiting = self.stops.withLock { stops in
+      change(&stops)
+      self.endOfStops.store(stops.indexes.max()?.next.rawValue ?? 0, ordering: .releasing)
+      return stops.waiting
+    }
+    if let waiting { self.add(.applyStored(waiting)) }
+  }
+
+  func hasStop(after applied: LogID?) -> Bool {
+    applied.nextIndex.rawValue < self.endOfStops.load(ordering: .acquiring)
+  }
+
+  /// The first stop among the entries that are not applied, through this one.
+  func stop(after applied: LogID?, through last: LogIndex) -> LogIndex? {
+    guard self.hasStop(after: applied) else { return nil }
+    return self.stops.withLock(\.indexes).filter { applied.nextIndex <= $0 && $0 <= last }.min()
+  }
+
+  /// Applies entries of the log store as far as no stop is in the way.
+  func applyAroundStops(
+    through last: LogIndex, _ position: inout Position, _ report: @Sendable (Event) -> Void
+  ) async throws(NodeFailure) {
+    while let stop = self.stop(after: position.applied, through: last) {
+      if position.applied.nextIndex < stop {
+        try await self.applyStored(
+          position.applied.nextIndex...LogIndex(stop.rawValue - 1), &position, report)
+      }
+      guard !self.isSuperseded(position.applied) else { return }
+      let (isSkipped, isNews) = self.stops.withLock { stops in
+        guard stops.listed[stop] != true else { return (stops.skipped.insert(stop).inserted, true) }
+        defer { stops.waiting = stop...max(last, stops.waiting?.upperBound ?? last) }
+        return (false, stops.waiting?.lowerBound != stop)
+      }
+      guard isNews else { return }
+      let found = await self.storedEntries(from: stop, through: stop)
+      let slice: EntrySlice?
+      do { slice = try found.get().first } catch { throw .storage(error) }
+      guard let slice else { throw .storage(StorageError(.missing, "the log lacks entry \(stop)")) }
+      guard isSkipped else { return self.reportWait(before: slice, report) }
+      position.expect(slice)
+      do { try self.machine.skip(slice) } catch { throw self.failure(applying: slice, error) }
+      position.markApplied(slice)
+      try self.commitAndReport(position, slice.byteCount, report)
+      report(.request(DriverRequest { $0.noteSkipped(stop) }, boundTo: nil))
+    }
+    self.endWait(before: position, report)
+    guard position.applied.nextIndex <= last else { return }
+    try await self.applyStored(position.applied.nextIndex...last, &position, report)
+  }
+
+  /// Goes on if the stop is gone, or if a snapshot has replaced its entry.
+  func endWait(before position: Position, _ report: (Event) -> Void) {
+    guard let waiting = self.stops.withLock(\.waiting),
+      self.stop(after: position.applied, through: waiting.lowerBound) == nil
+    else { return }
+    self.stops.withLock { $0.waiting = nil }
+    self.marker?.release()
+    self.add(.applyStored(waiting))
+    report(.request(DriverRequest { $0.set(.paused, to: nil) }, boundTo: nil))
+  }
+
+  private func reportWait(before slice: EntrySlice, _ report: (Event) -> Void) {
+    let (index, hasCrashed) = (slice.first, self.stops.withLock(\.crashed) == slice.first)
+    let name =
+      self.marker?.crashes.inDecoding == false
+      ? self.marker?.marking(index) { self.machine.nameOfCommand(in: slice) } : nil
+    let cause =
+      hasCrashed
+      ? "it has ended this server twice; restart it with a build that handles the entry, or skip that"
+      : "an operator has begun to skip it; finish that"
+    let problem = ReplicaProblem(
+      .paused,
+      "applying is paused at entry \(index)\(name.map { ", the operation '\($0)'" } ?? ""): \(cause) "
+        + "with 'raftctl skip \(index) ADDR\(self.hosting == nil ? "" : " --group GROUP")'")
+    report(.request(DriverRequest { $0.set(.paused, to: problem) }, boundTo: nil))
+  }
+
+  /// The entry that this replica has applied although the membership skips it.
+  func wronglyApplied(before membership: Membership) -> LogIndex? {
+    let decided = membership.skippedEntries.filter(\.value).keys
+    guard !decided.isEmpty else { return nil }
+    return self.stops.withLock { stops in
+      decided.filter { $0 >= stops.first && !stops.skipped.contains($0) }.min()
+    }
+  }
+}
+
+extension EngineDriver {
+  func noteSkippedEntries() {
+    let listed = self.engine.effective?.skippedEntries ?? [:]
+    guard listed != self.core.worker.stops.withLock(\.listed) else { return }
+    self.core.worker.changeStops { $0.listed = listed }
+  }
+
+  /// Purges the entry, since a new member would apply it before it gets the membership that skips it.
+  fileprivate mutating func noteSkipped(_ index: LogIndex) {
+    let core = self.core
+    core.log(.warning, "entry is skipped", ["entry": index])
+    self.spawn {
+      while core.board.latest.snapshot.nextIndex <= index, !Task.isCancelled {
+        core.post(.input(.snapshotRequested))
+        await core.clock.sleep(for: .milliseconds(200))
+      }
+      core.post(.input(.purgeRequested(through: index)))
+    }
+  }
+}
+
+extension MachineBox {
+  @usableFromInline
+  func nameOfCommand(in slice: EntrySlice) -> String? {
+    guard slice.chunk.run.kind == .command else { return nil }
+    let payload = PayloadReader(slice.chunk.bytes, slice.byteRange)
+    let command =
+      self.hasEnvelopes && payload.isEnvelope ? self.envelopes?.command(in: payload) : payload
+    return command.flatMap { try? commandName(of: Machine.decode($0)) }
+  }
+
+  @usableFromInline
+  func skip(_ slice: EntrySlice) throws {
+    var payload = PayloadReader(slice.chunk.bytes, slice.byteRange)
+    guard self.hasEnvelopes, payload.isEnvelope else { return }
+    let context = ApplyContext(
+      logID: slice.lastLogID, timestamp: slice.chunk.run.timestamp, version: self.levels.version,
+      featureLevel: self.levels.feature)
+    _ = try self.envelopes?.open(&payload, in: context)
+    self.envelopes?.finishSkipped()
+  }
+}

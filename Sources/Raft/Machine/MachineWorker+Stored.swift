@@ -1,0 +1,42 @@
+// Applies entries that are no longer in memory.
+extension MachineWorker {
+  /// Applies entries of the log store, on the task that owns the machine.
+  func applyStored(
+    _ range: ClosedRange<LogIndex>, _ position: inout Position,
+    _ report: @Sendable (Event) -> Void
+  ) async throws(NodeFailure) {
+    var found = await self.storedEntries(
+      from: position.applied.nextIndex, through: range.upperBound)
+    while position.applied.nextIndex <= range.upperBound, !self.isSuperseded(position.applied) {
+      let next = position.applied.nextIndex
+      let slices: [EntrySlice]
+      do {
+        slices = try found.get()
+      } catch {
+        if error.kind == .missing, self.isSuperseded(position.applied) { return }
+        throw .storage(error)
+      }
+      guard slices.first?.first == next, let last = slices.last?.last else {
+        throw .storage(StorageError(.missing, "the log store gave no entries from \(next) on"))
+      }
+      // The store reads the next entries while the machine applies these.
+      async let following = self.storedEntries(from: last.next, through: range.upperBound)
+      for slice in slices { try await self.apply(slice, &position, report) }
+      try self.commitAndReport(position, slices.reduce(0) { $0 + $1.byteCount }, report)
+      found = await following
+    }
+  }
+
+  /// The first of these entries, up to 1 MiB; empty if the range is empty.
+  func storedEntries(
+    from first: LogIndex, through last: LogIndex
+  ) async -> Result<[EntrySlice], StorageError> {
+    guard first <= last else { return .success([]) }
+    do throws(StorageError) {
+      return .success(
+        try await self.entries(from: first, through: last, byteLimit: 1 << 20))
+    } catch {
+      return .failure(error)
+    }
+  }
+}

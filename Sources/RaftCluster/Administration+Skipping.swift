@@ -1,0 +1,95 @@
+package import Raft
+
+/// Asks a replica about an entry that is to be skipped.
+struct SkipQuery: Codable, Sendable {
+  let cluster: ClusterID?
+  let index: LogIndex
+}
+
+extension Administration {
+  /// Makes all replicas skip the entry before which they wait.
+  ///
+  /// The membership first proposes that, which keeps a replica from applying the entry even if it restarts
+  /// with a fix. It is decided only when each replica waits for that reason, and has never applied it.
+  package func skip(_ index: LogIndex, within limit: Duration) async throws(ClusterError) {
+    let deadline = self.node.clock.deadline(in: limit)
+    func state() -> Bool? {
+      self.node.metrics.committedMembership.membership?.skippedEntries[index]
+    }
+    guard state() != true else { return }
+    do throws(ClusterError) {
+      try await self.survey(index, until: deadline) { $0.contains(where: \.isWaiting) }
+      try await self.perform(.skip(index, isDecided: false), within: deadline.remaining)
+      try await self.survey(index, until: deadline) {
+        $0.allSatisfy { $0.isWaiting && $0.isListed }
+      }
+    } catch {
+      guard state() != true else { return }
+      if error.kind == .invalid, state() == false {
+        try await self.perform(.skip(index, isDecided: nil), within: deadline.remaining)
+      }
+      throw error
+    }
+    try await self.perform(.skip(index, isDecided: true), within: deadline.remaining)
+  }
+
+  /// Waits until all replicas respond as wanted; throws `invalid` if one may have applied the entry.
+  private func survey(
+    _ index: LogIndex, until deadline: Deadline, _ isWanted: ([SkipStanding]) -> Bool
+  )
+    async throws(ClusterError)
+  {
+    while true {
+      let metrics = self.node.metrics
+      let members =
+        metrics.effectiveMembership.membership?.members.filter { $0.role == .replica } ?? []
+      let query = SkipQuery(cluster: metrics.cluster, index: index)
+      let results = await self.caller.ask(
+        Calls.skip, of: members.map { ($0.id, $0.address, query) }, within: .seconds(2),
+        own: (self.node.id, self.respond(to:)))
+      var (standings, reason) = ([SkipStanding](), "not all servers have paused at entry \(index)")
+      for (member, result) in zip(members, results) {
+        switch result {
+        case .success(let standing) where standing.mayHaveApplied:
+          throw ClusterError(
+            .invalid,
+            "server \(member.id) may have applied entry \(index): deploy a build that handles it")
+        case .success(let standing): standings.append(standing)
+        case .failure(let error):
+          reason = "server \(member.id) may have applied it, and does not say: \(error)"
+        }
+      }
+      if !members.isEmpty, standings.count == members.count, isWanted(standings) { return }
+      guard await deadline.pause(for: .milliseconds(100)) else {
+        throw ClusterError(.unavailable, reason)
+      }
+    }
+  }
+
+  @Sendable func respond(to query: SkipQuery) throws -> SkipStanding {
+    guard query.cluster == self.node.metrics.cluster, self.node.identity != nil else {
+      throw ClusterError(.unavailable, "the server is starting, or belongs to another cluster")
+    }
+    return self.node.standing(toSkip: query.index)
+  }
+
+  /// Changes the membership on the leader; a decision stays.
+  func record(_ index: LogIndex, isDecided: Bool?) async -> ClusterError? {
+    let logged = self.node.metrics.effectiveMembership
+    guard let membership = logged.membership else {
+      return ClusterError(.unavailable, "no members")
+    }
+    var entries = membership.skippedEntries
+    guard isDecided != true || entries[index] != nil else {
+      return ClusterError(.invalid, "a server may have applied entry \(index)")
+    }
+    if entries[index] != true { entries[index] = isDecided }
+    do {
+      try await self.node.changeMembership(
+        .updateMembers(membership.members(skipping: entries)), if: logged.logID)
+    } catch {
+      return ClusterError(error)
+    }
+    return nil
+  }
+}

@@ -1,0 +1,112 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+
+// Finds out whether a server can be reached, and whether it still runs.
+extension ClientRouter {
+  /// How long a request waits for an address that may exist only inside the servers' network.
+  private static let unprovenLimit = Duration.milliseconds(200)
+
+  /// Greets a server unless it has responded recently; so one that hangs puts no write in doubt.
+  func reach(_ address: String, isRecent: Bool, within limit: Duration) async throws(Failure)
+    -> ServerList.Session
+  {
+    let (session, isUnproven) = self.servers.withLock {
+      ($0.session(with: address, isRecent: isRecent, at: self.clock.now()), $0.isUnproven(address))
+    }
+    if let session { return session }
+    guard isUnproven else { return try await self.greet(address, within: limit) }
+    // The greeting goes on, so that a later round finds a distant server.
+    let result = Promise<Result<ServerList.Session, Failure>>()
+    Task(executorPreference: self.clock.taskExecutor) {
+      do throws(Failure) {
+        result.fulfill(.success(try await self.greet(address, within: Self.firstLimit)))
+      } catch {
+        // Whoever else has that address must not speak for the cluster.
+        let isStranger = error.cause == .rejection || error.cause == .final
+        result.fulfill(.failure(isStranger ? Failure(cause: .silence, error: error.error) : error))
+      }
+    }
+    guard let result = await result.value(within: min(limit, Self.unprovenLimit), on: self.clock)
+    else {
+      throw Failure(
+        cause: .silence, error: ClusterError(.unavailable, "\(address) does not respond"))
+    }
+    return try result.get()
+  }
+
+  private func greet(_ address: String, within limit: Duration) async throws(Failure)
+    -> ServerList.Session
+  {
+    let bytes = try await self.send(.greet, [], to: address, within: limit, overFrames: true)
+    guard let greeting: ClientGreeting = try? bytes.decoded() else {
+      throw Failure(.malformed("it is no greeting"), at: address)
+    }
+    let session = ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
+    guard self.servers.withLock({ $0.begin(session, with: address) }) else {
+      throw Failure(.otherCluster, from: address)
+    }
+    return session
+  }
+
+  /// Greets the leader beside the writes, which go there only once it has responded.
+  func probe(leader address: String) {
+    guard self.servers.withLock({ $0.shouldProbe(address, at: self.clock.now()) }) else { return }
+    Task(executorPreference: self.clock.taskExecutor) {
+      guard (try? await self.greet(address, within: Self.firstLimit)) != nil else { return }
+      self.servers.withLock { $0.noteReached(leader: address) }
+    }
+  }
+
+  /// Sends a query to a server that has just responded, and waits for as long as that runs.
+  ///
+  /// If the server then goes silent, the query may have ended it. It goes to another one only if the
+  /// majority would survive that too.
+  func query(
+    _ action: ClientRequest.Action, _ request: inout Request, at address: String,
+    _ session: ServerList.Session, within limit: Duration
+  ) async throws(Failure) -> [UInt8] {
+    let (payload, patience) = (request.payload, request.deadline.remaining)
+    let result = await withTaskGroup(of: Result<[UInt8], Failure>.self) { group in
+      group.addTask {
+        do throws(Failure) {
+          return .success(
+            try await self.send(action, payload, to: address, within: limit, patience: patience))
+        } catch {
+          return .failure(error)
+        }
+      }
+      group.addTask {
+        repeat { await self.clock.sleep(for: Self.firstLimit) } while await self.responds(address)
+        return .failure(Failure(.timedOut, at: address))
+      }
+      defer { group.cancelAll() }
+      return await group.next()
+    }
+    guard case .failure(let failure)? = result else { return try result?.get() ?? [] }
+    guard failure.cause == .silence, !failure.isHarmless, !Task.isCancelled,
+      !request.deadline.isOver
+    else { throw failure }
+    // Only the connection has ended.
+    let limit = min(Self.firstLimit, request.deadline.remaining)
+    if let run = session.greeting.run,
+      (try? await self.greet(address, within: limit))?.greeting.run == run
+    {
+      throw failure
+    }
+    request.lostServers += 1
+    guard request.lostServers >= session.greeting.minority ?? 1 else { throw failure }
+    let reason =
+      "\(failure.error.message); the query may have ended that server, so it is sent to no other"
+    self.servers.withLock { $0.note(failureOf: address, preferring: []) }
+    throw Failure(cause: .final, error: ClusterError(.unavailable, reason))
+  }
+
+  private func responds(_ address: String) async -> Bool {
+    guard !Task.isCancelled else { return false }
+    do { _ = try await self.greet(address, within: Self.firstLimit) } catch {
+      return error.cause != .silence
+    }
+    return true
+  }
+}

@@ -1,0 +1,150 @@
+import RaftCluster
+import RaftCommandLine
+import RaftFiles
+import RaftTesting
+import TestServers
+import Testing
+
+@testable import Raft
+@testable import RaftService
+
+@Suite("An entry that ends its servers")
+struct SkippingTests {
+  private typealias Store = Shop<BuildWithoutMail>
+  private typealias Cluster = TestCluster<RaftServer<Store>>
+
+  /// Leaves the marker of a process that has ended twice in this entry.
+  ///
+  /// - Parameter wasApplied: Whether an earlier process has applied the entry.
+  private static func crashTwice(
+    in index: LogIndex, at path: String, of group: UInt64 = 0, wasApplied: Bool = false
+  ) throws {
+    if !wasApplied { MarkerFile(path: path)?.remove(group) }
+    for _ in 0..<2 {
+      try #require(MarkerFile(path: path)?.marker(of: group, through: nil)).mark(index)
+    }
+  }
+
+  /// Writes "a", "bad" and "c", and lets all servers start after two crashes in the second.
+  private static func run(
+    appliedBy: Int? = nil, _ body: @escaping @Sendable (Cluster, LogIndex) async throws -> Void
+  ) async throws {
+    let root = try TemporaryDirectory(prefix: "raft-markers-")
+    defer { root.remove() }
+    try await TestCluster.run(Store()) {
+      $1.configuration.applyMarker = "\(root.path)/\($0)"
+    } body: { cluster in
+      try await cluster[1].write(Store.Count())
+      let index = try await cluster.leader.node.metrics.lastLogID.nextIndex
+      try await cluster[1].write(Store.Count(), key: "bad")
+      try await cluster[1].write(Store.Order(name: "c"))
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in 1...3 {
+        try Self.crashTwice(in: index, at: "\(root.path)/\(id)", wasApplied: id == appliedBy)
+        try await cluster.start(id)
+      }
+      try await cluster.wait {
+        try (1...3).allSatisfy { try cluster[$0].problemKinds == [.paused] }
+      }
+      try await body(cluster, index)
+    }
+  }
+
+  @Test(
+    "The servers start paused and name it; after a skip they go on, as do restarted and new ones")
+  func skip() async throws {
+    try await Self.run { cluster, index in
+      let readiness = try await cluster[2].readiness.description
+      #expect(readiness.contains("entry \(index), the operation 'count'"), "\(readiness)")
+      try await cluster.stop(NodeID(3))
+      await expectError(.unavailable) {
+        try await cluster[2].replica.administration.skip(index, within: .seconds(3))
+      }
+      // It tries the entry again, and applies it.
+      try await cluster.start(3)
+      try await cluster.wait { try cluster[3].node.metrics.applied.nextIndex > index }
+      await expectError(.invalid) {
+        try await cluster[2].replica.administration.skip(index, within: .seconds(3))
+      }
+      for id in 1...2 { try await cluster.stop(id) }
+    }
+    try await Self.run { cluster, index in
+      for _ in 0..<2 {
+        try await cluster[2].replica.administration.skip(index, within: .seconds(20))
+      }
+      try await cluster.waitUntilReady()
+      await expectError(.invalid) { try await cluster[3].write(Store.Count(), key: "bad") }
+      try await cluster.restart(cluster.crash(.leader))
+      try await cluster.advance(by: .seconds(2))
+      try await cluster.add()
+      for id in cluster.ids {
+        #expect(try await cluster[id].read { $0.count == 1 && $0.orders == ["c"] })
+      }
+    }
+  }
+
+  @Test("It is not skipped if an earlier process has applied it, and a restart tries it again")
+  func applied() async throws {
+    try await Self.run(appliedBy: 3) { cluster, index in
+      await expectError(.invalid) {
+        try await cluster[1].replica.administration.skip(index, within: .seconds(20))
+      }
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in 1...3 { try await cluster.start(id) }
+      #expect(try await cluster[1].read { $0.count } == 2)
+    }
+  }
+
+  @Test("On hosts the other groups go on")
+  func hosts() async throws {
+    let root = try TemporaryDirectory(prefix: "raft-markers-")
+    defer { root.remove() }
+    try await TestCluster.runHosts(
+      machine: { _ in Store() },
+      configure: { $1.server.configuration.applyMarker = "\(root.path)/\($0)" }
+    ) { hosts in
+      for name in ["a", "b"] {
+        try await hosts[1].createGroup(name)
+        try await hosts[1].group(name).write(Store.Count())
+      }
+      let node = try await hosts[1].group("a").node
+      let (index, group) = (node.metrics.lastLogID.nextIndex, try #require(node.hosting?.group))
+      try await hosts[1].group("a").write(Store.Count())
+      for id in hosts.ids { try await hosts.crash(id) }
+      for id in 1...3 {
+        try Self.crashTwice(in: index, at: "\(root.path)/\(id)-GROUPS", of: group)
+        try await hosts.start(id)
+      }
+      try await hosts[2].group("b").write(Store.Count())
+      try await hosts.wait { try await hosts[2].group("a").problemKinds == [.paused] }
+      try await hosts[2].group("a").replica.administration.skip(index, within: .seconds(20))
+      try await hosts.wait { try await hosts[3].group("a").problemKinds.isEmpty }
+      #expect(try await hosts[3].group("a").read { $0.count } == 1)
+    }
+  }
+
+  @Test("The file grows with the groups, and a timer is held back after two crashes")
+  func markers() throws {
+    let root = try TemporaryDirectory(prefix: "raft-markers-")
+    defer { root.remove() }
+    let path = "\(root.path)/APPLYING"
+    let file = try #require(MarkerFile(path: path))
+    for group: UInt64 in 0..<200 { file.marker(of: group, through: nil)?.mark(LogIndex(group)) }
+    let reopened = try #require(MarkerFile(path: path))
+    for group: UInt64 in 0..<200 {
+      let marker = try #require(reopened.marker(of: group, through: 1000))
+      #expect(marker.interrupted == LogIndex(group) && !marker.crashes.again)
+      #expect(!marker.mayHaveApplied(LogIndex(group)))
+    }
+    // A marker without a history knows only the log.
+    var marker = try #require(reopened.marker(of: 500, through: 9))
+    #expect(marker.mayHaveApplied(9) && !marker.mayHaveApplied(10))
+    for count in 1...2 {
+      marker = try marker.marking(timer: 3, named: "a") {
+        try #require(reopened.marker(of: 500, through: 9))
+      }
+      #expect(
+        marker.holds(timer: 3, named: "a") == (count == 2) && !marker.holds(timer: 4, named: "a"))
+    }
+  }
+}

@@ -1,0 +1,195 @@
+import RaftConcurrency
+import RaftMemoryStore
+import RaftTCPTransport
+import RaftTesting
+import TestServers
+import Testing
+
+@testable import RaftCluster
+@testable import RaftService
+
+private struct Till: ReplicatedState {
+  enum Event: Codable, Equatable { case sale, refund }
+
+  struct Pay: ReplicatedOperation {
+    enum Failure: Error, Codable { case tooSmall, overLimit }
+    var amount: Int
+
+    func apply(to till: inout Till, in step: Step<Till>) throws(Failure) -> Int {
+      guard self.amount <= 1000 else { throw .overLimit }
+      step.publish(self.amount < 0 ? .refund : .sale)
+      till.total += self.amount
+      return till.total
+    }
+  }
+
+  struct Total: ReplicatedQuery {
+    var padding = 0
+
+    func run(on till: Till) -> String {
+      "\(till.total)" + String(repeating: " ", count: self.padding)
+    }
+  }
+
+  static let operations: Operations<Till> = ["pay": Pay.self, "total": Total.self]
+  var total = 0
+}
+
+/// The types of a client that lacks an error and an event.
+private struct OldTill: ReplicatedState {
+  enum Event: Codable { case sale }
+
+  struct Pay: ReplicatedOperation {
+    enum Failure: Error, Codable { case tooSmall }
+    var amount: Int
+
+    func apply(to till: inout OldTill, in step: Step<OldTill>) throws(Failure) -> Int { 0 }
+  }
+
+  static let operations: Operations<OldTill> = ["pay": Pay.self]
+}
+
+/// Passes each call to the address that the function returns; without one, no response comes.
+private struct Route: ServiceCaller {
+  let base: any ServiceCaller
+  let clock: any NodeClock
+  let address: @Sendable (String, ClientRequest.Action?) async throws(TransportError) -> String?
+
+  init<Server>(
+    in cluster: TestCluster<Server>,
+    _ address:
+      @escaping @Sendable (String, ClientRequest.Action?) async throws(TransportError) -> String?
+  ) {
+    self.base = cluster.network.makeTransport(
+      on: cluster.clock.taskExecutor ?? globalConcurrentExecutor)
+    (self.clock, self.address) = (cluster.clock, address)
+  }
+
+  func call(
+    _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
+  ) async throws(TransportError) -> [UInt8] {
+    let action = try? ClientMessage<ClientRequest>(body).header.action
+    guard let address = try await self.address(address, action) else {
+      await self.clock.sleep(for: limit)
+      throw .timedOut
+    }
+    return try await self.base.call(name, body, at: address, member: member, within: limit)
+  }
+}
+
+@Suite("A client survives balancers, restores and new builds")
+struct ClientSurvivalTests {
+  @Test("Behind a balancer no write fails, although the servers' own addresses do not respond")
+  func balancer() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let count = Guarded(0)
+      let route = Route(in: cluster) { address, _ in
+        let number = count.withLock { count in
+          count += 1
+          return count % 3 + 1
+        }
+        return address == "front:1" ? cluster.address(number) : nil
+      }
+      let client = try RaftClient<Till>(["front:1"], over: route, clock: cluster.clock)
+      for id in cluster.ids {
+        try await cluster.stop(id)
+        for _ in 0..<3 { try await client.write(Till.Pay(amount: 1), within: .seconds(4)) }
+        try await cluster.restart(id)
+      }
+      #expect(try await client.read(Till.Total()) == "9")
+    }
+  }
+
+  @Test("A write that was held up is rejected by another server than the greeted one too")
+  func heldUp() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      for (age, passes) in [(100, true), (200, false)] {
+        var writer = PayloadWriter()
+        Till.encode(AnyOperation(Till.Pay(amount: 1)), into: &writer)
+        let request = ClientRequest(
+          target: .init(),
+          action: .write(key: "\(age)", sentAt: 1 << 60, keyLifetime: 600_000_000_000),
+          nanoseconds: 1_000_000_000, departure: .init(run: 0, time: cluster.now - .seconds(age)))
+        let reply = try await cluster.leader.respond(
+          toClient: ClientMessage(header: request, payload: writer.bytes).bytes)
+        #expect(try ClientMessage<ClientReply>(reply).header.error == (passes ? nil : .tooLate))
+      }
+    }
+  }
+
+  @Test(
+    "It follows a restore of its own cluster, but writes to no stranger", arguments: [true, false])
+  func restore(isOwn: Bool) async throws {
+    try await TestCluster.stage(Till(), peers: 1) { cluster in
+      try await cluster.start(1)
+      let (client, path) = (cluster.client(), try cluster.directory + "/backup")
+      try await client.write(Till.Pay(amount: 1))
+      try await cluster[1].backUp(to: path)
+      try await client.write(Till.Pay(amount: 10))
+      try await cluster.stop(1, losingDisk: true)
+      try await cluster.start(1) { $0.restore = isOwn ? path : nil }
+      try await cluster.waitUntilReady()
+      #expect(await (try? client.write(Till.Pay(amount: 100))) == (isOwn ? 101 : nil))
+      #expect(try await cluster[1].read { $0.total } == (isOwn ? 101 : 0))
+    }
+  }
+
+  @Test(
+    "A query that may have ended its server goes on only if a majority would remain",
+    arguments: [3, 5])
+  func fatalQuery(servers: Int) async throws {
+    try await TestCluster.run(Till(), servers: servers) { cluster in
+      let ended = Guarded<Set<String>>([])
+      let route = Route(in: cluster) { address, action throws(TransportError) in
+        if ended.withLock({ $0.contains(address) }) { throw .unreachable("refused") }
+        guard case .query? = action else { return address }
+        ended.withLock { _ = $0.insert(address) }
+        throw .connectionLost("reset")
+      }
+      let client = try RaftClient<Till>(
+        (1...servers).map(cluster.address), over: route, clock: cluster.clock)
+      await expectError(.unavailable) { _ = try await client.read(Till.Total()) }
+      #expect(ended.withLock { $0.count } == servers / 2)
+    }
+  }
+
+  @Test("A slow query runs once, and a result that is too large is named")
+  func slowQuery() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let count = Guarded(0)
+      let route = Route(in: cluster) { address, action in
+        guard case .query? = action else { return address }
+        count.withLock { $0 += 1 }
+        await cluster.clock.sleep(for: .seconds(7))
+        return address
+      }
+      let client = try RaftClient<Till>([cluster.address(1)], over: route, clock: cluster.clock)
+      #expect(try await client.read(Till.Total()) == "0" && count.withLock { $0 } == 1)
+      await expectError(.tooLarge) {
+        _ = try await cluster.client().read(Till.Total(padding: 64 << 20))
+      }
+    }
+  }
+
+  @Test("An unknown error is no success, and an unknown event costs only itself")
+  func oldClient() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let client = RaftClient<OldTill>(
+        ofAnyMachineAt: [cluster.address(1)], group: nil,
+        over: Route(in: cluster) { address, _ in address },
+        clock: cluster.clock)
+      let error = await #expect(throws: ClusterError.self) {
+        try await client.write(OldTill.Pay(amount: 5000))
+      }
+      #expect(error == .unknownFailure && error?.mayHaveTakenEffect == false)
+      for amount in [1, -1, 1] { try await client.write(OldTill.Pay(amount: amount)) }
+      _ = try await cluster[1].eventPosition()
+      var events = client.events(after: .start).makeAsyncIterator()
+      _ = try await events.next()
+      await #expect(throws: ClusterError.self) { try await events.next() }
+      #expect(try await events.next()?.position.stamp.number == 3)
+      let known = try await client.events(after: .start).skippingUnknown().take(2)
+      #expect(known.map(\.position.stamp.number) == [1, 3])
+    }
+  }
+}
