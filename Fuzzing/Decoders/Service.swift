@@ -46,7 +46,8 @@ extension Decoder {
       Decoder("service-calls", oneOf: serviceCalls),
       // Only a node writes the state, so the bytes stay as they are.
       Decoder(
-        "service-states", [nil, 3].map(serviceState) + [applicationState], write: { $0 },
+        "service-states", [nil, 3].map(serviceState) + [false, true].map(applicationState),
+        write: { $0 },
         read: Self.checked(serviceState:)),
       Decoder("actions", [[], actions], write: { $0.bytes }, read: { try [Action](decoding: $0) }),
       Decoder("responses", responses, write: Self.bytes(of:), read: Self.responses(in:)),
@@ -138,6 +139,17 @@ extension Decoder {
       WriteEnvelope(coordination: .release(name: "job", claim: 6)),
       WriteEnvelope(timer: Stamp(time: .epoch, number: 7)),
       WriteEnvelope(report: EffectReport(Stamp(time: .epoch, number: 8), failure: "no")),
+      WriteEnvelope(entry: .attempt(Stamp(time: .epoch, number: 8))),
+      WriteEnvelope(
+        entry: .confirmation(
+          Confirmation(
+            after: 1, through: 3, lastNumber: 4,
+            causes: [
+              Cause(index: 2, time: .epoch, actions: nil),
+              Cause(
+                index: 3, time: .epoch, timer: Stamp(time: .epoch, number: 7), actions: Self.actions
+              ),
+            ]))),
     ]
   }
 
@@ -148,16 +160,20 @@ extension Decoder {
     ]
   }
 
-  private static var applicationState: [UInt8] {
+  private static func applicationState(isConfirming: Bool) -> [UInt8] {
     var state = PayloadWriter()
     state.write(PayloadReader.envelopeMark)
-    state.write([4] + [UInt8](repeating: 0, count: 28))
+    state.write([isConfirming ? 5 : 4] + [UInt8](repeating: 0, count: 28))
     state.write(Self.serviceState(keysMax: nil).dropFirst(9))
     let (number, bytes): ([UInt8], [UInt8]) = ([1, 0, 0, 0, 0, 0, 0, 0], [1, 0, 0, 0, 65])
     let stamp = number + number
     state.write(number + stamp)
-    let effect = [stamp, bytes, [2, 0, 0, 0], bytes, number]
-    for parts in [[stamp, [1], bytes, bytes], effect, [bytes, number]] {
+    let timer = [stamp, [1], bytes, bytes] + (isConfirming ? [number] : [])
+    let effect =
+      [stamp, bytes, [2, 0, 0, 0], bytes, number] + (isConfirming ? [number, [3]] : [])
+    for (index, parts) in [timer, effect, [bytes, number], [stamp, [1], stamp]].enumerated()
+    where index < 3 || isConfirming {
+      if index == 3 { state.write(number) }
       state.write(UInt32(parts.joined().count))
       state.write(parts.joined())
       state.write(UInt32(0))

@@ -228,8 +228,8 @@ public struct Configuration: Hashable, Sendable {
   public var flightRecording: String?
   /// A file in which the node notes the entry that it is applying; `nil`, the default, for none.
   ///
-  /// If the state machine traps, the next start names the entry. `RaftServer` uses `APPLYING` in
-  /// its directory.
+  /// If the state machine traps twice in one entry, the next start pauses before it. `RaftServer` uses
+  /// `APPLYING` in its directory.
   public var applyMarker: String?
   /// The newest version of the state machine that this node supports, if that is less than
   /// ``StateMachine/version``; `nil`, the default, for no such limit.

@@ -53,6 +53,8 @@ public protocol RaftOperation<State>: Codable, Sendable {
 public protocol WriteOperation<State>: RaftOperation {
   /// The lowest version of the application that understands this operation; 1 by default.
   var requiredVersion: Int { get }
+  /// The same for all operations of this type; the default of the property above.
+  static var requiredVersion: Int { get }
 
   /// Checks the operation before it enters the log; the default accepts it.
   ///
@@ -62,7 +64,10 @@ public protocol WriteOperation<State>: RaftOperation {
 
 extension WriteOperation {
   /// Every version understands the operation.
-  public var requiredVersion: Int { 1 }
+  public static var requiredVersion: Int { 1 }
+
+  /// The version that the type requires.
+  public var requiredVersion: Int { Self.requiredVersion }
 
   /// Accepts the operation.
   public func validate() throws {}
