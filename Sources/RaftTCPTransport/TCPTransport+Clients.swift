@@ -29,6 +29,11 @@ extension TCPTransport {
     return try await (result.value() ?? .failure(.connectionLost("the call was cancelled"))).get()
   }
 
+  /// Lets further calls of a client use a new connection.
+  package func forgetConnection(to address: String) {
+    self.clientConnections.withLock { $0[address] = nil }
+  }
+
   private func exchange(_ body: [UInt8], at address: String, within limit: Duration)
     async throws(TransportError) -> [UInt8]
   {

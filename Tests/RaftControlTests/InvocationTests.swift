@@ -68,7 +68,7 @@ struct InvocationTests {
       [
         "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR",
         "backup": "FILE", "can-stop": "ID ADDR", "recover": "[GROUP] [ADDR]", "promote": "ID ADDR",
-        "demote": "ID ADDR", "rebalance": "ADDR", "state": "SOURCE",
+        "demote": "ID ADDR", "rebalance": "ADDR", "state": "SOURCE", "skip": "ITEM ADDR",
       ][words[0]]
     #expect(
       Invocation.help(on: subcommand).contains("Usage: raftctl \(subcommand) \(operand ?? "DIR")"))

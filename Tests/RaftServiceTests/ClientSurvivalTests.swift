@@ -171,6 +171,23 @@ struct ClientSurvivalTests {
     }
   }
 
+  @Test("A copy beside the cluster is not taken for its restore, and a former cluster stays left")
+  func copy() {
+    var list = ServerList(["front:1"])
+    var now = Instant(nanoseconds: 0)
+    func greet(_ name: String, times: Int) -> Bool {
+      let greeting = ClientGreeting(
+        cluster: "0123456789abcdef" + name, servers: [], now: 0, keyLifetime: 0)
+      return (0..<times).contains { _ in
+        now = now + .seconds(1)
+        _ = list.begin(.init(greeting: greeting, receivedAt: now), with: "front:1")
+        return list.followRestore(at: now)
+      }
+    }
+    let steps = [("own", 1), ("copy", 7), ("own", 1), ("copy", 7), ("copy", 1), ("own", 20)]
+    #expect(steps.map(greet) == [false, false, false, false, true, false])
+  }
+
   @Test("An unknown error is no success, and an unknown event costs only itself")
   func oldClient() async throws {
     try await TestCluster.run(Till()) { cluster in

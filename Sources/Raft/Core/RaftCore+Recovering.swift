@@ -61,8 +61,9 @@ extension RaftCore {
     else { return }
     self.worker.marker = marker
     self.machine.markEntries(in: marker)
+    if let index = marker.held { return self.worker.changeStops { $0.crashed = index } }
     guard let index = marker.interrupted else { return }
-    guard !marker.crashes.again else { return self.worker.changeStops { $0.crashed = index } }
+    if self.hosting != nil { self.worker.changeStops { $0.trial = index } }
     let hint =
       "if this one does too, the next start pauses before that entry, and names its operation"
     self.log(.warning, "previous process ended while it applied", ["entry": index, "hint": hint])

@@ -1,4 +1,4 @@
-package import RaftConcurrency
+import RaftConcurrency
 package import Synchronization
 
 /// A change of the timers, events or side effects that are replicated beside the machine.
@@ -30,7 +30,6 @@ package final class ActionBuffer: Sendable {
   package let isUnderTest: Bool
   /// Whether a timer is set although its operation is not listed.
   package let keepsUnlistedTimers = Atomic(false)
-  package let marker = Guarded<ApplyMarker?>(nil)
   private let decodeName: @Sendable (PayloadReader) throws -> String
   /// The names of the commands that have added to a long backlog of side effects.
   private let asking = Guarded<Set<String>>([])

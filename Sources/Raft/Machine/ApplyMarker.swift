@@ -14,6 +14,10 @@ package final class MarkerFile: Sendable {
     }
   }
 
+  /// Replicas repeat their interrupted entries one at a time, so that the next crash shows the cause.
+  let trials = Permits(1)
+  /// Whether the previous process has ended within any entry or command.
+  private let hasCrashed: Bool
   private let path: String
   private let state: Guarded<State>
 
@@ -24,6 +28,9 @@ package final class MarkerFile: Sendable {
     for slot in (0..<state.slotCount).reversed() {
       let owner = mapping.word(at: slot * ApplyMarker.wordCount + ApplyMarker.Word.owner.rawValue)
       if owner == 0 { state.free.append(slot) } else { state.slots[owner] = slot }
+    }
+    self.hasCrashed = state.slots.values.contains {
+      mapping.word(at: $0 * ApplyMarker.wordCount) != 0
     }
     (self.path, self.state) = (path, Guarded(state))
   }
@@ -59,7 +66,8 @@ package final class MarkerFile: Sendable {
       }
       guard let slot = state.slots[group &+ 1] ?? state.free.popLast() else { return nil }
       state.slots[group &+ 1] = slot
-      return ApplyMarker(state.mapping, slot: slot, owner: group &+ 1, through: last)
+      return ApplyMarker(
+        state.mapping, slot: slot, owner: group &+ 1, through: last, afterCrash: self.hasCrashed)
     }
   }
 
@@ -75,14 +83,14 @@ package final class MarkerFile: Sendable {
   }
 }
 
-/// Names the entry or the timer that a replica is applying, so that this survives a crash.
+/// Names the entry or the command that a replica is applying, so that this survives a crash.
 ///
-/// After two crashes in the same one, the next start holds it back. The start after that tries it again,
-/// since it may have a fix.
+/// After two crashes in the same one, starts hold it back. It is tried again by another build, or after a
+/// process that has not crashed, since there may be a fix.
 @usableFromInline
 package final class ApplyMarker: Sendable {
   fileprivate enum Word: Int {
-    /// An index plus one, a timer with the highest bit set, or 0 between them.
+    /// An index plus one, a command with the highest bit set, or 0 between them.
     case item
     case owner
     /// One more than the highest index that may have been applied.
@@ -90,12 +98,12 @@ package final class ApplyMarker: Sendable {
     /// The item of the last crash, and whether it is held back.
     case suspect, isHeld
     case build, boot
-    /// The first of the timers that are held back.
-    case timers
+    /// The first of the commands that are held back.
+    case commands
   }
 
   fileprivate static let wordCount = 12
-  private static let timerBit: UInt64 = 1 << 63
+  private static let commandBit: UInt64 = 1 << 63
   private static let boot = raft_boot_number()
   /// The size of the program, which tells most builds apart.
   private static let build: UInt64 = {
@@ -107,29 +115,37 @@ package final class ApplyMarker: Sendable {
   private let start: Int
   /// The entry that the previous process was applying when it ended.
   let interrupted: LogIndex?
-  /// Whether that has happened before, and whether even when the entry was only decoded.
-  let crashes: (again: Bool, inDecoding: Bool)
+  /// The entry that has ended two processes.
+  let held: LogIndex?
+  /// Whether it has done so even when it was only decoded.
+  let trapsInDecoding: Bool
 
-  fileprivate init(_ page: FlightMapping, slot: Int, owner: UInt64, through last: LogIndex?) {
+  fileprivate init(
+    _ page: FlightMapping, slot: Int, owner: UInt64, through last: LogIndex?, afterCrash: Bool
+  ) {
     let start = slot * Self.wordCount
     func word(_ word: Word) -> UInt64 { page.word(at: start + word.rawValue) }
-    let (item, wasHeld, isSameBuild) = (word(.item), word(.isHeld) == 1, word(.build) == Self.build)
-    let isAgain = item != 0 && item == word(.suspect) && isSameBuild
-    (self.page, self.start) = (page, start)
-    self.interrupted = (1...1 << 62).contains(item) ? LogIndex(item - 1) : nil
-    self.crashes = (isAgain, isAgain && wasHeld)
+    func index(_ item: UInt64) -> LogIndex? {
+      (1...1 << 62).contains(item) ? LogIndex(item - 1) : nil
+    }
+    let (item, wasHeld) = (word(.item), word(.isHeld) == 1)
+    let goesOn = afterCrash && word(.build) == Self.build
+    let isAgain = goesOn && item != 0 && item == word(.suspect)
+    (self.page, self.start, self.interrupted) = (page, start, index(item))
+    self.held = isAgain || goesOn && wasHeld ? index(word(.suspect)) : nil
+    self.trapsInDecoding = isAgain && wasHeld
     // Unless they were synced, the words may be older than the log after a loss of power.
     let isCurrent = wasHeld || word(.boot) == Self.boot && Self.boot != 0
     let passed = isCurrent ? self.interrupted?.rawValue ?? 0 : last.map { $0.rawValue + 1 } ?? 0
     self[.passed] = max(self[.passed], passed)
-    var timers = item != 0 && isSameBuild ? self.heldTimers : []
-    if isAgain, item & Self.timerBit != 0 { timers.insert(item, at: 0) }
-    for index in 0..<Self.wordCount - Word.timers.rawValue {
-      page.store(timers.dropFirst(index).first ?? 0, at: start + Word.timers.rawValue + index)
+    var commands = goesOn ? self.heldCommands : []
+    if isAgain, item & Self.commandBit != 0 { commands.insert(item, at: 0) }
+    for index in 0..<Self.wordCount - Word.commands.rawValue {
+      page.store(commands.dropFirst(index).first ?? 0, at: start + Word.commands.rawValue + index)
     }
-    if item != 0 { self[.suspect] = item }
+    if item != 0, self.held == nil { self[.suspect] = item }
     (self[.item], self[.owner], self[.build], self[.boot]) = (0, owner, Self.build, Self.boot)
-    self[.isHeld] = isAgain && self.interrupted != nil ? 1 : 0
+    self[.isHeld] = self.held == nil ? 0 : 1
     if wasHeld || isAgain { self.sync() }
   }
 
@@ -167,33 +183,33 @@ package final class ApplyMarker: Sendable {
     self.sync()
   }
 
-  // MARK: Timers whose commands run only on the leader
+  // MARK: Commands that run only on the leader
 
-  /// Marks a timer, which stands for its number and the name of its command, while the body runs.
+  /// Marks a command while the body runs; a number, such as that of its timer, and a name identify it.
   @inline(never)
   package func marking<Value, Failure>(
-    timer number: UInt64, named name: String, _ body: () throws(Failure) -> Value
+    command number: UInt64, named name: String, _ body: () throws(Failure) -> Value
   ) throws(Failure) -> Value {
     self[.item] = Self.item(number, name)
     defer { self[.item] = 0 }
     return try body()
   }
 
-  /// Whether some timers have ended this server twice.
-  package var holdsTimers: Bool { self[.timers] != 0 }
+  /// Whether some commands have ended this server twice.
+  package var holdsCommands: Bool { self[.commands] != 0 }
 
-  package func holds(timer number: UInt64, named name: String) -> Bool {
-    self.heldTimers.contains(Self.item(number, name))
+  package func holds(command number: UInt64, named name: String) -> Bool {
+    self.heldCommands.contains(Self.item(number, name))
   }
 
-  private var heldTimers: [UInt64] {
-    let first = Word.timers.rawValue
+  private var heldCommands: [UInt64] {
+    let first = Word.commands.rawValue
     return self.page.words(from: self.start + first, count: Self.wordCount - first).filter {
       $0 != 0
     }
   }
 
   private static func item(_ number: UInt64, _ name: String) -> UInt64 {
-    name.utf8.reduce(number) { $0 &* 1_099_511_628_211 &+ UInt64($1) } | Self.timerBit
+    name.utf8.reduce(number) { $0 &* 1_099_511_628_211 &+ UInt64($1) } | Self.commandBit
   }
 }

@@ -18,6 +18,8 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func finishSkipped()
   /// The command that an envelope would apply, without any effect.
   func command(in envelope: PayloadReader) -> PayloadReader?
+  /// Set before the first entry, if the node has one.
+  var marker: ApplyMarker? { get set }
   /// Where commands leave their timers, events and side effects; `nil` if the machine has none.
   var actions: ActionBuffer? { get }
   /// Applies the actions of the last command, before anybody gets its response.

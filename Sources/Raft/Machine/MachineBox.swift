@@ -1,5 +1,3 @@
-import RaftConcurrency
-
 /// Owns a node's state machine; only the thread that does the worker's work may use it.
 @usableFromInline
 final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendable {
@@ -56,7 +54,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @usableFromInline
   func markEntries(in marker: ApplyMarker) {
     self.marker = marker
-    self.actions?.marker.withLock { $0 = marker }
+    self.envelopes?.marker = marker
   }
 
   /// Decodes the command of an entry.

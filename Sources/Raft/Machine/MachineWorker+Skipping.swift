@@ -32,6 +32,8 @@ extension Membership {
 struct EntryStops: Sendable {
   /// The entry that has ended this server twice.
   var crashed: LogIndex?
+  /// The entry in which it has ended once, perhaps because of another group.
+  var trial: LogIndex?
   /// See ``Membership/skippedEntries``.
   var listed: [LogIndex: Bool] = [:]
   /// The entry before which the worker waits, and the last one that it has been given.
@@ -40,7 +42,9 @@ struct EntryStops: Sendable {
   var first: LogIndex = 0
   var skipped: Set<LogIndex> = []
 
-  fileprivate var indexes: [LogIndex] { self.listed.keys + [self.crashed].compactMap(\.self) }
+  fileprivate var indexes: [LogIndex] {
+    self.listed.keys + [self.crashed, self.trial].compactMap(\.self)
+  }
 }
 
 /// What a replica knows about an entry that an operator wants to skip.
@@ -93,6 +97,13 @@ extension MachineWorker {
           position.applied.nextIndex...LogIndex(stop.rawValue - 1), &position, report)
       }
       guard !self.isSuperseded(position.applied) else { return }
+      if self.stops.withLock({ $0.trial == stop && $0.listed[stop] == nil }) {
+        let trials = try? await self.hosting?.host.markers?.trials.acquire()
+        defer { trials?.release() }
+        self.changeStops { $0.trial = nil }
+        try await self.applyStored(stop...stop, &position, report)
+        continue
+      }
       let (isSkipped, isNews) = self.stops.withLock { stops in
         guard stops.listed[stop] != true else { return (stops.skipped.insert(stop).inserted, true) }
         defer { stops.waiting = stop...max(last, stops.waiting?.upperBound ?? last) }
@@ -129,7 +140,7 @@ extension MachineWorker {
   private func reportWait(before slice: EntrySlice, _ report: (Event) -> Void) {
     let (index, hasCrashed) = (slice.first, self.stops.withLock(\.crashed) == slice.first)
     let name =
-      self.marker?.crashes.inDecoding == false
+      self.marker?.trapsInDecoding == false
       ? self.marker?.marking(index) { self.machine.nameOfCommand(in: slice) } : nil
     let cause =
       hasCrashed

@@ -97,7 +97,9 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
         await clock.sleep(for: backoff.next())
         continue
       }
-      if held.until <= clock.now() {
+      if held.until <= clock.now()
+        || application.hasRemovedTimer.exchange(false, ordering: .relaxed)
+      {
         (held, waiting) = (([], clock.now() + .seconds(60)), Stamp(time: .epoch, number: 0))
       }
       let (now, room) = (self.forwarding.now, application.effectRoom)
@@ -147,7 +149,7 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
   ///
   /// Other timers with such a command are likely to do the same, and wait too.
   private func fatalTimers(of application: ApplicationService) -> [String: Stamp] {
-    guard let marker = application.buffer.marker.withLock({ $0 }), marker.holdsTimers else {
+    guard let marker = self.forwarding.applier.marker, marker.holdsCommands else {
       return [:]
     }
     var fatal: [String: Stamp] = [:]
@@ -156,7 +158,7 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
       guard let name = try? application.buffer.name(of: PayloadReader(timer.command)) else {
         continue
       }
-      if marker.holds(timer: due.number, named: name) { fatal[name] = due }
+      if marker.holds(command: due.number, named: name) { fatal[name] = due }
     }
     return fatal
   }

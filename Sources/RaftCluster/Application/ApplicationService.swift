@@ -57,6 +57,8 @@ package final class ApplicationService: Sendable {
   let lastCommand = Atomic<UInt64>(0)
   /// Whether actions wait for a ``Confirmation``.
   let isConfirming = Atomic(false)
+  /// Set when an operator removes one, for which others may wait.
+  let hasRemovedTimer = Atomic(false)
   private let canRollBack: Bool
   /// Throw unless this build can decode an event, or an effect.
   private let checks: (event: Check, effect: Check)
@@ -213,7 +215,11 @@ package final class ApplicationService: Sendable {
     case .interruption(let effect):
       let report = EffectReport(effect, failure: EffectReport.interruption)
       return self.apply(report, isInterruption: true, at: time)
-    case .removal(let due): return self.removeTimer(due) != nil
+    case .removal(let due):
+      defer { self.wake(.timerTask) }
+      let wasPending = self.removeTimer(due) != nil
+      self.hasRemovedTimer.store(true, ordering: .relaxed)
+      return wasPending
     }
     return true
   }
@@ -369,30 +375,5 @@ package final class ApplicationService: Sendable {
       state.startupAllowance = 0
       return exchange(&state.isPerforming, with: isPerforming)
     }
-  }
-}
-
-extension ApplicationState {
-  /// What is yet to be fired, performed or delivered.
-  fileprivate var pendingActions: [Action] {
-    let timers = self.timers.map { Action.schedule($0.value.command, at: $0.key.time, id: nil) }
-    return timers + self.effects.map { .perform($0.value.bytes) }
-      + self.events.events.map { .publish($0.bytes) }
-      + self.unconfirmed.causes.flatMap { $0.actions ?? [] }
-  }
-
-  /// What tasks wait for.
-  fileprivate var progress:
-    (event: EventPosition, timer: Stamp?, effectCount: Int, confirmed: LogIndex?, isConfirmed: Bool)
-  {
-    (
-      self.events.last, self.timers.first?.key, self.effects.count, self.confirmed,
-      self.unconfirmed.causes.isEmpty
-    )
-  }
-
-  /// The attempts of the side effects that have failed.
-  var retries: SortedMap<Stamp, Stamp>.SubSequence {
-    self.attempts.elements(from: Stamp(time: Timestamp(nanoseconds: 1), number: 0))
   }
 }

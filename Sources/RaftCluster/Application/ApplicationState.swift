@@ -93,12 +93,13 @@ package struct ApplicationState: Sendable {
     // After a restore a timer fires again, at another position and time.
     let source = cause.timer ?? Stamp(time: cause.time, number: cause.index.rawValue)
     var counts: [[UInt8]: UInt64] = [:]
-    // Each kind is counted apart, since the operation may then leave out an action of another kind.
+    // It may then find another state, so the content counts, and not the position among the actions.
     func identity(of bytes: [UInt8], _ tag: UInt8) -> Stamp {
       guard self.confirmed != nil else { return Stamp(time: cause.time, number: self.lastNumber) }
-      let kind = [tag] + PayloadReader(bytes).firstKey
-      counts[kind, default: 0] += 1
-      return Stamp(time: source.time, number: source.hashed(with: counts[kind, default: 0], kind))
+      let content = [tag] + bytes
+      counts[content, default: 0] += 1
+      return Stamp(
+        time: source.time, number: source.hashed(with: counts[content, default: 0], content))
     }
     for action in cause.actions ?? [] {
       switch action {
@@ -178,22 +179,36 @@ package struct ApplicationState: Sendable {
 
 extension Stamp {
   /// A number that no counter reaches.
-  fileprivate func hashed(with count: UInt64, _ kind: [UInt8]) -> UInt64 {
+  fileprivate func hashed(with count: UInt64, _ content: [UInt8]) -> UInt64 {
     var writer = PayloadWriter()
     writer.write(self)
     writer.write(count)
-    writer.write(kind)
+    writer.write(content)
     return writer.bytes.withUnsafeBytes(Fingerprint.of) >> 2 | 1 << 62
   }
 }
 
-extension PayloadReader {
-  /// The first key of a `Codable` value, which is the name of an enum's case; empty if it has none.
-  fileprivate var firstKey: [UInt8] {
-    let bytes = self.bytes
-    guard bytes.dropFirst().first == ItemLayout.map,
-      let head = ItemHead(at: 2, in: bytes, upTo: bytes.count), head.major == ItemLayout.text
-    else { return [] }
-    return Array(bytes.dropFirst(head.end).prefix(Int(clamping: head.number)))
+extension ApplicationState {
+  /// What is yet to be fired, performed or delivered.
+  var pendingActions: [Action] {
+    let timers = self.timers.map { Action.schedule($0.value.command, at: $0.key.time, id: nil) }
+    return timers + self.effects.map { .perform($0.value.bytes) }
+      + self.events.events.map { .publish($0.bytes) }
+      + self.unconfirmed.causes.flatMap { $0.actions ?? [] }
+  }
+
+  /// What tasks wait for.
+  var progress:
+    (event: EventPosition, timer: Stamp?, effectCount: Int, confirmed: LogIndex?, isConfirmed: Bool)
+  {
+    (
+      self.events.last, self.timers.first?.key, self.effects.count, self.confirmed,
+      self.unconfirmed.causes.isEmpty
+    )
+  }
+
+  /// The attempts of the side effects that have failed.
+  var retries: SortedMap<Stamp, Stamp>.SubSequence {
+    self.attempts.elements(from: Stamp(time: Timestamp(nanoseconds: 1), number: 0))
   }
 }

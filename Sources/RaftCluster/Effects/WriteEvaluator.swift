@@ -1,6 +1,6 @@
 import Raft
 import RaftCollections
-import RaftConcurrency
+import RaftSessions
 
 /// Runs writes on the leader: it decides keys and fences, also against writes in flight, and lets the store
 /// run the commands that remain.
@@ -103,7 +103,7 @@ struct WriteEvaluator {
         actions: self.applier.actions)
       // What a failed command has left must not count for the next one.
       defer { _ = self.applier.actions?.take() }
-      let (kind, response) = try self.runMarked(reader, in: envelope, context)
+      let (kind, response) = try self.run(reader, in: envelope, context)
       let actions = kind == .ran ? self.takeActions(reader, context, of: timer, envelope) : []
       batch.writes.append(.init(envelope, kind, responseLength: response.count))
       batch.writes[batch.writes.count - 1].actionsLength = actions.count
@@ -150,18 +150,6 @@ struct WriteEvaluator {
     return actions.bytes
   }
 
-  /// A timer that ends the leader is in no entry, and would end each further one.
-  private mutating func runMarked(
-    _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext
-  ) throws(StorageError) -> (EffectEntry.Write.Kind, response: [UInt8]) {
-    guard let due = envelope.timer, let buffer = context.actions,
-      let marker = buffer.marker.withLock({ $0 })
-    else { return try self.run(command, in: envelope, context) }
-    return try marker.marking(timer: due.number, named: (try? buffer.name(of: command)) ?? "") {
-      () throws(StorageError) in try self.run(command, in: envelope, context)
-    }
-  }
-
   private mutating func run(
     _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext
   ) throws(StorageError) -> (EffectEntry.Write.Kind, response: [UInt8]) {
@@ -191,7 +179,9 @@ struct WriteEvaluator {
       return failure(error)
     }
     let response: [UInt8]
-    do { response = try self.store.run(command, in: context) } catch let error as StorageError {
+    do { response = try self.runMarked(command, of: envelope.timer, context) } catch let error
+      as StorageError
+    {
       throw error
     } catch {
       return failure(ClusterError(.invalid, "\("\(error)".prefix(1000))"))
@@ -201,6 +191,22 @@ struct WriteEvaluator {
       self.unproposed.keys.append(Array(key.text.utf8))
     }
     return (.ran, response)
+  }
+
+  /// A command that ends the leader is in no entry, and would end each further one.
+  private func runMarked(_ command: PayloadReader, of timer: Stamp?, _ context: ApplyContext) throws
+    -> [UInt8]
+  {
+    guard let marker = self.applier.marker else { return try self.store.run(command, in: context) }
+    let number = timer?.number ?? command.withUnsafeBytes(Fingerprint.of)
+    let name = timer.flatMap { _ in try? context.actions?.name(of: command) } ?? ""
+    guard timer != nil || !marker.holdsCommands || !marker.holds(command: number, named: name)
+    else {
+      throw FatalCommand(name: try? context.actions?.name(of: command))
+    }
+    return try marker.marking(command: number, named: name) {
+      try self.store.run(command, in: context)
+    }
   }
 
   /// Notes the number of the entry that has the writes since the last call.
@@ -221,5 +227,14 @@ struct WriteEvaluator {
     while let first = self.proposed.first, first.number <= number {
       for key in self.proposed.removeFirst().additions.keys { self.keys[key] = nil }
     }
+  }
+}
+
+private struct FatalCommand: Error, CustomStringConvertible {
+  let name: String?
+
+  var description: String {
+    "this command\(self.name.map { " of the operation '\($0)'" } ?? "") has ended the leader twice, and "
+      + "is rejected until a restart"
   }
 }

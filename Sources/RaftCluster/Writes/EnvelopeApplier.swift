@@ -16,6 +16,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   let application: ApplicationService?
   /// The timer whose command the machine is applying.
   @exclusivity(unchecked) var firedTimer: FiredTimer?
+  var marker: ApplyMarker?
   /// Set before the node runs, if the machine has effects.
   var effects: (store: any EffectStore, sequencer: EffectSequencer)?
   /// Returns the bytes of a response, or else the response itself if it stays in memory.

@@ -25,7 +25,7 @@ package final class SharedForwarding: Sendable {
 
   static let batchBytesMax = 4 << 10
   /// How long the first reply waits for the others, so that a slow group does not hold it back.
-  private static let patience = Duration.milliseconds(10)
+  private static let replyDelayMax = Duration.milliseconds(10)
 
   private let caller: any ServiceCaller
   private let clock: any NodeClock
@@ -112,7 +112,7 @@ package final class SharedForwarding: Sendable {
           (replies.parts[index].bytes, replies.count) = (reply ?? [], replies.count + 1)
           return replies.count
         }
-        if count == 1, parts.count > 1 { await self.clock.sleep(for: Self.patience) }
+        if count == 1, parts.count > 1 { await self.clock.sleep(for: Self.replyDelayMax) }
         if count == 1 || count == parts.count { done.fulfill(()) }
       }
     }

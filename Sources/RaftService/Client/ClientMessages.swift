@@ -43,6 +43,8 @@ struct ClientRequest: Hashable, Codable, Sendable {
   var nanoseconds: Int64
   /// Of a write; 0.4.0 omits and ignores it.
   var departure: Departure?
+  /// Of a query: only a server with this ``ClientGreeting/run`` runs it.
+  var run: UInt64?
 
   var limit: Duration { min(.nanoseconds(max(self.nanoseconds, 0)), Self.limitMax) }
 }

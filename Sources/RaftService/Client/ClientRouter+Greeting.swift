@@ -1,6 +1,7 @@
 import Raft
 import RaftCluster
 import RaftConcurrency
+import RaftTCPTransport
 
 // Finds out whether a server can be reached, and whether it still runs.
 extension ClientRouter {
@@ -16,7 +17,18 @@ extension ClientRouter {
     }
     if let session { return session }
     guard isUnproven else { return try await self.greet(address, within: limit) }
+    let (greets, waits) = self.servers.withLock { $0.plan(for: address, at: self.clock.now()) }
     // The greeting goes on, so that a later round finds a distant server.
+    let result = greets ? self.greetAside(address) : nil
+    if waits {
+      let limit = min(limit, Self.unprovenLimit)
+      if let result = await result?.value(within: limit, on: self.clock) { return try result.get() }
+      self.servers.withLock { $0.noteSlow(address, at: self.clock.now()) }
+    }
+    throw Failure(cause: .noRoute, error: ClusterError(.unavailable, "\(address) does not respond"))
+  }
+
+  private func greetAside(_ address: String) -> Promise<Result<ServerList.Session, Failure>> {
     let result = Promise<Result<ServerList.Session, Failure>>()
     Task(executorPreference: self.clock.taskExecutor) {
       do throws(Failure) {
@@ -24,15 +36,10 @@ extension ClientRouter {
       } catch {
         // Whoever else has that address must not speak for the cluster.
         let isStranger = error.cause == .rejection || error.cause == .final
-        result.fulfill(.failure(isStranger ? Failure(cause: .silence, error: error.error) : error))
+        result.fulfill(.failure(isStranger ? Failure(cause: .noRoute, error: error.error) : error))
       }
     }
-    guard let result = await result.value(within: min(limit, Self.unprovenLimit), on: self.clock)
-    else {
-      throw Failure(
-        cause: .silence, error: ClusterError(.unavailable, "\(address) does not respond"))
-    }
-    return try result.get()
+    return result
   }
 
   private func greet(_ address: String, within limit: Duration) async throws(Failure)
@@ -44,6 +51,8 @@ extension ClientRouter {
     }
     let session = ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
     guard self.servers.withLock({ $0.begin(session, with: address) }) else {
+      // A balancer may give a new connection to another server.
+      self.transport?.forgetConnection(to: address)
       throw Failure(.otherCluster, from: address)
     }
     return session
@@ -66,18 +75,26 @@ extension ClientRouter {
     _ action: ClientRequest.Action, _ request: inout Request, at address: String,
     _ session: ServerList.Session, within limit: Duration
   ) async throws(Failure) -> [UInt8] {
-    let (payload, patience) = (request.payload, request.deadline.remaining)
+    let (payload, timeout) = (request.payload, request.deadline.remaining)
+    // Behind a balancer, only one connection keeps the query and the greetings at one server.
+    let isDirect = session.greeting.servers.contains(address)
+    let isPinned = !isDirect && self.transport != nil
+    let run = isDirect || isPinned ? session.greeting.run : nil
     let result = await withTaskGroup(of: Result<[UInt8], Failure>.self) { group in
       group.addTask {
         do throws(Failure) {
           return .success(
-            try await self.send(action, payload, to: address, within: limit, patience: patience))
+            try await self.send(
+              action, payload, to: address, within: limit, overFrames: isPinned, timeout: timeout,
+              run: isPinned ? run : nil))
         } catch {
           return .failure(error)
         }
       }
       group.addTask {
-        repeat { await self.clock.sleep(for: Self.firstLimit) } while await self.responds(address)
+        repeat {
+          await self.clock.sleep(for: Self.firstLimit)
+        } while await self.responds(address, as: run)
         return .failure(Failure(.timedOut, at: address))
       }
       defer { group.cancelAll() }
@@ -89,7 +106,7 @@ extension ClientRouter {
     else { throw failure }
     // Only the connection has ended.
     let limit = min(Self.firstLimit, request.deadline.remaining)
-    if let run = session.greeting.run,
+    if let run,
       (try? await self.greet(address, within: limit))?.greeting.run == run
     {
       throw failure
@@ -102,11 +119,13 @@ extension ClientRouter {
     throw Failure(cause: .final, error: ClusterError(.unavailable, reason))
   }
 
-  private func responds(_ address: String) async -> Bool {
+  private func responds(_ address: String, as run: UInt64?) async -> Bool {
     guard !Task.isCancelled else { return false }
-    do { _ = try await self.greet(address, within: Self.firstLimit) } catch {
+    do {
+      let session = try await self.greet(address, within: Self.firstLimit)
+      return run == nil || session.greeting.run == run
+    } catch {
       return error.cause != .silence
     }
-    return true
   }
 }

@@ -36,7 +36,7 @@ extension ClientRouter {
         // The last attempt has hardly any time, and must not hide why the others failed.
         let isLate = failure.error.cause == .tooLate
         if !isLate || self.lastResponse == nil { self.lastResponse = failure.error }
-      case .redirection, .final: self.lastSilence = self.lastSilence ?? failure.error
+      case .redirection, .final, .noRoute: self.lastSilence = self.lastSilence ?? failure.error
       }
       // The query is slow and not the server, so short attempts would only use up its time.
       if failure.error.cause == .slowQuery {

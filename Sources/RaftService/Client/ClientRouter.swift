@@ -20,6 +20,8 @@ final class ClientRouter: Sendable {
     enum Cause {
       /// The server did not respond.
       case silence
+      /// The same at an address that the client has only learned.
+      case noRoute
       /// The server does not serve this client, or not this request.
       case rejection
       /// The server cannot serve at the moment.
@@ -49,7 +51,7 @@ final class ClientRouter: Sendable {
   let servers: Guarded<ServerList>
   private let isClosed = Atomic(false)
   /// The caller, if it has connections with frames.
-  private let transport: TCPTransport?
+  let transport: TCPTransport?
   private let outbox: ClientOutbox
 
   init(
@@ -96,14 +98,17 @@ final class ClientRouter: Sendable {
         }
       }
       // No server of the client's own cluster has responded.
-      if !failures.values.contains(.transient), self.servers.withLock({ $0.followRestore() }) {
+      if !failures.values.contains(.transient),
+        self.servers.withLock({ $0.followRestore(at: self.clock.now()) })
+      {
         request.rejection = nil
         continue
       }
       // During an upgrade or a change of options, the servers that would accept may just be down.
       if let rejection = request.rejection, !failures.values.contains(.transient),
+        !self.servers.withLock(\.seesRestore),
         failures.values.count(where: { $0 == .rejection })
-          > failures.values.count(where: { $0 == .silence })
+          > failures.values.count(where: { $0 == .silence || $0 == .noRoute })
       {
         throw request.explained(rejection)
       }
@@ -263,10 +268,12 @@ final class ClientRouter: Sendable {
   ///
   /// - Parameters:
   ///   - write: The attempt, if it is a write; the limit then counts from its start.
-  ///   - patience: How long to wait for the response, if longer than the limit.
+  ///   - timeout: How long to wait for the response, if longer than the limit.
+  ///   - run: The only start of a server that may run the query.
   func send(
     _ action: ClientRequest.Action, _ payload: [UInt8], to address: String, within limit: Duration,
-    overFrames: Bool = false, as write: ClientOutbox.Attempt? = nil, patience: Duration? = nil
+    overFrames: Bool = false, as write: ClientOutbox.Attempt? = nil, timeout: Duration? = nil,
+    run: UInt64? = nil
   ) async throws(Failure) -> [UInt8] {
     var target = self.target
     // A greeting tells which cluster is there.
@@ -274,11 +281,12 @@ final class ClientRouter: Sendable {
     // The server gives up first, and so can say that a write had no effect.
     let own = limit - min(limit / 4, .seconds(1))
     let request = ClientRequest(
-      target: target, action: action, nanoseconds: own.nanoseconds, departure: write?.departure)
+      target: target, action: action, nanoseconds: own.nanoseconds, departure: write?.departure,
+      run: run)
     let body: [UInt8]
     do {
       let bytes = ClientMessage(header: request, payload: payload).bytes
-      let rest = write.map { max(.zero, $0.start + limit - self.clock.now()) } ?? patience ?? limit
+      let rest = write.map { max(.zero, $0.start + limit - self.clock.now()) } ?? timeout ?? limit
       body =
         if overFrames, let transport {
           try await transport.callOverFrames(bytes, at: address, within: rest)

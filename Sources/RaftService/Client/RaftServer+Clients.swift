@@ -157,6 +157,7 @@ extension RaftServer: ClientService {
     // A rest that is held is served without a replica.
     case .rest: throw .responseIsGone
     case .query(let name, let isLocal):
+      guard call.header.run ?? self.shared.run == self.shared.run else { throw .tooLate }
       let result = try await self.run(name, call, isLocal ? .local : .linearizable, limit)
       guard case let most = self.options.transport.messageBytesMax, result.count > most - 1024
       else {

@@ -7,7 +7,7 @@ struct ServerList {
   struct Session {
     let greeting: ClientGreeting
     let receivedAt: Instant
-    var heardAt: Instant?
+    var respondedAt: Instant?
 
     var keyLifetime: Duration { .nanoseconds(max(self.greeting.keyLifetime, 0)) }
 
@@ -34,8 +34,12 @@ struct ServerList {
   /// The cluster of the first server that has accepted the client.
   private(set) var cluster: String?
   /// A cluster at one of the given peers whose ID begins as that one's does.
-  private var restored: String?
+  private var restored: (cluster: String, since: Instant, count: Int)?
+  /// The clusters that restores have replaced.
+  private var left: Set<String> = []
   private var reached: Set<String> = []
+  /// When each unproven address that is slow or silent was last greeted.
+  private var slow: [String: Instant] = [:]
   /// The leader, if it has responded to a greeting; writes and local queries go there first.
   private(set) var leader: String?
   /// When each server was last greeted because another had named it as the leader.
@@ -46,13 +50,16 @@ struct ServerList {
   /// - Parameter isRecent: Whether the server must have shown just now that it runs.
   func session(with address: String, isRecent: Bool = false, at now: Instant) -> Session? {
     guard let session = self.sessions[address], now < session.receivedAt + Self.sessionLifetime,
-      !isRecent || now < (session.heardAt ?? session.receivedAt) + Self.recentTime
+      !isRecent || now < (session.respondedAt ?? session.receivedAt) + Self.recentTime
     else { return nil }
     return session
   }
 
+  /// Whether the client may soon follow a restore.
+  var seesRestore: Bool { self.restored != nil }
+
   mutating func noteResponse(of address: String, at now: Instant) {
-    self.sessions[address]?.heardAt = now
+    self.sessions[address]?.respondedAt = now
   }
 
   /// Whether the client has been told the address, and has never reached it.
@@ -60,11 +67,27 @@ struct ServerList {
     !self.peers.contains(address) && !self.reached.contains(address)
   }
 
-  /// Turns to a restore of the client's cluster, if a given peer has just shown one.
-  mutating func followRestore() -> Bool {
-    guard let restored = self.restored.take() else { return false }
+  /// Notes that an unproven address has let a request wait in vain.
+  mutating func noteSlow(_ address: String, at now: Instant) { self.slow[address] = now }
+
+  /// Whether to greet an unproven address now, and whether to wait for that.
+  mutating func plan(for address: String, at now: Instant) -> (greets: Bool, waits: Bool) {
+    guard let last = self.slow[address] else { return (true, true) }
+    guard last + ClientRouter.firstLimit <= now else { return (false, false) }
+    self.slow[address] = now
+    return (true, false)
+  }
+
+  /// Turns to a restore of the client's cluster, if the given peers have shown nothing else for a while.
+  ///
+  /// Behind a balancer, a copy may run beside the cluster, so one greeting proves nothing.
+  mutating func followRestore(at now: Instant) -> Bool {
+    guard let restored, restored.count >= 8, restored.since + .seconds(3) <= now else {
+      return false
+    }
+    let left = self.left.union([self.cluster ?? ""])
     self = ServerList(self.peers)
-    self.cluster = restored
+    (self.cluster, self.left) = (restored.cluster, left)
     return true
   }
 
@@ -72,8 +95,13 @@ struct ServerList {
   mutating func begin(_ session: Session, with address: String) -> Bool {
     let greeting = session.greeting
     if let cluster, cluster != greeting.cluster {
-      if self.peers.contains(address), cluster.prefix(16) == greeting.cluster.prefix(16) {
-        self.restored = greeting.cluster
+      if self.peers.contains(address), cluster.prefix(16) == greeting.cluster.prefix(16),
+        !self.left.contains(greeting.cluster)
+      {
+        if self.restored?.cluster != greeting.cluster {
+          self.restored = (greeting.cluster, session.receivedAt, 0)
+        }
+        self.restored?.count += 1
       }
       return false
     }
@@ -83,6 +111,7 @@ struct ServerList {
     self.sessions = self.sessions.filter { self.addresses.contains($0.key) }
     self.sessions[address] = session
     self.reached = self.reached.union([address]).intersection(self.addresses)
+    self.slow = self.slow.filter { self.addresses.contains($0.key) }
     return true
   }
 
@@ -98,7 +127,8 @@ struct ServerList {
 
   /// Moves a server that has failed to the end, and those that it has named to the front.
   mutating func note(failureOf address: String, preferring others: [String]) {
-    self.sessions[address] = nil
+    // One that has named others works, and behind a balancer the next call may reach one of them.
+    if others.isEmpty { self.sessions[address] = nil }
     if self.leader == address { self.leader = nil }
     let own = self.addresses.filter { $0 == address && !others.contains($0) }
     self.addresses = others + self.addresses.filter { $0 != address && !others.contains($0) } + own

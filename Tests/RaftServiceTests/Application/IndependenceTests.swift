@@ -48,6 +48,22 @@ struct IndependenceTests {
     }
   }
 
+  @Test("A new effect does not wait for all that time out before it")
+  func silentReceiver() async throws {
+    let receiver = Receiver()
+    let work: Work = receiver.work { effect, clock in
+      if effect != "charge quick" { await clock.sleep(for: .seconds(100)) }
+      try Task.checkCancellation()
+    }
+    try await TestCluster.run(Store(), servers: 1, alongside: work) { cluster in
+      for name in (0..<100).map({ "\($0)" }) + ["quick"] {
+        try await cluster[1].write(Store.Order(name: name))
+      }
+      try await cluster.advance(by: .seconds(70))
+      #expect(receiver.effects.contains("charge quick"))
+    }
+  }
+
   @Test("An orderly stop lets running effects finish", arguments: [true, false])
   func orderlyStop(isHost: Bool) async throws {
     let receiver = Receiver()

@@ -74,12 +74,13 @@ struct NewBuildTests {
 
   @Test("A timer that fires again at another position gives its effects and timers the same IDs")
   func restore() throws {
-    func ids(index: LogIndex, time: UInt64, origin: UInt64 = 9) throws -> [Stamp] {
+    func ids(index: LogIndex, time: UInt64, origin: UInt64 = 9, other: UInt8 = 1) throws -> [Stamp]
+    {
       var state = ApplicationState()
       _ = try state.apply(.first)
       state.lastNumber = index.rawValue
       let (due, now) = (Timestamp(nanoseconds: 50), Timestamp(nanoseconds: time))
-      let actions: [Action] = [.perform([1]), .perform([1]), .schedule([], at: due, id: nil)]
+      let actions: [Action] = [.perform([other]), .perform([1]), .schedule([], at: due, id: nil)]
       state.apply(
         Cause(index: index, time: now, timer: Stamp(time: due, number: origin), actions: actions))
       let origins = state.timers.map { Stamp(time: $0.key.time, number: $0.value.origin) }
@@ -88,6 +89,8 @@ struct NewBuildTests {
     let first = try ids(index: 7, time: 60)
     #expect(try Set(first).count == 3 && first == ids(index: 900_000, time: 9000))
     #expect(try Set(first).isDisjoint(with: ids(index: 7, time: 60, origin: 10)))
+    // Another effect takes no ID of a former one.
+    #expect(try Set(ids(index: 7, time: 60, other: 2)).subtracting(first).count == 1)
   }
 
   @Test("Beside release 0.4.0 effects keep its IDs, and a build that numbers them otherwise pauses")
@@ -140,11 +143,12 @@ struct NewBuildTests {
     let golden = [UInt8](
       hex: """
         0100000000000000 \(zero) \(zero) 00000000
-        2e000000 \(seven) 74e2ce3df0fd1a43 01000000 a3 00000000 00000000 \(zero) 0100000000000000 01 00000000
+        2e000000 \(seven) 18ff0f41881e6742 01000000 a3 00000000 00000000 \(zero) 0100000000000000 01 00000000
         00000000 0500000000000000 2b000000 \(causeText) 00000000
         """)
     let written = try await bytes(of: state)
-    #expect(written[8] == 5 && Array(written.suffix(golden.count)) == golden)
+    #expect(
+      written[8] == 5 && Array(written.suffix(golden.count)) == golden)
     let read = try await ServiceState.read(
       from: KeyTableTests.meta(), KeyTableTests.stored { try await $0.write(written) })
     #expect(try await bytes(of: read.state) == written)

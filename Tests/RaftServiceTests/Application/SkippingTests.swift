@@ -133,18 +133,33 @@ struct SkippingTests {
     let reopened = try #require(MarkerFile(path: path))
     for group: UInt64 in 0..<200 {
       let marker = try #require(reopened.marker(of: group, through: 1000))
-      #expect(marker.interrupted == LogIndex(group) && !marker.crashes.again)
+      #expect(marker.interrupted == LogIndex(group) && marker.held == nil)
       #expect(!marker.mayHaveApplied(LogIndex(group)))
     }
     // A marker without a history knows only the log.
     var marker = try #require(reopened.marker(of: 500, through: 9))
     #expect(marker.mayHaveApplied(9) && !marker.mayHaveApplied(10))
     for count in 1...2 {
-      marker = try marker.marking(timer: 3, named: "a") {
-        try #require(reopened.marker(of: 500, through: 9))
+      marker = try marker.marking(command: 3, named: "a") {
+        try #require(MarkerFile(path: path)?.marker(of: 500, through: 9))
       }
       #expect(
-        marker.holds(timer: 3, named: "a") == (count == 2) && !marker.holds(timer: 4, named: "a"))
+        marker.holds(command: 3, named: "a") == (count == 2)
+          && !marker.holds(command: 4, named: "a"))
     }
+  }
+
+  @Test("An entry stays held back while another group ends the process")
+  func twoGroups() throws {
+    let root = try TemporaryDirectory(prefix: "raft-markers-")
+    defer { root.remove() }
+    func start(crashingIn group: UInt64?) throws -> [LogIndex?] {
+      let file = try #require(MarkerFile(path: "\(root.path)/APPLYING"))
+      let markers = [0, 1].map { file.marker(of: $0, through: nil) }
+      if let group { markers[Int(group)]?.mark(LogIndex(5 + group)) }
+      return markers.map { $0?.held }
+    }
+    let held = try [0, 0, 1, 1, nil, nil].map(start(crashingIn:))
+    #expect(held == [[nil, nil], [nil, nil], [5, nil], [5, nil], [5, 6], [nil, nil]])
   }
 }
