@@ -171,7 +171,7 @@ extension Decoder {
     let timer = [stamp, [1], bytes, bytes] + (isConfirming ? [number] : [])
     let effect =
       [stamp, bytes, [2, 0, 0, 0], bytes, number] + (isConfirming ? [number, [3]] : [])
-    for (index, parts) in [timer, effect, [bytes, number], [stamp, [1], stamp]].enumerated()
+    for (index, parts) in [timer, effect, [bytes, number], [stamp, [1], stamp, number]].enumerated()
     where index < 3 || isConfirming {
       if index == 3 { state.write(number) }
       state.write(UInt32(parts.joined().count))

@@ -13,8 +13,8 @@ public import RaftPlatform
 public struct Guarded<State>: @unchecked Sendable {
   private final class Storage: ManagedBuffer<pthread_mutex_t, State> {
     deinit {
-      self.withUnsafeMutablePointers { mutex, state in
-        pthread_mutex_destroy(mutex)
+      self.withUnsafeMutablePointerToElements { state in
+        pthread_mutex_destroy(Guarded.mutex(before: state))
         state.deinitialize(count: 1)
       }
     }
@@ -23,11 +23,16 @@ public struct Guarded<State>: @unchecked Sendable {
   @usableFromInline let storage: AnyObject
   @usableFromInline let state: UnsafeMutablePointer<State>
 
-  /// It follows the object's own header; a stored pointer would cost each group of a host 400 bytes.
+  @inlinable var mutex: UnsafeMutablePointer<pthread_mutex_t> { Self.mutex(before: self.state) }
+
+  /// The mutex directly precedes the state, in the room of the buffer's header and its padding.
+  ///
+  /// A stored pointer would cost each group of a host 400 bytes.
   @inlinable
-  var mutex: UnsafeMutablePointer<pthread_mutex_t> {
-    (Unmanaged.passUnretained(self.storage).toOpaque() + 2 * MemoryLayout<Int>.size)
-      .assumingMemoryBound(to: pthread_mutex_t.self)
+  static func mutex(before state: UnsafeMutablePointer<State>) -> UnsafeMutablePointer<
+    pthread_mutex_t
+  > {
+    UnsafeMutableRawPointer(state).assumingMemoryBound(to: pthread_mutex_t.self) - 1
   }
 
   /// Creates a lock around this value.
@@ -35,7 +40,6 @@ public struct Guarded<State>: @unchecked Sendable {
     let storage = Storage.create(minimumCapacity: 1) { _ in pthread_mutex_t() }
     self.storage = storage
     self.state = storage.withUnsafeMutablePointerToElements { $0 }
-    precondition(self.mutex == storage.withUnsafeMutablePointerToHeader { $0 }, "unknown layout")
     self.state.initialize(to: state)
     let failure = raft_prepare_mutex(self.mutex)
     precondition(failure == 0, "cannot create a mutex: errno \(failure)")

@@ -82,7 +82,9 @@ public struct ServerOptions: Sendable {
   /// error. Snapshots have these events too.
   public var eventBytesMax = 4 << 20
   /// How many side effects may be pending before the operations that ask for more are rejected as
-  /// `overloaded`, and their timers wait. A long effect counts once more for each 16 KiB.
+  /// `overloaded`, and their timers wait.
+  ///
+  /// A long effect counts once more for each 16 KiB.
   public var effectCountMax = 10_000
   /// Declares that the machine stores nothing itself although it implements `recover()`.
   ///

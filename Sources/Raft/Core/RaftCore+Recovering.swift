@@ -62,8 +62,8 @@ extension RaftCore {
     self.worker.marker = marker
     self.machine.markEntries(in: marker)
     if let index = marker.held { return self.worker.changeStops { $0.crashed = index } }
+    if let index = marker.doubted { self.worker.changeStops { $0.trial = index } }
     guard let index = marker.interrupted else { return }
-    if self.hosting != nil { self.worker.changeStops { $0.trial = index } }
     let hint =
       "if this one does too, the next start pauses before that entry, and names its operation"
     self.log(.warning, "previous process ended while it applied", ["entry": index, "hint": hint])

@@ -117,7 +117,9 @@ package final class ApplyMarker: Sendable {
   let interrupted: LogIndex?
   /// The entry that has ended two processes.
   let held: LogIndex?
-  /// Whether it has done so even when it was only decoded.
+  /// The entry that may end this process: the interrupted one, or that which the previous one held back.
+  let doubted: LogIndex?
+  /// Whether the held one has ended a process even when it was only decoded.
   let trapsInDecoding: Bool
 
   fileprivate init(
@@ -133,6 +135,7 @@ package final class ApplyMarker: Sendable {
     let isAgain = goesOn && item != 0 && item == word(.suspect)
     (self.page, self.start, self.interrupted) = (page, start, index(item))
     self.held = isAgain || goesOn && wasHeld ? index(word(.suspect)) : nil
+    self.doubted = index(item) ?? (wasHeld ? index(word(.suspect)) : nil)
     self.trapsInDecoding = isAgain && wasHeld
     // Unless they were synced, the words may be older than the log after a loss of power.
     let isCurrent = wasHeld || word(.boot) == Self.boot && Self.boot != 0
@@ -176,6 +179,9 @@ package final class ApplyMarker: Sendable {
 
   func mayHaveApplied(_ index: LogIndex) -> Bool { index.rawValue < self[.passed] }
 
+  /// Notes that the doubted entry is applied, so that a further crash in it is a first one.
+  func clearDoubt() { self[.suspect] = 0 }
+
   /// Notes that the held entry is skipped, so that the replica applies further ones.
   func release() {
     guard self[.isHeld] == 1 else { return }
@@ -191,7 +197,10 @@ package final class ApplyMarker: Sendable {
     command number: UInt64, named name: String, _ body: () throws(Failure) -> Value
   ) throws(Failure) -> Value {
     self[.item] = Self.item(number, name)
-    defer { self[.item] = 0 }
+    defer {
+      if self[.suspect] == self[.item] { self.clearDoubt() }
+      self[.item] = 0
+    }
     return try body()
   }
 

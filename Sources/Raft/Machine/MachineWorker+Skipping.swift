@@ -77,8 +77,10 @@ extension MachineWorker {
     if let waiting { self.add(.applyStored(waiting)) }
   }
 
+  @inline(__always)
   func hasStop(after applied: LogID?) -> Bool {
-    applied.nextIndex.rawValue < self.endOfStops.load(ordering: .acquiring)
+    let end = self.endOfStops.load(ordering: .acquiring)
+    return end != 0 && applied.nextIndex.rawValue < end
   }
 
   /// The first stop among the entries that are not applied, through this one.
@@ -98,10 +100,11 @@ extension MachineWorker {
       }
       guard !self.isSuperseded(position.applied) else { return }
       if self.stops.withLock({ $0.trial == stop && $0.listed[stop] == nil }) {
-        let trials = try? await self.hosting?.host.markers?.trials.acquire()
+        let trials = await self.waitForTrial()
         defer { trials?.release() }
         self.changeStops { $0.trial = nil }
         try await self.applyStored(stop...stop, &position, report)
+        self.marker?.clearDoubt()
         continue
       }
       let (isSkipped, isNews) = self.stops.withLock { stops in
@@ -124,6 +127,18 @@ extension MachineWorker {
     self.endWait(before: position, report)
     guard position.applied.nextIndex <= last else { return }
     try await self.applyStored(position.applied.nextIndex...last, &position, report)
+  }
+
+  /// Waits until no other group of the host repeats its entry, but not for one that hangs.
+  private func waitForTrial() async -> Permits? {
+    guard let trials = self.hosting?.host.markers?.trials else { return nil }
+    let wait = Task(executorPreference: self.clock.taskExecutor) { try? await trials.acquire() }
+    let timer = Task(executorPreference: self.clock.taskExecutor) {
+      await self.clock.sleep(for: .seconds(10))
+      wait.cancel()
+    }
+    defer { timer.cancel() }
+    return await wait.value
   }
 
   /// Goes on if the stop is gone, or if a snapshot has replaced its entry.

@@ -140,7 +140,9 @@ extension ApplicationRunner {
   }
 
   /// Logs the beginning of the attempts that may end this server, so that the next leader counts them as
-  /// failures. Returns the effects without those for which that has not worked.
+  /// failures.
+  ///
+  /// Returns the effects without those for which that has not worked.
   private func admit(
     _ due: [Attempts.Due], inherited: UInt64, of application: ApplicationService,
     as leadership: LeaderID

@@ -93,7 +93,11 @@ extension PayloadWriter {
     self.write(cause.time.nanoseconds)
     self.write(UInt8((cause.timer == nil ? 0 : 1) | (cause.actions == nil ? 0 : 2)))
     if let timer = cause.timer { self.write(timer) }
-    if let actions = cause.actions { self.write(counted: actions.bytes) }
+    if let actions = cause.actions {
+      self.write(counted: actions.bytes)
+    } else {
+      self.write(cause.hash)
+    }
   }
 
   mutating func write(_ entry: ApplicationEntry) {
@@ -123,7 +127,11 @@ extension PayloadReader {
     var cause = try Cause(index: self.readIndex(), time: self.readTime(), actions: nil)
     guard case let flags = try self.read(UInt8.self), flags <= 3 else { throw unknownForm }
     if flags & 1 != 0 { cause.timer = try self.readStamp() }
-    if flags & 2 != 0 { cause.actions = try [Action](decoding: self.readCounted()) }
+    if flags & 2 != 0 {
+      cause.actions = try [Action](decoding: self.readCounted())
+    } else {
+      cause.hash = try self.read()
+    }
     return cause
   }
 

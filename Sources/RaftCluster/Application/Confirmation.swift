@@ -1,6 +1,7 @@
 package import Raft
 import RaftCollections
 import RaftCoordination
+import RaftSessions
 
 /// What one command has asked for.
 package struct Cause: Hashable, Sendable {
@@ -8,8 +9,9 @@ package struct Cause: Hashable, Sendable {
   package let time: Timestamp
   /// The time and the ``ApplicationState/Timer/origin`` of the timer whose command it is.
   package var timer: Stamp?
-  /// `nil` in a confirmation that has no room for them.
+  /// `nil` in a confirmation that has no room for them, and has their hash instead.
   package var actions: [Action]?
+  var hash: UInt64 = 0
 
   package init(index: LogIndex, time: Timestamp, timer: Stamp? = nil, actions: [Action]?) {
     (self.index, self.time, self.timer, self.actions) = (index, time, timer, actions)
@@ -107,7 +109,9 @@ extension ApplicationState {
     for var cause in self.unconfirmed.causes {
       room -= cause.byteCount
       guard room >= 0 || causes.isEmpty else { break }
-      if cause.byteCount > bytesMax { cause.actions = nil }
+      if cause.byteCount > bytesMax {
+        (cause.hash, cause.actions) = (cause.actions?.hash ?? 0, nil)
+      }
       causes.append(cause)
     }
     let through = max(
@@ -132,6 +136,7 @@ extension ApplicationState {
     var differing: [LogIndex] = []
     for var cause in causes {
       let actions = own.removeValue(forKey: cause.index) ?? []
+      guard cause.actions != nil || cause.hash == actions.hash else { throw .otherNumbers }
       cause.actions = cause.actions ?? actions
       if cause.actions != actions { differing.append(cause.index) }
       self.apply(cause)
@@ -145,6 +150,10 @@ extension ApplicationState {
     let own = self.attempts[Stamp(time: .epoch, number: stamp.number)]
     guard stamp.number <= self.lastNumber, own ?? stamp == stamp else { throw .otherNumbers }
   }
+}
+
+extension [Action] {
+  fileprivate var hash: UInt64 { self.bytes.withUnsafeBytes(Fingerprint.of) }
 }
 
 extension ClusterError {

@@ -84,9 +84,11 @@ struct IndependenceTests {
     guard isHost else {
       return try await TestCluster.run(Store(), alongside: work) { try await stop($0, at: $0[1]) }
     }
-    try await TestCluster.runHosts(
-      machine: { _ in Store() }, prepare: { $0.runOnEachReplica { try await work($1) } }
-    ) { hosts in
+    try await TestCluster.runHosts { _ in
+      Store()
+    } prepare: {
+      $0.runOnEachReplica { try await work($1) }
+    } body: { hosts in
       try await hosts[1].createGroup("a")
       try await stop(hosts, at: hosts[1].group("a"))
     }
@@ -95,9 +97,11 @@ struct IndependenceTests {
   @Test("Work that ignores its cancellation does not keep a server from ending")
   func drainTimeout() async throws {
     let work: Work = { await Self.block(for: .seconds(50), on: $0.node.clock) }
-    try await TestCluster.run(
-      Store(), servers: 1, configure: { $1.drainTimeout = .seconds(2) }, alongside: work
-    ) { cluster in
+    try await TestCluster.run(Store(), servers: 1) {
+      $1.drainTimeout = .seconds(2)
+    } alongside: {
+      try await work($0)
+    } body: { cluster in
       let start = cluster.now
       try await cluster.stop(NodeID(1))
       #expect(cluster.now - start < .seconds(10))

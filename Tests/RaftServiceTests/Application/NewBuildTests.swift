@@ -93,6 +93,28 @@ struct NewBuildTests {
     #expect(try Set(ids(index: 7, time: 60, other: 2)).subtracting(first).count == 1)
   }
 
+  @Test(
+    "Actions that are too long for a confirmation are compared by their hash",
+    arguments: [true, false])
+  func longActions(areEqual: Bool) throws {
+    func state(_ byte: UInt8) throws -> ApplicationState {
+      var state = ApplicationState()
+      _ = try state.apply(.first)
+      state.unconfirmed.append(
+        Cause(index: 3, time: .epoch, actions: [.perform(Array(repeating: byte, count: 200))]))
+      return state
+    }
+    var (writer, replica) = (PayloadWriter(), try state(areEqual ? 1 : 2))
+    writer.write(.confirmation(try #require(try state(1).confirmation(through: 3, bytesMax: 100))))
+    var reader = PayloadReader(writer.bytes)
+    guard case .confirmation(let confirmation) = try reader.readApplicationEntry() else {
+      throw CancellationError()
+    }
+    let result = Result { try replica.apply(confirmation) }
+    #expect(writer.bytes.count < 100 && replica.effects.count == (areEqual ? 1 : 0))
+    if !areEqual { #expect(throws: ClusterError.self) { try result.get() } }
+  }
+
   @Test("Beside release 0.4.0 effects keep its IDs, and a build that numbers them otherwise pauses")
   func olderRelease() async throws {
     let receiver = Receiver()

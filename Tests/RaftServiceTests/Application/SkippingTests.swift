@@ -99,10 +99,11 @@ struct SkippingTests {
   func hosts() async throws {
     let root = try TemporaryDirectory(prefix: "raft-markers-")
     defer { root.remove() }
-    try await TestCluster.runHosts(
-      machine: { _ in Store() },
-      configure: { $1.server.configuration.applyMarker = "\(root.path)/\($0)" }
-    ) { hosts in
+    try await TestCluster.runHosts { _ in
+      Store()
+    } configure: {
+      $1.server.configuration.applyMarker = "\(root.path)/\($0)"
+    } body: { hosts in
       for name in ["a", "b"] {
         try await hosts[1].createGroup(name)
         try await hosts[1].group(name).write(Store.Count())

@@ -22,7 +22,9 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   /// The version of the machine that it needs.
   var version = 1
   /// Whether each replica and each replay asks for further timers and effects by chance, as builds would
-  /// that differ. Those have the number 0.
+  /// that differ.
+  ///
+  /// Those have the number 0.
   var isUnsteady: Bool?
 
   package init(kind: Kind, write: Int, timer: Int, delay: Int = 0) {
