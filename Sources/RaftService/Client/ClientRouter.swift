@@ -95,6 +95,10 @@ final class ClientRouter: Sendable {
           guard !Task.isCancelled else { continue }
           let others = error.error.servers.map(\.address)
           self.servers.withLock { $0.note(failureOf: address, preferring: others) }
+          guard self.servers.withLock({ $0.mayBeBalancer(address) }) else { continue }
+          // A new connection may lead to a server that works, or that has the group.
+          if error.cause != .silence { self.transport?.forgetConnection(to: address) }
+          if error.cause == .redirection { backoff.reset() }
         }
       }
       // No server of the client's own cluster has responded.

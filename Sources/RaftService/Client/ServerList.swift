@@ -37,6 +37,8 @@ struct ServerList {
   private var restored: (cluster: String, since: Instant, count: Int)?
   /// The clusters that restores have replaced.
   private var left: Set<String> = []
+  /// The servers of the last greeting.
+  private var named: [String] = []
   private var reached: Set<String> = []
   /// When each unproven address that is slow or silent was last greeted.
   private var slow: [String: Instant] = [:]
@@ -53,6 +55,11 @@ struct ServerList {
       !isRecent || now < (session.respondedAt ?? session.receivedAt) + Self.recentTime
     else { return nil }
     return session
+  }
+
+  /// Whether no server has named this address as its own, so that it may be that of a balancer.
+  func mayBeBalancer(_ address: String) -> Bool {
+    self.peers.contains(address) && !self.named.contains(address)
   }
 
   /// Whether the client may soon follow a restore.
@@ -109,7 +116,7 @@ struct ServerList {
     self.addresses.removeAll { !self.peers.contains($0) && !greeting.servers.contains($0) }
     self.addresses += greeting.servers.filter { !self.addresses.contains($0) }
     self.sessions = self.sessions.filter { self.addresses.contains($0.key) }
-    self.sessions[address] = session
+    (self.sessions[address], self.named) = (session, greeting.servers)
     self.reached = self.reached.union([address]).intersection(self.addresses)
     self.slow = self.slow.filter { self.addresses.contains($0.key) }
     return true
