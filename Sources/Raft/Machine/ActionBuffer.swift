@@ -1,5 +1,5 @@
 import RaftConcurrency
-package import Synchronization
+import Synchronization
 
 /// A change of the timers, events or side effects that are replicated beside the machine.
 package enum Action: Hashable, Sendable {
@@ -29,7 +29,11 @@ package final class ActionBuffer: Sendable {
   /// Whether commands are searched for mistakes, whatever that costs.
   package let isUnderTest: Bool
   /// Whether a timer is set although its operation is not listed.
-  package let keepsUnlistedTimers = Atomic(false)
+  package var keepsUnlistedTimers: Bool {
+    get { self.keepsUnlisted.load(ordering: .relaxed) }
+    set { self.keepsUnlisted.store(newValue, ordering: .relaxed) }
+  }
+  private let keepsUnlisted = Atomic(false)
   private let decodeName: @Sendable (PayloadReader) throws -> String
   /// The names of the commands that have added to a long backlog of side effects.
   private let asking = Guarded<Set<String>>([])

@@ -260,7 +260,9 @@ extension ApplicationRunner {
     guard application.read({ $0.timers[stamp] != nil }) else {
       return try await self.removeEffect(application.id(of: stamp), within: limit)
     }
-    guard application.isConfirming.load(ordering: .relaxed) || self.forwarding.canBeginConfirming
+    guard
+      application.isConfirming.load(ordering: .relaxed)
+        || self.forwarding.versions.isSupportedByAll(.confirmations)
     else {
       throw ClusterError(.unsupported, "this needs this release of the library on all members")
     }

@@ -59,6 +59,8 @@ package final class ApplicationService: Sendable {
   let isConfirming = Atomic(false)
   /// Set when an operator removes one, for which others may wait.
   let hasRemovedTimer = Atomic(false)
+  /// The version of the machine when this replica could first have begun to confirm; 0 before.
+  let versionAtUpgrade = Atomic(0)
   private let canRollBack: Bool
   /// Throw unless this build can decode an event, or an effect.
   private let checks: (event: Check, effect: Check)
@@ -240,7 +242,7 @@ package final class ApplicationService: Sendable {
 
   private func noteConfirming(_ isConfirming: Bool) {
     self.isConfirming.store(isConfirming, ordering: .relaxed)
-    self.buffer.keepsUnlistedTimers.store(isConfirming && !self.canRollBack, ordering: .relaxed)
+    self.buffer.keepsUnlistedTimers = isConfirming && !self.canRollBack
   }
 
   /// Applies the report of a side effect, and returns whether that was pending.

@@ -1,6 +1,5 @@
 public import Raft
 import RaftConcurrency
-import Synchronization
 
 /// An application with timers, events, side effects or typed operations.
 ///
@@ -46,7 +45,7 @@ public struct Step<Application: RaftApplication> {
     _ operation: Operation, at time: Timestamp, id: String? = nil
   ) {
     let command = AnyOperation(operation)
-    guard command.entry == nil, let buffer, buffer.keepsUnlistedTimers.load(ordering: .relaxed)
+    guard command.entry == nil, let buffer, buffer.keepsUnlistedTimers
     else { return self.schedule(command: command, at: time, id: id) }
     // The state cannot be rolled back, so the timer waits for a build that lists it.
     buffer.note(

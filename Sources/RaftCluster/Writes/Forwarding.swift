@@ -214,9 +214,18 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   }
 
   /// Whether the log has no ``Confirmation`` yet, although all members could apply one.
+  ///
+  /// Release 0.4.0 cannot read one. So a cluster that has actions already keeps its way back to that
+  /// release until the version of its machine is raised.
   var canBeginConfirming: Bool {
-    self.application?.isConfirming.load(ordering: .relaxed) == false
-      && self.versions.isSupportedByAll(.confirmations)
+    guard let application, !application.isConfirming.load(ordering: .relaxed),
+      self.versions.isSupportedByAll(.confirmations)
+    else { return false }
+    guard !application.read(\.isUnused) else { return true }
+    let version = self.node.metrics.machineVersion
+    let first = application.versionAtUpgrade.compareExchange(
+      expected: 0, desired: version, ordering: .relaxed)
+    return !first.exchanged && version > first.original
   }
 
   private func sendWrites(to leadership: LeaderID, isFull: Bool) {
