@@ -26,6 +26,20 @@ extension RaftNode {
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     let deadline = self.clock.deadline(in: limit)
+    let value = try await self.retry(consistency, until: deadline) { () throws(ReadError) in
+      // A short limit is meant for the leader, and not for the batch that is being applied.
+      try await self.read(waitingAtMost: max(deadline.remaining, .seconds(1)), body)
+    }
+    if let value { return value }
+    guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
+    throw ClusterError(.unavailable, "timeout: a slow query or command keeps the machine busy")
+  }
+
+  /// Calls the body when the machine is as current as wanted.
+  package func retry<Value>(
+    _ consistency: ReadConsistency, until deadline: Deadline,
+    _ body: () async throws(ReadError) -> Value
+  ) async throws(ClusterError) -> Value {
     while true {
       if let problem = self.problem(withholding: consistency == .local ? .state : .requests) {
         throw ClusterError(.unavailable, problem.description)
@@ -33,7 +47,8 @@ extension RaftNode {
       let isWaiting = consistency == .local && !self.hasClusterState && self.canReceiveState
       do throws(ReadError) {
         guard !isWaiting, await !self.mustRepairFirst else { throw .notLeader(nil) }
-        return try await self.read(consistency, body)
+        try await self.reach(consistency)
+        return try await body()
       } catch {
         switch error {
         case .witness: throw ClusterError(.unsupported, "a witness has no state")

@@ -55,7 +55,7 @@ extension RaftServer {
   ///
   /// - Parameters:
   ///   - consistency: How current the state must be.
-  ///   - limit: How long to retry while there is no leader.
+  ///   - limit: How long to wait for a leader, and for other reads and commands.
   ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile. If it
   ///     throws, so does the call, whose error type is then `any Error`.
   public func read<Value: Sendable>(

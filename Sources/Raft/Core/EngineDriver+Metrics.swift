@@ -41,7 +41,9 @@ extension EngineDriver {
       core.mailbox.adopt(terms, isCommitted: self.engine.membership.committed.membership != nil)
       self.clocks.reviewDue = self.now
     }
-    if self.isHosted, !changed.isDisjoint(with: [.vote, .leader]) || self.engine.isPaused {
+    if self.isHosted,
+      !changed.isDisjoint(with: [.vote, .leader, .membership]) || self.engine.isPaused
+    {
       core.hosting?.note(self.engine.vote, isLeader: self.engine.isLeader, pause: self.pause)
     }
     if self.isHosted, changed.contains(.membership) { self.noteMembership() }

@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 extension RaftNode {
   /// Calls the body with the machine, between two applied commands, and returns the body's result.
   ///
@@ -18,6 +20,30 @@ extension RaftNode {
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
       MachineWorker.MachineAccess(lend: { resume(body(box.machine)) }, reject: { resume(nil) })
     }
+  }
+
+  /// Reads the machine of a replica; `nil`, without a call of the body, if it stays busy for so long.
+  package func read<Value: Sendable>(
+    waitingAtMost limit: Duration, _ body: @escaping @Sendable (Machine) -> Value
+  ) async throws(ReadError) -> Value? {
+    let box = self.box
+    if self.core.worker.enterForReading() {
+      defer { self.core.worker.queue.leave() }
+      return body(box.machine)
+    }
+    guard !self.isRepairingAtStart else { throw .noQuorum(heard: []) }
+    // Whoever takes the body decides whether it runs.
+    let (waiting, result) = (Guarded(Optional(body)), Promise<Value?>())
+    let loan = MachineWorker.MachineAccess(
+      lend: { if let body = waiting.withLock({ $0.take() }) { result.fulfill(body(box.machine)) } },
+      reject: { result.fulfill(nil) })
+    if !self.core.worker.add(.lend(loan)) { loan.reject() }
+    let clock = self.core.clock
+    let deadline = clock.now().advanced(byNanoseconds: limit.nanoseconds)
+    _ = await result.race { await clock.sleep(until: deadline) }
+    guard result.current != nil || waiting.withLock({ $0.take() == nil }) else { return nil }
+    if let value = await result.wait() { return value }
+    throw try await self.reasonForRejection()
   }
 
   /// Calls the body with the machine, which it may change, and returns the body's result.
@@ -52,9 +78,13 @@ extension RaftNode {
       if !self.core.worker.add(.lend(loan)) { loan.reject() }
     }
     if let value { return value }
+    throw try await self.reasonForRejection()
+  }
+
+  private func reasonForRejection() async throws(ReadError) -> ReadError {
     // The core publishes the worker's reason in its next turn.
     let metrics = try await withUnsafeContinuation { self.core.send(StateRequest(reply: $0)) }.get()
-    throw .stopped(metrics.pause?.failure ?? metrics.failure ?? .shutdown)
+    return .stopped(metrics.pause?.failure ?? metrics.failure ?? .shutdown)
   }
 
   /// The newest complete snapshot in this node's store; `nil` if there is none.

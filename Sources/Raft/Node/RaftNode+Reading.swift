@@ -19,13 +19,18 @@ extension RaftNode {
   public func read<Value: Sendable>(
     _ consistency: ReadConsistency, _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ReadError) -> Value {
+    try await self.reach(consistency)
+    return try await self.read(body)
+  }
+
+  /// Returns when the machine is as current as wanted.
+  package func reach(_ consistency: ReadConsistency) async throws(ReadError) {
     guard self.configuration.role == .replica else { throw .witness }
     if let policy = consistency.policy {
       try self.require(.requests)
       try await self.becomeCurrent(policy)
     }
     try self.require(.state)
-    return try await self.read(body)
   }
 
   private func becomeCurrent(_ policy: ReadPolicy) async throws(ReadError) {

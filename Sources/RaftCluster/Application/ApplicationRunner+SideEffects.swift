@@ -76,8 +76,6 @@ extension ApplicationRunner {
   ) async {
     let (attempts, clock) = (Guarded(Attempts(concurrency: concurrency)), self.node.clock)
     var confirmedUntil = clock.now()
-    // The effects through this number may have ended an earlier leader.
-    var inherited: UInt64?
     @Sendable func note(_ report: EffectReport) {
       attempts.withLock { $0.reports.append(report) }
       application.wake(.effectTask)
@@ -108,14 +106,13 @@ extension ApplicationRunner {
           continue
         }
         // A leader that still replays its log, or that was replaced, would repeat effects.
-        guard clock.now() < confirmedUntil, let inherited else {
+        guard clock.now() < confirmedUntil else {
           if await self.confirm(leadership) {
             confirmedUntil = clock.now() + self.node.configuration.heartbeatInterval
-            inherited = inherited ?? application.read { $0.lastNumber }
           }
           continue
         }
-        let admitted = await self.admit(due, inherited: inherited, of: application, as: leadership)
+        let admitted = await self.admit(due, of: application, as: leadership)
         for (stamp, effect) in admitted {
           attempts.withLock { state in
             state.begun.insert(stamp)
@@ -139,28 +136,23 @@ extension ApplicationRunner {
     }
   }
 
-  /// Logs the beginning of the attempts that may end this server, so that the next leader counts them as
-  /// failures.
+  /// Logs the beginning of the attempts, so that the next leader counts them as failures if one ends this
+  /// server.
   ///
   /// Returns the effects without those for which that has not worked.
   private func admit(
-    _ due: [Attempts.Due], inherited: UInt64, of application: ApplicationService,
-    as leadership: LeaderID
+    _ due: [Attempts.Due], of application: ApplicationService, as leadership: LeaderID
   ) async -> [Attempts.Due] {
-    let risky = due.filter {
-      !$0.effect.isBegun && ($0.effect.order <= inherited || $0.effect.interruptions > 0)
-    }.map(\.stamp)
-    guard !risky.isEmpty,
-      application.isConfirming.load(ordering: .relaxed) || self.forwarding.canBeginConfirming
-    else { return due }
-    for start in stride(from: 0, to: risky.count, by: self.batchCountMax) {
-      let entries = risky[start...].prefix(self.batchCountMax).map {
+    guard application.isConfirming.load(ordering: .relaxed) else { return due }
+    let new = due.filter { !$0.effect.isBegun }.map(\.stamp)
+    for start in stride(from: 0, to: new.count, by: self.batchCountMax) {
+      let entries = new[start...].prefix(self.batchCountMax).map {
         WriteEnvelope(entry: .attempt($0))
       }
       _ = await self.append(entries, as: leadership)
     }
     let missing = application.read { state in
-      Set(risky.filter { state.effects[$0]?.isBegun != true })
+      Set(new.filter { state.effects[$0]?.isBegun != true })
     }
     if !missing.isEmpty { await self.node.clock.sleep(for: Outbox.tick) }
     return due.filter { !missing.contains($0.stamp) }

@@ -59,8 +59,10 @@ package final class ApplicationService: Sendable {
   let isConfirming = Atomic(false)
   /// Set when an operator removes one, for which others may wait.
   let hasRemovedTimer = Atomic(false)
-  /// The version of the machine when this replica could first have begun to confirm; 0 before.
-  let versionAtUpgrade = Atomic(0)
+  /// Whether confirmations begin once all members read them.
+  let shallConfirm = Atomic(false)
+  /// The version in force when this replica was last seen to be current.
+  let currentVersion = Atomic(Int.max)
   private let canRollBack: Bool
   /// Throw unless this build can decode an event, or an effect.
   private let checks: (event: Check, effect: Check)

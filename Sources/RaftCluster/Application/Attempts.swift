@@ -18,8 +18,8 @@ struct Attempts: Sendable {
   /// The effects that can begin now, and when the next one is due if there is room for it.
   ///
   /// Retries leave a quarter of the room to first attempts. Every fourth of those is of the newest effect,
-  /// which would otherwise wait for the timeouts of all that are meant for a silent receiver. Effects that may have ended a server run one
-  /// at a time, so that they do not interrupt each other.
+  /// which would otherwise wait for the timeouts of all that are meant for a silent receiver. Effects that
+  /// were interrupted twice run one at a time, so that the one which ends its server stands alone.
   func due(in state: ApplicationState, at now: Timestamp) -> (effects: [Due], next: Timestamp?) {
     var (planned, due) = (self, [Due]())
     // While reports cannot enter the log, few further effects begin.
@@ -39,7 +39,7 @@ struct Attempts: Sendable {
         effect.failures == 0 || planned.running.retries < self.concurrency - self.concurrency / 4
       else { break }
       guard attempt.time <= now else { return (due, attempt.time) }
-      guard effect.interruptions == 0 || planned.running.suspects == 0 else { continue }
+      guard effect.interruptions < 2 || planned.running.suspects == 0 else { continue }
       planned.begun.insert(stamp)
       planned.count(effect, 1)
       due.append((stamp, effect))
@@ -52,6 +52,6 @@ struct Attempts: Sendable {
     self.running.all += change
     if change > 0 { self.startCount += 1 }
     if effect.failures > 0 { self.running.retries += change }
-    if effect.interruptions > 0 { self.running.suspects += change }
+    if effect.interruptions >= 2 { self.running.suspects += change }
   }
 }

@@ -52,12 +52,7 @@ extension Forwarding {
     if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
       return error
     }
-    if self.canBeginConfirming {
-      let first = [WriteEnvelope(entry: .confirmation(.first))]
-      if let error = await self.propose(ForwardedBatch(first, as: batch.leadership)) {
-        return error
-      }
-    }
+    if let error = await self.beginConfirming(as: batch.leadership) { return error }
     return await self.propose(batch)
   }
 

@@ -131,6 +131,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         for await case let pause? in self.node.watch(\.pause) { self.close("\(pause)") }
       }
       group.addTask { await self.versions.run(beside: self.node) }
+      if self.application != nil {
+        group.addTask { for await _ in self.node.watch(\.currentVersion) { self.noteVersion() } }
+      }
       for await vote in self.node.watch(\.vote) { self.follow(vote) }
       self.close()
       group.cancelAll()
@@ -138,6 +141,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   }
 
   private func follow(_ vote: Vote) {
+    self.noteVersion()
     self.outbox.setLeadership(vote.isCommitted ? vote.leader : nil)
     self.pipeline?.noteLeadershipChange()
     self.application?.lead(vote.isCommitted && vote.leader.node == self.node.id ? vote.leader : nil)
@@ -210,22 +214,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private var isReadyToAppend: Bool {
     self.pipeline == nil && self.node.allowsEnvelopes
       && (self.application == nil
-        || self.versions.isKnownToAll(.actions) && !self.canBeginConfirming)
-  }
-
-  /// Whether the log has no ``Confirmation`` yet, although all members could apply one.
-  ///
-  /// Release 0.4.0 cannot read one. So a cluster that has actions already keeps its way back to that
-  /// release until the version of its machine is raised.
-  var canBeginConfirming: Bool {
-    guard let application, !application.isConfirming.load(ordering: .relaxed),
-      self.versions.isSupportedByAll(.confirmations)
-    else { return false }
-    guard !application.read(\.isUnused) else { return true }
-    let version = self.node.metrics.machineVersion
-    let first = application.versionAtUpgrade.compareExchange(
-      expected: 0, desired: version, ordering: .relaxed)
-    return !first.exchanged && version > first.original
+        || self.versions.isKnownToAll(.actions) && !self.mayBeginConfirming)
   }
 
   private func sendWrites(to leadership: LeaderID, isFull: Bool) {

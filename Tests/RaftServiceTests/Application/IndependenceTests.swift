@@ -108,19 +108,40 @@ struct IndependenceTests {
     }
   }
 
+  @Test("A read keeps its limit while the machine is busy, and then never runs")
+  func busyMachine() async throws {
+    try await TestCluster.run(Store()) { cluster in
+      let (server, hasRun) = (try await cluster.leader, Guarded(false))
+      let slow = cluster.task {
+        try await server.node.withStateMachine { _ in
+          await server.node.clock.sleep(for: .seconds(30))
+        }
+      }
+      try await cluster.advance(by: .seconds(1))
+      await expectError(.unavailable) {
+        try await server.read(within: .seconds(2)) { _ in hasRun.withLock { $0 = true } }
+      }
+      #expect(try await server.read(within: .seconds(60)) { $0.count } == 0)
+      try await cluster.wait(for: slow)
+      #expect(hasRun.withLock { !$0 })
+    }
+  }
+
   @Test("An attempt that ends its server counts as a failure, with pauses that grow quickly")
   func fatalEffect() async throws {
     let receiver = Receiver()
     let work: Work = receiver.work { await $1.sleep(for: .seconds(50)) }
     try await TestCluster.run(Store(), alongside: work) { cluster in
+      try await cluster.leader.write(Store.Order(name: "harmless"))
+      try await cluster.advance(by: .seconds(55))
       try await cluster.leader.write(Store.Order(name: "a"))
-      for count in 1...3 {
+      for count in 2...4 {
         try await cluster.wait { receiver.effects.count == count }
         try await cluster.restart(cluster.crash(.leader))
       }
       try await cluster.advance(by: .seconds(50))
       let pending = try await cluster.leader.pendingEffects()
-      #expect(receiver.effects.count == 3 && pending.map(\.failureCount) == [3])
+      #expect(receiver.effects.count == 4 && pending.map(\.failureCount) == [3])
       #expect(pending[0].lastFailure?.contains("crashed") == true)
     }
   }

@@ -3,7 +3,12 @@ import RaftService
 
 /// What one build of the shop asks for with each order.
 protocol ShopBuild: SendableMetatype {
+  static var version: Int { get }
   static func effects(of order: String) -> [String]
+}
+
+extension ShopBuild {
+  static var version: Int { 1 }
 }
 
 enum FirstBuild: ShopBuild {
@@ -53,6 +58,7 @@ struct Shop<Build: ShopBuild>: ReplicatedState {
     }
   }
 
+  static var version: Int { Build.version }
   static var operations: Operations<Self> { ["order": Order.self, "count": Count.self] }
 
   var orders: [String] = []

@@ -1,0 +1,64 @@
+import RaftTesting
+import Synchronization
+import Testing
+
+@testable import RaftCluster
+@testable import RaftService
+
+private enum SecondVersion: ShopBuild {
+  static let version = 2
+  static func effects(of order: String) -> [String] { FirstBuild.effects(of: order) }
+}
+
+@Suite("When a cluster begins to log what its commands ask for")
+struct FirstConfirmationTests {
+  private typealias First = Shop<FirstBuild>
+
+  private static func isConfirming(_ server: RaftServer<some StateMachine>) -> Bool {
+    server.forwarding.application?.isConfirming.load(ordering: .relaxed) == true
+  }
+
+  /// Starts three servers, of which the last says that it has release 0.4.0, and places an order.
+  private static func start(_ cluster: TestCluster<RaftServer<First>>) async throws {
+    for number in 1...3 {
+      let server = try await cluster.start(number, as: NodeID(UInt64(number)))
+      if number == 3 { server.forwarding.versions[3] = 4 }
+    }
+    try await cluster.waitUntilReady()
+    try await cluster.advance(by: .seconds(1))
+    try await cluster[1].write(First.Order(name: "a"))
+    #expect(try !Self.isConfirming(cluster[1]))
+  }
+
+  @Test("One whose first write came too early begins later, under any leader", arguments: 1...2)
+  func newCluster(leader: Int) async throws {
+    try await TestCluster.stage(First()) { cluster in
+      try await Self.start(cluster)
+      try await cluster[leader].transferLeadership(to: NodeID(UInt64(leader)))
+      try cluster[3].forwarding.versions[3] = 5
+      try await cluster.advance(by: .seconds(120))
+      try await cluster[3].write(First.Order(name: "b"))
+      #expect(try Self.isConfirming(cluster[3]))
+    }
+  }
+
+  @Test("One with actions of 0.4.0 keeps its way back until its version is raised")
+  func upgradedCluster() async throws {
+    try await TestCluster.stage(First()) { cluster in
+      try await Self.start(cluster)
+      // Each replays its log, and one of them leads before it has done so.
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in 1...3 { try await cluster.start(id) }
+      try await cluster[1].write(First.Order(name: "b"))
+      var new = try await cluster.upgrade(1, to: Shop<SecondVersion>())
+      for id: NodeID in [2, 3] { new = try await cluster.upgrade(id, to: Shop<SecondVersion>()) }
+      try await new.advance(by: .seconds(5))
+      try await new[1].write(Shop<SecondVersion>.Order(name: "c"))
+      #expect(try !Self.isConfirming(new[1]))
+
+      try await new.leader.node.raiseMachineVersion(to: 2)
+      try await new.advance(by: .seconds(1))
+      #expect(try (1...3).allSatisfy { try Self.isConfirming(new[$0]) })
+    }
+  }
+}
