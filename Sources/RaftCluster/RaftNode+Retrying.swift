@@ -35,8 +35,24 @@ extension RaftNode {
     throw ClusterError(.unavailable, "timeout: a slow query or command keeps the machine busy")
   }
 
+  /// Waits as a read does, but does not use the machine.
+  package func reach(_ consistency: ReadConsistency, retryingFor limit: Duration)
+    async throws(ClusterError)
+  {
+    @Sendable func result() async -> Result<Void, ClusterError> {
+      do throws(ClusterError) {
+        try await self.retry(consistency, until: self.clock.deadline(in: limit)) {}
+        return .success(())
+      } catch {
+        return .failure(error)
+      }
+    }
+    guard let clock = self.clock.executing else { return try await result().get() }
+    try await clock.attend(result).get()
+  }
+
   /// Calls the body when the machine is as current as wanted.
-  package func retry<Value>(
+  private func retry<Value>(
     _ consistency: ReadConsistency, until deadline: Deadline,
     _ body: () async throws(ReadError) -> Value
   ) async throws(ClusterError) -> Value {

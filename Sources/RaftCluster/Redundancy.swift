@@ -125,7 +125,12 @@ extension RaftNode {
     if let shortfall = metrics.notCurrentReason(as: identity.incarnation) {
       return formation?.waitReason ?? "the server \(shortfall)"
     }
-    return metrics.isCurrent || !standing.hasLeaderContact ? nil : "the server is catching up"
+    guard !metrics.isCurrent, standing.hasLeaderContact else { return nil }
+    // All replicas need long for a large change, and few entries follow it meanwhile.
+    let isBusy =
+      metrics.hasCaughtUp && metrics.applied.nextIndex + 1024 >= metrics.lastLogID.nextIndex
+      && (self.durableStore as? any SleepingStore)?.isBusy == true
+    return isBusy ? nil : "the server is catching up"
   }
 
   /// Whether the machine has the cluster's state, if perhaps an old one, and not its initial state

@@ -6,21 +6,21 @@ package final class ThreadPool: TaskExecutor {
   private struct State {
     var idle: [WorkerThread]
     var threadCount = 1
+    var threadsMax: Int
     /// The waiting jobs: the next one is the last of `early`, or else the first of `late`.
     var early: [WorkerThread.Job] = []
     var late: [WorkerThread.Job] = []
   }
 
   private let name: String
-  private let threadsMax: Int
   private let state: Guarded<State>
 
   /// Starts the first thread; if the system denies a further one, the others do its jobs.
   ///
   /// - Throws: ``ThreadCreationError`` if the system provides no thread.
   package init(named name: String, threadsMax: Int) throws(ThreadCreationError) {
-    (self.name, self.threadsMax) = (name, threadsMax)
-    self.state = Guarded(State(idle: [try WorkerThread(named: name)]))
+    self.name = name
+    self.state = Guarded(State(idle: [try WorkerThread(named: name)], threadsMax: threadsMax))
   }
 
   /// Adds a job; jobs begin in their order.
@@ -28,7 +28,8 @@ package final class ThreadPool: TaskExecutor {
     let thread = self.state.withLock { state -> WorkerThread? in
       state.late.append(job)
       if let thread = state.idle.popLast() { return thread }
-      guard state.threadCount < self.threadsMax, let thread = try? WorkerThread(named: self.name)
+      guard state.threadCount < min(state.threadsMax, 64),
+        let thread = try? WorkerThread(named: self.name)
       else { return nil }
       state.threadCount += 1
       return thread
@@ -37,19 +38,35 @@ package final class ThreadPool: TaskExecutor {
     _ = thread.submit { while let job = self.nextJob(for: thread) { job() } }
   }
 
+  /// Allows more threads, up to 64, or fewer again; a job that takes long can thus replace its own.
+  package func changeLimit(by count: Int) {
+    self.state.withLock { $0.threadsMax += count }
+    // This starts a thread for the jobs that wait, or ends one.
+    self.submit {}
+  }
+
   package func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
     self.submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
   }
 
-  /// Takes a job, or else notes that the thread is idle.
+  /// Takes a job, or else notes that the thread is idle, or ends.
   private func nextJob(for thread: WorkerThread) -> WorkerThread.Job? {
     self.state.withLock { state in
+      guard state.threadCount - state.idle.count <= state.threadsMax else {
+        state.threadCount -= 1
+        return nil
+      }
       if state.early.isEmpty {
         state.late.reverse()
         (state.early, state.late) = (state.late, state.early)
       }
-      if state.early.isEmpty { state.idle.append(thread) }
+      if state.early.isEmpty {
+        state.idle.append(thread)
+        while state.threadCount > state.threadsMax, state.idle.popLast() != nil {
+          state.threadCount -= 1
+        }
+      }
       return state.early.popLast()
     }
   }

@@ -78,6 +78,19 @@ extension RaftServer {
       .get()
   }
 
+  /// The machine's database, once that is as current as wanted; it does not wait for a running command.
+  package func durableStore<Store: DurableStore>(
+    _ consistency: ReadConsistency, within limit: Duration
+  ) async throws(ClusterError) -> Store {
+    do { try await self.node.reach(consistency, retryingFor: limit) } catch {
+      throw self.replica.explained(error)
+    }
+    guard let store = self.node.durableStore as? Store else {
+      throw ClusterError(.unsupported, "the machine has no \(Store.self)")
+    }
+    return store
+  }
+
   /// Removes a member, from any server; nothing happens if it is none.
   ///
   /// The removal is rejected if the voters that remain and respond would be no majority. A removed

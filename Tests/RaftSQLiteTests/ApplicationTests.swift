@@ -90,6 +90,24 @@ struct ApplicationTests {
       })
   }
 
+  @Test("A full backlog holds back only the operations that ask for effects")
+  func backlog() async throws {
+    try await TestCluster.run {
+      Orders.Machine(in: $0)
+    } configure: {
+      $1.effectCountMax = 2
+    } body: { cluster in
+      let client = cluster.client()
+      try await client.write(Submit(item: "tea"))
+      for _ in 1...2 { try await client.write(Expire(item: "tea")) }
+      let error = await #expect(throws: ClusterError.self) {
+        try await client.write(Expire(item: "tea"))
+      }
+      #expect(error?.kind == .overloaded)
+      #expect(try await client.write(Submit(item: "milk")) == 2)
+    }
+  }
+
   @Test("Each operation of one call gets its own response or error")
   func batch() async throws {
     try await TestCluster.run {

@@ -49,7 +49,13 @@ struct ClientTests {
     try await TestCluster.run {
       SQLMachine(in: $0)
     } body: { cluster in
-      // The others then do not know the release of server 3.
+      // The database is from the time of an older release, and the others do not know that of server 3.
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in 1...3 {
+        let server = try await cluster.start(id)
+        if id == 3 { server.forwarding.versions[3] = 2 }
+      }
+      try await cluster[1].execute("CREATE TABLE old (x)")
       for id in cluster.ids { try await cluster.crash(id) }
       for id in 1...2 { try await cluster.start(id) }
       let client = cluster.client()

@@ -27,8 +27,12 @@ final class EffectLog {
   @discardableResult
   func run(_ statements: [SQL], workLimit: Int = 100_000_000) throws -> SQLiteResponse<[SQLResult]>
   {
+    try self.run(SQLCommand(statements, workLimit: workLimit))
+  }
+
+  func run(_ command: SQLCommand) throws -> SQLiteResponse<[SQLResult]> {
     var writer = PayloadWriter()
-    SQLMachine.encode(SQLCommand(statements, workLimit: workLimit), into: &writer)
+    SQLMachine.encode(command, into: &writer)
     let context = ApplyContext(logID: self.leader.position, timestamp: Replica.time)
     var response = PayloadReader(
       try self.leader.effects.run(PayloadReader(writer.bytes), in: context))

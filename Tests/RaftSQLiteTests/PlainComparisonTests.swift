@@ -6,12 +6,12 @@ import RaftFiles
 import TestPace
 import Testing
 
-/// A database in memory that uses none of the library's rules, files or cached statements.
+/// A database that uses none of the library's rules, files or cached statements.
 final class PlainDatabase {
   private var handle: OpaquePointer?
 
-  init() {
-    sqlite3_open(":memory:", &self.handle)
+  init(_ path: String = ":memory:") {
+    sqlite3_open(path, &self.handle)
     _ = self.run("PRAGMA foreign_keys = ON")
   }
 

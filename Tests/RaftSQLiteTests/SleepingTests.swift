@@ -42,6 +42,17 @@ struct SleepingTests {
     #expect(names.sorted() == ["state.sqlite", "state.sqlite-hashes"])
   }
 
+  @Test("An entry without pages does not wake it, and is durable after the next sync")
+  func blankEntry() throws {
+    let log = try Self.log()
+    let (store, position) = (log.follower.machine.store, LogID(term: 2, node: 3, index: 90))
+    Self.suspend(log.follower)
+    try store.commit(through: position, notes: [])
+    #expect(!store.isAwake && store.position == position)
+    try store.sync(discardingNotesThrough: nil)
+    #expect(try log.follower.crashed().index == 90)
+  }
+
   @Test("It stays awake during a batch")
   func unfinishedBatch() async throws {
     let replica = try Replica()

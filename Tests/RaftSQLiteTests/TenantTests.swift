@@ -77,7 +77,9 @@ struct TenantTests {
 
   @Test("More tenants than slots are written, queried and restarted together")
   func manyTenants() async throws {
-    try await TestCluster.runHosts(machine: Self.machine, servers: 1) { cluster in
+    try await TestCluster.runHosts(machine: Self.machine, servers: 1) {
+      $1.openDatabasesMax = DatabaseBudget.defaultSlotCount
+    } body: { cluster in
       let stores = Guarded<[SQLiteStore]>([])
       let first = try cluster[1]
       try await Self.forEachName { name in
@@ -123,7 +125,9 @@ struct TenantTests {
   @Test("Slow queries of one tenant take three threads, keep their state, and delay no other")
   func slowQueries() async throws {
     try await Hosts.run(addresses: 1) { site in
-      let host = try await site.startHosts(Self.machine)[0]
+      let host = try await site.startHosts(Self.machine) {
+        $0.openDatabasesMax = DatabaseBudget.defaultSlotCount
+      }[0]
       let store = try await Self.create("slow", on: host)
       let gate = Monitor((running: 0, isOpen: false))
       let queries = (0..<2 * DatabaseBudget.queriesMax.host).map { _ in
@@ -153,13 +157,19 @@ struct TenantTests {
 
   @Test("Replicas that pause applying give their slots back")
   func pausedReplicas() async throws {
-    try await TestCluster.runHosts(machine: Self.machine, servers: 1) { cluster in
+    try await TestCluster.runHosts(machine: Self.machine, servers: 1) {
+      $1.openDatabasesMax = DatabaseBudget.defaultSlotCount
+    } body: { cluster in
       let newer = try cluster[1]
       try await Self.forEachName { name in
         try await Self.create(name, on: newer)
         try await newer.group(name).node.raiseMachineVersion(to: 2)
       }
-      try await cluster.upgrade(1, machine: Self.machine) { $1.configuration.machineVersionMax = 1 }
+      try await cluster.upgrade(1, machine: Self.machine) {
+        ($1.configuration.machineVersionMax, $1.openDatabasesMax) = (
+          1, DatabaseBudget.defaultSlotCount
+        )
+      }
       let older = try cluster[1]
       try await cluster.wait {
         older.nodes.nodes.count { $0.metrics?.pause != nil } == Self.names.count

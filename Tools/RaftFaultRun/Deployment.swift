@@ -155,9 +155,10 @@ final class Deployment<Server: DeployedServer> {
     try await self.wait {
       try await self.machines.endFaults()
       for id in self.cluster.ids {
-        if let problem = try await self.problem(of: self.cluster[id]) {
-          return "not healthy: server \(id): \(problem)"
-        }
+        guard let problem = try await self.problem(of: self.cluster[id]) else { continue }
+        // The newest server may know why it is no voter.
+        let last = try await self.cluster[self.cluster.ids.max() ?? id].readiness
+        return "not healthy: server \(id): \(problem); the newest server: \(last)"
       }
       return nil
     }

@@ -7,6 +7,9 @@ package protocol SleepingStore: DurableStore {
   /// Whether it is neither asleep nor closed.
   var isAwake: Bool { get }
 
+  /// Whether it is working on a long command or a large change; any thread may ask.
+  var isBusy: Bool { get }
+
   /// Makes it use the threads and limits of a host; called before it is opened.
   func join(_ account: DatabaseAccount)
 

@@ -30,6 +30,7 @@ package final class DatabaseBudget: Sendable {
     case unable
   }
 
+  /// So many databases may be open even with 1,024 descriptors.
   package static let defaultSlotCount = 32
   /// The queries that run at once on a host, and in one of its databases.
   package static let queriesMax = (host: 10, database: 3)
@@ -59,10 +60,23 @@ package final class DatabaseBudget: Sendable {
   /// The length at which the write-ahead log of a database is copied into its file.
   package var logBytesShare: Int { max(1 << 20, Self.logBytes / max(1, self.openCount)) }
 
+  /// How much of its cache a connection may keep after its work.
+  package var cacheBytesShare: Int { max(256 << 10, (128 << 20) / max(1, self.openCount)) }
+
+  /// How many databases a process with these limits can keep open.
+  ///
+  /// Each takes at most 10 descriptors, and about 2 MiB when many are open. They get two thirds of the
+  /// descriptors beyond the first 1,024, and a quarter of the memory.
+  package static func slotCount(descriptors: Int, memoryBytes: Int) -> Int {
+    max(Self.defaultSlotCount, min((descriptors - 1024) / 15, memoryBytes >> 23, 4096))
+  }
+
   // MARK: Threads
 
   /// The threads that run and apply commands; `nil` if the system provides none.
-  var machineThreads: ThreadPool? { try? self.pool("raft-machine", Self.machineThreadsMax) }
+  package var machineThreads: ThreadPool? {
+    try? self.pool("raft-machine", Self.machineThreadsMax)
+  }
 
   /// The threads of queries.
   package func queryThreads() throws(ThreadCreationError) -> ThreadPool {

@@ -46,6 +46,8 @@ package protocol EffectStore: AnyObject, Sendable {
 package struct EffectStatus: Sendable {
   /// Whether a command that is appended to the log now can expect to be applied.
   package var takesCommands = false
+  /// Whether no command has changed the state, which has no base yet.
+  package var isNew = false
   /// Why this replica can neither run commands nor serve reads, although it applies effects.
   package var obstacle: String?
   /// The machine version that must be in force for a copy of the base, and then suffices for it.

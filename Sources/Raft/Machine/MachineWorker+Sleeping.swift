@@ -51,7 +51,8 @@ extension MachineWorker.Job {
   /// Whether it is likely to use the database; `nil` for the job that closes that.
   fileprivate var needsDatabase: Bool? {
     switch self {
-    case .apply, .applyStored, .install: true
+    case .apply(let items): items.contains { $0.slice.chunk.run.kind == .command }
+    case .applyStored, .install: true
     case .lend(let loan): loan.needsDatabase
     case .buildSnapshot, .abandon, .digestIfIdle: false
     case .sleep, .rest: nil

@@ -28,6 +28,9 @@ extension RaftNode {
     self.box.diversion = diversion
   }
 
+  /// The database of a ``DurableStateMachine``.
+  package var durableStore: (any DurableStore)? { self.core.worker.durability?.store }
+
   /// The length of the longest entry that this node appends.
   package var entryBytesMax: Int { self.core.mailbox.writeBytesMax }
 

@@ -83,6 +83,14 @@ extension Forwarding {
       return self.node.metrics.machineVersion >= version
     }
     guard status.takesCommands else { return true }
+    // An older member that is down pauses at its return, which is better than old rules for a new state.
+    if status.isNew, await self.versions.members(lacking: .effectEntries).isEmpty {
+      // The leader may not have applied its log yet.
+      if !self.node.metrics.hasCaughtUp, (try? await self.node.writeBarrier()) == nil {
+        return false
+      }
+      if pipeline.store.status.isNew { return true }
+    }
     let members = await self.versions.members(unconfirmedFor: .effectEntries)
     self.keys?.warn("SQL commands run on every replica", until: members)
     return members == []

@@ -351,7 +351,9 @@ final class ChecksumVFS: @unchecked Sendable {
 extension raft_sqlite_vfs {
   /// Copies the system's functions; the owner frees the name.
   init(named name: String, owner: UnsafeMutableRawPointer) {
-    guard let system = sqlite3_vfs_find(nil) else { preconditionFailure("SQLite cannot start") }
+    guard let system = sqlite3_vfs_find(SQLiteLibrary.fileSystem) else {
+      preconditionFailure("SQLite cannot start")
+    }
     self.init(base: system.pointee, system: system, owner: owner)
     let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: name.utf8CString.count)
     _ = copy.initialize(from: name.utf8CString)

@@ -6,6 +6,12 @@ import Raft
 protocol WritingRules: StatementRules {
   /// Whether existing rows may violate a foreign key without SQLite having counted them.
   var needsKeyCheck: Bool { get set }
+  /// Runs the body, which applies new migrations.
+  func migrating(_ body: () throws -> Void) throws
+}
+
+extension WritingRules {
+  func migrating(_ body: () throws -> Void) throws { try body() }
 }
 
 extension Connection {
@@ -27,18 +33,43 @@ extension Connection {
     return texts
   }
 
-  /// What a command must not leave behind.
-  func violation(after rules: any WritingRules) throws(StorageError) -> SQLiteError? {
-    if rules.needsKeyCheck {
-      do {
-        let limits = rules.limits.map { CheckRules($0) }
-        _ = try self.run("PRAGMA foreign_key_check", under: limits) { _, row in
-          throw SQLiteError.foreignKey(" in \(row[0].text ?? "")")
-        }
-      } catch {
-        if let failure = self.failure { throw failure }
-        return error as? SQLiteError
+  /// The rows that violate a foreign key.
+  struct Orphans {
+    /// How many each table has.
+    var counts: [String: Int] = [:]
+    /// Why they could not all be counted, such as a key that refers to no unique column.
+    var error: SQLiteError?
+  }
+
+  /// Counts them; the error says if there are more than before.
+  func orphans(under rules: any WritingRules, comparedTo former: Orphans? = nil)
+    throws(StorageError) -> Orphans
+  {
+    var (found, room, grown) = (Orphans(), former?.counts.values.reduce(0, +) ?? .max, "")
+    do {
+      _ = try self.run("PRAGMA foreign_key_check", under: rules.limits.map { CheckRules($0) }) {
+        let table = $1[0].text ?? ""
+        found.counts[table, default: 0] += 1
+        // A table may have been renamed, so only the sum decides.
+        if found.counts[table] ?? 0 > former?.counts[table] ?? 0 { grown = table }
+        room -= 1
+        if room < 0 { throw SQLiteError.foreignKey(" in \(grown)") }
       }
+    } catch {
+      if let failure = self.failure { throw failure }
+      found.error = error as? SQLiteError
+    }
+    return found
+  }
+
+  /// What a command must not leave behind.
+  func violation(after rules: any WritingRules, tolerating former: Orphans = Orphans())
+    throws(StorageError) -> SQLiteError?
+  {
+    if rules.needsKeyCheck, let error = try self.orphans(under: rules, comparedTo: former).error,
+      error != former.error
+    {
+      return error
     }
     guard sqlite3_txn_state(self.handle, "temp") == SQLITE_TXN_WRITE,
       try !self.runInternal("SELECT 1 FROM sqlite_temp_master").isEmpty
@@ -92,6 +123,10 @@ extension SQLiteError {
   static let noRowIDLeft = SQLiteError(
     .limit,
     "no rowid or page number is left; for AUTOINCREMENT, delete the table's row in sqlite_sequence")
+  static let noPageLeft = SQLiteError(
+    .limit,
+    "the database is full: it has reached its PRAGMA max_page_count, or a table has no rowid left",
+    extendedCode: SQLITE_FULL)
   static let rowIDsExhausted = SQLiteError(
     .rejected, "the rowid \(Int64.max) is not allowed: SQLite would choose the next ones at random")
 

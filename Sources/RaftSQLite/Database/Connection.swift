@@ -24,8 +24,7 @@ final class Connection {
     var altersTable = false
     /// Whether it can bring a trigger and a shadow table together.
     var needsTriggerCheck = false
-    /// The argument of `PRAGMA foreign_keys`.
-    var foreignKeys: String?
+    var control: CommandScript.Control?
     /// Why it is not allowed.
     var rejectionReason: String?
   }
@@ -91,10 +90,8 @@ final class Connection {
     sqlite3_busy_timeout(handle, 2000)
     // These defaults depend on how the library was built.
     for (option, value) in [
-      (SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1),
-      (SQLITE_DBCONFIG_ENABLE_FKEY, 1), (SQLITE_DBCONFIG_ENABLE_QPSG, 1),
-      (SQLITE_DBCONFIG_DQS_DML, 0),
-      (SQLITE_DBCONFIG_DQS_DDL, 0),
+      (SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1), (SQLITE_DBCONFIG_ENABLE_FKEY, 1),
+      (SQLITE_DBCONFIG_ENABLE_QPSG, 0), (SQLITE_DBCONFIG_DQS_DML, 0), (SQLITE_DBCONFIG_DQS_DDL, 0),
     ] as [(Int32, Int32)] {
       _ = raft_sqlite_configure(handle, option, value)
     }
@@ -150,6 +147,13 @@ final class Connection {
     for statement in self.cache.values { sqlite3_finalize(statement.pointer) }
     self.cache = [:]
     self.generation += 1
+  }
+
+  /// Empties the cache of pages if it is larger.
+  func limitCache(to byteCount: Int) {
+    var (used, unused) = (Int32(0), Int32(0))
+    sqlite3_db_status(self.handle, SQLITE_DBSTATUS_CACHE_USED, &used, &unused, 0)
+    if used > byteCount { sqlite3_db_release_memory(self.handle) }
   }
 
   /// Unlike the pragma, this works within a transaction.

@@ -19,19 +19,20 @@ final class Readers: Sendable {
     private static let sharedBytes = Atomic(0)
 
     /// Runs the query, and returns what gives its caller the result.
-    let run: @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void
+    let run: @Sendable (Result<SQLiteDatabase, any Error>) -> () -> Void
     let seconds: Int
     let isPaced = Readers.isPaced.get()
     let isAbandoned = Atomic(false)
     let isInterrupted = Atomic(false)
     var byteCount = 0
+    /// Whether rows may have left the query, which must then not begin again.
+    private(set) var hasDelivered = false
     private var share = 0
     /// What the query has run out of; SQLite may have ended its transaction then.
     var shortage: SQLiteError?
 
-    init(
-      seconds: Int, _ run: @escaping @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void
-    ) {
+    init(seconds: Int, _ run: @escaping @Sendable (Result<SQLiteDatabase, any Error>) -> () -> Void)
+    {
       (self.seconds, self.run) = (seconds, run)
     }
 
@@ -101,6 +102,7 @@ final class Readers: Sendable {
     var isOverdue: Bool { !self.proceed() }
 
     func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {}
+    func willDeliverRow() { self.hasDelivered = true }
     func collect(_ byteCount: Int) { self.byteCount += byteCount }
     func proceed() -> Bool {
       !self.isAbandoned.load(ordering: .relaxed) && !self.isInterrupted.load(ordering: .relaxed)
@@ -143,6 +145,8 @@ final class Readers: Sendable {
   private let extensions: SQLExtensions
   private let state = Monitor(State())
   private let schemaChanges = Atomic(0)
+  /// Set while writers may have responses for changes that are not committed.
+  private let openBatch = Guarded<(end: Promise<Void>, changesSchema: Bool)?>(nil)
   /// The applied pages that the files may lack; `nil` while the database is closed, or in format 1.
   let buffer = Guarded<PageBuffer?>(nil)
 
@@ -151,7 +155,7 @@ final class Readers: Sendable {
     (self.path, self.layer, self.extensions) = (path, layer, extensions)
   }
 
-  /// Runs the body in a read transaction; again, if the writer has to interrupt it.
+  /// Runs the body in a read transaction; again, if the writer interrupts it before it delivers a row.
   func query<Value: Sendable>(
     within limit: Duration, _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value {
@@ -222,7 +226,7 @@ final class Readers: Sendable {
 
   private func run(_ job: Job, on reader: Reader) {
     (job.byteCount, job.shortage) = (0, nil)
-    var respond = job.run(Result { () throws(StorageError) in try self.begin(job, on: reader) })
+    var respond = job.run(Result { try self.begin(job, on: reader) })
     _ = job.reserve(0)
     // The body may have caught it.
     if let failure = reader.connection?.failure { respond = job.run(.failure(failure)) }
@@ -232,6 +236,9 @@ final class Readers: Sendable {
     {
       reader.connection = nil
     }
+    if let budget = self.state.withLock({ $0.host?.account.budget }) {
+      reader.connection?.limitCache(to: budget.cacheBytesShare)
+    }
     self.state.withLock { state in
       state.running.removeAll { $0.job === job }
       state.idle.append(reader)
@@ -239,7 +246,11 @@ final class Readers: Sendable {
       if let failure = state.failure {
         job.run(.failure(failure))()
       } else if job.isInterrupted.exchange(false, ordering: .relaxed) {
-        state.waiting.append(job)
+        if job.hasDelivered {
+          job.run(.failure(SQLiteError.overtaken))()
+        } else {
+          state.waiting.append(job)
+        }
       } else {
         respond()
       }
@@ -257,14 +268,37 @@ final class Readers: Sendable {
         try Connection(
           self.path, vfs: self.layer.names.reader, isReadOnly: true, repair: self.layer.repair)
       }
-    if reader.connection == nil { try self.extensions.add(to: connection.handle) }
+    if reader.connection == nil {
+      try self.extensions.add(to: connection.handle)
+      try connection.loadSettings()
+    }
     reader.connection = connection
     try connection.runInternal("BEGIN")
     connection.resetMemory()
     return SQLiteDatabase(connection: connection, rules: job)
   }
 
+  /// Waits until queries see all writes that have their responses; `false` after the limit.
+  func awaitCommit(within limit: Duration) async -> Bool {
+    guard let batch = self.openBatch.withLock({ $0?.end }) else { return true }
+    return await batch.value(within: limit, isForThread: true) != nil
+  }
+
   // MARK: For the writer
+
+  func noteOpenBatch(changesSchema: Bool = false) {
+    self.openBatch.withLock {
+      $0 = ($0?.end ?? Promise(), changesSchema || $0?.changesSchema == true)
+    }
+  }
+
+  func noteCommit() {
+    let end = self.openBatch.withLock { batch in
+      if batch?.changesSchema == true { self.noteSchemaChange() }
+      return batch.take()?.end
+    }
+    end?.fulfill(())
+  }
 
   /// Makes later queries load the schema and the statistics anew; call it after their commit.
   ///
@@ -313,6 +347,7 @@ final class Readers: Sendable {
   func disconnect() {
     self.state.withLock { ($0.isPaused, $0.threads) = (true, nil) }
     self.wakeUp()
+    self.noteCommit()
     self.interrupt()
     _ = self.awaitIdle(atMost: nil)
     self.closeConnections()
@@ -346,5 +381,11 @@ final class Readers: Sendable {
     }
     return self.state.wait(atMost: nanoseconds) { $0.running.isEmpty ? true : nil } ?? false
   }
+}
+
+extension SQLiteError {
+  fileprivate static let overtaken = SQLiteError(
+    .limit,
+    "the query was ended after some rows, by 256 MiB of writes or a replacement of the database")
 }
 #endif

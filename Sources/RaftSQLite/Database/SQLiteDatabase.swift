@@ -35,6 +35,7 @@ public struct SQLiteDatabase {
   ) throws {
     try sql.validate()
     _ = try self.connection.run(sql, under: self.rules) {
+      self.rules?.willDeliverRow()
       try body(RowDecoder(columns: $0, values: $1).decode(type))
     }
   }
@@ -47,7 +48,8 @@ public struct SQLiteDatabase {
   /// In a command, runs those of the migrations that have not run before; returns how many.
   ///
   /// Pass all migrations in their order, and only ever append. A shorter list does nothing. Foreign
-  /// keys have no actions during migrations, and are checked when the command ends.
+  /// keys have no actions during migrations; the command fails if more rows violate them afterwards.
+  /// Unless its `workLimit` is below the default, that grows by eight times the size of the database.
   ///
   /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place.
   @discardableResult
@@ -62,15 +64,17 @@ public struct SQLiteDatabase {
     // Dropping a table in order to rebuild it would delete the rows that refer to it.
     self.connection.enforceForeignKeys(false)
     defer { self.connection.enforceForeignKeys(true) }
-    rules.needsKeyCheck = true
-    for (number, migration) in zip(1..., migrations).dropFirst(done.count) {
-      do { try self.execute(SQL(text: migration)) } catch let error as SQLiteError {
-        throw SQLiteError(
-          error.kind, "migration \(number): \(error)", extendedCode: error.extendedCode)
+    defer { rules.needsKeyCheck = true }
+    try rules.migrating {
+      for (number, migration) in zip(1..., migrations).dropFirst(done.count) {
+        do { try self.execute(SQL(text: migration)) } catch let error as SQLiteError {
+          throw SQLiteError(
+            error.kind, "migration \(number): \(error)", extendedCode: error.extendedCode)
+        }
+        _ = try self.connection.run(
+          "INSERT INTO main._raft_migrations VALUES (\(number), \(migration))", under: nil
+        ) { _, _ in }
       }
-      _ = try self.connection.run(
-        "INSERT INTO main._raft_migrations VALUES (\(number), \(migration))", under: nil
-      ) { _, _ in }
     }
     return migrations.count - done.count
   }

@@ -22,7 +22,9 @@ enum Sandbox {
     -> OpaquePointer
   {
     var opened: OpaquePointer?
-    var code = sqlite3_open_v2(path, &opened, mode | SQLITE_OPEN_NOMUTEX, vfs)
+    // The application may have enabled shared caches, or another default file system.
+    let flags = mode | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE
+    var code = sqlite3_open_v2(path, &opened, flags, vfs ?? SQLiteLibrary.fileSystem)
     // Its option does not apply to bound parameters.
     for count: Int32 in 1...2 where code == SQLITE_OK {
       code = sqlite3_create_function(
@@ -72,7 +74,8 @@ enum Sandbox {
   static func reservedName(_ texts: Texts) throws -> String? {
     let named = """
       SELECT name FROM sqlite_master WHERE (lower(name) GLOB '_raft_*' OR lower(tbl_name) GLOB '_raft_*')
-        AND NOT (type = 'table' AND rootpage > 0 AND name IN ('_raft_state', '_raft_notes', '_raft_migrations'))
+        AND NOT (type = 'table' AND rootpage > 0
+          AND name IN ('_raft_state', '_raft_notes', '_raft_migrations', '_raft_settings'))
       """
     // A table of the same name would hide the pragma's table-valued function.
     return try texts(named, 0).first

@@ -13,6 +13,8 @@ protocol StatementRules: AnyObject {
   func proceed() -> Bool
   /// Called for the memory of each value that is collected.
   func collect(_ byteCount: Int)
+  /// Called before a row goes to code that may pass it on.
+  func willDeliverRow()
   /// `nil` where every replica runs the statements, and must get the same result.
   var limits: (any LocalLimits)? { get }
   /// Why no statement may go on.
@@ -22,6 +24,7 @@ protocol StatementRules: AnyObject {
 }
 
 extension StatementRules {
+  func willDeliverRow() {}
   func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) -> Bool { false }
   func judge(_ code: Int32) -> SQLiteError? { nil }
   var limits: (any LocalLimits)? { nil }

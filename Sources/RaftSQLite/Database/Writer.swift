@@ -45,6 +45,8 @@ final class Writer {
   private var logPages = 0
   /// The pages that the last checkpoint has left in the log, and after how many more the next is tried.
   private var (logPagesLeft, checkpointPages) = (0, 8192)
+  /// The most pages that the file may have had since it was last cut, and when that was last tried.
+  private var (pagesPeak, lastCut) = (0, ContinuousClock.Instant?.none)
 
   /// Opens the database, or creates it.
   init(_ path: String, _ layer: ChecksumVFS, _ readers: Readers) throws(StorageError) {
@@ -52,6 +54,8 @@ final class Writer {
     self.connection = try Connection(path, vfs: layer.names.writer, repair: layer.repair)
     // This skips what it cannot parse: a schema in format 2 may be that of a newer SQLite.
     _ = raft_sqlite_configure(self.connection.handle, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1)
+    // Where every replica runs a command, all must choose the same plan.
+    _ = raft_sqlite_configure(self.connection.handle, SQLITE_DBCONFIG_ENABLE_QPSG, 1)
     var reserved = Int32(ChecksumVFS.reservedSize)
     try self.connection.runInternal("PRAGMA page_size = \(SQL(text: "\(ChecksumVFS.pageSize)"))")
     sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved)
@@ -107,6 +111,7 @@ final class Writer {
     self.pages = try PageWriter(
       self.log, at: self.path, statePage: self.connection.statePage(), checksum: self.changeSum,
       notes: notes)
+    self.pagesPeak = self.pages?.state.pageCount ?? 0
   }
 
   /// Lets all further reads be checked against the hashes, also of the pages that were read without them.
@@ -265,14 +270,28 @@ final class Writer {
   func commit(notes: [UInt8]) throws(StorageError) {
     if let pages, let position {
       let limit = self.nextCheckpoint
-      guard let count = try pages.commit(through: position, notes: notes, checkpointAt: limit)
-      else { return }
+      let count = try pages.commit(through: position, notes: notes, checkpointAt: limit)
+      self.readers.noteCommit()
+      guard let count else { return }
       self.logPages = count
+      try self.returnSpace(beyond: pages.state.pageCount)
     } else {
       try self.commitCommands(notes: notes)
+      self.readers.noteCommit()
     }
     guard self.logPages >= self.nextCheckpoint else { return }
     _ = try self.checkpoint(isUrgent: self.logPages >= Self.logPagesMax)
+  }
+
+  /// Shortens the files after the database has shrunk; beside a long query, a later batch does.
+  private func returnSpace(beyond pageCount: Int) throws(StorageError) {
+    self.pagesPeak = max(self.pagesPeak, pageCount)
+    guard self.pagesPeak - pageCount > max(256, pageCount / 8),
+      self.lastCut.map({ .now - $0 > .seconds(1) }) ?? true
+    else { return }
+    self.lastCut = .now
+    guard try self.checkpoint(isUrgent: false, emptiesLog: true) else { return }
+    (self.pagesPeak, self.lastCut) = (pageCount, nil)
   }
 
   private func commitCommands(notes: [UInt8]) throws(StorageError) {
@@ -327,7 +346,7 @@ final class Writer {
   ///
   /// No other connection does this: beside a write, it can corrupt the database before SQLite
   /// 3.51.3.
-  func checkpoint(isUrgent: Bool) throws(StorageError) -> Bool {
+  func checkpoint(isUrgent: Bool, emptiesLog: Bool = false) throws(StorageError) -> Bool {
     if self.isInTransaction { try self.commit(notes: []) }
     // Most pages are copied while queries go on. The log restarts only if none still reads from it.
     _ = try self.copyLog()
@@ -335,6 +354,11 @@ final class Writer {
     defer { self.readers.resume() }
     let isComplete = try self.copyLog()
     if isComplete, isAlone { self.logPages = 0 }
+    if isComplete, isAlone, emptiesLog {
+      sqlite3_busy_timeout(self.connection.handle, 0)
+      defer { sqlite3_busy_timeout(self.connection.handle, 2000) }
+      if try self.copyLog(SQLITE_CHECKPOINT_TRUNCATE) { try self.log.noteCommit() }
+    }
     self.logPagesLeft = self.logPages
     return isComplete
   }

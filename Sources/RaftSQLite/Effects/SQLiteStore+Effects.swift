@@ -24,8 +24,9 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
 
   func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8] {
     let command = try SQLiteMachine<Command>.decode(command)
+    defer { self.store.longWork.end() }
     let result = try self.store.evaluate { (evaluator) throws(StorageError) in
-      try evaluator.run(context, workLimit: command.workLimit) {
+      try evaluator.run(context, workLimit: command.workLimit, isText: command is SQLCommand) {
         try command.applyWhole(to: $0, in: context)
       }
     }
@@ -126,7 +127,8 @@ extension SQLiteStore {
       return self.effects.evaluator
         ?? Evaluator(
           on: AppliedPages(store: self), in: pages.state, at: self.path, self.extensions,
-          isHosted: self.account != nil)
+          budget: self.account?.budget
+        ) { [work = self.longWork, budget = self.account?.budget] in work.begin(in: budget) }
     }
     self.effects.evaluator = evaluator
     return try self.failingUnlessFull { () throws(StorageError) in try body(evaluator) }
@@ -176,6 +178,9 @@ extension SQLiteStore {
     guard logID.index > self.position?.index ?? 0 else { return }
     try self.wakeUp()
     guard try !self.applyInMemory(part, at: logID) else { return }
+    if part.end != nil, part.number > 0 || bytes.bytes.count > 16 << 10 {
+      self.longWork.begin(in: self.account?.budget)
+    }
     let isComplete = try self.use { writer in
       guard let parts = self.effects.parts else { throw StorageError.storeClosed }
       if part.number == 0 {
@@ -203,6 +208,7 @@ extension SQLiteStore {
         try body(part)
       }
       if part.flags.contains(.schema) { self.effects.hasChangedSchema = true }
+      self.readers.noteOpenBatch(changesSchema: part.flags.contains(.schema))
       self.noteApplied(end.state)
       try self.removeParts(after: logID)
       return false

@@ -19,6 +19,13 @@ final class EvaluationRules: WritingRules, LocalLimits {
   /// Whether the command has turned foreign keys off.
   private(set) var ignoresForeignKeys = false
   var needsKeyCheck = false
+  private(set) var script = CommandScript()
+  /// Whether it has changed `auto_vacuum` in a way that takes effect only with a `VACUUM`.
+  private var needsVacuum = false
+  private var isMigrating = false
+  /// Those from before its migrations.
+  private var formerOrphans = Connection.Orphans()
+  private let whenLong: () -> Void
   private unowned let connection: Connection
   private unowned let files: PendingVFS
   private var (work, workLimit) = (0, 0)
@@ -28,8 +35,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
   /// Those from before the running statement, since a database of release 0.4.0 can have such triggers.
   private var formerObjections: Set<String> = []
 
-  init(_ connection: Connection, _ files: PendingVFS) {
-    (self.connection, self.files) = (connection, files)
+  init(_ connection: Connection, _ files: PendingVFS, whenLong: @escaping () -> Void) {
+    (self.connection, self.files, self.whenLong) = (connection, files, whenLong)
     // One instruction can write 64 MiB.
     files.didGrow = { [weak self] in
       guard let self, !self.steps.isEmpty, self.verdict == nil else { return }
@@ -44,7 +51,34 @@ final class EvaluationRules: WritingRules, LocalLimits {
     (self.wantsVacuum, self.ignoresForeignKeys, self.needsNameCheck) = (false, false, false)
     (self.work, self.workLimit, self.files.temporaryBytes) = (0, workLimit, 0)
     self.start = (self.files.database.size, .now)
+    (self.script, self.needsVacuum, self.formerOrphans) = (CommandScript(), false, .init())
     self.connection.resetMemory()
+  }
+
+  func migrating(_ body: () throws -> Void) throws {
+    if !self.needsKeyCheck {
+      // A lower limit was chosen on purpose.
+      if self.workLimit >= 100_000_000 {
+        self.workLimit += min(8 * self.start.size, .max - self.workLimit)
+      }
+      self.formerOrphans = try self.connection.orphans(under: self)
+    }
+    self.isMigrating = true
+    // The migrations end with foreign keys enforced.
+    defer { (self.isMigrating, self.ignoresForeignKeys) = (false, false) }
+    try body()
+  }
+
+  /// Ends a command before its commit; throws if it must not take effect.
+  func finish(isText: Bool) throws {
+    try self.script.finish(isText: isText) { try self.connection.setting($0) }
+    guard !self.needsVacuum || self.wantsVacuum else {
+      throw SQLiteError(.rejected, "PRAGMA auto_vacuum needs a VACUUM in the same command")
+    }
+    if let error = try self.connection.violation(after: self, tolerating: self.formerOrphans) {
+      throw error
+    }
+    if self.script.changesStoredSettings { try self.connection.storeSettings() }
   }
 
   // MARK: Statements
@@ -54,7 +88,16 @@ final class EvaluationRules: WritingRules, LocalLimits {
     switch action.code {
     case SQLITE_ATTACH, SQLITE_DETACH: objection = "ATTACH and DETACH are not allowed in a command"
     // The command is the transaction, so a script with its own BEGIN and COMMIT works as it is.
-    case SQLITE_TRANSACTION where action.first != "rollback": return SQLITE_IGNORE
+    case SQLITE_TRANSACTION where action.first != "rollback":
+      traits.control = action.first == "begin" ? .begin : .commit
+      return SQLITE_IGNORE
+    case SQLITE_SAVEPOINT:
+      traits.control =
+        switch action.first {
+        case "begin": .savepoint(action.second)
+        case "release": .release(action.second)
+        default: .rollback(to: action.second)
+        }
     case SQLITE_TRANSACTION: objection = "the command has a ROLLBACK, so it has no effect"
     case SQLITE_PRAGMA: return self.authorize(pragma: action, &traits)
     case SQLITE_ANALYZE:
@@ -89,15 +132,25 @@ final class EvaluationRules: WritingRules, LocalLimits {
   {
     let name = pragma.first
     if name == "optimize" { traits.changesSchema = true }
-    guard pragma.argument != nil, !Self.pragmas.contains(name) else { return SQLITE_OK }
-    guard name == "foreign_keys" else {
-      traits.rejectionReason =
-        "PRAGMA \(name) cannot be set, since the library sets up the database"
+    guard name != "wal_checkpoint" else {
+      traits.rejectionReason = "PRAGMA wal_checkpoint is not needed: each replica makes its own"
       return SQLITE_DENY
     }
+    guard let value = pragma.argument, !Self.pragmas.contains(name) else { return SQLITE_OK }
+    guard
+      CommandScript.settings[name] != nil || CommandScript.storedSettings.contains(name)
+        || name == "auto_vacuum"
+    else {
+      traits.rejectionReason =
+        "PRAGMA \(name) cannot be set, since the library sets up the database: leave it out"
+      return SQLITE_DENY
+    }
+    traits.control = .setting(name, value: value)
     // SQLite ignores it within a transaction, but a dump begins with it.
-    traits.foreignKeys = pragma.argument
-    return SQLITE_IGNORE
+    guard name != "foreign_keys" else { return SQLITE_IGNORE }
+    // Most pragmas take effect when they are compiled, so this one must not come from the cache.
+    (self.script.hasChangedConnection, traits.changesSchema) = (true, true)
+    return SQLITE_OK
   }
 
   func skips(_ statement: OpaquePointer, _ traits: Connection.Traits) throws -> Bool {
@@ -117,6 +170,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     {
       self.needsNameCheck = true
     }
+    if sqlite3_stmt_isexplain(statement) == 0 { try self.script.note(traits.control) }
     if traits.needsTriggerCheck { self.formerObjections = try self.objectionsToTriggers() }
     self.steps.append(0)
   }
@@ -128,12 +182,16 @@ final class EvaluationRules: WritingRules, LocalLimits {
   func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {
     self.add(work: max(0, steps - self.steps.removeLast()))
     _ = self.allows(memory: self.connection.memory)
-    if let value = traits.foreignKeys, !self.needsKeyCheck {
-      // Another connection, which is in no transaction, shows what the value means.
-      let text = "PRAGMA foreign_keys = \(Sandbox.quoted(value)); PRAGMA foreign_keys"
-      let isEnforced = (try? Connection(":memory:").runInternal(SQL(text: text))) != [[.integer(0)]]
-      self.connection.enforceForeignKeys(isEnforced)
-      self.ignoresForeignKeys = !isEnforced
+    switch traits.control {
+    case .setting("foreign_keys", let value) where !self.isMigrating:
+      self.ignoresForeignKeys = Connection.meaning(of: value, for: "foreign_keys") == 0
+      self.connection.enforceForeignKeys(!self.ignoresForeignKeys)
+    case .setting("auto_vacuum", let value):
+      let wanted = Connection.meaning(of: value, for: "auto_vacuum")
+      self.needsVacuum = wanted != (try? self.connection.setting("auto_vacuum"))
+      // In a plain database without tables, it would take effect at once.
+      if self.needsVacuum, (try? self.connection.hasTables()) == false { self.wantsVacuum = true }
+    default: break
     }
     // SQLite has rolled the transaction back; further statements would run outside of one.
     if !self.connection.isInTransaction, self.verdict == nil {
@@ -158,6 +216,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     guard !self.steps.isEmpty else { return true }
     self.steps[self.steps.count - 1] += Connection.progressSteps
     self.add(work: Connection.progressSteps)
+    if .now - self.start.time > .milliseconds(50) { self.whenLong() }
     return self.verdict == nil
   }
 
@@ -177,7 +236,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
   func judge(_ code: Int32) -> SQLiteError? {
     switch code {
     case SQLITE_NOMEM: self.exceed("needs too much memory")
-    case SQLITE_FULL: self.verdict = self.verdict ?? .noRowIDLeft
+    case SQLITE_FULL: self.verdict = self.verdict ?? .noPageLeft
     default: return nil
     }
     return self.verdict

@@ -1,6 +1,7 @@
 #if SQLite
 import CSQLite
 import Raft
+import RaftPlatform
 
 /// Runs commands on the leader, each in a transaction of its own, and turns what they write into effects.
 ///
@@ -9,18 +10,20 @@ final class Evaluator {
   private let files: PendingVFS
   private let path: String
   private let extensions: SQLExtensions
-  private let cacheKiB: Int
+  private let budget: DatabaseBudget?
+  private let whenLong: () -> Void
   /// `nil` until the next command needs it.
   private var open: (connection: Connection, rules: EvaluationRules)?
+  /// Whether statistics or settings may have changed, which queries must load anew.
   private var hasAnalyzed = false
 
+  /// - Parameter whenLong: Is called while a command takes long.
   init(
     on applied: any PageSource, in state: PageState, at path: String, _ extensions: SQLExtensions,
-    isHosted: Bool = false
+    budget: DatabaseBudget? = nil, whenLong: @escaping () -> Void = {}
   ) {
     self.files = PendingVFS(PendingDatabase(on: applied, in: state, at: path), at: path)
-    (self.path, self.extensions) = (path, extensions)
-    self.cacheKiB = isHosted ? 4096 : 16_384
+    (self.path, self.extensions, self.budget, self.whenLong) = (path, extensions, budget, whenLong)
   }
 
   deinit { self.open = nil }
@@ -34,14 +37,15 @@ final class Evaluator {
       try connection.runInternal(
         """
         PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = TRUNCATE; PRAGMA synchronous = OFF;
-        PRAGMA cache_size = -\(SQL(text: "\(self.cacheKiB)")); PRAGMA secure_delete = 0;
+        PRAGMA cache_size = -\(SQL(text: self.budget == nil ? "16384" : "4096")); PRAGMA secure_delete = 0;
         PRAGMA recursive_triggers = 0; PRAGMA temp_store = FILE
         """)
       // These are left from the time when the log had no responses.
       if try !connection.runInternal("SELECT 1 FROM _raft_notes LIMIT 1").isEmpty {
         try connection.runInternal("DELETE FROM _raft_notes")
       }
-      let open = (connection, EvaluationRules(connection, self.files))
+      try connection.loadSettings()
+      let open = (connection, EvaluationRules(connection, self.files, whenLong: self.whenLong))
       self.open = open
       return open
     } catch {
@@ -56,11 +60,31 @@ final class Evaluator {
   }
 
   /// Runs a command, which has no effect if it fails.
+  ///
+  /// - Parameter isText: Whether the command consists of SQL alone.
   func run<Output>(
-    _ context: ApplyContext, workLimit: Int, _ body: (SQLiteDatabase) throws -> Output
-  )
-    throws(StorageError) -> Result<Output, SQLiteError>
-  {
+    _ context: ApplyContext, workLimit: Int, isText: Bool = false,
+    _ body: (SQLiteDatabase) throws -> Output
+  ) throws(StorageError) -> Result<Output, SQLiteError> {
+    _ = try self.connect()
+    let (database, writeCount) = (self.files.database, self.files.database.writeCount)
+    database.isUndoable = true
+    defer { database.isUndoable = false }
+    let result = try self.runOnConnection(context, workLimit, isText, body)
+    guard case .failure = result, database.writeCount != writeCount, database.isUndoable else {
+      return result
+    }
+    self.open = nil
+    self.files.failure = nil
+    database.undoWrites()
+    raft_trim_heap()
+    return result
+  }
+
+  private func runOnConnection<Output>(
+    _ context: ApplyContext, _ workLimit: Int, _ isText: Bool,
+    _ body: (SQLiteDatabase) throws -> Output
+  ) throws(StorageError) -> Result<Output, SQLiteError> {
     let (connection, rules) = try self.connect()
     self.files.now = Int64(context.timestamp.nanoseconds / 1_000_000)
     rules.begin(workLimit: workLimit)
@@ -77,7 +101,11 @@ final class Evaluator {
         throw rules.verdict ?? error
       }
       if let verdict = rules.verdict { throw verdict }
-      if let error = try connection.violation(after: rules) { throw error }
+      try rules.finish(isText: isText)
+      // Most commands write only now, and then cannot fail.
+      if self.files.database.writeCount == writeCount, !rules.wantsVacuum {
+        self.files.database.isUndoable = false
+      }
       // The commit lets virtual tables write.
       try Watchdog.watch(connection.handle, rules, lowersLimits: false) {
         if rules.needsNameCheck, try Sandbox.reservedName(connection.texts) != nil {
@@ -89,15 +117,13 @@ final class Evaluator {
       return output
     }
     if rules.ignoresForeignKeys { connection.enforceForeignKeys(true) }
+    if rules.script.hasChangedConnection { self.open = nil }
     // Its schema may have been loaded under the limits that the watchdog has lowered.
     if rules.isOverdue, case .failure = result { self.open = nil }
-    self.hasAnalyzed = self.hasAnalyzed || rules.hasAnalyzed
+    self.hasAnalyzed = self.hasAnalyzed || rules.hasAnalyzed || rules.script.changesStoredSettings
     guard case .success = result, rules.wantsVacuum else { return result }
-    let hasOtherEffect = self.files.database.writeCount != writeCount
-    guard case .failure(let error) = try self.vacuum(connection), !hasOtherEffect else {
-      return result
-    }
-    return .failure(error)
+    self.whenLong()
+    return try self.vacuum(connection).flatMap { result }
   }
 
   private func vacuum(_ connection: Connection) throws(StorageError) -> Result<Void, SQLiteError> {
@@ -123,18 +149,18 @@ final class Evaluator {
     let isFatal = failure.kind != .full && failure != connection.failure
     guard !isFatal else { throw failure }
     // After such an error, SQLite may leave the rollback to the next connection, which gets no journal.
-    guard self.files.database.writeCount == writeCount else {
+    guard self.files.database.writeCount == writeCount || self.files.database.isUndoable else {
       throw StorageError(.full, failure.message)
     }
     self.open = nil
-    return .failure(
-      failure.kind == .corrupted
-        ? .contradiction
-        : SQLiteError(.limit, "the command lacks memory or space: \(failure.message)"))
+    if failure.kind == .corrupted { return .failure(.contradiction) }
+    if failure.kind == .full, failure == connection.failure { return .failure(.noPageLeft) }
+    return .failure(SQLiteError(.limit, "the command lacks memory or space: \(failure.message)"))
   }
 
   /// Returns the effect of the commands since the last call; `nil` if they have written nothing.
   func takeEffect() throws(StorageError) -> (any Effect)? {
+    if let budget { self.open?.connection.limitCache(to: budget.cacheBytesShare) }
     guard self.files.database.hasChanges else { return nil }
     let hasAnalyzed = exchange(&self.hasAnalyzed, with: false)
     let isChanged = try self.files.database.hasChangedSchema() || hasAnalyzed

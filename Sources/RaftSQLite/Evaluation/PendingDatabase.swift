@@ -52,6 +52,8 @@ final class PendingDatabase: VirtualFile, PageSource {
   private let page = Page()
   /// The file of an applied layer, since new memory costs a page fault for each page.
   private var spare: ScratchFile?
+  /// The top layer before the running command, and the former place of each page that this has written.
+  private var undo: (state: PageState, size: Int, offsets: [Int: Int?])?
 
   init(on applied: any PageSource, in state: PageState, at path: String) {
     (self.path, self.proposed) = (path, Proposed(applied))
@@ -95,13 +97,33 @@ final class PendingDatabase: VirtualFile, PageSource {
   }
 
   private func write(_ number: Int) throws(StorageError) {
-    let offset = self.top.offsets[number] ?? self.top.file.size
+    var known = self.top.offsets[number]
+    if let size = self.undo?.size, known ?? -1 < size {
+      self.undo?.offsets.updateValue(known.take(), forKey: number)
+    }
+    let offset = known ?? self.top.file.size
     try self.top.file.write(self.page.start, count: Page.size, at: offset)
     self.top.offsets[number] = offset
     self.top.new.pageCount = max(self.top.new.pageCount, number)
   }
 
   func truncate(to size: Int) { self.top.new.pageCount = min(self.size, size) / Page.size }
+
+  /// Whether ``undoWrites()`` can drop what is written from now on.
+  ///
+  /// SQLite's own rollback would leave the rows of a failed command in pages that were free.
+  var isUndoable: Bool {
+    get { self.undo != nil }
+    set { self.undo = newValue ? (self.top.new, self.top.file.size, [:]) : nil }
+  }
+
+  /// No connection may be open.
+  func undoWrites() {
+    guard let undo = self.undo.take() else { return }
+    for (number, offset) in undo.offsets { self.top.offsets[number] = offset }
+    self.top.new = undo.state
+    self.top.file.truncate(to: undo.size)
+  }
 
   // MARK: Effects
 

@@ -26,10 +26,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   ) throws {
     (self.source, self.extensions) = (source, extensions)
     self.path = database + Self.suffix + "-\(UInt32.random(in: 0 ... .max))"
-    let (head, size) = try self.reading {
-      let file = try self.files.open(source, .readOnly)
-      return try (file.read(upTo: 100, at: 0), file.size())
-    }
+    let (head, size) = try self.readHead()
     guard size > 0 else { throw self.error("it is empty") }
     guard !head.prefix(2).contains(0xFE), !head.prefix(2).contains(0) else {
       throw self.error("it is neither a database nor text in UTF-8; convert a dump from UTF-16")
@@ -59,12 +56,34 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     if number == 1 { page.setHasLog(true) }
   }
 
+  /// The first bytes of the source, and its size.
+  ///
+  /// Only SQLite may open a database: closing another descriptor would release the locks of the process.
+  private func readHead() throws -> (bytes: [UInt8], size: Int) {
+    guard try self.reading({ try self.files.status(of: self.source) }) != nil else {
+      throw self.error("there is no such file")
+    }
+    let handle = try self.open(self.source, SQLITE_OPEN_READONLY)
+    defer { sqlite3_close(handle) }
+    var (file, size) = (UnsafeMutablePointer<sqlite3_file>?.none, Int64(0))
+    sqlite3_file_control(handle, "main", SQLITE_FCNTL_FILE_POINTER, &file)
+    guard let methods = file?.pointee.pMethods?.pointee, methods.xFileSize(file, &size) == SQLITE_OK
+    else { throw self.error("it cannot be read") }
+    var bytes = [UInt8](repeating: 0, count: min(Int(size), 100))
+    guard size == 0 || methods.xRead(file, &bytes, Int32(bytes.count), 0) == SQLITE_OK else {
+      throw self.error("it cannot be read")
+    }
+    return (bytes, Int(size))
+  }
+
   /// Copies the source with what is in its write-ahead log, and with all its rowids.
   private func copyDatabase() throws {
     let plainCopy = self.path + "-source"
     defer { for suffix in Self.sideFiles { try? self.files.remove(plainCopy + suffix) } }
-    // From a read-only connection, some versions of SQLite renumber the rows of a table with a CHECK.
-    try self.withConnection(to: self.source, SQLITE_OPEN_READONLY) { source in
+    // Only a connection that may write rolls back a hot journal, and removes a log that it has created.
+    let mode = self.files.lacks(self.source + "-wal") ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY
+    // Without this copy, some versions of SQLite renumber the rows of a table with a CHECK.
+    try self.withConnection(to: self.source, mode) { source in
       guard try self.run("PRAGMA encoding", on: source) == ["UTF-8"] else {
         throw self.error(
           "its texts are in UTF-16: import the output of `sqlite3 FILE .dump` instead")
@@ -90,6 +109,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   private func runDump(of size: Int, on handle: OpaquePointer, _ proceed: (Double) throws -> Void)
     throws
   {
+    sqlite3_limit(handle, SQLITE_LIMIT_ATTACHED, 1)
     // The pages must keep their size, and without a journal nothing can be rolled back.
     sqlite3_set_authorizer(
       handle,
@@ -101,6 +121,8 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
           (SQLITE_PRAGMA, "cell_size_check"):
           return SQLITE_IGNORE
         case (SQLITE_TRANSACTION, "rollback"): return SQLITE_DENY
+        // A VACUUM attaches a temporary database, whose name is empty.
+        case (SQLITE_ATTACH, _): return first?.pointee == 0 ? SQLITE_OK : SQLITE_DENY
         default: return Sandbox.objection(to: action) == nil ? SQLITE_OK : SQLITE_DENY
         }
       }, nil)
@@ -112,8 +134,8 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
         sqlite3_exec(handle, $0.bindMemory(to: CChar.self).baseAddress, nil, nil, nil)
       }
       if code == SQLITE_AUTH {
-        throw self.error(
-          "line \(lines.first): the dump ends with ROLLBACK, or reaches beyond its tables")
+        let reason = "the dump has a ROLLBACK, an attached database, or a pragma for the process"
+        throw self.error("line \(lines.first): \(reason)")
       }
       try self.check(code, of: handle, "line \(lines.first): ")
       text.removeAll(keepingCapacity: true)
@@ -180,13 +202,17 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
 
   // MARK: SQLite
 
+  private func open(_ path: String, _ mode: Int32) throws -> OpaquePointer {
+    try self.reading {
+      try Sandbox.open(path.hasPrefix("file:") ? "./" + path : path, mode, vfs: nil)
+    }
+  }
+
   /// Opens a connection whose new databases get the library's size of pages, and room for their checksums.
   private func withConnection(
     to path: String, _ mode: Int32, _ body: (OpaquePointer) throws -> Void
   ) throws {
-    let handle = try self.reading {
-      try Sandbox.open(path.hasPrefix("file:") ? "./" + path : path, mode, vfs: nil)
-    }
+    let handle = try self.open(path, mode)
     defer { sqlite3_close(handle) }
     try self.run("PRAGMA cell_size_check = ON; PRAGMA mmap_size = 0", on: handle)
     sqlite3_set_authorizer(

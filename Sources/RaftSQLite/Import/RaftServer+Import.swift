@@ -14,7 +14,7 @@ extension RaftServer {
   /// effect as a whole. Each server needs three times the size of the database as free space.
   ///
   /// - Parameters:
-  ///   - path: The file, which is not changed.
+  ///   - path: The file. Its content is not changed, and the application may have it open.
   ///   - replacing: Whether to replace a state that has tables. Idempotency keys and locks stay.
   ///   - progress: Gets the share of the work that is done, from 0 to 1; it must be quick.
   /// - Returns: `false` if the cluster has tables already, and they were not to be replaced.
@@ -74,14 +74,6 @@ extension SQLiteStore {
     try copy.read(1, into: page)
     try self.checkRoom(forBaseOf: page[header: .pageCount] * Page.size)
     return try BaseCopy(of: copy, progress: progress) { copy.statePage }
-  }
-}
-
-extension Connection {
-  fileprivate func hasTables() throws(StorageError) -> Bool {
-    try !self.runInternal(
-      "SELECT 1 FROM sqlite_master WHERE tbl_name NOT GLOB '_raft_*' AND tbl_name NOT GLOB 'sqlite_*' LIMIT 1"
-    ).isEmpty
   }
 }
 #endif

@@ -75,7 +75,11 @@ extension RaftServer {
     _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value where Machine == SQLiteMachine<Command> {
-    let store = try await self.read(consistency, within: limit) { $0.store }
+    let store = try await self.durableStore(consistency, within: limit) as SQLiteStore
+    guard await store.readers.awaitCommit(within: max(limit, .seconds(1))) else {
+      try Task.checkCancellation()
+      throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
+    }
     do { return try await store.query(within: limit, body) } catch let error as StorageError
       where error == .storeClosed
     {
@@ -106,9 +110,9 @@ extension RaftServer where Machine == SQLMachine {
   /// Runs the migrations that the cluster has not run yet; every server can call it at each start.
   ///
   /// The replica of a group writes nothing if its own database has them all.
-  /// Raise `workLimit` for a migration that reads more than a few million rows.
+  /// The default `workLimit` grows with the database, and suffices to index or rebuild its tables.
   public func migrate(
-    _ migrations: [String], workLimit: Int = 100_000_000, within limit: Duration = .seconds(60)
+    _ migrations: [String], workLimit: Int = 100_000_000, within limit: Duration = .seconds(600)
   ) async throws {
     // Otherwise each start of a host would wake all its groups, and need their majorities.
     if self.node.hosting != nil,

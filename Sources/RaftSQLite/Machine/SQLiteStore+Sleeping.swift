@@ -16,6 +16,9 @@ extension SQLiteStore: SleepingStore {
     let byteCount: UInt64
     /// `false` if a reader in another process has kept pages in the write-ahead log.
     let isSynced: Bool
+    let hasParts: Bool
+    /// The end of later batches, which have changed no page.
+    var postponed: (position: LogID, notes: [UInt8])?
   }
 
   /// A copy of the base up to this size is built again after a sleep, to save its descriptor.
@@ -24,7 +27,11 @@ extension SQLiteStore: SleepingStore {
   package var isAwake: Bool { self.writer != nil }
 
   /// The position of the last batch.
-  var position: LogID? { self.writer?.position ?? self.asleep?.position }
+  var position: LogID? {
+    self.writer?.position ?? self.asleep?.postponed?.position ?? self.asleep?.position
+  }
+
+  package var isBusy: Bool { self.longWork.isRunning }
 
   /// Whether the database is in format 2; `nil` while it is closed.
   var takesEffects: Bool? { self.writer.map { $0.pages != nil } ?? self.asleep?.takesEffects }
@@ -46,7 +53,7 @@ extension SQLiteStore: SleepingStore {
       let isSynced = try writer.prepareToClose()
       return Summary(
         position: writer.position, digest: writer.digest, takesEffects: writer.pages != nil,
-        byteCount: self.byteCount, isSynced: isSynced)
+        byteCount: self.byteCount, isSynced: isSynced, hasParts: self.effects.parts?.content != nil)
     }
     // After an error the node stops, and closes the database.
     guard let summary else { return }
@@ -55,6 +62,13 @@ extension SQLiteStore: SleepingStore {
     (self.asleep, self.writer, self.effects.parts) = (summary, nil, nil)
     self.layer.withdraw()
     self.closeFileIfUnused()
+  }
+
+  /// Ends a batch without waking the database, if that is possible; a crash only repeats the batch.
+  func postponeCommit(through position: LogID, notes: [UInt8]) -> Bool {
+    guard let asleep, asleep.takesEffects, !asleep.hasParts else { return false }
+    self.asleep?.postponed = (position, notes.isEmpty ? asleep.postponed?.notes ?? [] : notes)
+    return true
   }
 
   /// Opens the database again if it sleeps.
@@ -71,6 +85,9 @@ extension SQLiteStore: SleepingStore {
       guard writer.position == summary.position, writer.digest == summary.digest else {
         throw StorageError.corruption(self.path, "it was replaced while it was closed")
       }
+      guard let (position, notes) = summary.postponed else { return }
+      writer.position = position
+      try writer.commit(notes: notes)
     }
     self.readers.wakeUp()
   }

@@ -9,7 +9,7 @@ extension SQLiteStore {
   package func freeze() throws(StorageError) -> any FrozenState {
     let frozen = try self.use { writer in
       try self.effects.parts?.sync()
-      let isCopied = try writer.checkpoint(isUrgent: true)
+      let isCopied = try writer.checkpoint(isUrgent: false)
       guard let file else { throw StorageError.storeClosed }
       let page = Page()
       try writer.log.read(1, into: page)
@@ -21,7 +21,7 @@ extension SQLiteStore {
       } onEnd: { [weak self, account = self.account] in
         account?.withMachine(needsSlot: false) { [weak self] in self?.closeFileIfUnused() }
       }
-      // While another process reads an old state, the newer pages stay in the write-ahead log.
+      // While a query or another process reads an old state, the newer pages stay in the write-ahead log.
       for number in isCopied ? [] : try writer.log.uncopiedPages() {
         try writer.log.read(number, into: page)
         frozen.save(page, at: (number - 1) * Page.size)

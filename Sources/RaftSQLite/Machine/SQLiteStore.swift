@@ -27,6 +27,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   let extensions: SQLExtensions
   let logger: NodeLogger
   let effects = EffectState()
+  let longWork = LongWork()
   private let health = Guarded(Health())
   /// Only whoever has the node's machine uses these two; both are `nil` while the database is closed.
   var writer: Writer? { willSet { self.setNeedsLog(newValue != nil) } }
@@ -60,8 +61,9 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Eight queries run at once; on a `RaftHost`, three in one database and ten in all. Further ones
   /// wait, which counts towards their limit.
   ///
-  /// It sees one state, which has at least what the machine had applied before the call. It may run
-  /// more than once: a snapshot, or 256 MiB of writes, interrupt it and let it begin again.
+  /// It sees one state, which has at least what the machine had applied before the call. A received
+  /// snapshot, or 256 MiB of writes, interrupt it. It then begins again, or fails if `forEach` has passed
+  /// it a row.
   ///
   /// - Throws: What the body throws; ``SQLiteError`` after the limit; `StorageError`; `ClusterError` if
   ///   this server's SQLite is too old for the schema, or its database was removed.
@@ -150,6 +152,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       let writer = try self.openFiles()
       try self.files.syncDirectory(FilePath.parent(of: self.path))
       self.discardPending()
+      let isNew = try writer.pages == nil && writer.digest == 0 && !writer.connection.hasTables()
+      self.effects.status.withLock { $0.isNew = isNew }
       try self.checkSchema()
       self.readers.reject(with: nil)
       // The log of an earlier process may not be synced.
@@ -206,6 +210,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     self.readers.disconnect()
     self.layer.closeFrozenFiles()
     self.layer.repair.close()
+    self.longWork.end()
     (self.writer, self.effects.parts, self.effects.image, self.asleep) = (nil, nil, nil, nil)
     self.discardPending()
     // Closing any descriptor of the file releases the locks of all connections.
@@ -298,6 +303,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   ) throws(StorageError) -> Result<Output, SQLiteError> {
     try self.use { writer in
       guard writer.pages == nil else { return .failure(.commandInLog) }
+      self.effects.status.withLock { $0.isNew = false }
+      defer { self.readers.noteOpenBatch() }
       try self.effects.parts?.breakSeal(at: context.logID)
       // A command may commit the batch.
       try self.effects.parts?.sync()
@@ -326,7 +333,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Commits the batch's transaction.
   public func commit(through position: LogID, notes: [UInt8]) throws(StorageError) {
     let notes = try self.keepFormerNotes(notes, through: position)
-    guard self.conversion == nil else { return }
+    defer { self.longWork.end() }
+    guard self.conversion == nil, !self.postponeCommit(through: position, notes: notes) else {
+      return
+    }
     // The buffer is empty beside parts, and after a change of the schema.
     try self.use(keepingBuffer: true) { writer in
       try self.effects.parts?.sync()
@@ -348,7 +358,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     // The node would purge the entries from which a start could rebuild it.
     if let path = self.lostPath { throw .lostFile(path) }
     // A host marks idle groups to compact its log, which need not wake them.
-    if let asleep, asleep.isSynced, asleep.takesEffects {
+    if let asleep, asleep.isSynced, asleep.takesEffects, asleep.postponed == nil {
       return try self.guarded { if let index { try self.discardFormerNotes(through: index) } }
     }
     try self.use { writer in

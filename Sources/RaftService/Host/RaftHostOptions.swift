@@ -2,6 +2,7 @@ public import Raft
 import RaftCluster
 public import RaftFileStore
 public import RaftFiles
+import RaftPlatform
 import RaftTCPTransport
 
 /// The settings of a ``RaftHost``.
@@ -36,11 +37,20 @@ public struct RaftHostOptions: Sendable {
   /// While the groups need more than half of it, those with more than an equal share build snapshots,
   /// and keep no entries before them unless a peer is catching up. A start reads the whole log.
   public var logBytesMax = 64 << 20
-  /// How many SQLite databases of groups are open at once; default 32, at least 16.
+  /// How many SQLite databases of groups are open at once; at least 16.
   ///
-  /// Each takes up to 10 descriptors and 14 MiB. The others sleep until they are needed, which costs a
-  /// write three syncs, so raise it to the number of groups that are busy together.
-  public var openDatabasesMax = DatabaseBudget.defaultSlotCount
+  /// The others sleep until they are needed, which costs a write three syncs. The default, from 32 to
+  /// 4,096, follows from the limits of the process: one for each 15 descriptors beyond 1,024, and for each
+  /// 8 MiB of memory.
+  public var openDatabasesMax: Int {
+    get {
+      self.chosenDatabasesMax
+        ?? DatabaseBudget.slotCount(
+          descriptors: Int(clamping: raft_descriptor_limit()), memoryBytes: Self.memoryLimit)
+    }
+    set { self.chosenDatabasesMax = newValue }
+  }
+  private var chosenDatabasesMax: Int?
   /// The segments, reserve and scrubbing of that log; by default 8 MiB, 16 MiB and 128 KiB a second.
   public var store = FileStoreConfiguration(
     segmentSize: 8 << 20, reserveSize: 16 << 20, scrubRate: 128 << 10)
@@ -82,6 +92,16 @@ public struct RaftHostOptions: Sendable {
     }
     self.server.complete(for: directory)
   }
+
+  /// The memory of the computer, or of the container.
+  private static let memoryLimit: Int = {
+    let limits = ["memory.max", "memory/memory.limit_in_bytes"].compactMap { name in
+      let bytes = try? SystemFileSystem().open("/sys/fs/cgroup/" + name, .readOnly)
+        .read(upTo: 32, at: 0)
+      return bytes.flatMap { Int(String(decoding: $0.dropLast(), as: UTF8.self)) }
+    }
+    return limits.reduce(sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)), min)
+  }()
 
   private var validationError: String? {
     let group = self.configuration

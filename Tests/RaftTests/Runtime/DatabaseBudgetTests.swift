@@ -8,6 +8,7 @@ struct DatabaseBudgetTests {
   /// A database and its worker, whose steps the test takes.
   private final class Tenant: SleepingStore, @unchecked Sendable {
     let byteCount: UInt64 = 0
+    let isBusy = false
     var isAwake = false
     var canSleep = true
     private let requests = Guarded(0)

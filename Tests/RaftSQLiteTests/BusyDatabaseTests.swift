@@ -1,0 +1,100 @@
+#if SQLite
+import RaftConcurrency
+import RaftTesting
+import TestPace
+import TestServers
+import Testing
+
+@testable import RaftSQLite
+@testable import RaftService
+
+@Suite("A busy database", .realTime, .timeLimit(.minutes(5)))
+struct BusyDatabaseTests {
+  private typealias Hosts = LoopbackCluster<RaftHost<SQLMachine>>
+
+  @Test("Long commands delay neither queries nor other tenants")
+  func longCommands() async throws {
+    let (isOpen, running) = (Guarded(false), Guarded(Set<String>()))
+    let goesOn = SQLFunction("goes_on") { arguments in
+      running.withLock { _ = $0.insert(arguments[0].text ?? "") }
+      _ = Monitor(()).wait(atMost: 200_000) { _ in Bool?.none }
+      return .integer(isOpen.withLock { $0 } ? 0 : 1)
+    }
+    try await Hosts.run(addresses: 1) { site in
+      defer { isOpen.withLock { $0 = true } }
+      let host = try await site.startHosts { SQLMachine(in: $0.directory, functions: [goesOn]) }[0]
+      var servers: [RaftServer<SQLMachine>] = []
+      for name in ["a", "b", "c", "d", "e"] {
+        try await host.createGroup(name, within: Hosts.limit)
+        servers.append(try await host.group(name, within: Hosts.limit))
+        try await servers.last?.execute("CREATE TABLE t AS SELECT 1 AS x", within: Hosts.limit)
+      }
+      let commands = servers.dropLast().enumerated().map { number, server in
+        let sql: SQL = """
+          WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x FROM n WHERE goes_on(\("\(number)")))
+          UPDATE t SET x = (SELECT max(x) + 1 FROM n)
+          """
+        return Task {
+          try await server.execute(SQLCommand([sql], workLimit: 1 << 40), within: Hosts.limit * 4)
+        }
+      }
+      try await Hosts.until { running.withLock { $0.count } == 4 }
+      try await servers[4].execute("UPDATE t SET x = 5", within: Hosts.limit)
+      #expect(try await servers[0].query("SELECT x FROM t", within: Hosts.limit) == [1])
+      isOpen.withLock { $0 = true }
+      for command in commands { _ = try await command.value }
+      #expect(try await servers[0].query("SELECT x FROM t", consistency: .local) == [2])
+    }
+  }
+
+  @Test("A snapshot leaves a query alone, and a replaced database repeats none of its rows")
+  func rowsOnce() async throws {
+    let log = try EffectLog()
+    try log.execute("CREATE TABLE t AS \(numbers(3)) SELECT x FROM n")
+    let store = log.follower.machine.store
+    for isReplaced in [false, true] {
+      let gate = Monitor((rows: [Int](), isOpen: false))
+      let query = Task {
+        try await store.query(within: .seconds(200)) { database in
+          try database.forEach("SELECT x FROM t", as: Int.self) { row in
+            gate.withLock { $0.rows.append(row) }
+            while gate.wait(atMost: 1_000_000, for: { $0.isOpen ? true : nil }) == nil,
+              database.rules?.verdict == nil
+            {}
+          }
+        }
+      }
+      try await Hosts.until { gate.withLock { $0.rows } == [1] }
+      if isReplaced {
+        try log.importDump("CREATE TABLE t AS SELECT 1 AS x;")
+      } else {
+        try log.execute("INSERT INTO t VALUES (4)")
+        #expect(try await log.rows("SELECT count(*) FROM t") == [[.integer(4)]])
+      }
+      gate.withLock { $0.isOpen = true }
+      let hasEnded = (try? await query.value) != nil
+      #expect(
+        hasEnded != isReplaced && gate.withLock { $0.rows } == (isReplaced ? [1] : [1, 2, 3]))
+    }
+  }
+
+  @Test("A new database has all of SQLite although a member has never responded")
+  func newDatabase() async throws {
+    try await TestCluster.runHosts(machine: { SQLMachine(in: $0.directory) }) { cluster in
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id: NodeID in [1, 2] { try await cluster.start(Int(id.rawValue)) }
+      try await cluster[1].createGroup("new")
+      let server = try await cluster[1].group("new")
+      try await server.execute("CREATE VIRTUAL TABLE t USING fts5 (text)")
+      #expect(try await server.query("SELECT count(*) FROM t") == [0])
+    }
+  }
+
+  @Test("The default number of open databases follows from the limits of the process")
+  func slots() {
+    let limits = [(1024, 64 << 30), (16_024, 64 << 30), (1 << 20, 1 << 30), (.max, .max)]
+    let counts = limits.map { DatabaseBudget.slotCount(descriptors: $0, memoryBytes: $1) }
+    #expect(counts == [32, 1000, 128, 4096])
+  }
+}
+#endif
