@@ -1,7 +1,7 @@
 #if SQLite
 import RaftTesting
 import RaftSQLite
-import RaftService
+@testable import RaftService
 import TestPace
 import TestServers
 import Testing
