@@ -62,6 +62,25 @@ package final class PeerVersions: Sendable {
     self.state.withLock { $0.isComplete && $0.lowestKnown >= feature.rawValue }
   }
 
+  /// Whether a replica has responded without the feature.
+  func isKnownToLack(_ feature: Feature) -> Bool {
+    self.state.withLock { (1..<feature.rawValue).contains($0.lowestKnown) }
+  }
+
+  /// Whether a new state may use the feature: half of the replicas have it, and none is known to lack it.
+  ///
+  /// An older member that is down pauses at its return, which is better than old rules for a new state.
+  func allowsForNewState(_ feature: Feature) async -> Bool {
+    func isAllowed() -> Bool {
+      let versions = (self.peers ?? []).map { self[$0.id] } + [self[self.id]]
+      return versions.allSatisfy { $0 == 0 || $0 >= feature.rawValue }
+        && 2 * versions.count { $0 > 0 } >= versions.count
+    }
+    if self.isKnownToAll(feature), isAllowed() { return true }
+    await self.recentSurvey().value
+    return isAllowed()
+  }
+
   /// The replicas that have responded without the feature; those that are down are not waited for.
   func members(lacking feature: Feature) async -> [NodeID] {
     guard !self.isKnownToAll(feature) else { return [] }

@@ -26,6 +26,8 @@ final class TLSContext: @unchecked Sendable {
   let own: LocalCertificate?
 
   init(_ directory: String) throws(TLSError) {
+    // OpenSSL would clean up at the exit of the process, while other threads still use it.
+    OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
     guard let pointer = SSL_CTX_new(TLS_method()) else {
       throw TLSError("OpenSSL makes no context: \(OpenSSLFailure.take())")
     }

@@ -1,3 +1,5 @@
+import RaftFiles
+
 #if SQLite
 import RaftConcurrency
 import RaftTesting
@@ -80,13 +82,41 @@ struct BusyDatabaseTests {
 
   @Test("A new database has all of SQLite although a member has never responded")
   func newDatabase() async throws {
-    try await TestCluster.runHosts(machine: { SQLMachine(in: $0.directory) }) { cluster in
+    try await TestCluster.runHosts {
+      SQLMachine(in: $0.directory)
+    } body: { cluster in
       for id in cluster.ids { try await cluster.crash(id) }
       for id: NodeID in [1, 2] { try await cluster.start(Int(id.rawValue)) }
       try await cluster[1].createGroup("new")
       let server = try await cluster[1].group("new")
       try await server.execute("CREATE VIRTUAL TABLE t USING fts5 (text)")
       #expect(try await server.query("SELECT count(*) FROM t") == [0])
+    }
+  }
+
+  @Test("Deleted rows leave the files without another write, and an import keeps the settings")
+  func secureDelete() async throws {
+    try await TestCluster.run {
+      SQLMachine(in: $0)
+    } body: { cluster in
+      let (server, files) = (try cluster[1], SystemFileSystem())
+      try await server.execute("PRAGMA secure_delete = ON; PRAGMA max_page_count = 90")
+      try files.replaceFile(
+        at: cluster.directory + "/dump", with: Array("CREATE TABLE t (x);".utf8))
+      try await server.importDatabase(from: cluster.directory + "/dump")
+      #expect(try await server.query("PRAGMA max_page_count") == [90])
+      func markCount() throws -> Int {
+        try ["", "-wal"].flatMap {
+          try files.readFile(at: "\(cluster.directory(2))/state.sqlite\($0)")
+        }
+        .count { $0 == UInt8(ascii: "~") }
+      }
+      try await server.execute("INSERT INTO t VALUES (printf('%.3000c', '~'))")
+      try await cluster.advance(by: .seconds(2))
+      #expect(try markCount() >= 3000)
+      try await server.execute("DELETE FROM t")
+      try await cluster.advance(by: .seconds(2))
+      #expect(try markCount() < 50)
     }
   }
 

@@ -51,9 +51,8 @@ struct ClientTests {
     } body: { cluster in
       // The database is from the time of an older release, and the others do not know that of server 3.
       for id in cluster.ids { try await cluster.crash(id) }
-      for id in 1...3 {
-        let server = try await cluster.start(id)
-        if id == 3 { server.forwarding.versions[3] = 2 }
+      for id in [1, 2, 3] as [NodeID] {
+        try await cluster.start(Int(id.rawValue)).forwarding.versions[id] = 2
       }
       try await cluster[1].execute("CREATE TABLE old (x)")
       for id in cluster.ids { try await cluster.crash(id) }

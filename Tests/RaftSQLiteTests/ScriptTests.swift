@@ -81,7 +81,8 @@ struct ScriptTests {
     arguments: [
       "BEGIN", "BEGIN; DELETE FROM users", "COMMIT", "SAVEPOINT a; DELETE FROM users",
       "PRAGMA foreign_keys = OFF", "DELETE FROM users; PRAGMA legacy_alter_table = 1",
-      "PRAGMA auto_vacuum = FULL",
+      "PRAGMA auto_vacuum = FULL", "VACUUM; PRAGMA max_page_count = 9",
+      "PRAGMA foreign_keys = OFF; PRAGMA foreign_keys; PRAGMA defer_foreign_keys = ON; SELECT 1",
     ])
   func leftOver(text: String) async throws {
     let log = try Self.log()
@@ -148,10 +149,26 @@ struct ScriptTests {
 
   @Test("A migration may keep the orphans of an import, but add none")
   func orphans() throws {
-    let log = try Self.log(Self.shop + "INSERT INTO orders VALUES (7, 'lost');")
+    let log = try Self.log(
+      Self.shop + """
+        INSERT INTO orders VALUES (7, 'lost'); CREATE TABLE odd (name REFERENCES users (name));
+        CREATE TABLE old (user REFERENCES users); INSERT INTO old VALUES (7), (8), (9);
+        """)
     let first = "ALTER TABLE orders RENAME TO sales"
     #expect(try Self.migrate(log, [first]) == nil)
-    #expect(try Self.migrate(log, [first, "DELETE FROM users"])?.constraint == .foreignKey)
+    let second = "DROP TABLE old; DELETE FROM users"
+    #expect(try Self.migrate(log, [first, second])?.constraint == .foreignKey)
+  }
+
+  @Test("Neither the settings nor the transaction of a migration reach the next one")
+  func steps() async throws {
+    let log = try Self.log()
+    #expect(try Self.migrate(log, ["PRAGMA legacy_alter_table = ON"])?.kind == .rejected)
+    let steps = [
+      "PRAGMA legacy_alter_table = ON; BEGIN; CREATE TABLE a (x)", "ALTER TABLE users RENAME TO b",
+    ]
+    #expect(try Self.migrate(log, steps) == nil)
+    #expect(try await log.rows("SELECT count(*) FROM people") == [[.integer(2)]])
   }
 
   @Test("The work of a migration may grow with the database")
@@ -195,6 +212,9 @@ struct ScriptTests {
   @Test("An import runs a VACUUM, rolls a hot journal back, and leaves no file beside its source")
   func sources() async throws {
     let (log, files) = (try Self.log(Self.shop + "VACUUM;"), SystemFileSystem())
+    try log.importDump(Self.shop + "SAVEPOINT a; DELETE FROM users; ROLLBACK TO a; RELEASE a;")
+    #expect(try await log.rows("SELECT count(*) FROM users") == [[.integer(2)]])
+    #expect(throws: SQLiteError.self) { try log.importDump("PRAGMA max_page_count = 9;") }
     #expect(throws: SQLiteError.self) { try log.importDump("VACUUM INTO 'copy';") }
     let directory = try TemporaryDirectory(prefix: "raft-import-")
     defer { directory.remove() }

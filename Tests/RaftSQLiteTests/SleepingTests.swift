@@ -149,7 +149,7 @@ struct SleepingTests {
     let store = log.follower.machine.store
     try store.sync(discardingNotesThrough: nil)
     do {
-      let other = try Connection(store.path, vfs: "unix", isReadOnly: true)
+      let other = try Connection(store.path, isReadOnly: true)
       try other.runInternal("BEGIN; SELECT 1 FROM t")
       try log.execute(Self.insert)
       Self.suspend(log.follower)

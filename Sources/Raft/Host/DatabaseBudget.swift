@@ -18,6 +18,8 @@ package final class DatabaseBudget: Sendable {
     var hasTimer = false
     /// How many databases have closed since the heap was trimmed.
     var closedCount = 0
+    /// How many have opened since the last sweep, and how many sweeps in a row were left out.
+    var (openedCount, skippedSweeps) = (0, 0)
   }
 
   /// How far a holder is in going to sleep.
@@ -162,6 +164,7 @@ package final class DatabaseBudget: Sendable {
 
   private func hold(_ account: DatabaseAccount, _ state: inout State) {
     state.holders.append(account)
+    state.openedCount += 1
     state.useCount += 1
     (account.hasSlot, account.lastUse) = (true, state.useCount)
   }
@@ -198,8 +201,13 @@ package final class DatabaseBudget: Sendable {
 
   /// Sends the databases to sleep that were not used since the last sweep.
   private func sweep() {
-    let idle = self.change { state in
-      (state.swept, state.hasTimer) = ((state.useCount, state.swept.last), false)
+    let idle = self.change { state -> [DatabaseAccount] in
+      state.hasTimer = false
+      // While many open, each is used so seldom that it would sleep between its writes.
+      let isFilling = exchange(&state.openedCount, with: 0) > 2 * Self.defaultSlotCount
+      state.skippedSweeps = isFilling ? (state.skippedSweeps + 1) % 10 : 0
+      guard state.skippedSweeps == 0 || self.slotCount <= state.holders.count else { return [] }
+      state.swept = (state.useCount, state.swept.last)
       for account in state.holders where account.phase == .unable { account.phase = .staying }
       let idle = state.holders.filter { [last = state.swept.before] in
         $0.phase == .staying && $0.userCount == 0 && $0.lastUse <= last

@@ -33,6 +33,9 @@ package protocol EffectStore: AnyObject, Sendable {
   /// No command may run until its last part is taken.
   func takeEffect() throws(StorageError) -> (any Effect)?
 
+  /// Takes a function that runs its argument a second later, with access to the machine.
+  func deferWork(with schedule: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void)
+
   /// Forgets all pending effects, and a copy of the base.
   func discardPending()
 

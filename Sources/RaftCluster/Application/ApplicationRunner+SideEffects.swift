@@ -93,7 +93,12 @@ extension ApplicationRunner {
           group.addTask {
             await self.report(reports, to: application, as: leadership)
             attempts.withLock { state in
+              guard !Task.isCancelled else {
+                state.reports += reports
+                return
+              }
               state.begun.subtract(reports.map(\.effect))
+              state.inherited.subtract(reports.map(\.effect))
               state.isReporting = false
             }
             application.wake(.effectTask)
@@ -116,7 +121,7 @@ extension ApplicationRunner {
         for (stamp, effect) in admitted {
           attempts.withLock { state in
             state.begun.insert(stamp)
-            if !effect.isBegun { state.count(effect, 1) }
+            if effect.isBegun { state.inherited.insert(stamp) } else { state.count(effect, 1) }
           }
           guard !effect.isBegun else {
             note(EffectReport(stamp, failure: EffectReport.interruption))
@@ -132,6 +137,21 @@ extension ApplicationRunner {
             note(EffectReport(stamp, failure: failure))
           }
         }
+      }
+    }
+    self.handOver(attempts.withLock { $0 }, of: application)
+  }
+
+  /// Tells the next leader how the last attempts have ended, so that it suspects none of a crash.
+  private func handOver(_ attempts: Attempts, of application: ApplicationService) {
+    guard !attempts.begun.isEmpty, application.isConfirming.load(ordering: .relaxed) else { return }
+    Task(executorPreference: self.node.clock.taskExecutor) {
+      for stamp in attempts.begun.subtracting(attempts.inherited).sorted() {
+        let isDone = attempts.reports.contains(EffectReport(stamp, failure: nil))
+        let report = EffectReport(stamp, failure: isDone ? nil : EffectReport.handover)
+        let wasPending: Bool? = try? await self.forwarding.write(
+          WriteEnvelope(report: report), within: .seconds(5))
+        if wasPending == nil { return }
       }
     }
   }

@@ -59,8 +59,8 @@ package final class ApplicationService: Sendable {
   let isConfirming = Atomic(false)
   /// Set when an operator removes one, for which others may wait.
   let hasRemovedTimer = Atomic(false)
-  /// Whether confirmations begin once all members read them.
-  let shallConfirm = Atomic(false)
+  /// Whether the version of the machine was raised, so that confirmations begin once all members read them.
+  let hasSeenRaise = Atomic(false)
   /// The version in force when this replica was last seen to be current.
   let currentVersion = Atomic(Int.max)
   private let canRollBack: Bool

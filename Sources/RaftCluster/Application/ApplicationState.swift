@@ -29,6 +29,8 @@ package struct Stamp: Hashable, Comparable, Sendable {
 /// How an attempt to perform a side effect has ended.
 package struct EffectReport: Hashable, Sendable {
   static let interruption = "its server has crashed or lost the leadership during the attempt"
+  /// Takes back an interruption: the former leader runs, so the attempt has not ended it.
+  static let handover = "its server has handed over the leadership"
 
   package let effect: Stamp
   /// `nil` if the effect is done, or shall be removed.
@@ -161,6 +163,12 @@ package struct ApplicationState: Sendable {
       var effect = self.removeEffect(report.effect)
     else { return false }
     guard let failure = report.failure else { return true }
+    guard failure != EffectReport.handover || self.confirmed == nil else {
+      (effect.isBegun, effect.interruptions) = (false, 0)
+      effect.nextAttempt = min(effect.nextAttempt, time)
+      self.add(effect, as: report.effect)
+      return true
+    }
     // From a second to five minutes, and up to a quarter more, so that retries spread out. An attempt
     // that may end its server waits eight times as long each time, up to an hour.
     let pause =

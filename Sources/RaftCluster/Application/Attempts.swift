@@ -8,6 +8,8 @@ struct Attempts: Sendable {
   let concurrency: Int
   /// The effects whose attempt has begun, and whose outcome is not in the state yet.
   var begun: Set<Stamp> = []
+  /// Those of them that an earlier leader has begun.
+  var inherited: Set<Stamp> = []
   var reports: [EffectReport] = []
   var isReporting = false
   private var startCount = 0

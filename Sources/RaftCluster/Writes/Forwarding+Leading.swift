@@ -83,8 +83,7 @@ extension Forwarding {
       return self.node.metrics.machineVersion >= version
     }
     guard status.takesCommands else { return true }
-    // An older member that is down pauses at its return, which is better than old rules for a new state.
-    if status.isNew, await self.versions.members(lacking: .effectEntries).isEmpty {
+    if status.isNew, await self.versions.allowsForNewState(.effectEntries) {
       // The leader may not have applied its log yet.
       if !self.node.metrics.hasCaughtUp, (try? await self.node.writeBarrier()) == nil {
         return false

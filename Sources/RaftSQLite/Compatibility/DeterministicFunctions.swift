@@ -30,7 +30,7 @@ final class DeterministicFunctions {
 
   init(of connection: Connection, _ layer: ChecksumVFS) throws(StorageError) {
     self.layer = layer
-    self.original = try Connection(":memory:", vfs: layer.names.writer)
+    self.original = try Connection(":memory:", vfs: layer.systems.writer)
     try self.replace("changes", 0...0, in: connection) { [unowned self, unowned connection] _ in
       (self.changes ?? Int(sqlite3_changes(connection.handle))).sqlValue
     }

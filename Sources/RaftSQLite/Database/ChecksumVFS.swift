@@ -23,8 +23,8 @@ final class ChecksumVFS: @unchecked Sendable {
   /// The end of each page, which SQLite leaves alone.
   static let reservedSize = 8
 
-  /// The names of the file systems.
-  private(set) var names = (writer: "", reader: "")
+  /// The layers of the writing connection and of the others; set at the end of `init`.
+  private(set) var systems: (writer: VirtualFileSystem?, reader: VirtualFileSystem?)
   /// The time of the writing connection, in milliseconds since 1970; only its thread uses this.
   var now: Int64 = 0
   /// Receives the growth of a temporary file of the writing connection; `false` forbids it.
@@ -43,7 +43,6 @@ final class ChecksumVFS: @unchecked Sendable {
   ///
   /// SQLite checks the log only when it opens it.
   private let logChecksums = Guarded<[Int64: UInt64]>([:])
-  private let systems = UnsafeMutablePointer<raft_sqlite_vfs>.allocate(capacity: 2)
   private let methods = UnsafeMutablePointer<raft_sqlite_methods>.allocate(
     capacity: Kind.allCases.count)
   private let methodsLock = Guarded(())
@@ -56,44 +55,24 @@ final class ChecksumVFS: @unchecked Sendable {
     self.repair.prepare.withLock { $0 = { [weak self] in self?.findCopies() } }
     // This must precede the first use of SQLite.
     _ = AllocationHook.isInstalled
-    let owner = Unmanaged.passUnretained(self).toOpaque()
-    self.names = ("raft-writer-\(owner)", "raft-reader-\(owner)")
     self.methods.initialize(repeating: raft_sqlite_methods(), count: Kind.allCases.count)
-    for (index, name) in [self.names.writer, self.names.reader].enumerated() {
-      var vfs = raft_sqlite_vfs(named: name, owner: owner)
-      vfs.base.xOpen = { ChecksumVFS.open($0, $1, $2, $3, $4) }
-      if index == 0 {
-        vfs.base.xCurrentTimeInt64 = { vfs, time in
-          let layer: ChecksumVFS = unretained(raft_sqlite_vfs(vfs).owner)
-          time?.pointee = julianMilliseconds(layer.now)
-          return SQLITE_OK
-        }
+    self.systems.reader = VirtualFileSystem(owner: self) {
+      $0.xOpen = { ChecksumVFS.open($0, $1, $2, $3, $4) }
+    }
+    self.systems.writer = VirtualFileSystem(owner: self) { vfs in
+      vfs.xOpen = { ChecksumVFS.open($0, $1, $2, $3, $4) }
+      vfs.xCurrentTimeInt64 = { vfs, time in
+        let layer: ChecksumVFS = unretained(raft_sqlite_vfs(vfs).owner)
+        time?.pointee = julianMilliseconds(layer.now)
+        return SQLITE_OK
       }
-      (self.systems + index).initialize(to: vfs)
     }
   }
 
-  deinit {
-    self.withdraw()
-    for index in 0..<2 { self.systems[index].base.zName.deallocate() }
-    self.systems.deallocate()
-    self.methods.deallocate()
-  }
+  deinit { self.methods.deallocate() }
 
-  /// Lets connections be opened.
-  func register() {
-    for index in 0..<2 { sqlite3_vfs_register(self.base(index), 0) }
-  }
-
-  /// Call it after the last connection, since SQLite searches all file systems to open any database.
-  func withdraw() {
-    for index in 0..<2 { sqlite3_vfs_unregister(self.base(index)) }
-    self.logChecksums.withLock { $0 = [:] }
-  }
-
-  private func base(_ index: Int) -> UnsafeMutablePointer<sqlite3_vfs> {
-    (self.systems + index).base
-  }
+  /// Call it after the last connection has closed the write-ahead log.
+  func forgetLog() { self.logChecksums.withLock { $0 = [:] } }
 
   // MARK: Checksums
 
@@ -179,7 +158,7 @@ final class ChecksumVFS: @unchecked Sendable {
       switch flags {
       case _ where flags & SQLITE_OPEN_MAIN_DB != 0: .database
       case _ where flags & SQLITE_OPEN_WAL != 0: .log
-      case _ where vfs == layer.base(0): flags & temporary != 0 ? .temporary : .journal
+      case _ where vfs == layer.systems.writer?.base: flags & temporary != 0 ? .temporary : .journal
       default: name == nil ? .query : nil
       }
     guard code == SQLITE_OK, let kind, let system = file?.pointee.pMethods else { return code }
@@ -345,30 +324,6 @@ final class ChecksumVFS: @unchecked Sendable {
     let files = (unretained(methods.owner) as ChecksumVFS).temporaryFiles
     guard files.admitsQueryFile(from: offset, to: offset + Int64(count)) else { return SQLITE_FULL }
     return methods.system.pointee.xWrite(file, bytes, count, offset)
-  }
-}
-
-extension raft_sqlite_vfs {
-  /// Copies the system's functions; the owner frees the name.
-  init(named name: String, owner: UnsafeMutableRawPointer) {
-    guard let system = sqlite3_vfs_find(SQLiteLibrary.fileSystem) else {
-      preconditionFailure("SQLite cannot start")
-    }
-    self.init(base: system.pointee, system: system, owner: owner)
-    let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: name.utf8CString.count)
-    _ = copy.initialize(from: name.utf8CString)
-    (self.base.zName, self.base.pNext) = (UnsafePointer(copy.baseAddress), nil)
-  }
-
-  /// Reads the structure that SQLite passes to a function.
-  init(_ vfs: UnsafeMutablePointer<sqlite3_vfs>?) {
-    self = UnsafeRawPointer(vfs)?.load(as: Self.self) ?? Self()
-  }
-}
-
-extension UnsafeMutablePointer<raft_sqlite_vfs> {
-  var base: UnsafeMutablePointer<sqlite3_vfs> {
-    UnsafeMutableRawPointer(self).assumingMemoryBound(to: sqlite3_vfs.self)
   }
 }
 

@@ -6,12 +6,15 @@ import Raft
 protocol WritingRules: StatementRules {
   /// Whether existing rows may violate a foreign key without SQLite having counted them.
   var needsKeyCheck: Bool { get set }
-  /// Runs the body, which applies new migrations.
-  func migrating(_ body: () throws -> Void) throws
+  /// Runs one migration, after which foreign keys must be checked.
+  func migrating(_ step: () throws -> Void) throws
 }
 
 extension WritingRules {
-  func migrating(_ body: () throws -> Void) throws { try body() }
+  func migrating(_ step: () throws -> Void) throws {
+    self.needsKeyCheck = true
+    try step()
+  }
 }
 
 extension Connection {
@@ -33,44 +36,22 @@ extension Connection {
     return texts
   }
 
-  /// The rows that violate a foreign key.
-  struct Orphans {
-    /// How many each table has.
-    var counts: [String: Int] = [:]
-    /// Why they could not all be counted, such as a key that refers to no unique column.
-    var error: SQLiteError?
-  }
-
-  /// Counts them; the error says if there are more than before.
-  func orphans(under rules: any WritingRules, comparedTo former: Orphans? = nil)
-    throws(StorageError) -> Orphans
-  {
-    var (found, room, grown) = (Orphans(), former?.counts.values.reduce(0, +) ?? .max, "")
-    do {
-      _ = try self.run("PRAGMA foreign_key_check", under: rules.limits.map { CheckRules($0) }) {
-        let table = $1[0].text ?? ""
-        found.counts[table, default: 0] += 1
-        // A table may have been renamed, so only the sum decides.
-        if found.counts[table] ?? 0 > former?.counts[table] ?? 0 { grown = table }
-        room -= 1
-        if room < 0 { throw SQLiteError.foreignKey(" in \(grown)") }
+  /// What a command must not leave behind where every replica runs it.
+  func violation(after rules: any WritingRules) throws(StorageError) -> SQLiteError? {
+    if rules.needsKeyCheck {
+      do {
+        _ = try self.run("PRAGMA foreign_key_check", under: nil) { _, row in
+          throw SQLiteError.foreignKey(" in \(row[0].text ?? "")")
+        }
+      } catch {
+        if let failure = self.failure { throw failure }
+        return error as? SQLiteError
       }
-    } catch {
-      if let failure = self.failure { throw failure }
-      found.error = error as? SQLiteError
     }
-    return found
+    return try self.temporaryObjectError()
   }
 
-  /// What a command must not leave behind.
-  func violation(after rules: any WritingRules, tolerating former: Orphans = Orphans())
-    throws(StorageError) -> SQLiteError?
-  {
-    if rules.needsKeyCheck, let error = try self.orphans(under: rules, comparedTo: former).error,
-      error != former.error
-    {
-      return error
-    }
+  func temporaryObjectError() throws(StorageError) -> SQLiteError? {
     guard sqlite3_txn_state(self.handle, "temp") == SQLITE_TXN_WRITE,
       try !self.runInternal("SELECT 1 FROM sqlite_temp_master").isEmpty
     else { return nil }

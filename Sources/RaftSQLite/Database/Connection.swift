@@ -80,9 +80,10 @@ final class Connection {
   /// Counts how often the cache was emptied.
   private var generation = 0
 
-  init(_ path: String, vfs: String? = nil, isReadOnly: Bool = false, repair: PageRepair? = nil)
-    throws(StorageError)
-  {
+  init(
+    _ path: String, vfs: VirtualFileSystem? = nil, isReadOnly: Bool = false,
+    repair: PageRepair? = nil
+  ) throws(StorageError) {
     let mode = isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
     let handle = try Sandbox.open(path, mode, vfs: vfs)
     (self.handle, self.path, self.repair) = (handle, path, repair)

@@ -266,7 +266,7 @@ final class Readers: Sendable {
     let connection =
       if let open = reader.connection { open } else {
         try Connection(
-          self.path, vfs: self.layer.names.reader, isReadOnly: true, repair: self.layer.repair)
+          self.path, vfs: self.layer.systems.reader, isReadOnly: true, repair: self.layer.repair)
       }
     if reader.connection == nil {
       try self.extensions.add(to: connection.handle)

@@ -48,7 +48,7 @@ public struct SQLiteDatabase {
   /// In a command, runs those of the migrations that have not run before; returns how many.
   ///
   /// Pass all migrations in their order, and only ever append. A shorter list does nothing. Foreign
-  /// keys have no actions during migrations; the command fails if more rows violate them afterwards.
+  /// keys have no actions during migrations; the command fails if more rows of a table violate them afterwards.
   /// Unless its `workLimit` is below the default, that grows by eight times the size of the database.
   ///
   /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place.
@@ -64,17 +64,16 @@ public struct SQLiteDatabase {
     // Dropping a table in order to rebuild it would delete the rows that refer to it.
     self.connection.enforceForeignKeys(false)
     defer { self.connection.enforceForeignKeys(true) }
-    defer { rules.needsKeyCheck = true }
-    try rules.migrating {
-      for (number, migration) in zip(1..., migrations).dropFirst(done.count) {
-        do { try self.execute(SQL(text: migration)) } catch let error as SQLiteError {
-          throw SQLiteError(
-            error.kind, "migration \(number): \(error)", extendedCode: error.extendedCode)
-        }
-        _ = try self.connection.run(
-          "INSERT INTO main._raft_migrations VALUES (\(number), \(migration))", under: nil
-        ) { _, _ in }
+    for (number, migration) in zip(1..., migrations).dropFirst(done.count) {
+      do {
+        try rules.migrating { try self.execute(SQL(text: migration)) }
+      } catch let error as SQLiteError {
+        throw SQLiteError(
+          error.kind, "migration \(number): \(error)", extendedCode: error.extendedCode)
       }
+      _ = try self.connection.run(
+        "INSERT INTO main._raft_migrations VALUES (\(number), \(migration))", under: nil
+      ) { _, _ in }
     }
     return migrations.count - done.count
   }

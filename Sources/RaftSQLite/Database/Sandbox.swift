@@ -18,13 +18,15 @@ enum Sandbox {
   ]
 
   /// Opens a connection, whose authorizer must ask ``objection(to:)``.
-  static func open(_ path: String, _ mode: Int32, vfs: String?) throws(StorageError)
+  static func open(_ path: String, _ mode: Int32, vfs: VirtualFileSystem?) throws(StorageError)
     -> OpaquePointer
   {
     var opened: OpaquePointer?
     // The application may have enabled shared caches, or another default file system.
     let flags = mode | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE
-    var code = sqlite3_open_v2(path, &opened, flags, vfs ?? SQLiteLibrary.fileSystem)
+    var code =
+      vfs?.whileKnown { sqlite3_open_v2(path, &opened, flags, vfs?.name) }
+      ?? sqlite3_open_v2(path, &opened, flags, SQLiteLibrary.fileSystem)
     // Its option does not apply to bound parameters.
     for count: Int32 in 1...2 where code == SQLITE_OK {
       code = sqlite3_create_function(

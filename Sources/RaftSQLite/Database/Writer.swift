@@ -45,13 +45,17 @@ final class Writer {
   private var logPages = 0
   /// The pages that the last checkpoint has left in the log, and after how many more the next is tried.
   private var (logPagesLeft, checkpointPages) = (0, 8192)
-  /// The most pages that the file may have had since it was last cut, and when that was last tried.
-  private var (pagesPeak, lastCut) = (0, ContinuousClock.Instant?.none)
+  /// The most pages that the file has had since it was last cut.
+  private var pagesPeak = 0
+  /// Whether `secure_delete` is on.
+  var erasesDeletedRows = false
+  /// Whether the files have space or deleted rows that ``emptyLog()`` would remove.
+  private(set) var needsEmptyLog = false
 
   /// Opens the database, or creates it.
   init(_ path: String, _ layer: ChecksumVFS, _ readers: Readers) throws(StorageError) {
     (self.path, self.layer, self.readers) = (path, layer, readers)
-    self.connection = try Connection(path, vfs: layer.names.writer, repair: layer.repair)
+    self.connection = try Connection(path, vfs: layer.systems.writer, repair: layer.repair)
     // This skips what it cannot parse: a schema in format 2 may be that of a newer SQLite.
     _ = raft_sqlite_configure(self.connection.handle, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1)
     // Where every replica runs a command, all must choose the same plan.
@@ -272,26 +276,19 @@ final class Writer {
       let limit = self.nextCheckpoint
       let count = try pages.commit(through: position, notes: notes, checkpointAt: limit)
       self.readers.noteCommit()
+      if self.erasesDeletedRows { self.needsEmptyLog = true }
       guard let count else { return }
-      self.logPages = count
-      try self.returnSpace(beyond: pages.state.pageCount)
+      (self.logPages, self.pagesPeak) = (count, max(self.pagesPeak, pages.state.pageCount))
+      if self.pagesPeak - pages.state.pageCount > max(256, self.pagesPeak / 8) {
+        (self.pagesPeak, self.needsEmptyLog) = (pages.state.pageCount, true)
+        try self.emptyLog()
+      }
     } else {
       try self.commitCommands(notes: notes)
       self.readers.noteCommit()
     }
     guard self.logPages >= self.nextCheckpoint else { return }
     _ = try self.checkpoint(isUrgent: self.logPages >= Self.logPagesMax)
-  }
-
-  /// Shortens the files after the database has shrunk; beside a long query, a later batch does.
-  private func returnSpace(beyond pageCount: Int) throws(StorageError) {
-    self.pagesPeak = max(self.pagesPeak, pageCount)
-    guard self.pagesPeak - pageCount > max(256, pageCount / 8),
-      self.lastCut.map({ .now - $0 > .seconds(1) }) ?? true
-    else { return }
-    self.lastCut = .now
-    guard try self.checkpoint(isUrgent: false, emptiesLog: true) else { return }
-    (self.pagesPeak, self.lastCut) = (pageCount, nil)
   }
 
   private func commitCommands(notes: [UInt8]) throws(StorageError) {
@@ -332,16 +329,6 @@ final class Writer {
     try self.connection.runInternal("DELETE FROM _raft_notes WHERE log_index <= \(last)")
   }
 
-  /// Syncs the write-ahead log, which makes all committed batches durable.
-  func sync() throws(StorageError) {
-    if self.isInTransaction { try self.commit(notes: []) }
-    var log: UnsafeMutablePointer<sqlite3_file>?
-    try self.connection.check(
-      sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log))
-    try self.connection.check(
-      log?.pointee.pMethods?.pointee.xSync(log, SQLITE_SYNC_FULL) ?? SQLITE_IOERR)
-  }
-
   /// Copies the write-ahead log into the file; `true` if all of it, so that the log begins anew.
   ///
   /// No other connection does this: beside a write, it can corrupt the database before SQLite
@@ -357,7 +344,8 @@ final class Writer {
     if isComplete, isAlone, emptiesLog {
       sqlite3_busy_timeout(self.connection.handle, 0)
       defer { sqlite3_busy_timeout(self.connection.handle, 2000) }
-      if try self.copyLog(SQLITE_CHECKPOINT_TRUNCATE) { try self.log.noteCommit() }
+      self.needsEmptyLog = try !self.copyLog(SQLITE_CHECKPOINT_TRUNCATE)
+      try self.log.noteCommit()
     }
     self.logPagesLeft = self.logPages
     return isComplete
@@ -366,19 +354,6 @@ final class Writer {
   /// Sets the length of the write-ahead log at which a checkpoint is tried.
   func limitLog(to byteCount: Int) {
     (self.checkpointPages, self.log.bytesKept) = (byteCount / Page.size, byteCount * 3 / 2)
-  }
-
-  /// Copies the log into the file, and lets the end of the connection remove it and its index.
-  ///
-  /// - Returns: `false` if a reader in another process keeps pages in the log, which then stays.
-  func prepareToClose() throws(StorageError) -> Bool {
-    sqlite3_busy_timeout(self.connection.handle, 0)
-    guard try self.copyLog(SQLITE_CHECKPOINT_TRUNCATE) else { return false }
-    _ = raft_sqlite_configure(self.connection.handle, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0)
-    // The default depends on how the library was built.
-    var keepsLog: Int32 = 0
-    sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_PERSIST_WAL, &keepsLog)
-    return true
   }
 
   /// Returns whether all of the log is in the file; with `TRUNCATE`, it is then empty.

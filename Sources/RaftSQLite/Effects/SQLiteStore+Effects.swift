@@ -16,6 +16,10 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     self.store.effects.observer.withLock { $0 = observer }
   }
 
+  func deferWork(with schedule: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void) {
+    self.store.effects.schedule = schedule
+  }
+
   var takesEffects: Bool { self.store.takesEffects == true }
 
   func copyBase() throws(StorageError) -> any Effect {
@@ -94,6 +98,8 @@ extension SQLiteStore {
     let status = Guarded(EffectStatus())
     let observer = Guarded<@Sendable () -> Void>({})
     var evaluator: Evaluator?
+    var schedule: (@Sendable (@escaping @Sendable () -> Void) -> Void)?
+    var isCheckpointScheduled = false
     var parts: PartsFile?
     var image: BaseImage?
     /// Whether the open batch changes the schema.
@@ -178,7 +184,7 @@ extension SQLiteStore {
     guard logID.index > self.position?.index ?? 0 else { return }
     try self.wakeUp()
     guard try !self.applyInMemory(part, at: logID) else { return }
-    if part.end != nil, part.number > 0 || bytes.bytes.count > 16 << 10 {
+    if part.end != nil, (self.effects.parts?.content?.size ?? 0) + bytes.bytes.count > 16 << 10 {
       self.longWork.begin(in: self.account?.budget)
     }
     let isComplete = try self.use { writer in
@@ -283,11 +289,25 @@ extension SQLiteStore {
     try self.remove(BaseImage.suffix)
   }
 
+  /// Empties the write-ahead log soon, even without another write, if it holds back space or deleted rows.
+  func scheduleCheckpoint() {
+    guard self.writer?.needsEmptyLog == true,
+      !exchange(&self.effects.isCheckpointScheduled, with: true)
+    else { return }
+    self.effects.schedule? { [weak self] in
+      guard let self else { return }
+      self.effects.isCheckpointScheduled = false
+      // An error stops the node.
+      guard self.isAwake, (try? self.use { try $0.emptyLog() }) != nil else { return }
+      self.scheduleCheckpoint()
+    }
+  }
+
   /// Lets queries see a new schema, and notes whether this version of SQLite can read it.
   func checkSchema() throws(StorageError) {
     self.readers.noteSchemaChange()
     let connection = try Connection(
-      self.path, vfs: self.layer.names.reader, isReadOnly: true, repair: self.layer.repair)
+      self.path, vfs: self.layer.systems.reader, isReadOnly: true, repair: self.layer.repair)
     // A function that SQLite does not accept is thus found at the start, and not by the first leader.
     try self.extensions.add(to: connection.handle)
     let code = sqlite3_exec(connection.handle, "SELECT 1 FROM _raft_state", nil, nil, nil)
@@ -298,6 +318,8 @@ extension SQLiteStore {
         + "replicates until its SQLite is upgraded: \(String(cString: sqlite3_errmsg(connection.handle)))"
     } else {
       try connection.check(code)
+      try connection.loadSettings()
+      self.writer?.erasesDeletedRows = try connection.setting("secure_delete") != 0
     }
     guard self.effects.status.withLock({ exchange(&$0.obstacle, with: obstacle) }) != obstacle
     else {

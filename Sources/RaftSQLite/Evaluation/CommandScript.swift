@@ -21,6 +21,9 @@ struct CommandScript {
     "foreign_keys": 1, "legacy_alter_table": 0, "recursive_triggers": 0, "automatic_index": 1,
     "reverse_unordered_selects": 0, "analysis_limit": 0,
   ]
+  private static let settingsOfWrites = [
+    "foreign_keys", "legacy_alter_table", "recursive_triggers",
+  ]
   /// The settings that the table `_raft_settings` keeps for later commands.
   static let storedSettings = ["max_page_count", "secure_delete"]
 
@@ -33,11 +36,19 @@ struct CommandScript {
   /// The settings that no statement has followed yet.
   private var unusedSettings: [String] = []
 
+  /// The statements that store settings.
+  static func text(storing settings: [String: UInt64]) -> String {
+    """
+    CREATE TABLE IF NOT EXISTS main._raft_settings (name TEXT PRIMARY KEY, value INTEGER) WITHOUT ROWID;
+    REPLACE INTO main._raft_settings VALUES \(settings.map { "('\($0)', \($1))" }.joined(separator: ", "))
+    """
+  }
+
   /// Notes a statement that is about to run.
-  mutating func note(_ control: Control?) throws(SQLiteError) {
+  mutating func note(_ control: Control?, isWrite: Bool) throws(SQLiteError) {
     self.endsWithSavepoint = false
     switch control {
-    case nil: if !self.unusedSettings.isEmpty { self.unusedSettings = [] }
+    case nil: self.unusedSettings.removeAll { isWrite || !Self.settingsOfWrites.contains($0) }
     case .setting(let name, _):
       self.unusedSettings.append(name)
       if Self.storedSettings.contains(name) { self.changesStoredSettings = true }
@@ -48,7 +59,7 @@ struct CommandScript {
       self.hasBegun = true
     case .commit:
       guard self.hasBegun || !self.savepoints.isEmpty else { throw Self.split("COMMIT", "BEGIN") }
-      (self.hasBegun, self.savepoints) = (false, [])
+      (self.hasBegun, self.savepoints, self.unusedSettings) = (false, [], [])
     case .savepoint(let name):
       self.savepoints.append((name, false))
       self.endsWithSavepoint = true
@@ -73,11 +84,16 @@ struct CommandScript {
     guard !self.endsWithSavepoint, !isText || self.savepoints.allSatisfy(\.isUsed) else {
       throw Self.split("SAVEPOINT", "RELEASE")
     }
+    try self.checkSettings(value)
+  }
+
+  /// Throws if a setting has had no effect.
+  func checkSettings(_ value: (String) throws -> UInt64?) throws {
     for name in self.unusedSettings {
       guard let standard = Self.settings[name], try value(name) != standard else { continue }
       throw SQLiteError(
         .rejected,
-        "PRAGMA \(name) lasts only for its command: send it together with the statements that need it"
+        "PRAGMA \(name) lasts only for its command or migration: send it together with the statements that need it"
       )
     }
   }
@@ -102,28 +118,35 @@ extension Connection {
     return (try? Connection(":memory:").runInternal(SQL(text: text)))?.first?[0].bits
   }
 
-  /// Takes over the settings that the database has stored.
-  func loadSettings() throws(StorageError) {
-    var text = ""
-    // Most databases have no such table.
-    _ = try? self.run("SELECT name, value FROM _raft_settings", under: nil) { _, row in
-      guard let name = row[0].text, CommandScript.storedSettings.contains(name),
-        let value = row[1].bits
-      else { return }
-      text += "PRAGMA \(name) = \(name == "secure_delete" && value == 2 ? "FAST" : "\(value)");"
+  /// The settings that the database has stored.
+  func storedSettings() throws(StorageError) -> [String: UInt64] {
+    var settings: [String: UInt64] = [:]
+    do {
+      _ = try self.run("SELECT name, value FROM _raft_settings", under: nil) { _, row in
+        guard let name = row[0].text, CommandScript.storedSettings.contains(name) else { return }
+        settings[name] = row[1].bits
+      }
+    } catch {
+      // Most databases have no such table.
+      if let failure = error as? StorageError { throw failure }
     }
-    try self.runInternal(SQL(text: text))
+    return settings
   }
 
-  /// Stores them in the open transaction, even beyond the limit of pages.
-  func storeSettings() throws {
-    var text = """
-      PRAGMA max_page_count = \(Int32.max);
-      CREATE TABLE IF NOT EXISTS main._raft_settings (name TEXT PRIMARY KEY, value INTEGER) WITHOUT ROWID;
-      """
-    for name in CommandScript.storedSettings {
-      text += "REPLACE INTO main._raft_settings VALUES ('\(name)', \(try self.setting(name) ?? 0));"
+  /// Takes them over.
+  func loadSettings() throws(StorageError) {
+    let settings = try self.storedSettings().merging(["secure_delete": 0]) { stored, _ in stored }
+    for (name, value) in settings {
+      let text = name == "secure_delete" && value == 2 ? "FAST" : "\(value)"
+      try self.runInternal(SQL(text: "PRAGMA \(name) = \(text)"))
     }
+  }
+
+  /// Stores the present ones in the open transaction, even beyond the limit of pages.
+  func storeSettings() throws {
+    var settings: [String: UInt64] = [:]
+    for name in CommandScript.storedSettings { settings[name] = try self.setting(name) }
+    let text = "PRAGMA max_page_count = \(Int32.max); " + CommandScript.text(storing: settings)
     _ = try self.run(SQL(text: text), under: nil) { _, _ in }
     try self.loadSettings()
   }

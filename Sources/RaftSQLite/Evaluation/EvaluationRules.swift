@@ -24,7 +24,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
   private var needsVacuum = false
   private var isMigrating = false
   /// Those from before its migrations.
-  private var formerOrphans = Connection.Orphans()
+  private var formerOrphans: Orphans?
   private let whenLong: () -> Void
   private unowned let connection: Connection
   private unowned let files: PendingVFS
@@ -51,22 +51,28 @@ final class EvaluationRules: WritingRules, LocalLimits {
     (self.wantsVacuum, self.ignoresForeignKeys, self.needsNameCheck) = (false, false, false)
     (self.work, self.workLimit, self.files.temporaryBytes) = (0, workLimit, 0)
     self.start = (self.files.database.size, .now)
-    (self.script, self.needsVacuum, self.formerOrphans) = (CommandScript(), false, .init())
+    (self.script, self.needsVacuum, self.formerOrphans) = (CommandScript(), false, nil)
     self.connection.resetMemory()
   }
 
-  func migrating(_ body: () throws -> Void) throws {
+  func migrating(_ step: () throws -> Void) throws {
     if !self.needsKeyCheck {
       // A lower limit was chosen on purpose.
       if self.workLimit >= 100_000_000 {
         self.workLimit += min(8 * self.start.size, .max - self.workLimit)
       }
-      self.formerOrphans = try self.connection.orphans(under: self)
+      self.formerOrphans = try Orphans(in: self.connection, under: self)
     }
-    self.isMigrating = true
+    (self.isMigrating, self.needsKeyCheck) = (true, true)
     // The migrations end with foreign keys enforced.
     defer { (self.isMigrating, self.ignoresForeignKeys) = (false, false) }
-    try body()
+    try step()
+    guard self.script.hasChangedConnection else { return }
+    // A step must do the same whether or not the one before it runs in the same command.
+    try self.script.checkSettings { $0 == "foreign_keys" ? 1 : try self.connection.setting($0) }
+    for (name, value) in CommandScript.settings where name != "foreign_keys" {
+      try self.connection.runInternal(SQL(text: "PRAGMA \(name) = \(value)"))
+    }
   }
 
   /// Ends a command before its commit; throws if it must not take effect.
@@ -75,9 +81,10 @@ final class EvaluationRules: WritingRules, LocalLimits {
     guard !self.needsVacuum || self.wantsVacuum else {
       throw SQLiteError(.rejected, "PRAGMA auto_vacuum needs a VACUUM in the same command")
     }
-    if let error = try self.connection.violation(after: self, tolerating: self.formerOrphans) {
-      throw error
+    if let former = self.formerOrphans {
+      try Orphans(in: self.connection, under: self).check(against: former)
     }
+    if let error = try self.connection.temporaryObjectError() { throw error }
     if self.script.changesStoredSettings { try self.connection.storeSettings() }
   }
 
@@ -133,7 +140,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
     let name = pragma.first
     if name == "optimize" { traits.changesSchema = true }
     guard name != "wal_checkpoint" else {
-      traits.rejectionReason = "PRAGMA wal_checkpoint is not needed: each replica makes its own"
+      traits.rejectionReason =
+        "PRAGMA wal_checkpoint is not needed: replicas make one soon after the database shrinks, or secure_delete erases rows"
       return SQLITE_DENY
     }
     guard let value = pragma.argument, !Self.pragmas.contains(name) else { return SQLITE_OK }
@@ -170,7 +178,18 @@ final class EvaluationRules: WritingRules, LocalLimits {
     {
       self.needsNameCheck = true
     }
-    if sqlite3_stmt_isexplain(statement) == 0 { try self.script.note(traits.control) }
+    var control = traits.control
+    if case .setting(let name, _) = control {
+      guard name != "max_page_count" || !self.wantsVacuum else {
+        throw SQLiteError(.rejected, "a VACUUM runs last: set max_page_count in the next command")
+      }
+    } else if self.isMigrating {
+      // A step cannot be corrected once it has run somewhere, and is part of one transaction anyway.
+      control = nil
+    }
+    if sqlite3_stmt_isexplain(statement) == 0 {
+      try self.script.note(control, isWrite: sqlite3_stmt_readonly(statement) == 0)
+    }
     if traits.needsTriggerCheck { self.formerObjections = try self.objectionsToTriggers() }
     self.steps.append(0)
   }

@@ -31,7 +31,7 @@ final class Evaluator {
   private func connect() throws(StorageError) -> (connection: Connection, rules: EvaluationRules) {
     if let open { return open }
     do throws(StorageError) {
-      let connection = try Connection(self.path, vfs: self.files.name)
+      let connection = try Connection(self.path, vfs: self.files.system)
       try self.extensions.add(to: connection.handle)
       // Nothing else changes the pages that it sees, so with an exclusive lock its cache stays valid.
       try connection.runInternal(
@@ -131,7 +131,7 @@ final class Evaluator {
     sqlite3_limit(connection.handle, SQLITE_LIMIT_ATTACHED, 1)
     defer { sqlite3_limit(connection.handle, SQLITE_LIMIT_ATTACHED, 0) }
     return try self.attempt(on: connection) {
-      _ = try connection.run("VACUUM", under: nil) { _, _ in }
+      _ = try self.files.system?.whileKnown { try connection.run("VACUUM", under: nil) { _, _ in } }
     }
   }
 

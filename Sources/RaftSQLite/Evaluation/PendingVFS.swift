@@ -20,7 +20,8 @@ final class PendingVFS {
 
   private typealias Handle = UnsafeMutablePointer<sqlite3_file>?
 
-  private(set) var name = ""
+  /// Set at the end of `init`.
+  private(set) var system: VirtualFileSystem?
   let database: PendingDatabase
   /// The time, in milliseconds since 1970.
   var now: Int64 = 0
@@ -30,40 +31,32 @@ final class PendingVFS {
   /// The first error of a file; SQLite gets only a code.
   var failure: StorageError?
   private let path: String
-  private let vfs = UnsafeMutablePointer<raft_sqlite_vfs>.allocate(capacity: 1)
   private let methods = UnsafeMutablePointer<sqlite3_io_methods>.allocate(capacity: 1)
 
   init(_ database: PendingDatabase, at path: String) {
     (self.database, self.path) = (database, path)
-    let owner = Unmanaged.passUnretained(self).toOpaque()
-    self.name = "raft-pending-\(owner)"
-    var vfs = raft_sqlite_vfs(named: self.name, owner: owner)
-    vfs.base.szOsFile = Int32(MemoryLayout<(sqlite3_file, UnsafeRawPointer)>.size)
-    vfs.base.xOpen = { vfs, _, file, flags, result in
-      result?.pointee = flags
-      (unretained(raft_sqlite_vfs(vfs).owner) as PendingVFS).open(file, flags: flags)
-      return SQLITE_OK
-    }
-    vfs.base.xDelete = { _, _, _ in SQLITE_OK }
-    vfs.base.xAccess = { _, _, _, exists in
-      exists?.pointee = 0
-      return SQLITE_OK
-    }
-    vfs.base.xCurrentTimeInt64 = { vfs, time in
-      time?.pointee = julianMilliseconds((unretained(raft_sqlite_vfs(vfs).owner) as PendingVFS).now)
-      return SQLITE_OK
-    }
-    self.vfs.initialize(to: vfs)
     self.methods.initialize(to: Self.makeMethods())
-    sqlite3_vfs_register(self.vfs.base, 0)
+    self.system = VirtualFileSystem(owner: self) { vfs in
+      vfs.szOsFile = Int32(MemoryLayout<(sqlite3_file, UnsafeRawPointer)>.size)
+      vfs.xOpen = { vfs, _, file, flags, result in
+        result?.pointee = flags
+        (unretained(raft_sqlite_vfs(vfs).owner) as PendingVFS).open(file, flags: flags)
+        return SQLITE_OK
+      }
+      vfs.xDelete = { _, _, _ in SQLITE_OK }
+      vfs.xAccess = { _, _, _, exists in
+        exists?.pointee = 0
+        return SQLITE_OK
+      }
+      vfs.xCurrentTimeInt64 = { vfs, time in
+        time?.pointee = julianMilliseconds(
+          (unretained(raft_sqlite_vfs(vfs).owner) as PendingVFS).now)
+        return SQLITE_OK
+      }
+    }
   }
 
-  deinit {
-    sqlite3_vfs_unregister(self.vfs.base)
-    self.vfs.pointee.base.zName.deallocate()
-    self.vfs.deallocate()
-    self.methods.deallocate()
-  }
+  deinit { self.methods.deallocate() }
 
   private func open(_ file: Handle, flags: Int32) {
     let isDatabase = flags & SQLITE_OPEN_MAIN_DB != 0

@@ -19,10 +19,12 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
 
   /// Makes the file, which is removed with this object; this takes long, and blocks.
   ///
-  /// - Parameter proceed: Gets the share of a dump that is read; an error ends the import.
+  /// - Parameters:
+  ///   - settings: The stored settings of the database that it replaces, which stay.
+  ///   - proceed: Gets the share of a dump that is read; an error ends the import.
   init(
     of source: String, beside database: String, _ extensions: SQLExtensions,
-    proceed: (Double) throws -> Void
+    settings: [String: UInt64] = [:], proceed: (Double) throws -> Void
   ) throws {
     (self.source, self.extensions) = (source, extensions)
     self.path = database + Self.suffix + "-\(UInt32.random(in: 0 ... .max))"
@@ -33,11 +35,14 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     }
     if head.starts(with: SQLiteStore.magic) { try self.copyDatabase() }
     try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) { handle in
-      try self.run("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF", on: handle)
+      try self.run("PRAGMA journal_mode = TRUNCATE; PRAGMA synchronous = OFF", on: handle)
       if !head.starts(with: SQLiteStore.magic) { try self.runDump(of: size, on: handle, proceed) }
     }
     // A new connection sees the virtual tables of a dump, and has none of its settings.
-    try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE, self.finish)
+    try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE) { handle in
+      if !settings.isEmpty { try self.run(CommandScript.text(storing: settings), on: handle) }
+      try self.finish(handle)
+    }
     self.file = try self.reading { try self.files.open(self.path, .readOnly) }
   }
 
@@ -110,7 +115,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     throws
   {
     sqlite3_limit(handle, SQLITE_LIMIT_ATTACHED, 1)
-    // The pages must keep their size, and without a journal nothing can be rolled back.
+    // The pages must keep their size, and `sqlite3` ends a dump with a ROLLBACK after an error.
     sqlite3_set_authorizer(
       handle,
       { _, code, first, second, _, trigger in
@@ -121,6 +126,8 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
           (SQLITE_PRAGMA, "cell_size_check"):
           return SQLITE_IGNORE
         case (SQLITE_TRANSACTION, "rollback"): return SQLITE_DENY
+        case (SQLITE_PRAGMA, let name) where CommandScript.storedSettings.contains(name):
+          return SQLITE_DENY
         // A VACUUM attaches a temporary database, whose name is empty.
         case (SQLITE_ATTACH, _): return first?.pointee == 0 ? SQLITE_OK : SQLITE_DENY
         default: return Sandbox.objection(to: action) == nil ? SQLITE_OK : SQLITE_DENY
@@ -134,7 +141,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
         sqlite3_exec(handle, $0.bindMemory(to: CChar.self).baseAddress, nil, nil, nil)
       }
       if code == SQLITE_AUTH {
-        let reason = "the dump has a ROLLBACK, an attached database, or a pragma for the process"
+        let reason = "the dump has a ROLLBACK, an attached database, or a pragma that is a setting"
         throw self.error("line \(lines.first): \(reason)")
       }
       try self.check(code, of: handle, "line \(lines.first): ")

@@ -15,7 +15,7 @@ extension RaftServer {
   ///
   /// - Parameters:
   ///   - path: The file. Its content is not changed, and the application may have it open.
-  ///   - replacing: Whether to replace a state that has tables. Idempotency keys and locks stay.
+  ///   - replacing: Whether to replace a state that has tables. Idempotency keys, locks and a quota stay.
   ///   - progress: Gets the share of the work that is done, from 0 to 1; it must be quick.
   /// - Returns: `false` if the cluster has tables already, and they were not to be replaced.
   /// - Throws: ``SQLiteError`` if the file cannot be imported; `ClusterError`.
@@ -58,7 +58,8 @@ extension DatabaseImport {
   fileprivate static func make(
     of path: String, for store: SQLiteStore, progress: @Sendable (Double) -> Void
   ) async throws -> DatabaseImport {
-    try DatabaseImport(of: path, beside: store.path, store.extensions) {
+    let settings = try await store.query { try $0.connection.storedSettings() }
+    return try DatabaseImport(of: path, beside: store.path, store.extensions, settings: settings) {
       try Task.checkCancellation()
       progress($0)
     }

@@ -17,6 +17,7 @@ extension SQLiteStore: SleepingStore {
     /// `false` if a reader in another process has kept pages in the write-ahead log.
     let isSynced: Bool
     let hasParts: Bool
+    let erasesDeletedRows: Bool
     /// The end of later batches, which have changed no page.
     var postponed: (position: LogID, notes: [UInt8])?
   }
@@ -53,14 +54,15 @@ extension SQLiteStore: SleepingStore {
       let isSynced = try writer.prepareToClose()
       return Summary(
         position: writer.position, digest: writer.digest, takesEffects: writer.pages != nil,
-        byteCount: self.byteCount, isSynced: isSynced, hasParts: self.effects.parts?.content != nil)
+        byteCount: self.byteCount, isSynced: isSynced, hasParts: self.effects.parts?.content != nil,
+        erasesDeletedRows: writer.erasesDeletedRows)
     }
     // After an error the node stops, and closes the database.
     guard let summary else { return }
     if self.effects.evaluator?.disconnect() != true { self.effects.evaluator = nil }
     if self.effects.image?.offset ?? 0 <= Self.droppedImageMax { self.effects.image = nil }
     (self.asleep, self.writer, self.effects.parts) = (summary, nil, nil)
-    self.layer.withdraw()
+    self.layer.forgetLog()
     self.closeFileIfUnused()
   }
 
@@ -85,6 +87,7 @@ extension SQLiteStore: SleepingStore {
       guard writer.position == summary.position, writer.digest == summary.digest else {
         throw StorageError.corruption(self.path, "it was replaced while it was closed")
       }
+      writer.erasesDeletedRows = summary.erasesDeletedRows
       guard let (position, notes) = summary.postponed else { return }
       writer.position = position
       try writer.commit(notes: notes)

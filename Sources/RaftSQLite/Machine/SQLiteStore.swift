@@ -162,7 +162,6 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   }
 
   func openFiles() throws -> Writer {
-    self.layer.register()
     let writer: Writer
     do { writer = try Writer(self.path, self.layer, self.readers) } catch {
       // SQLITE_IOERR_SHMSIZE: the index is built anew anyway, and a new file has other blocks.
@@ -348,6 +347,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       }
       if exchange(&self.effects.hasChangedSchema, with: false) { try self.checkSchema() }
     }
+    self.scheduleCheckpoint()
   }
 
   /// Commits rows of a database that has no position yet, and so counts as empty.

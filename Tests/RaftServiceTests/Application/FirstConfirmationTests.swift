@@ -30,15 +30,13 @@ struct FirstConfirmationTests {
     #expect(try !Self.isConfirming(cluster[1]))
   }
 
-  @Test("One whose first write came too early begins later, under any leader", arguments: 1...2)
-  func newCluster(leader: Int) async throws {
-    try await TestCluster.stage(First()) { cluster in
-      try await Self.start(cluster)
-      try await cluster[leader].transferLeadership(to: NodeID(UInt64(leader)))
-      try cluster[3].forwarding.versions[3] = 5
-      try await cluster.advance(by: .seconds(120))
-      try await cluster[3].write(First.Order(name: "b"))
-      #expect(try Self.isConfirming(cluster[3]))
+  @Test("A new one begins with its first write, although a member has not responded")
+  func newCluster() async throws {
+    try await TestCluster.run(First()) { cluster in
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in 1...2 { try await cluster.start(id) }
+      try await cluster[1].write(First.Order(name: "a"))
+      #expect(try Self.isConfirming(cluster[1]))
     }
   }
 

@@ -127,6 +127,22 @@ struct IndependenceTests {
     }
   }
 
+  @Test("Transfers of the leadership make no effect a suspect")
+  func transfers() async throws {
+    let receiver = Receiver()
+    let work: Work = receiver.work { await $1.sleep(for: .seconds(6)) }
+    try await TestCluster.run(Store(), alongside: work) { cluster in
+      for name in ["a", "b", "c"] { try await cluster[1].write(Store.Order(name: name)) }
+      for _ in 1...4 {
+        try await cluster.advance(by: .seconds(2))
+        let next = try await cluster.follower
+        try await next.transferLeadership(to: next.node.id)
+      }
+      try await cluster.advance(by: .seconds(8))
+      #expect(try await cluster.leader.pendingEffects().isEmpty)
+    }
+  }
+
   @Test("An attempt that ends its server counts as a failure, with pauses that grow quickly")
   func fatalEffect() async throws {
     let receiver = Receiver()

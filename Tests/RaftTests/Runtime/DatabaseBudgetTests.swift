@@ -129,6 +129,20 @@ struct DatabaseBudgetTests {
     #expect(self.budget.openCount == 0 && self.timers.withLock { $0.isEmpty })
   }
 
+  @Test("None sleeps for being idle while many others open")
+  func filling() {
+    let budget = DatabaseBudget(slotCount: 999) { [timers] job in timers.withLock { $0.append(job) }
+    }
+    let tenants = (0..<400).map { _ in Tenant(in: budget) }
+    for (number, tenant) in zip(1..., tenants) {
+      tenant.use()
+      if number.isMultiple(of: 100) { self.sweep() }
+    }
+    #expect(!tenants[0].isAsked)
+    for _ in 1...2 { self.sweep() }
+    #expect(tenants[0].isAsked && tenants[399].isAsked)
+  }
+
   @Test("The write-ahead logs share their bytes")
   func logShare() {
     #expect(self.budget.logBytesShare == 16 << 20)

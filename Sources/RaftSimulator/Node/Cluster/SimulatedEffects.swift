@@ -92,6 +92,8 @@ final class SimulatedEffects: EffectStore, @unchecked Sendable {
 
   var takesEffects: Bool { self.staged.phase == .effects }
 
+  func deferWork(with schedule: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void) {}
+
   func observeStatus(_ observer: @escaping @Sendable () -> Void) { self.observer = observer }
 
   // MARK: Faults
