@@ -114,7 +114,9 @@ struct BusyDatabaseTests {
       try await server.execute("INSERT INTO t VALUES (printf('%.3000c', '~'))")
       try await cluster.advance(by: .seconds(2))
       #expect(try markCount() >= 3000)
-      try await server.execute("DELETE FROM t")
+      try await server.execute("PRAGMA secure_delete = OFF")
+      try await cluster.advance(by: .seconds(2))
+      try await server.execute("PRAGMA secure_delete = ON; DELETE FROM t")
       try await cluster.advance(by: .seconds(2))
       #expect(try markCount() < 50)
     }

@@ -89,6 +89,7 @@ struct ScriptTests {
     let error = try #require(try log.error(SQL(text: text)))
     #expect(error.kind == .rejected && error.message.contains("command"))
     try log.execute("PRAGMA foreign_keys = ON")
+    try log.execute("PRAGMA foreign_keys = OFF; DROP TRIGGER IF EXISTS missing")
     #expect(try log.execute("PRAGMA legacy_alter_table").rows == [[.integer(0)]])
     try log.execute("DELETE FROM users WHERE id = 1; VACUUM")
     #expect(try await log.rows("SELECT user FROM orders") == [[.integer(2)]])
@@ -154,7 +155,7 @@ struct ScriptTests {
         INSERT INTO orders VALUES (7, 'lost'); CREATE TABLE odd (name REFERENCES users (name));
         CREATE TABLE old (user REFERENCES users); INSERT INTO old VALUES (7), (8), (9);
         """)
-    let first = "ALTER TABLE orders RENAME TO sales"
+    let first = "ALTER TABLE orders RENAME TO sales; CREATE TABLE orders (x)"
     #expect(try Self.migrate(log, [first]) == nil)
     let second = "DROP TABLE old; DELETE FROM users"
     #expect(try Self.migrate(log, [first, second])?.constraint == .foreignKey)
@@ -166,6 +167,7 @@ struct ScriptTests {
     #expect(try Self.migrate(log, ["PRAGMA legacy_alter_table = ON"])?.kind == .rejected)
     let steps = [
       "PRAGMA legacy_alter_table = ON; BEGIN; CREATE TABLE a (x)", "ALTER TABLE users RENAME TO b",
+      "VACUUM", "PRAGMA max_page_count = 900",
     ]
     #expect(try Self.migrate(log, steps) == nil)
     #expect(try await log.rows("SELECT count(*) FROM people") == [[.integer(2)]])
@@ -214,7 +216,8 @@ struct ScriptTests {
     let (log, files) = (try Self.log(Self.shop + "VACUUM;"), SystemFileSystem())
     try log.importDump(Self.shop + "SAVEPOINT a; DELETE FROM users; ROLLBACK TO a; RELEASE a;")
     #expect(try await log.rows("SELECT count(*) FROM users") == [[.integer(2)]])
-    #expect(throws: SQLiteError.self) { try log.importDump("PRAGMA max_page_count = 9;") }
+    try log.importDump("PRAGMA max_page_count = 900; CREATE TABLE t (x);")
+    #expect(try await log.rows("PRAGMA max_page_count") == [[.integer(900)]])
     #expect(throws: SQLiteError.self) { try log.importDump("VACUUM INTO 'copy';") }
     let directory = try TemporaryDirectory(prefix: "raft-import-")
     defer { directory.remove() }

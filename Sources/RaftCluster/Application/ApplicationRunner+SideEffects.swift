@@ -80,7 +80,15 @@ extension ApplicationRunner {
       attempts.withLock { $0.reports.append(report) }
       application.wake(.effectTask)
     }
+    let isTransferring = Guarded(false)
     await withDiscardingTaskGroup { group in
+      defer { group.cancelAll() }
+      group.addTask {
+        for await target in self.node.watch(\.transferTarget)
+        where target != nil || self.node.metrics.leadership == leadership {
+          isTransferring.withLock { $0 = target != nil }
+        }
+      }
       while !Task.isCancelled {
         let (signal, now) = (application.signal(for: .effectTask), self.forwarding.now)
         let (present, reports) = attempts.withLock { state in
@@ -134,21 +142,21 @@ extension ApplicationRunner {
               note(EffectReport(stamp, failure: nil))
             }
             attempts.withLock { $0.count(effect, -1) }
-            note(EffectReport(stamp, failure: failure))
+            if failure == nil || !Task.isCancelled { note(EffectReport(stamp, failure: failure)) }
           }
         }
       }
     }
-    self.handOver(attempts.withLock { $0 }, of: application)
+    guard application.isConfirming.load(ordering: .relaxed) else { return }
+    let isPlanned = isTransferring.withLock { $0 } || self.node.metrics.leadership == leadership
+    self.handOver(attempts.withLock { $0.lastReports(isPlanned: isPlanned) })
   }
 
-  /// Tells the next leader how the last attempts have ended, so that it suspects none of a crash.
-  private func handOver(_ attempts: Attempts, of application: ApplicationService) {
-    guard !attempts.begun.isEmpty, application.isConfirming.load(ordering: .relaxed) else { return }
+  /// Sends reports through the next leader.
+  private func handOver(_ reports: [EffectReport]) {
+    guard !reports.isEmpty else { return }
     Task(executorPreference: self.node.clock.taskExecutor) {
-      for stamp in attempts.begun.subtracting(attempts.inherited).sorted() {
-        let isDone = attempts.reports.contains(EffectReport(stamp, failure: nil))
-        let report = EffectReport(stamp, failure: isDone ? nil : EffectReport.handover)
+      for report in reports {
         let wasPending: Bool? = try? await self.forwarding.write(
           WriteEnvelope(report: report), within: .seconds(5))
         if wasPending == nil { return }

@@ -29,7 +29,7 @@ package struct Stamp: Hashable, Comparable, Sendable {
 /// How an attempt to perform a side effect has ended.
 package struct EffectReport: Hashable, Sendable {
   static let interruption = "its server has crashed or lost the leadership during the attempt"
-  /// Takes back an interruption: the former leader runs, so the attempt has not ended it.
+  /// Takes back an interruption: the former leader has given up its place in good order.
   static let handover = "its server has handed over the leadership"
 
   package let effect: Stamp
@@ -164,8 +164,9 @@ package struct ApplicationState: Sendable {
     else { return false }
     guard let failure = report.failure else { return true }
     guard failure != EffectReport.handover || self.confirmed == nil else {
+      if !effect.isBegun, effect.interruptions > 0 { effect.failures -= min(effect.failures, 1) }
       (effect.isBegun, effect.interruptions) = (false, 0)
-      effect.nextAttempt = min(effect.nextAttempt, time)
+      effect.nextAttempt = effect.failures == 0 ? .epoch : min(effect.nextAttempt, time)
       self.add(effect, as: report.effect)
       return true
     }

@@ -49,6 +49,16 @@ struct Attempts: Sendable {
     return (due, nil)
   }
 
+  /// What the next leader should know of this one's attempts.
+  ///
+  /// - Parameter isPlanned: Whether the leadership was given up, so that no attempt can have ended it.
+  func lastReports(isPlanned: Bool) -> [EffectReport] {
+    self.begun.subtracting(self.inherited).sorted().compactMap { stamp in
+      self.reports.last { $0.effect == stamp }
+        ?? (isPlanned ? EffectReport(stamp, failure: EffectReport.handover) : nil)
+    }
+  }
+
   /// Counts an attempt that begins (1) or ends (-1).
   mutating func count(_ effect: ApplicationState.SideEffect, _ change: Int) {
     self.running.all += change

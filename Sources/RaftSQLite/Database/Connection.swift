@@ -22,6 +22,7 @@ final class Connection {
     var isRecursive = false
     var createsTable = false
     var altersTable = false
+    var isPragma = false
     /// Whether it can bring a trigger and a shadow table together.
     var needsTriggerCheck = false
     var control: CommandScript.Control?

@@ -48,7 +48,9 @@ final class Writer {
   /// The most pages that the file has had since it was last cut.
   private var pagesPeak = 0
   /// Whether `secure_delete` is on.
-  var erasesDeletedRows = false
+  var erasesDeletedRows = false {
+    didSet { if self.erasesDeletedRows, self.logPages > 0 { self.needsEmptyLog = true } }
+  }
   /// Whether the files have space or deleted rows that ``emptyLog()`` would remove.
   private(set) var needsEmptyLog = false
 

@@ -32,7 +32,7 @@ struct CommandScript {
   private(set) var changesStoredSettings = false
   private var hasBegun = false
   private var savepoints: [(name: String, isUsed: Bool)] = []
-  private var endsWithSavepoint = false
+  private var (endsWithSavepoint, endsWithControl) = (false, false)
   /// The settings that no statement has followed yet.
   private var unusedSettings: [String] = []
 
@@ -46,7 +46,7 @@ struct CommandScript {
 
   /// Notes a statement that is about to run.
   mutating func note(_ control: Control?, isWrite: Bool) throws(SQLiteError) {
-    self.endsWithSavepoint = false
+    (self.endsWithSavepoint, self.endsWithControl) = (false, control != nil)
     switch control {
     case nil: self.unusedSettings.removeAll { isWrite || !Self.settingsOfWrites.contains($0) }
     case .setting(let name, _):
@@ -84,7 +84,8 @@ struct CommandScript {
     guard !self.endsWithSavepoint, !isText || self.savepoints.allSatisfy(\.isUsed) else {
       throw Self.split("SAVEPOINT", "RELEASE")
     }
-    try self.checkSettings(value)
+    // A function may have read, and found nothing to write.
+    if isText || self.endsWithControl { try self.checkSettings(value) }
   }
 
   /// Throws if a setting has had no effect.

@@ -138,6 +138,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     -> Int32
   {
     let name = pragma.first
+    traits.isPragma = true
     if name == "optimize" { traits.changesSchema = true }
     guard name != "wal_checkpoint" else {
       traits.rejectionReason =
@@ -180,7 +181,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     }
     var control = traits.control
     if case .setting(let name, _) = control {
-      guard name != "max_page_count" || !self.wantsVacuum else {
+      guard name != "max_page_count" || !self.wantsVacuum || self.isMigrating else {
         throw SQLiteError(.rejected, "a VACUUM runs last: set max_page_count in the next command")
       }
     } else if self.isMigrating {
@@ -188,7 +189,9 @@ final class EvaluationRules: WritingRules, LocalLimits {
       control = nil
     }
     if sqlite3_stmt_isexplain(statement) == 0 {
-      try self.script.note(control, isWrite: sqlite3_stmt_readonly(statement) == 0)
+      // A definition that finds nothing to do counts as read-only too, but has no columns.
+      let isRead = sqlite3_stmt_readonly(statement) != 0 && sqlite3_column_count(statement) > 0
+      try self.script.note(control, isWrite: !isRead && !traits.isPragma)
     }
     if traits.needsTriggerCheck { self.formerObjections = try self.objectionsToTriggers() }
     self.steps.append(0)

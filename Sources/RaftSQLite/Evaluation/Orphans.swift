@@ -20,10 +20,12 @@ struct Orphans {
     }
   }
 
-  /// Throws if a table has more than before; new names share those of the names that are gone.
+  /// Throws if a table has more than before; new names, which may be old tables, share what others have lost.
   func check(against former: Orphans) throws(SQLiteError) {
     let gone = former.tables.filter { self.tables[$0.key] == nil }.map { try? $0.value.get() }
-    var spare = gone.reduce(0) { $0 + ($1 ?? 0) }
+    var spare = former.tables.reduce(0) { sum, table in
+      sum + max(0, ((try? table.value.get()) ?? 0) - ((try? self.tables[table.key]?.get()) ?? 0))
+    }
     for (table, found) in self.tables.sorted(by: { $0.key < $1.key }) {
       let before = former.tables[table]
       if case .failure = before { continue }

@@ -20,7 +20,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   /// Makes the file, which is removed with this object; this takes long, and blocks.
   ///
   /// - Parameters:
-  ///   - settings: The stored settings of the database that it replaces, which stay.
+  ///   - settings: The stored settings of the database that it replaces, which stay unless a dump sets them.
   ///   - proceed: Gets the share of a dump that is read; an error ends the import.
   init(
     of source: String, beside database: String, _ extensions: SQLExtensions,
@@ -34,9 +34,19 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       throw self.error("it is neither a database nor text in UTF-8; convert a dump from UTF-16")
     }
     if head.starts(with: SQLiteStore.magic) { try self.copyDatabase() }
+    var settings = settings
     try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) { handle in
-      try self.run("PRAGMA journal_mode = TRUNCATE; PRAGMA synchronous = OFF", on: handle)
-      if !head.starts(with: SQLiteStore.magic) { try self.runDump(of: size, on: handle, proceed) }
+      try self.run(
+        "PRAGMA journal_mode = TRUNCATE; PRAGMA synchronous = OFF; PRAGMA secure_delete = 0",
+        on: handle)
+      guard !head.starts(with: SQLiteStore.magic) else { return }
+      func values() throws -> [[String]] {
+        try CommandScript.storedSettings.map { try self.run("PRAGMA \($0)", on: handle) }
+      }
+      let defaults = try values()
+      try self.runDump(of: size, on: handle, proceed)
+      for (name, (old, new)) in zip(CommandScript.storedSettings, zip(defaults, try values()))
+      where old != new { settings[name] = UInt64(new[0]) }
     }
     // A new connection sees the virtual tables of a dump, and has none of its settings.
     try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE) { handle in
@@ -126,8 +136,6 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
           (SQLITE_PRAGMA, "cell_size_check"):
           return SQLITE_IGNORE
         case (SQLITE_TRANSACTION, "rollback"): return SQLITE_DENY
-        case (SQLITE_PRAGMA, let name) where CommandScript.storedSettings.contains(name):
-          return SQLITE_DENY
         // A VACUUM attaches a temporary database, whose name is empty.
         case (SQLITE_ATTACH, _): return first?.pointee == 0 ? SQLITE_OK : SQLITE_DENY
         default: return Sandbox.objection(to: action) == nil ? SQLITE_OK : SQLITE_DENY
@@ -141,7 +149,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
         sqlite3_exec(handle, $0.bindMemory(to: CChar.self).baseAddress, nil, nil, nil)
       }
       if code == SQLITE_AUTH {
-        let reason = "the dump has a ROLLBACK, an attached database, or a pragma that is a setting"
+        let reason = "the dump has a ROLLBACK, an attached database, or a pragma for the process"
         throw self.error("line \(lines.first): \(reason)")
       }
       try self.check(code, of: handle, "line \(lines.first): ")

@@ -143,6 +143,22 @@ struct IndependenceTests {
     }
   }
 
+  @Test("An attempt whose leader was cut off stays a failure when that leader returns")
+  func isolatedLeader() async throws {
+    let receiver = Receiver()
+    let work: Work = receiver.work { await $1.sleep(for: .seconds(50)) }
+    try await TestCluster.run(Store(), alongside: work) { cluster in
+      try await cluster[1].write(Store.Order(name: "a"))
+      try await cluster.advance(by: .seconds(1))
+      try await cluster.isolate(.leader)
+      try await cluster.advance(by: .seconds(3))
+      try await cluster.heal()
+      try await cluster.advance(by: .seconds(5))
+      let pending = try await cluster.leader.pendingEffects()
+      #expect(pending.map(\.failureCount) == [1] && receiver.effects.count == 2)
+    }
+  }
+
   @Test("An attempt that ends its server counts as a failure, with pauses that grow quickly")
   func fatalEffect() async throws {
     let receiver = Receiver()
