@@ -130,7 +130,10 @@ struct IndependenceTests {
   @Test("Transfers of the leadership make no effect a suspect")
   func transfers() async throws {
     let receiver = Receiver()
-    let work: Work = receiver.work { await $1.sleep(for: .seconds(6)) }
+    let work: Work = receiver.work {
+      await $1.sleep(for: .seconds(6))
+      try Task.checkCancellation()
+    }
     try await TestCluster.run(Store(), alongside: work) { cluster in
       for name in ["a", "b", "c"] { try await cluster[1].write(Store.Order(name: name)) }
       for _ in 1...4 {
@@ -139,14 +142,17 @@ struct IndependenceTests {
         try await next.transferLeadership(to: next.node.id)
       }
       try await cluster.advance(by: .seconds(8))
-      #expect(try await cluster.leader.pendingEffects().isEmpty)
+      #expect(try await cluster.leader.pendingEffects().isEmpty && receiver.effects.count == 15)
     }
   }
 
   @Test("An attempt whose leader was cut off stays a failure when that leader returns")
   func isolatedLeader() async throws {
     let receiver = Receiver()
-    let work: Work = receiver.work { await $1.sleep(for: .seconds(50)) }
+    let work: Work = receiver.work {
+      await $1.sleep(for: .seconds(50))
+      try Task.checkCancellation()
+    }
     try await TestCluster.run(Store(), alongside: work) { cluster in
       try await cluster[1].write(Store.Order(name: "a"))
       try await cluster.advance(by: .seconds(1))
@@ -155,7 +161,8 @@ struct IndependenceTests {
       try await cluster.heal()
       try await cluster.advance(by: .seconds(5))
       let pending = try await cluster.leader.pendingEffects()
-      #expect(pending.map(\.failureCount) == [1] && receiver.effects.count == 2)
+      #expect(pending.map(\.failureCount) == [1])
+      #expect(receiver.effects.count == 2)
     }
   }
 
