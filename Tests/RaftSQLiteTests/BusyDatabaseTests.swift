@@ -122,6 +122,23 @@ struct BusyDatabaseTests {
     }
   }
 
+  @Test("A query at a server whose database has just failed is sent elsewhere")
+  func failedDatabase() async throws {
+    try await TestCluster.run {
+      SQLMachine(in: $0)
+    } body: { cluster in
+      let store = try await cluster[1].read { $0.store }
+      // The node does not know yet.
+      store.observeFailures { _ in }
+      store.fail(StorageError(.io, "the disk is gone"))
+      let error = await #expect(throws: ClusterError.self) {
+        try await cluster[1].query("SELECT 1", as: Int.self, consistency: .local)
+      }
+      #expect(error?.kind == .unavailable && error?.message == "the disk is gone")
+      try await cluster.abandon()
+    }
+  }
+
   @Test("The default number of open databases follows from the limits of the process")
   func slots() {
     let limits = [(1024, 64 << 30), (16_024, 64 << 30), (1 << 20, 1 << 30), (.max, .max)]

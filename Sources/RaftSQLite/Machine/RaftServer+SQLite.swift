@@ -81,9 +81,10 @@ extension RaftServer {
       throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
     }
     do { return try await store.query(within: limit, body) } catch let error as StorageError
-      where error == .storeClosed
+      where error == .storeClosed || store.hasFailed
     {
-      throw ClusterError(.unavailable, self.node.stopReason)
+      // Another server can respond.
+      throw ClusterError(.unavailable, error == .storeClosed ? self.node.stopReason : error.message)
     }
   }
 

@@ -256,6 +256,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     self.health.withLock { $0.handler = handler }
   }
 
+  var hasFailed: Bool { self.health.withLock { $0.failure != nil } }
+
   /// Ends all use of the database; corruption is remembered beyond a restart.
   func fail(_ error: StorageError) {
     let (isFirst, handler) = self.health.withLock { health in
