@@ -16,6 +16,9 @@ package final class PeerVersions: Sendable {
     case actions = 4
     /// Each ``ApplicationEntry``.
     case confirmations = 5
+
+    /// Each ``LeaseExtension``.
+    static let leaseExtensions = Feature.confirmations
   }
 
   private struct State {

@@ -52,6 +52,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     var table = ServiceTable()
     table.handle(Calls.write) { try await replica($0.group).forwarding.respond(to: $0) }
     table.handle(Calls.versions) { try replica($0.group).forwarding.versions.response }
+    table.handle(Calls.extend) { try await replica($1.group).forwarding.respond(to: $0) }
     table.handle(Calls.repair) { try await replica($0.group).node.respond(toRepair: $0.body) }
     table.handle(Calls.digests) { try await replica($0.group).node.respond(toAudit: $0.body) }
     table.handle(Calls.skip) { try replica($1.group).administration.respond(to: $0) }

@@ -34,6 +34,12 @@ public struct Coordination: SynchronousStateMachine, Codable {
     }
   }
 
+  /// Applies a renewal if its claim holds at this time, and changes nothing else.
+  package mutating func extend(_ command: Command, at time: Timestamp) -> Bool {
+    guard case .renew(let name, let claim, let lease) = command else { return false }
+    return self.locks.extend(name, claim, lease, at: time)
+  }
+
   // MARK: Reading
 
   /// How many claims there are, with ended ones that are not removed yet.

@@ -187,6 +187,12 @@ extension CoordinationClient {
         }
         group.addTask { await self.renew(hold, movingTo: end) ? .cancelled : .lost }
         group.addTask { await self.reach(end) ? .lost : .cancelled }
+        if self.extend != nil {
+          group.addTask {
+            await self.extend(hold, movingTo: end)
+            return .cancelled
+          }
+        }
         // The group waits for the body and a request under way.
         defer { group.cancelAll() }
         for try await end in group {
@@ -216,11 +222,25 @@ extension CoordinationClient {
       let left = end.withLock { $0 } - sent
       switch try? await self.write(hold.renewal, left) {
       case .holds:
-        end.withLock { $0 = Self.end(of: hold.request.lease, from: sent) }
+        end.withLock { $0 = max($0, Self.end(of: hold.request.lease, from: sent)) }
         pause = hold.request.lease / 3
       case .lost: return false
       default: pause = min(pause, self.pause)
       }
+    }
+  }
+
+  /// Extends the lease whenever a renewal is late, until the task is cancelled.
+  private func extend(_ hold: Hold, movingTo end: Guarded<Instant>) async {
+    let (name, lease) = (hold.request.name, hold.request.lease)
+    while !Task.isCancelled {
+      let sent = self.clock.now()
+      let left = end.withLock { $0 } - sent
+      if left <= lease / 2, await self.extend?(name, hold.claim, lease, lease / 6) == true {
+        let now = self.clock.now()
+        end.withLock { if now < $0 { $0 = max($0, Self.end(of: lease, from: sent)) } }
+      }
+      await self.clock.sleep(for: max(left - lease / 2, min(self.pause, lease / 10)))
     }
   }
 

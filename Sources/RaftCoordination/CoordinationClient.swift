@@ -23,6 +23,12 @@ public struct CoordinationClient: Sendable {
   let clock: any NodeClock
   /// The replica that serves the reads, if it wakes those who wait; they then need not ask.
   package var replica: LocalReplica?
+  /// Extends a lease ahead of other writes, if these can take long; returns whether that has worked.
+  package var extend:
+    (
+      @Sendable (_ name: String, _ claim: UInt64, _ lease: Duration, _ limit: Duration) async ->
+        Bool
+    )?
 
   /// Creates a client of servers that your program reaches in its own way, or of a ``Coordination``
   /// within your own machine.

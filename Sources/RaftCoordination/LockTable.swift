@@ -113,6 +113,20 @@ struct LockTable: Sendable, Codable {
     }
   }
 
+  mutating func extend(_ name: String, _ number: UInt64, _ lease: Duration, at time: Timestamp)
+    -> Bool
+  {
+    guard Coordination.Limits.leases.contains(lease), var lock = self.locks[Text(name)],
+      let index = lock.claims.firstIndex(where: { $0.number == number }),
+      self.holders(of: name, at: time).contains(where: { $0.claim == number })
+    else { return false }
+    self.ends[lock.claims[index].expiry] = nil
+    lock.claims[index].end = max(lock.claims[index].end, self.end(after: lease, from: time))
+    self.ends[lock.claims[index].expiry] = lock.name
+    self.locks[Text(name)] = lock
+    return true
+  }
+
   mutating func release(_ name: String, _ number: UInt64) -> Coordination.Response {
     self.change(name) { table, lock in
       guard let index = lock.claims.firstIndex(where: { $0.number == number }) else { return .lost }
@@ -192,8 +206,9 @@ struct LockTable: Sendable, Codable {
   }
 
   /// A clock may have jumped to the end of time.
-  private func end(after lease: Duration) -> UInt64 {
-    let (end, overflow) = self.time.addingReportingOverflow(UInt64(lease.nanoseconds))
+  private func end(after lease: Duration, from time: Timestamp = .epoch) -> UInt64 {
+    let start = max(self.time, time.nanoseconds)
+    let (end, overflow) = start.addingReportingOverflow(UInt64(lease.nanoseconds))
     return overflow ? .max : end
   }
 

@@ -49,6 +49,51 @@ struct BusyDatabaseTests {
     }
   }
 
+  @Test(
+    "A long command costs no lock, delays no query, and takes effect once beside a new leader",
+    arguments: [false, true])
+  func locks(changesLeader: Bool) async throws {
+    typealias Servers = LoopbackCluster<RaftServer<SQLMachine>>
+    let (isOpen, hasBegun) = (Guarded(false), Guarded(false))
+    let goesOn = SQLFunction("goes_on", argumentCount: 0) { _ in
+      hasBegun.withLock { $0 = true }
+      _ = Monitor(()).wait(atMost: 200_000) { _ in Bool?.none }
+      return .integer(isOpen.withLock { $0 } ? 0 : 1)
+    }
+    try await Servers.run(addresses: 3) { site in
+      defer { isOpen.withLock { $0 = true } }
+      let servers = try await site.startAll { address, directory in
+        try await RaftServer(
+          SQLMachine(in: directory, functions: [goesOn]), at: address, in: directory,
+          peers: site.addresses
+        ) { $0.logger = site.logger }
+      }
+      try await servers[0].execute("CREATE TABLE t AS SELECT 1 AS x", within: Hosts.limit)
+      let leader = try #require(servers.first { $0.node.isLeader })
+      let holder = try #require(servers.first { $0 !== leader })
+      let lease = Duration.seconds(3).scaled
+      try await holder.withLock("job", lease: lease, within: Hosts.limit) { lock in
+        let sql: SQL = """
+          WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x FROM n WHERE goes_on())
+          UPDATE t SET x = x + (SELECT max(x) FROM n)
+          """
+        async let long = lock.write(SQLCommand([sql], workLimit: 1 << 40), within: Hosts.limit * 4)
+        defer { isOpen.withLock { $0 = true } }
+        try await Hosts.until { hasBegun.withLock { $0 } }
+        async let next = lock.write(SQLCommand(["CREATE TABLE u (x)"]), within: Hosts.limit * 4)
+        if changesLeader { try await leader.transferLeadership(within: Hosts.limit) }
+        try await Task.sleep(for: lease * 1.2)
+        // The log has entries that came after the command had begun.
+        for server in servers {
+          #expect(try await server.query("SELECT x FROM t", within: Hosts.limit) == [1])
+        }
+        isOpen.withLock { $0 = true }
+        _ = try await (long.get(), next.get())
+      }
+      #expect(try await leader.query("SELECT x FROM t", within: Hosts.limit) == [2])
+    }
+  }
+
   @Test("A snapshot leaves a query alone, and a replaced database repeats none of its rows")
   func rowsOnce() async throws {
     let log = try EffectLog()

@@ -80,7 +80,8 @@ struct ScriptTests {
     "What would act on later commands is rejected with the way to do it",
     arguments: [
       "BEGIN", "BEGIN; DELETE FROM users", "COMMIT", "SAVEPOINT a; DELETE FROM users",
-      "PRAGMA foreign_keys = OFF", "DELETE FROM users; PRAGMA legacy_alter_table = 1",
+      "PRAGMA defer_foreign_keys = ON", "PRAGMA foreign_keys = OFF",
+      "DELETE FROM users; PRAGMA legacy_alter_table = 1",
       "PRAGMA auto_vacuum = FULL", "VACUUM; PRAGMA max_page_count = 9",
       "PRAGMA foreign_keys = OFF; PRAGMA foreign_keys; PRAGMA defer_foreign_keys = ON; SELECT 1",
     ])

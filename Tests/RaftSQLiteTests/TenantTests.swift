@@ -122,6 +122,46 @@ struct TenantTests {
     }
   }
 
+  @Test("Small writes wake no database, and reach its file after a pause, a crash or a stop")
+  func deferredWrites() async throws {
+    try await TestCluster.runHosts(machine: Self.machine) { cluster in
+      let path = try await Self.create("a", on: cluster[1]).path
+      func isAsleep() throws -> Bool {
+        try cluster.ids.allSatisfy { try cluster[$0].nodes.databases.openCount == 0 }
+      }
+      func rowsInFile() throws -> UInt64? {
+        let file = try Connection(path, isReadOnly: true)
+        return try file.runInternal("SELECT count(*) FROM t").first?[0].bits
+      }
+      func write(_ count: Int, bytes: Int = 10) async throws {
+        for _ in 0..<count {
+          try await cluster[1].group("a").execute("INSERT INTO t VALUES (zeroblob(\(bytes)))")
+        }
+      }
+      try await cluster.wait(until: isAsleep)
+      try await write(3)
+      #expect(try SystemFileSystem().status(of: path + "-wal") == nil && rowsInFile() == 1)
+      try await cluster.advance(by: .seconds(10))
+      #expect(try isAsleep() && rowsInFile() == 4)
+      // A tenant that is never idle is written too, and so is one whose pages exceed their limit.
+      for _ in 0..<40 {
+        try await write(1)
+        try await cluster.advance(by: .seconds(1))
+      }
+      #expect(try rowsInFile() ?? 0 > 30)
+      try await cluster.wait(until: isAsleep)
+      try await write(40, bytes: 4000)
+      #expect(try rowsInFile() ?? 0 > 70)
+      try await cluster.wait(until: isAsleep)
+      try await write(1)
+      try await cluster.crash(2)
+      try await cluster.stop(1)
+      #expect(try rowsInFile() == 85)
+      for id in [1, 2] { try await cluster.start(id) }
+      for id in cluster.ids { #expect(try await Self.rows(of: "a", on: cluster[id]).count == 85) }
+    }
+  }
+
   @Test("Slow queries of one tenant take three threads, keep their state, and delay no other")
   func slowQueries() async throws {
     try await Hosts.run(addresses: 1) { site in

@@ -4,10 +4,10 @@ import RaftConcurrency
 ///
 /// It wakes by itself for any call that needs its files, so no result depends on when it sleeps.
 package protocol SleepingStore: DurableStore {
-  /// Whether it is neither asleep nor closed.
+  /// Whether it has a connection.
   var isAwake: Bool { get }
 
-  /// Whether it is working on a long command or a large change; any thread may ask.
+  /// Whether it is applying a large change; any thread may ask.
   var isBusy: Bool { get }
 
   /// Makes it use the threads and limits of a host; called before it is opened.

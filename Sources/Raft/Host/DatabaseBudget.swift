@@ -44,6 +44,7 @@ package final class DatabaseBudget: Sendable {
   /// The caches of so many databases are worth returning to the system, when the last one closes.
   private static let trimmedCount = 16
 
+  package let deferredWrites: DeferredWrites
   private let slotCount: Int
   private let afterPause: @Sendable (@escaping @Sendable () -> Void) -> Void
   private let state = Guarded(State())
@@ -54,6 +55,7 @@ package final class DatabaseBudget: Sendable {
     slotCount: Int, afterPause: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void
   ) {
     (self.slotCount, self.afterPause) = (slotCount, afterPause)
+    self.deferredWrites = DeferredWrites(afterPause: afterPause)
   }
 
   /// How many databases hold a slot.
@@ -75,9 +77,14 @@ package final class DatabaseBudget: Sendable {
 
   // MARK: Threads
 
-  /// The threads that run and apply commands; `nil` if the system provides none.
+  /// The threads that apply entries; `nil` if the system provides none.
   package var machineThreads: ThreadPool? {
     try? self.pool("raft-machine", Self.machineThreadsMax)
+  }
+
+  /// The threads of commands; only long ones need more than those of the machines.
+  func commandThreads() throws(ThreadCreationError) -> ThreadPool {
+    try self.pool("raft-command", 64)
   }
 
   /// The threads of queries.

@@ -113,6 +113,8 @@ package final class ApplyMarker: Sendable {
 
   private let page: FlightMapping
   private let start: Int
+  /// The running command, during which entries may be applied; only for whoever has the machine.
+  @exclusivity(unchecked) private nonisolated(unsafe) var command: UInt64 = 0
   /// The entry that the previous process was applying when it ended.
   let interrupted: LogIndex?
   /// The entry that has ended two processes.
@@ -168,12 +170,15 @@ package final class ApplyMarker: Sendable {
 
   /// Ends the marked entry, which then counts as applied.
   @usableFromInline @inline(never)
-  func clear() { (self[.passed], self[.item]) = (max(self[.passed], self[.item]), 0) }
+  func clear() {
+    let (item, command) = (self[.item], self.command)
+    (self[.passed], self[.item]) = (max(self[.passed], item == command ? 0 : item), command)
+  }
 
   /// Marks something that is not applied by the body.
   func marking<Value>(_ index: LogIndex, _ body: () -> Value) -> Value {
     self.mark(index)
-    defer { self[.item] = 0 }
+    defer { self[.item] = self.command }
     return body()
   }
 
@@ -196,10 +201,11 @@ package final class ApplyMarker: Sendable {
   package func marking<Value, Failure>(
     command number: UInt64, named name: String, _ body: () throws(Failure) -> Value
   ) throws(Failure) -> Value {
-    self[.item] = Self.item(number, name)
+    self.command = Self.item(number, name)
+    self[.item] = self.command
     defer {
-      if self[.suspect] == self[.item] { self.clearDoubt() }
-      self[.item] = 0
+      if self[.suspect] == self.command { self.clearDoubt() }
+      (self[.item], self.command) = (0, 0)
     }
     return try body()
   }

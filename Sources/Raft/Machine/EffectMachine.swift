@@ -28,6 +28,11 @@ package protocol EffectStore: AnyObject, Sendable {
   /// Runs an encoded command, and returns its encoded response; empty if that cannot be encoded.
   func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8]
 
+  /// Notes the loan under which commands run until it is `nil`.
+  ///
+  /// The store cancels the loan before it discards what is pending, or closes.
+  func runCommands(under loan: MachineLoan?)
+
   /// Returns the effect of the commands since the last call; `nil` if they have changed nothing.
   ///
   /// No command may run until its last part is taken.

@@ -138,6 +138,10 @@ extension MachineBox {
       guard self.writers.isAwaited(through: logID.index),
         let writer = self.writers.writer(at: logID.index), writer.last == logID.index
       else { return }
+      // Only a durable machine has these, and envelopes have no response for them.
+      guard writer.form != .submission else {
+        return self.report(writer.token, .failure(.outcomeUnknown))
+      }
       token = writer.token
     }
     token.continuation(for: LogID.self).resume(returning: .success(logID))

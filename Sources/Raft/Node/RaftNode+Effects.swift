@@ -1,4 +1,4 @@
-import RaftConcurrency
+package import RaftConcurrency
 import Synchronization
 
 /// Envelopes that are appended together, and only by this leadership.
@@ -36,6 +36,27 @@ extension RaftNode {
 
   /// The database of a ``DurableStateMachine``.
   package var durableStore: (any DurableStore)? { self.core.worker.durability?.store }
+
+  /// Makes threads for a ``MachineLoan``; none under a virtual clock, where commands take no time.
+  package var makeCommandThreads: () -> ThreadPool? {
+    guard self.clock is SystemClock else { return { nil } }
+    return { [budget = self.hosting?.host.databases] in
+      try? budget?.commandThreads() ?? ThreadPool(named: "raft-command", threadsMax: 1)
+    }
+  }
+
+  /// Appends envelopes, and returns whether they are committed, without waiting for the machine.
+  package func commit(_ entries: PreparedEntries) async -> Bool {
+    let outcome = Promise<Bool>()
+    let token = ReplyToken(
+      keeping: Submission<Machine> {
+        if case .committed = $0 { outcome.fulfill(true) } else { outcome.fulfill(false) }
+      })
+    if let error = self.core.propose(entries, form: .submission, token: token) {
+      self.box.reject(.submission, token, error)
+    }
+    return await outcome.value() == true
+  }
 
   /// The length of the longest entry that this node appends.
   package var entryBytesMax: Int { self.core.mailbox.writeBytesMax }

@@ -15,6 +15,7 @@ package enum Calls {
   static let write = "write"
   package static let writes = "writes"
   static let versions = "keys"
+  static let extend = ServiceCall<LeaseExtension, Bool>("extend")
   static let repair = RepairRequest.call
   static let digests = StateAudit.call
   static let manage = ServiceCall<AdministrationCall, ClusterError?>("manage")

@@ -46,7 +46,8 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
     self.queue = EffectQueue(bytesMax: pendingBytesMax)
     self.sequencer = EffectSequencer(
       self.queue, store, applier,
-      partBytes: max(1, min(1 << 18, node.entryBytesMax / 8, pendingBytesMax / 32)))
+      partBytes: max(1, min(1 << 18, node.entryBytesMax / 8, pendingBytesMax / 32)),
+      makeThreads: node.makeCommandThreads)
     applier.effects = (store, self.sequencer)
     self.sequencer.wake = { [weak self] in self?.wake() }
     node.divertCommands(to: Diversion(self))
@@ -67,8 +68,11 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
     return try await reply.wait().get()
   }
 
+  /// Whether a long command runs, or the parts of a large effect are being proposed.
+  var isOccupied: Bool { self.queue.hasUnfinished }
+
   /// Rejects the jobs that wait for a leadership that has ended.
-  func noteLeadershipChange() { if self.queue.first != nil { self.wake() } }
+  func noteLeadershipChange() { if self.queue.first != nil || self.isOccupied { self.wake() } }
 
   /// Fails all present and future jobs.
   func close() { self.queue.close(.stopped(self.node.metrics.failure ?? .shutdown)) }

@@ -42,8 +42,17 @@ final class JobGroup: Sendable {
   let isPreparatory: Bool
   private let jobs: Guarded<[(job: EffectJob, responses: [[UInt8]])]>
 
-  init(_ jobs: [(job: EffectJob, responses: [[UInt8]])] = []) {
-    (self.isPreparatory, self.jobs) = (jobs.isEmpty, Guarded(jobs))
+  init(_ jobs: [EffectJob] = [], isPreparatory: Bool? = nil) {
+    (self.isPreparatory, self.jobs) = (
+      isPreparatory ?? jobs.isEmpty, Guarded(jobs.map { ($0, []) })
+    )
+  }
+
+  func add(_ job: EffectJob) { self.jobs.withLock { $0.append((job, [])) } }
+
+  /// Adds a response to the last job, unless that has its result.
+  func add(response: [UInt8]) {
+    self.jobs.withLock { if !$0.isEmpty { $0[$0.count - 1].responses.append(response) } }
   }
 
   func complete(with result: Result<LogID, WriteError>) {
@@ -61,7 +70,7 @@ final class EffectQueue: Sendable {
   private struct State {
     var jobs = Deque<EffectJob>()
     var byteCount = 0
-    /// The jobs whose effect is only partly proposed, so that no task may be waiting for it.
+    /// The jobs that are running, or whose effect is only partly proposed, so that no task may be waiting for it.
     var unfinished: JobGroup?
     /// The jobs whose entries were skipped, and that are not put back yet.
     var skipped: [JobGroup] = []
@@ -75,6 +84,8 @@ final class EffectQueue: Sendable {
   init(bytesMax: Int) { self.bytesMax = bytesMax }
 
   var first: EffectJob? { self.state.withLock { $0.jobs.first } }
+
+  var hasUnfinished: Bool { self.state.withLock { $0.unfinished != nil } }
 
   /// Adds a job; returns the reason if it is rejected.
   func add(_ job: EffectJob) -> WriteError? {

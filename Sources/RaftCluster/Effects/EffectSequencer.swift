@@ -63,7 +63,11 @@ final class EffectSequencer: @unchecked Sendable {
   var wake: @Sendable () -> Void = {}
   private let queue: EffectQueue
   private let store: any EffectStore
-  private var evaluator: WriteEvaluator
+  private let evaluator: WriteEvaluator
+  private let makeThreads: () -> ThreadPool?
+  private lazy var threads = self.makeThreads()
+  /// The jobs that run beside the machine, since they take long.
+  private var running: (loan: MachineLoan, batch: WriteEvaluator.Batch)?
   private let partBytes: Int
   private var leadership: LeaderID?
   /// The proposals with an ``EffectEntry`` that are not applied yet.
@@ -83,8 +87,13 @@ final class EffectSequencer: @unchecked Sendable {
   private var nextCopy = Timestamp.epoch
   private var lastCopyStart = Timestamp.epoch
 
-  init(_ queue: EffectQueue, _ store: any EffectStore, _ applier: EnvelopeApplier, partBytes: Int) {
-    (self.queue, self.store, self.partBytes) = (queue, store, partBytes)
+  init(
+    _ queue: EffectQueue, _ store: any EffectStore, _ applier: EnvelopeApplier, partBytes: Int,
+    makeThreads: @escaping () -> ThreadPool?
+  ) {
+    (self.queue, self.store, self.partBytes, self.makeThreads) = (
+      queue, store, partBytes, makeThreads
+    )
     self.evaluator = WriteEvaluator(store, applier)
   }
 
@@ -99,10 +108,11 @@ final class EffectSequencer: @unchecked Sendable {
     proposal.isApplied.store(true, ordering: .releasing)
     if proposal.isLast { proposal.group.complete(with: .success(logID)) }
     self.evaluator.forget(through: number)
-    if self.remainder != nil || self.queue.first != nil || self.inFlight.first?.hasFailed == true {
-      self.wake()
-    }
+    if self.hasWork || self.inFlight.first?.hasFailed == true { self.wake() }
   }
+
+  private var isUnfinished: Bool { self.remainder != nil || self.running != nil }
+  private var hasWork: Bool { self.isUnfinished || self.queue.first != nil }
 
   /// Notes that the machine has reached a leadership; `nil` if a snapshot replaces its state.
   func reach(_ leadership: LeaderID?) {
@@ -115,7 +125,11 @@ final class EffectSequencer: @unchecked Sendable {
 
   /// Forgets all that is not applied, and returns its jobs.
   private func reset() -> [JobGroup] {
-    let groups = self.inFlight.map(\.group) + [self.remainder?.group].compactMap { $0 }
+    let running = self.running.take()
+    running?.loan.cancel()
+    self.store.runCommands(under: nil)
+    let groups =
+      self.inFlight.map(\.group) + [self.remainder?.group, running?.batch.group].compactMap { $0 }
     (self.inFlight, self.lastNumber, self.remainder, self.isDraining) = (Deque(), 0, nil, false)
     self.nextIndex = 0
     self.queue.noteUnfinished(nil)
@@ -154,13 +168,14 @@ final class EffectSequencer: @unchecked Sendable {
       timestamp: max(time ?? .epoch, applied.timestamp), version: applied.version)
     do throws(StorageError) {
       let prepared = try self.prepare(in: context, knowsTime: time != nil)
-      if prepared != nil, self.remainder != nil || self.queue.first != nil { self.wake() }
+      if prepared != nil, self.hasWork { self.wake() }
       return prepared
     } catch {
       // The chain is intact, but the store can no longer tell what is pending in it.
       self.remainder?.group.complete(
         with: .failure(error.kind == .full ? .storageFull : .stopped(.storage(error))))
       (self.remainder, self.isDraining) = (nil, true)
+      self.queue.noteUnfinished(nil)
       // Writes may have waited for a copy, so repeated ones must take only a small share of the time.
       let now = max(context.timestamp, self.lastCopyStart).nanoseconds
       let pause = self.store.takesEffects ? 0 : 10 * (now - self.lastCopyStart.nanoseconds)
@@ -210,7 +225,7 @@ final class EffectSequencer: @unchecked Sendable {
   /// Rejects the jobs of other leaderships; returns `false` if this server can run none.
   private func rejectMisplacedJobs(_ leadership: LeaderID?) -> Bool {
     let isUnfit = self.store.status.obstacle != nil
-    if self.remainder != nil, self.inFlight.isEmpty, isUnfit || leadership != self.leadership {
+    if self.isUnfinished, self.inFlight.isEmpty, isUnfit || leadership != self.leadership {
       // The effect will get no further part, and no proposal is left to fail.
       self.queue.putBack(self.reset().flatMap { $0.takeJobs() })
     }
@@ -224,6 +239,10 @@ final class EffectSequencer: @unchecked Sendable {
 
   private func prepare(in context: ApplyContext, knowsTime: Bool) throws(StorageError) -> Prepared?
   {
+    if let (loan, batch) = self.running {
+      guard loan.lend() else { return nil }
+      try self.finish(batch)
+    }
     if !self.store.takesEffects {
       if self.remainder == nil, self.queue.first?.mayCopyBase == true,
         context.timestamp >= self.nextCopy
@@ -246,6 +265,7 @@ final class EffectSequencer: @unchecked Sendable {
     if self.remainder == nil {
       guard self.queue.first != nil else { return nil }
       if knowsTime { try self.runJobs(in: context) }
+      guard self.running == nil else { return nil }
       // The first job waits for the log. An empty entry tells the time if nothing else does.
       if self.remainder == nil, self.inFlight.isEmpty { self.remainder = Remainder() }
     }
@@ -265,7 +285,7 @@ final class EffectSequencer: @unchecked Sendable {
       }
       return (
         PreparedEntries(.init(envelopes), version: job.version, as: leadership),
-        Proposal(envelopes, number: nil, JobGroup([(job, [])]), isLast: true)
+        Proposal(envelopes, number: nil, JobGroup([job]), isLast: true)
       )
     }
     return nil
@@ -277,28 +297,37 @@ final class EffectSequencer: @unchecked Sendable {
     guard let first = self.queue.first, first.leadership == context.logID.leader else { return }
     if case .replacement(let makeEffect) = first.work {
       guard self.inFlight.isEmpty, self.queue.take(if: { _ in true }) != nil else { return }
-      self.remainder = Remainder(group: JobGroup([(first, [])]))
+      self.remainder = Remainder(group: JobGroup([first]))
       self.remainder?.effect = try makeEffect()
       return
     }
-    var batch = WriteEvaluator.Batch()
-    do throws(StorageError) {
-      // A long job, or a version that a member lacks, may be rejected, which must not fail other jobs.
-      while let job = self.queue.take(if: {
-        $0.leadership == first.leadership && $0.version == first.version
-          && (batch.jobs.isEmpty || batch.byteCount + $0.byteCount <= self.partBytes)
-          && self.evaluator.canRun($0, at: context.timestamp)
-      }) {
-        try self.evaluator.run(job, into: &batch, from: context)
+    let (batch, loan) = (WriteEvaluator.Batch(), MachineLoan(requestTurn: self.wake))
+    let work: @Sendable () -> Void = {
+      self.evaluator.runJobs(of: self.queue, into: batch, bytesMax: self.partBytes, from: context) {
+        !loan.wasInterrupted
       }
-    } catch {
-      self.remainder = Remainder(group: JobGroup(batch.jobs))
-      throw error
     }
-    guard !batch.jobs.isEmpty else { return }
+    if let threads {
+      self.store.runCommands(under: loan)
+      guard loan.start(on: threads, work) else {
+        self.running = (loan, batch)
+        return self.queue.noteUnfinished(batch.group)
+      }
+    } else {
+      work()
+    }
+    try self.finish(batch)
+  }
+
+  private func finish(_ batch: WriteEvaluator.Batch) throws(StorageError) {
+    if self.running.take() != nil, batch.version == nil { self.queue.noteUnfinished(nil) }
+    self.store.runCommands(under: nil)
+    guard let version = batch.version else { return }
     self.remainder = Remainder(
       responses: batch.responses[...], writes: batch.writes + batch.coordination,
-      group: JobGroup(batch.jobs), version: first.version)
+      group: batch.group,
+      version: version)
+    if let failure = batch.failure { throw failure }
     self.remainder?.effect = try self.store.takeEffect()
   }
 

@@ -4,10 +4,13 @@ import RaftSessions
 
 /// Runs writes on the leader: it decides keys and fences, also against writes in flight, and lets the store
 /// run the commands that remain.
-struct WriteEvaluator {
+final class WriteEvaluator {
   /// The writes that share an effect.
-  struct Batch {
-    var jobs: [(job: EffectJob, responses: [[UInt8]])] = []
+  final class Batch: @unchecked Sendable {
+    let group = JobGroup(isPreparatory: false)
+    /// The version of its jobs; `nil` without any.
+    var version: Int?
+    var failure: StorageError?
     var writes: [EffectEntry.Write] = []
     var responses: [UInt8] = []
     /// These take effect after the writes, whose fences were decided without them.
@@ -45,7 +48,7 @@ struct WriteEvaluator {
   }
 
   /// Whether the applied keys and locks suffice to decide the job's writes.
-  func canRun(_ job: EffectJob, at now: Timestamp) -> Bool {
+  private func canRun(_ job: EffectJob, at now: Timestamp) -> Bool {
     guard case .envelopes(let envelopes) = job.work else {
       guard case .commands = job.work else { return false }
       return true
@@ -59,6 +62,12 @@ struct WriteEvaluator {
       let isLockInDoubt =
         self.unproposed.hasCoordination || self.proposed.contains { $0.additions.hasCoordination }
       guard envelope.fence == nil || !isLockInDoubt else { return false }
+      // The log may have an extension of the lease that is not applied yet.
+      if let fence = envelope.fence, !self.applier.holds(fence, at: max(now, self.time)),
+        self.applier.holds(fence, at: self.applier.time)
+      {
+        return false
+      }
       // A key can be used again only when the log's time says that it has expired.
       guard let key = envelope.key, let record = self.applier.liveRecord(of: key) else {
         return true
@@ -67,13 +76,31 @@ struct WriteEvaluator {
     }
   }
 
-  /// Runs a job, and adds it to the batch even if that throws.
+  /// Runs the first jobs of the queue, unless they have to wait.
   ///
   /// - Parameter first: The context of the batch's first write.
-  mutating func run(_ job: EffectJob, into batch: inout Batch, from first: ApplyContext)
+  func runJobs(
+    of queue: EffectQueue, into batch: Batch, bytesMax: Int, from first: ApplyContext,
+    while goesOn: () -> Bool
+  ) {
+    // A long job, or a version that a member lacks, may be rejected, which must not fail other jobs.
+    while batch.failure == nil, batch.version == nil || goesOn(),
+      let job = queue.take(if: {
+        $0.leadership == first.logID.leader && self.canRun($0, at: first.timestamp)
+          && (batch.version == nil
+            || $0.version == batch.version && batch.byteCount + $0.byteCount <= bytesMax)
+      })
+    {
+      do { try self.run(job, into: batch, from: first) } catch { batch.failure = error }
+    }
+  }
+
+  /// Runs a job, and adds it to the batch even if that throws.
+  private func run(_ job: EffectJob, into batch: Batch, from first: ApplyContext)
     throws(StorageError)
   {
-    batch.jobs.append((job, []))
+    batch.group.add(job)
+    batch.version = job.version
     batch.byteCount += job.byteCount
     self.time = max(self.time, first.timestamp, self.applier.state.effectTime)
     self.version = max(self.version, first.version, job.version)
@@ -109,14 +136,14 @@ struct WriteEvaluator {
       batch.writes[batch.writes.count - 1].actionsLength = actions.count
       batch.responses += response + actions
       batch.byteCount += response.count + actions.count
-      if !hasEnvelopes { batch.jobs[batch.jobs.count - 1].responses.append(response) }
+      if !hasEnvelopes { batch.group.add(response: response) }
     }
   }
 
   /// Returns a timer if it is due, and no write in flight fires, replaces or cancels it.
   ///
   /// Otherwise the leader asks again if the timer outlasts those writes.
-  private mutating func fire(_ due: Stamp) -> ApplicationState.Timer? {
+  private func fire(_ due: Stamp) -> ApplicationState.Timer? {
     guard due.time <= self.time,
       let timer = self.applier.application?.read({ $0.pendingTimer(due) })
     else { return nil }
@@ -132,7 +159,7 @@ struct WriteEvaluator {
   }
 
   /// Returns the encoded actions of the command that has just run.
-  private mutating func takeActions(
+  private func takeActions(
     _ command: PayloadReader, _ context: ApplyContext, of timer: ApplicationState.Timer?,
     _ envelope: WriteEnvelope
   ) -> [UInt8] {
@@ -150,7 +177,7 @@ struct WriteEvaluator {
     return actions.bytes
   }
 
-  private mutating func run(
+  private func run(
     _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext
   ) throws(StorageError) -> (EffectEntry.Write.Kind, response: [UInt8]) {
     func failure(_ error: ClusterError) -> (EffectEntry.Write.Kind, [UInt8]) {
@@ -210,19 +237,19 @@ struct WriteEvaluator {
   }
 
   /// Notes the number of the entry that has the writes since the last call.
-  mutating func noteProposed(as number: UInt64) {
+  func noteProposed(as number: UInt64) {
     let additions = exchange(&self.unproposed, with: Additions())
     if !additions.isEmpty { self.proposed.append((number, additions)) }
   }
 
   /// Forgets the writes that will not be proposed.
-  mutating func forgetUnproposed() {
+  func forgetUnproposed() {
     self.version = 1
     for key in exchange(&self.unproposed, with: Additions()).keys { self.keys[key] = nil }
   }
 
   /// Forgets the writes of the entries up to this number; all writes, if it is the highest.
-  mutating func forget(through number: UInt64) {
+  func forget(through number: UInt64) {
     if number == .max { self.forgetUnproposed() }
     while let first = self.proposed.first, first.number <= number {
       for key in self.proposed.removeFirst().additions.keys { self.keys[key] = nil }

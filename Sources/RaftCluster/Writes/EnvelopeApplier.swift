@@ -27,7 +27,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   @exclusivity(unchecked) private var plain: UInt64?
   private(set) var journal: ResponseJournal?
   /// The time of the last applied envelope.
-  @exclusivity(unchecked) private var time = Timestamp.epoch
+  @exclusivity(unchecked) private(set) var time = Timestamp.epoch
 
   /// Takes the place of the hash of a command that an operator has skipped.
   private static let skipped: UInt64 = 0
@@ -123,6 +123,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     }
     if let entry = envelope.entry { return .applied(try self.apply(entry, at: context.timestamp)) }
     guard let command = envelope.coordination else { return nil }
+    guard !envelope.isExtension else {
+      return .applied(self.state.coordination.extend(command, at: context.timestamp))
+    }
     let response = self.state.coordination.apply(command, in: context)
     self.signals.noteApplied(response, to: self.state.coordination)
     return .applied(response)
@@ -142,11 +145,12 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     {
       return .tooManyKeys(keysMax)
     }
-    guard let fence = envelope.fence,
-      !self.state.coordination.holders(of: fence.name, at: time)
-        .contains(where: { $0.token == fence.token })
-    else { return nil }
+    guard let fence = envelope.fence, !self.holds(fence, at: time) else { return nil }
     return ClusterError(.lockLost, "the lock '\(fence.name)' is no longer held")
+  }
+
+  func holds(_ fence: WriteEnvelope.Fence, at time: Timestamp) -> Bool {
+    self.state.coordination.holders(of: fence.name, at: time).contains { $0.token == fence.token }
   }
 
   func finish(with response: any Sendable) {

@@ -185,6 +185,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       }
     }
     client.replica = LocalReplica(self.node, self.applier.signals)
+    if self.pipeline != nil {
+      client.extend = { await self.extend($0, claim: $1, by: $2, within: $3) }
+    }
     return client
   }
 

@@ -38,6 +38,8 @@ package struct WriteEnvelope: Hashable, Sendable {
   package var fence: Fence?
   /// Takes the place of the application's command.
   package var coordination: Coordination.Command?
+  /// Whether that is a renewal which ends no other claim, and so grants no lock.
+  package var isExtension = false
   /// Takes the place of the application's command: this timer fires, and has the command.
   package var timer: Stamp?
   /// Takes the place of the application's command.
@@ -51,7 +53,7 @@ package struct WriteEnvelope: Hashable, Sendable {
   /// One bit for each part that needs the state beside the machine.
   var flags: UInt8 {
     (self.key == nil ? 0 : 1) | (self.fence == nil ? 0 : 2) | (self.coordination == nil ? 0 : 4)
-      | (self.key?.keysMax == nil ? 0 : 8) | (self.timer == nil ? 0 : 32)
+      | (self.key?.keysMax != nil || self.isExtension ? 8 : 0) | (self.timer == nil ? 0 : 32)
       | (self.report == nil ? 0 : 64) | (self.entry == nil ? 0 : 128)
   }
 }
@@ -61,14 +63,15 @@ extension WriteEnvelope {
   package init(from reader: inout PayloadReader) throws {
     guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,
       case let flags = try reader.read(UInt8.self),
-      flags <= 4 || [9, 11, 32, 64, 128].contains(flags)
+      flags <= 4 || [9, 11, 12, 32, 64, 128].contains(flags)
     else { throw ClusterError(.unsupported, "the envelope has an unknown form") }
     self.origin = try reader.read()
     self.serial = try reader.read()
     if flags & 1 != 0 {
       self.key = try Key(text: reader.read(), fingerprint: reader.read(), lifetime: reader.read())
     }
-    if flags & 8 != 0 {
+    self.isExtension = flags == 12
+    if flags & 9 == 9 {
       let keysMax = Int(try reader.read(UInt32.self))
       guard KeyTable.keysMaxRange.contains(keysMax) else {
         throw ClusterError(.unsupported, "the envelope has a limit of \(keysMax) keys")

@@ -44,33 +44,24 @@ final class PageWriter {
     _ end: EffectPart.End, to pages: any PageTarget,
     forEachPart: ((EffectPart) throws -> Void) throws -> Void
   ) throws {
-    let (old, new, page) = (self.state, end.state, self.page)
-    guard old.checksum == end.checksumBefore else {
-      throw self.disagreement("it is not in the state that the leader has changed")
+    do { try self.state.apply(end, to: pages, using: self.page, forEachPart) } catch let error
+      as PageState.Disagreement
+    {
+      // All pages that were read have their hashes, so the leader's copy may be the corrupt one.
+      throw StorageError(
+        .corrupted,
+        "\(self.path) has passed its checks, but \(error.rawValue): keep it unless the other servers work as a "
+          + "majority. If they have stopped too, recover the cluster from a backup")
     }
-    var checksum = try old.checksum &- old.hashOfPages(missingIn: new, from: pages, using: page)
-    try forEachPart { part in
-      try part.forEachPage(using: page) { number in
-        guard old.has(number) else { return page.clear() }
-        try pages.read(number, into: page)
-        checksum &-= page.hash(as: number)
-      } store: { number in
-        checksum &+= page.hash(as: number)
-        try pages.write(page, as: number)
-      }
-    }
-    guard checksum == new.checksum else {
-      throw self.disagreement("a page differs from that of the leader")
-    }
-    self.state = new
+    self.state = end.state
   }
 
-  /// All pages that were read have their hashes, so the leader's copy may be the corrupt one.
-  private func disagreement(_ what: String) -> StorageError {
-    StorageError(
-      .corrupted,
-      "\(self.path) has passed its checks, but \(what): keep it unless the other servers work as a "
-        + "majority. If they have stopped too, recover the cluster from a backup")
+  /// Adds the pages that the database has kept in its sleep to the transaction.
+  func adopt(_ pages: SleepingPages) throws(StorageError) {
+    for (number, page) in pages.changed.sorted(by: { $0.key < $1.key }) {
+      try self.log.write(page, as: number)
+    }
+    self.state = pages.state
   }
 
   /// Ends the batch; returns the number of pages in the write-ahead log, or `nil` if it stays in memory.
@@ -88,6 +79,34 @@ final class PageWriter {
     StatePage.write(
       position, self.state.checksum, notes: self.notes, reserved: self.reserved, to: page)
     return (page, self.state)
+  }
+}
+
+extension PageState {
+  enum Disagreement: String, Error {
+    case before = "it is not in the state that the leader has changed"
+    case after = "a page differs from that of the leader"
+  }
+
+  /// Changes pages in this state by an effect, and compares the checksums before and after it.
+  func apply(
+    _ end: EffectPart.End, to pages: any PageTarget, using page: Page,
+    _ forEachPart: ((EffectPart) throws -> Void) throws -> Void
+  ) throws {
+    guard self.checksum == end.checksumBefore else { throw Disagreement.before }
+    var checksum =
+      try self.checksum &- self.hashOfPages(missingIn: end.state, from: pages, using: page)
+    try forEachPart { part in
+      try part.forEachPage(using: page) { number in
+        guard self.has(number) else { return page.clear() }
+        try pages.read(number, into: page)
+        checksum &-= page.hash(as: number)
+      } store: { number in
+        checksum &+= page.hash(as: number)
+        try pages.write(page, as: number)
+      }
+    }
+    guard checksum == end.state.checksum else { throw Disagreement.after }
   }
 }
 #endif

@@ -28,11 +28,16 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
 
   func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8] {
     let command = try SQLiteMachine<Command>.decode(command)
-    defer { self.store.longWork.end() }
+    let loan = self.store.effects.loan
+    guard loan?.isCancelled != true else { throw StorageError.discarded }
     let result = try self.store.evaluate { (evaluator) throws(StorageError) in
-      try evaluator.run(context, workLimit: command.workLimit, isText: command is SQLCommand) {
-        try command.applyWhole(to: $0, in: context)
+      let result = try evaluator.run(
+        context, workLimit: command.workLimit, isText: command is SQLCommand, under: loan
+      ) { try command.applyWhole(to: $0, in: context) }
+      guard loan?.isCancelled != true, self.store.effects.evaluator === evaluator else {
+        throw .discarded
       }
+      return result
     }
     if case .failure(let error) = result { context.actions?.discard(because: error) }
     if Command.self == SQLCommand.self, let results = (try? result.get()) as? [SQLResult] {
@@ -43,6 +48,8 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     if Command.conversionVersion != nil { writer.write(UInt8(1)) }
     return (try? writer.checked()) ?? []
   }
+
+  func runCommands(under loan: MachineLoan?) { self.store.effects.loan = loan }
 
   func takeEffect() throws(StorageError) -> (any Effect)? {
     guard self.store.effects.evaluator != nil else { return nil }
@@ -85,6 +92,7 @@ final class AppliedPages: PageSource {
   init(store: SQLiteStore) { self.store = store }
 
   func read(_ number: Int, into page: Page) throws(StorageError) {
+    guard (try? self.store?.asleep?.pages?.read(number, into: page)) == nil else { return }
     try self.store?.wakeUp()
     guard let writer = self.store?.writer else { throw .storeClosed }
     guard let buffer = writer.pages?.buffer else { return try writer.log.read(number, into: page) }
@@ -98,6 +106,7 @@ extension SQLiteStore {
     let status = Guarded(EffectStatus())
     let observer = Guarded<@Sendable () -> Void>({})
     var evaluator: Evaluator?
+    var loan: MachineLoan?
     var schedule: (@Sendable (@escaping @Sendable () -> Void) -> Void)?
     var isCheckpointScheduled = false
     var parts: PartsFile?
@@ -128,14 +137,15 @@ extension SQLiteStore {
   func evaluate<Value>(_ body: (Evaluator) throws(StorageError) -> Value) throws(StorageError)
     -> Value
   {
-    let evaluator = try self.use(keepingBuffer: true) { writer in
-      guard let pages = writer.pages else { throw StorageError.storeClosed }
-      return self.effects.evaluator
-        ?? Evaluator(
-          on: AppliedPages(store: self), in: pages.state, at: self.path, self.extensions,
-          budget: self.account?.budget
-        ) { [work = self.longWork, budget = self.account?.budget] in work.begin(in: budget) }
-    }
+    let asleep = self.hasFailed ? nil : self.asleep?.pages?.state
+    let state =
+      if let asleep { asleep } else { try self.use(keepingBuffer: true) { $0.pages?.state } }
+    guard let state else { throw .storeClosed }
+    let evaluator =
+      self.effects.evaluator
+      ?? Evaluator(
+        on: AppliedPages(store: self), in: state, at: self.path, self.extensions,
+        budget: self.account?.budget)
     self.effects.evaluator = evaluator
     return try self.failingUnlessFull { () throws(StorageError) in try body(evaluator) }
   }
@@ -172,6 +182,7 @@ extension SQLiteStore {
   }
 
   func discardPending() {
+    self.effects.loan?.cancel()
     (self.effects.evaluator, self.layer.changedPages) = (nil, nil)
     // Without its former machine, a replica skips the commands before a conversion.
     let takesCommands = self.takesEffects == false && self.conversion?.version != 1
@@ -182,6 +193,7 @@ extension SQLiteStore {
 
   func apply(_ part: EffectPart, bytes: PayloadReader, at logID: LogID) throws {
     guard logID.index > self.position?.index ?? 0 else { return }
+    if let end = part.end, self.applyAsleep(part, at: logID) { return self.noteApplied(end.state) }
     try self.wakeUp()
     guard try !self.applyInMemory(part, at: logID) else { return }
     if part.end != nil, (self.effects.parts?.content?.size ?? 0) + bytes.bytes.count > 16 << 10 {
@@ -298,7 +310,7 @@ extension SQLiteStore {
       guard let self else { return }
       self.effects.isCheckpointScheduled = false
       // An error stops the node.
-      guard self.isAwake, (try? self.use { try $0.emptyLog() }) != nil else { return }
+      guard self.writer != nil, (try? self.use { try $0.emptyLog() }) != nil else { return }
       self.scheduleCheckpoint()
     }
   }

@@ -19,10 +19,10 @@ struct CommandScript {
   /// The settings that last for one command, and their defaults.
   static let settings: [String: UInt64] = [
     "foreign_keys": 1, "legacy_alter_table": 0, "recursive_triggers": 0, "automatic_index": 1,
-    "reverse_unordered_selects": 0, "analysis_limit": 0,
+    "reverse_unordered_selects": 0, "analysis_limit": 0, "defer_foreign_keys": 0,
   ]
   private static let settingsOfWrites = [
-    "foreign_keys", "legacy_alter_table", "recursive_triggers",
+    "foreign_keys", "defer_foreign_keys", "legacy_alter_table", "recursive_triggers",
   ]
   /// The settings that the table `_raft_settings` keeps for later commands.
   static let storedSettings = ["max_page_count", "secure_delete"]

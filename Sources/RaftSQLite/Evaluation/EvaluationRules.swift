@@ -6,7 +6,7 @@ import Raft
 final class EvaluationRules: WritingRules, LocalLimits {
   /// The pragmas that take an argument, and change only the database or nothing.
   private static let pragmas = Readers.inspectingPragmas.union([
-    "user_version", "optimize", "incremental_vacuum", "defer_foreign_keys",
+    "user_version", "optimize", "incremental_vacuum",
   ])
 
   private(set) var verdict: SQLiteError?
@@ -25,7 +25,6 @@ final class EvaluationRules: WritingRules, LocalLimits {
   private var isMigrating = false
   /// Those from before its migrations.
   private var formerOrphans: Orphans?
-  private let whenLong: () -> Void
   private unowned let connection: Connection
   private unowned let files: PendingVFS
   private var (work, workLimit) = (0, 0)
@@ -35,8 +34,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
   /// Those from before the running statement, since a database of release 0.4.0 can have such triggers.
   private var formerObjections: Set<String> = []
 
-  init(_ connection: Connection, _ files: PendingVFS, whenLong: @escaping () -> Void) {
-    (self.connection, self.files, self.whenLong) = (connection, files, whenLong)
+  init(_ connection: Connection, _ files: PendingVFS) {
+    (self.connection, self.files) = (connection, files)
     // One instruction can write 64 MiB.
     files.didGrow = { [weak self] in
       guard let self, !self.steps.isEmpty, self.verdict == nil else { return }
@@ -157,6 +156,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
     traits.control = .setting(name, value: value)
     // SQLite ignores it within a transaction, but a dump begins with it.
     guard name != "foreign_keys" else { return SQLITE_IGNORE }
+    // The commit ends it.
+    guard name != "defer_foreign_keys" else { return SQLITE_OK }
     // Most pragmas take effect when they are compiled, so this one must not come from the cache.
     (self.script.hasChangedConnection, traits.changesSchema) = (true, true)
     return SQLITE_OK
@@ -238,7 +239,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     guard !self.steps.isEmpty else { return true }
     self.steps[self.steps.count - 1] += Connection.progressSteps
     self.add(work: Connection.progressSteps)
-    if .now - self.start.time > .milliseconds(50) { self.whenLong() }
+    if self.files.database.loan?.isCancelled == true { self.exceed("was cancelled") }
     return self.verdict == nil
   }
 

@@ -11,19 +11,17 @@ final class Evaluator {
   private let path: String
   private let extensions: SQLExtensions
   private let budget: DatabaseBudget?
-  private let whenLong: () -> Void
   /// `nil` until the next command needs it.
   private var open: (connection: Connection, rules: EvaluationRules)?
   /// Whether statistics or settings may have changed, which queries must load anew.
   private var hasAnalyzed = false
 
-  /// - Parameter whenLong: Is called while a command takes long.
   init(
     on applied: any PageSource, in state: PageState, at path: String, _ extensions: SQLExtensions,
-    budget: DatabaseBudget? = nil, whenLong: @escaping () -> Void = {}
+    budget: DatabaseBudget? = nil
   ) {
     self.files = PendingVFS(PendingDatabase(on: applied, in: state, at: path), at: path)
-    (self.path, self.extensions, self.budget, self.whenLong) = (path, extensions, budget, whenLong)
+    (self.path, self.extensions, self.budget) = (path, extensions, budget)
   }
 
   deinit { self.open = nil }
@@ -45,13 +43,15 @@ final class Evaluator {
         try connection.runInternal("DELETE FROM _raft_notes")
       }
       try connection.loadSettings()
-      let open = (connection, EvaluationRules(connection, self.files, whenLong: self.whenLong))
+      let open = (connection, EvaluationRules(connection, self.files))
       self.open = open
       return open
     } catch {
       throw self.files.failure ?? error
     }
   }
+
+  var isConnected: Bool { self.open != nil }
 
   /// Closes the connection until the next command; returns whether effects are pending.
   func disconnect() -> Bool {
@@ -61,16 +61,21 @@ final class Evaluator {
 
   /// Runs a command, which has no effect if it fails.
   ///
-  /// - Parameter isText: Whether the command consists of SQL alone.
+  /// - Parameters:
+  ///   - isText: Whether the command consists of SQL alone.
+  ///   - loan: Lets the machine go on, except while the command reads its pages.
   func run<Output>(
-    _ context: ApplyContext, workLimit: Int, isText: Bool = false,
+    _ context: ApplyContext, workLimit: Int, isText: Bool = false, under loan: MachineLoan? = nil,
     _ body: (SQLiteDatabase) throws -> Output
   ) throws(StorageError) -> Result<Output, SQLiteError> {
     _ = try self.connect()
     let (database, writeCount) = (self.files.database, self.files.database.writeCount)
-    database.isUndoable = true
-    defer { database.isUndoable = false }
-    let result = try self.runOnConnection(context, workLimit, isText, body)
+    (database.isUndoable, database.loan) = (true, loan)
+    defer { (database.isUndoable, database.loan) = (false, nil) }
+    func run() throws(StorageError) -> Result<Output, SQLiteError> {
+      try self.runOnConnection(context, workLimit, isText, body)
+    }
+    let result = if let loan { try loan.withoutMachine(run) } else { try run() }
     guard case .failure = result, database.writeCount != writeCount, database.isUndoable else {
       return result
     }
@@ -122,7 +127,6 @@ final class Evaluator {
     if rules.isOverdue, case .failure = result { self.open = nil }
     self.hasAnalyzed = self.hasAnalyzed || rules.hasAnalyzed || rules.script.changesStoredSettings
     guard case .success = result, rules.wantsVacuum else { return result }
-    self.whenLong()
     return try self.vacuum(connection).flatMap { result }
   }
 

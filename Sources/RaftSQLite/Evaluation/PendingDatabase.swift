@@ -45,6 +45,8 @@ final class PendingDatabase: VirtualFile, PageSource {
 
   /// Counts the writes.
   private(set) var writeCount = 0
+  /// Set while a command runs without the machine, which owns all pages below the top layer.
+  var loan: MachineLoan?
   private let path: String
   private let proposed: Proposed
   /// The layer that commands write to, or whose parts are being taken.
@@ -83,7 +85,11 @@ final class PendingDatabase: VirtualFile, PageSource {
 
   func read(_ number: Int, into page: Page) throws(StorageError) {
     guard try !self.top.read(number, into: page) else { return }
-    try self.proposed.read(number, into: page)
+    guard let loan else { return try self.proposed.read(number, into: page) }
+    try loan.withMachine { () throws(StorageError) in
+      guard !loan.isCancelled else { throw .discarded }
+      try self.proposed.read(number, into: page)
+    }
   }
 
   func write(_ bytes: UnsafeRawPointer, count: Int, at offset: Int) throws(StorageError) {
@@ -210,5 +216,10 @@ final class PendingDatabase: VirtualFile, PageSource {
       )
     }
   }
+}
+
+extension StorageError {
+  /// Its kind says that the database is intact.
+  static let discarded = StorageError(.full, "the pages under a running command were discarded")
 }
 #endif

@@ -2,7 +2,7 @@
 import Raft
 import RaftConcurrency
 
-/// A command or a large effect that keeps a database busy, which is no sign of a fault.
+/// A large effect that keeps a database busy, which is no sign of a fault.
 final class LongWork: Sendable {
   /// After this time, the disk may as well hang.
   private static let limit = Duration.seconds(120)

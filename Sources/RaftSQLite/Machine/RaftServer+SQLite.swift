@@ -75,8 +75,9 @@ extension RaftServer {
     _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value where Machine == SQLiteMachine<Command> {
+    let deadline = self.node.clock.deadline(in: limit)
     let store = try await self.durableStore(consistency, within: limit) as SQLiteStore
-    guard await store.readers.awaitCommit(within: max(limit, .seconds(1))) else {
+    guard await store.readers.awaitCommit(within: max(deadline.remaining, .seconds(1))) else {
       try Task.checkCancellation()
       throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
     }

@@ -6,7 +6,8 @@ import RaftFiles
 
 // On a host, a database sleeps while it is idle, or its slot is needed. Going to sleep is a checkpoint
 // and the end of the last connection, and waking only opens one, so a crash at any point of either leaves
-// files that `open` accepts. Pending effects and frozen states outlast the sleep.
+// files that `open` accepts. Pending effects and frozen states outlast the sleep, and small effects
+// need not end it.
 extension SQLiteStore: SleepingStore {
   /// What is known of a sleeping database.
   struct Summary {
@@ -18,14 +19,18 @@ extension SQLiteStore: SleepingStore {
     let isSynced: Bool
     let hasParts: Bool
     let erasesDeletedRows: Bool
-    /// The end of later batches, which have changed no page.
+    /// `nil` unless commands can run and effects be applied in the sleep.
+    let pages: SleepingPages?
+    /// The end of later batches, which have changed no page of the file.
     var postponed: (position: LogID, notes: [UInt8])?
   }
 
   /// A copy of the base up to this size is built again after a sleep, to save its descriptor.
   private static let droppedImageMax = 4 << 20
 
-  package var isAwake: Bool { self.writer != nil }
+  package var isAwake: Bool { self.writer != nil || self.effects.evaluator?.isConnected == true }
+
+  var hasDeferredPages: Bool { self.asleep?.pages?.changed.isEmpty == false }
 
   /// The position of the last batch.
   var position: LogID? {
@@ -46,20 +51,24 @@ extension SQLiteStore: SleepingStore {
   }
 
   package func fallAsleep() {
+    guard self.effects.loan == nil else { return }
+    if self.effects.evaluator?.disconnect() != true { self.effects.evaluator = nil }
     // Closing a file without a name would destroy it.
     guard self.writer?.isInTransaction == false, self.lostPath == nil, self.readers.fallAsleep()
     else { return }
     let summary = try? self.use { writer in
       try self.effects.parts?.sync()
       let isSynced = try writer.prepareToClose()
+      let hasParts = self.effects.parts?.content != nil
+      let mayDefer = self.account != nil && isSynced && !hasParts && !writer.erasesDeletedRows
       return Summary(
         position: writer.position, digest: writer.digest, takesEffects: writer.pages != nil,
-        byteCount: self.byteCount, isSynced: isSynced, hasParts: self.effects.parts?.content != nil,
-        erasesDeletedRows: writer.erasesDeletedRows)
+        byteCount: self.byteCount, isSynced: isSynced, hasParts: hasParts,
+        erasesDeletedRows: writer.erasesDeletedRows,
+        pages: mayDefer ? writer.pages.map { SleepingPages(in: $0.state, self.layer.repair) } : nil)
     }
     // After an error the node stops, and closes the database.
     guard let summary else { return }
-    if self.effects.evaluator?.disconnect() != true { self.effects.evaluator = nil }
     if self.effects.image?.offset ?? 0 <= Self.droppedImageMax { self.effects.image = nil }
     (self.asleep, self.writer, self.effects.parts) = (summary, nil, nil)
     self.layer.forgetLog()
@@ -73,9 +82,23 @@ extension SQLiteStore: SleepingStore {
     return true
   }
 
+  /// Applies a small effect without waking the database, if that is possible.
+  func applyAsleep(_ part: EffectPart, at position: LogID) -> Bool {
+    guard let account, let pages = self.asleep?.pages, !self.hasFailed, part.flags == .last,
+      part.number == 0, let end = part.end
+    else { return false }
+    let write: DeferredWrites.Write = { [weak self] isIdle in
+      // An error stops the node.
+      if self?.hasDeferredPages == true, (try? self?.wakeUp()) != nil, isIdle { self?.fallAsleep() }
+    }
+    return pages.apply(part, end) { account.budget.deferredWrites.admit($0, of: account, write) }
+      && self.postponeCommit(through: position, notes: [])
+  }
+
   /// Opens the database again if it sleeps.
   func wakeUp() throws(StorageError) {
     guard let summary = self.asleep else { return }
+    defer { self.releaseDeferredPages() }
     try self.guarded {
       // SQLite would create a new one.
       guard try self.files.status(of: self.path) != nil else {
@@ -89,11 +112,14 @@ extension SQLiteStore: SleepingStore {
       }
       writer.erasesDeletedRows = summary.erasesDeletedRows
       guard let (position, notes) = summary.postponed else { return }
+      if let pages = summary.pages { try writer.pages?.adopt(pages) }
       writer.position = position
       try writer.commit(notes: notes)
     }
     self.readers.wakeUp()
   }
+
+  func releaseDeferredPages() { if let account { account.budget.deferredWrites.release(account) } }
 
   /// Closes the last descriptor of a sleeping database, unless a frozen state reads through it.
   func closeFileIfUnused() {

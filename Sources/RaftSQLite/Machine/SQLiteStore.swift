@@ -206,10 +206,12 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   func closeFile() { self.layer.repair.files.descriptor.withLock { $0.take()?.close() } }
 
   private func disconnect() {
+    self.effects.loan?.cancel()
     self.readers.disconnect()
     self.layer.closeFrozenFiles()
     self.layer.repair.close()
     self.longWork.end()
+    self.releaseDeferredPages()
     (self.writer, self.effects.parts, self.effects.image, self.asleep) = (nil, nil, nil, nil)
     self.discardPending()
     // Closing any descriptor of the file releases the locks of all connections.
@@ -237,9 +239,11 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// Closes the database; unless a batch is unfinished, the file alone then has the whole state.
   public func close() {
+    self.effects.loan?.cancel()
     self.readers.reject(with: .storeClosed)
     self.readers.disconnect()
-    if self.isAwake {
+    // A worker that was given up may no longer own the directory.
+    if self.writer != nil || self.hasDeferredPages && !Task.isCancelled {
       _ = try? self.use { try !$0.isInTransaction && $0.copyLog(SQLITE_CHECKPOINT_TRUNCATE) }
     }
     self.disconnect()
@@ -296,13 +300,17 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   // MARK: Commands
 
   /// The checksum of the pages; in format 1, the sum of a hash for each change of a row.
-  var digest: UInt64? { self.writer?.digest ?? self.asleep?.digest }
+  var digest: UInt64? {
+    self.writer?.digest ?? self.asleep?.pages?.state.checksum ?? self.asleep?.digest
+  }
 
   /// Runs an application's command, which has no effect if it fails.
   func perform<Output>(
     _ context: ApplyContext, workLimit: Int, _ body: @escaping (SQLiteDatabase) throws -> Output
   ) throws(StorageError) -> Result<Output, SQLiteError> {
-    try self.use { writer in
+    // A running command has the buffer of the actions.
+    self.effects.loan?.cancel()
+    return try self.use { writer in
       guard writer.pages == nil else { return .failure(.commandInLog) }
       self.effects.status.withLock { $0.isNew = false }
       defer { self.readers.noteOpenBatch() }

@@ -176,6 +176,8 @@ final class SimulatedEffects: EffectStore, @unchecked Sendable {
     return Parts(self, content: content.bytes)
   }
 
+  func runCommands(under loan: MachineLoan?) {}
+
   func discardPending() {
     if !self.pending.isEmpty { self.world.coverage.effectsDiscarded += 1 }
     (self.pending, self.untakenCount, self.isTakingParts) = ([], 0, false)
