@@ -40,7 +40,7 @@ extension Forwarding {
     guard let leadership = metrics.leadership, metrics.cluster == request.cluster, let pipeline,
       request.isBusy || pipeline.isOccupied || self.isApplyingLargeEffect,
       self.node.allowsEnvelopes,
-      await self.versions.allowsForNewState(.leaseExtensions)
+      await self.versions.members(unconfirmedFor: .leaseExtensions) == []
     else { return false }
     let renewal = Coordination.Command.renew(
       name: request.name, claim: request.claim, lease: request.lease)
