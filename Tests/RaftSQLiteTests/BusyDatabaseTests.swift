@@ -82,8 +82,10 @@ struct BusyDatabaseTests {
         try await Hosts.until { hasBegun.withLock { $0 } }
         async let next = lock.write(SQLCommand(["CREATE TABLE u (x)"]), within: Hosts.limit * 4)
         if changesLeader { try await leader.transferLeadership(within: Hosts.limit) }
-        try await Task.sleep(for: lease * 1.2)
-        // The log has entries that came after the command had begun.
+        // Only extensions of the lease enter the log now, and three of them outlast it.
+        func applied() -> UInt64 { holder.node.metrics.applied?.index.rawValue ?? 0 }
+        let extended = applied() + (changesLeader ? 4 : 3)
+        try await Hosts.until { applied() >= extended }
         for server in servers {
           #expect(try await server.query("SELECT x FROM t", within: Hosts.limit) == [1])
         }

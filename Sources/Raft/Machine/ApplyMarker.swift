@@ -204,7 +204,7 @@ package final class ApplyMarker: Sendable {
     self.command = Self.item(number, name)
     self[.item] = self.command
     defer {
-      if self[.suspect] == self.command { self.clearDoubt() }
+      if self[.suspect] == self[.item] { self.clearDoubt() }
       (self[.item], self.command) = (0, 0)
     }
     return try body()
