@@ -13,13 +13,17 @@ package final class ThreadPool: TaskExecutor {
   }
 
   private let name: String
+  private let idleMax: Int
   private let state: Guarded<State>
 
   /// Starts the first thread; if the system denies a further one, the others do its jobs.
   ///
+  /// - Parameter idleMax: How many threads stay while they have no job.
   /// - Throws: ``ThreadCreationError`` if the system provides no thread.
-  package init(named name: String, threadsMax: Int) throws(ThreadCreationError) {
-    self.name = name
+  package init(named name: String, threadsMax: Int, idleMax: Int = .max)
+    throws(ThreadCreationError)
+  {
+    (self.name, self.idleMax) = (name, idleMax)
     self.state = Guarded(State(idle: [try WorkerThread(named: name)], threadsMax: threadsMax))
   }
 
@@ -63,7 +67,9 @@ package final class ThreadPool: TaskExecutor {
       }
       if state.early.isEmpty {
         state.idle.append(thread)
-        while state.threadCount > state.threadsMax, state.idle.popLast() != nil {
+        while state.threadCount > state.threadsMax || state.idle.count > self.idleMax,
+          state.idle.popLast() != nil
+        {
           state.threadCount -= 1
         }
       }

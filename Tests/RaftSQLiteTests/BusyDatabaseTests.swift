@@ -96,6 +96,20 @@ struct BusyDatabaseTests {
     }
   }
 
+  @Test("A command that waits for a thread is cancelled without one, and never runs")
+  func cancelledInQueue() async throws {
+    let (threads, isFree) = (try ThreadPool(named: "commands", threadsMax: 1), Monitor(false))
+    threads.submit { _ = isFree.wait { $0 ? true : nil } }
+    let (loan, hasRun) = (MachineLoan(machineThreads: nil) {}, Guarded(false))
+    #expect(!loan.start(on: threads) { hasRun.withLock { $0 = true } })
+    loan.cancel()
+    #expect(loan.lend())
+    isFree.withLock { $0 = true }
+    isFree.wake()
+    await withCheckedContinuation { drained in threads.submit { drained.resume() } }
+    #expect(!hasRun.withLock { $0 })
+  }
+
   @Test("A snapshot leaves a query alone, and a replaced database repeats none of its rows")
   func rowsOnce() async throws {
     let log = try EffectLog()

@@ -32,6 +32,21 @@ struct ServiceFormatTests {
     }
   }
 
+  @Test("The extension of a lease has the bytes of version 1")
+  func leaseExtension() throws {
+    let golden = [UInt8](
+      hex: """
+        f69d454e564c50c1 0c 0000000000000000 0000000000000000
+        01 bf6572656e6577bf646e616d65616c65636c61696d09656c656173659f001b0de0b6b3a7640000ffffff
+        """)
+    let envelope = WriteEnvelope(
+      coordination: .renew(name: "l", claim: 9, lease: .seconds(1)), isExtension: true)
+    var (writer, reader) = (PayloadWriter(), PayloadReader(golden))
+    envelope.write(to: &writer)
+    #expect(writer.bytes == golden)
+    #expect(try WriteEnvelope(from: &reader) == envelope)
+  }
+
   @Test("An entry with an effect has the bytes of version 1")
   func effectEntry() throws {
     let envelope = "f69d454e564c50c1 00 0100000000000000 0200000000000000"

@@ -84,7 +84,7 @@ package final class DatabaseBudget: Sendable {
 
   /// The threads of commands; only long ones need more than those of the machines.
   func commandThreads() throws(ThreadCreationError) -> ThreadPool {
-    try self.pool("raft-command", 64)
+    try self.pool("raft-command", 64, idleMax: 2 * Self.machineThreadsMax)
   }
 
   /// The threads of queries.
@@ -92,10 +92,12 @@ package final class DatabaseBudget: Sendable {
     try self.pool("raft-query", Self.queriesMax.host)
   }
 
-  private func pool(_ name: String, _ count: Int) throws(ThreadCreationError) -> ThreadPool {
+  private func pool(_ name: String, _ count: Int, idleMax: Int = .max)
+    throws(ThreadCreationError) -> ThreadPool
+  {
     try self.pools.withLock { (pools) throws(ThreadCreationError) in
       if let pool = pools[name] { return pool }
-      let pool = try ThreadPool(named: name, threadsMax: count)
+      let pool = try ThreadPool(named: name, threadsMax: count, idleMax: idleMax)
       pools[name] = pool
       return pool
     }

@@ -1,4 +1,4 @@
-package import RaftConcurrency
+import RaftConcurrency
 import Synchronization
 
 /// Envelopes that are appended together, and only by this leadership.
@@ -38,10 +38,11 @@ extension RaftNode {
   package var durableStore: (any DurableStore)? { self.core.worker.durability?.store }
 
   /// Makes threads for a ``MachineLoan``; none under a virtual clock, where commands take no time.
-  package var makeCommandThreads: () -> ThreadPool? {
+  package var makeCommandThreads: () -> CommandThreads? {
     guard self.clock is SystemClock else { return { nil } }
     return { [budget = self.hosting?.host.databases] in
-      try? budget?.commandThreads() ?? ThreadPool(named: "raft-command", threadsMax: 1)
+      let pool = try? budget?.commandThreads() ?? ThreadPool(named: "raft-command", threadsMax: 1)
+      return pool.map { ($0, budget?.machineThreads) }
     }
   }
 

@@ -63,8 +63,8 @@ final class EffectSequencer: @unchecked Sendable {
   var wake: @Sendable () -> Void = {}
   private let queue: EffectQueue
   private let store: any EffectStore
-  private let evaluator: WriteEvaluator
-  private let makeThreads: () -> ThreadPool?
+  let evaluator: WriteEvaluator
+  private let makeThreads: () -> CommandThreads?
   private lazy var threads = self.makeThreads()
   /// The jobs that run beside the machine, since they take long.
   private var running: (loan: MachineLoan, batch: WriteEvaluator.Batch)?
@@ -89,7 +89,7 @@ final class EffectSequencer: @unchecked Sendable {
 
   init(
     _ queue: EffectQueue, _ store: any EffectStore, _ applier: EnvelopeApplier, partBytes: Int,
-    makeThreads: @escaping () -> ThreadPool?
+    makeThreads: @escaping () -> CommandThreads?
   ) {
     (self.queue, self.store, self.partBytes, self.makeThreads) = (
       queue, store, partBytes, makeThreads
@@ -241,6 +241,11 @@ final class EffectSequencer: @unchecked Sendable {
   {
     if let (loan, batch) = self.running {
       guard loan.lend() else { return nil }
+      // The store has discarded its pages, also if the commands had already run.
+      if loan.isCancelled {
+        batch.group.complete(with: .failure(.notLeader(nil)))
+        batch.failure = StorageError(.full, "the pending pages were discarded")
+      }
       try self.finish(batch)
     }
     if !self.store.takesEffects {
@@ -301,7 +306,8 @@ final class EffectSequencer: @unchecked Sendable {
       self.remainder?.effect = try makeEffect()
       return
     }
-    let (batch, loan) = (WriteEvaluator.Batch(), MachineLoan(requestTurn: self.wake))
+    let batch = WriteEvaluator.Batch()
+    let loan = MachineLoan(machineThreads: self.threads?.machines, requestTurn: self.wake)
     let work: @Sendable () -> Void = {
       self.evaluator.runJobs(of: self.queue, into: batch, bytesMax: self.partBytes, from: context) {
         !loan.wasInterrupted
@@ -309,7 +315,7 @@ final class EffectSequencer: @unchecked Sendable {
     }
     if let threads {
       self.store.runCommands(under: loan)
-      guard loan.start(on: threads, work) else {
+      guard loan.start(on: threads.commands, work) else {
         self.running = (loan, batch)
         return self.queue.noteUnfinished(batch.group)
       }

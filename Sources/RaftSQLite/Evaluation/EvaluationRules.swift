@@ -29,6 +29,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
   private unowned let files: PendingVFS
   private var (work, workLimit) = (0, 0)
   private var start = (size: 0, time: ContinuousClock.now)
+  private var loan: MachineLoan?
   /// For each running statement, the instructions counted so far.
   private var steps: [Int] = []
   /// Those from before the running statement, since a database of release 0.4.0 can have such triggers.
@@ -49,7 +50,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
     (self.verdict, self.hasAnalyzed, self.needsKeyCheck) = (nil, false, false)
     (self.wantsVacuum, self.ignoresForeignKeys, self.needsNameCheck) = (false, false, false)
     (self.work, self.workLimit, self.files.temporaryBytes) = (0, workLimit, 0)
-    self.start = (self.files.database.size, .now)
+    self.loan = self.files.database.loan
+    self.start = (self.files.database.size, self.now)
     (self.script, self.needsVacuum, self.formerOrphans) = (CommandScript(), false, nil)
     self.connection.resetMemory()
   }
@@ -233,13 +235,16 @@ final class EvaluationRules: WritingRules, LocalLimits {
   static func seconds(for workLimit: Int) -> Int { max(30, workLimit / 3_000_000) }
 
   var seconds: Int { Self.seconds(for: self.workLimit) }
-  var isOverdue: Bool { .now - self.start.time > .seconds(self.seconds) }
+  var isOverdue: Bool {
+    self.loan?.isCancelled == true || self.now - self.start.time > .seconds(self.seconds)
+  }
+  private var now: ContinuousClock.Instant { self.loan?.workTime ?? .now }
 
   func proceed() -> Bool {
     guard !self.steps.isEmpty else { return true }
     self.steps[self.steps.count - 1] += Connection.progressSteps
     self.add(work: Connection.progressSteps)
-    if self.files.database.loan?.isCancelled == true { self.exceed("was cancelled") }
+    if self.loan?.isCancelled == true { self.exceed("was cancelled") }
     return self.verdict == nil
   }
 

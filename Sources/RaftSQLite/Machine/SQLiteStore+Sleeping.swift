@@ -28,7 +28,10 @@ extension SQLiteStore: SleepingStore {
   /// A copy of the base up to this size is built again after a sleep, to save its descriptor.
   private static let droppedImageMax = 4 << 20
 
-  package var isAwake: Bool { self.writer != nil || self.effects.evaluator?.isConnected == true }
+  /// A running command keeps the slot, and its thread may change the evaluator.
+  package var isAwake: Bool {
+    self.writer != nil || self.effects.loan != nil || self.effects.evaluator?.isConnected == true
+  }
 
   var hasDeferredPages: Bool { self.asleep?.pages?.changed.isEmpty == false }
 
@@ -88,8 +91,9 @@ extension SQLiteStore: SleepingStore {
       part.number == 0, let end = part.end
     else { return false }
     let write: DeferredWrites.Write = { [weak self] isIdle in
+      guard self?.hasDeferredPages == true else { return self?.releaseDeferredPages() ?? () }
       // An error stops the node.
-      if self?.hasDeferredPages == true, (try? self?.wakeUp()) != nil, isIdle { self?.fallAsleep() }
+      if (try? self?.wakeUp()) != nil, isIdle { self?.fallAsleep() }
     }
     return pages.apply(part, end) { account.budget.deferredWrites.admit($0, of: account, write) }
       && self.postponeCommit(through: position, notes: [])

@@ -217,9 +217,14 @@ extension SQLiteStore: RepairableState {
     self.layer.repair.peers.withLock { $0 = peers }
   }
 
-  /// Neither wakes the database nor waits for its own repair, so replicas can repair each other.
+  /// Waits neither for the database nor for its own repair, so replicas can repair each other.
   package func respond(toRepair request: [UInt8]) async -> [UInt8]? {
-    await PageRepair.onThread { [files = self.layer.repair.files, path = self.evidencePath] in
+    // The peer asks again, and then finds the pages that were only in memory.
+    self.account?.withMachine(needsSlot: false) { [weak self] in
+      if self?.hasDeferredPages == true { try? self?.wakeUp() }
+    }
+    return await PageRepair.onThread {
+      [files = self.layer.repair.files, path = self.evidencePath] in
       var reader = PayloadReader(request)
       let request = try reader.decode(PageRequest.self)
       let response = try request.response(from: files)
