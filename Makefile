@@ -38,7 +38,7 @@ comma := ,
 space := $() $()
 
 # These have the traits whose libraries are installed, unless the variable names others, or none.
-WITH_TRAITS := verify older-releases build released test test-times examples interface upgrade $(PARTS)
+WITH_TRAITS := verify older-releases monitoring dashboard build released test test-times examples interface upgrade $(PARTS)
 $(WITH_TRAITS): export SWIFT_RAFT_TRAITS ?= $(shell .ci/installed-traits)
 fuzz fuzz-smoke simulate: export SWIFT_RAFT_TRAITS ?= $(findstring SQLite,$(shell .ci/installed-traits))
 
@@ -47,7 +47,7 @@ UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade application-upg
   "BIN=.build/debug .ci/timed $(name) .ci/check-$(name)")
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
-.PHONY: $(PARTS) prove prove-mutants alerts released plain-test test-times install-packages
+.PHONY: $(PARTS) prove prove-mutants alerts monitoring dashboard released plain-test test-times install-packages
 .PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves bench-embedded fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
@@ -84,6 +84,8 @@ help:
 	@echo "  make traits    faults, benchmarks and pages with RocksDB, SQLite and TLS; installs their libraries"
 	@echo "  make memory    the servers under 512 MiB, with the largest requests"
 	@echo "  make alerts    the alert rules for Prometheus; fetches promtool"
+	@echo "  make monitoring  faults of real servers and hosts fire those rules; fetches Prometheus"
+	@echo "  make dashboard  the page of raftctl dashboard through a failover; installs Chromium"
 	@echo "make dist      stripped programs with a static Swift runtime, and TRAITS such as TLS: .build/dist"
 	@echo "make crash-suite  the file store, crashed before each file operation, in every manner"
 	@echo "make bench     what a write costs: the whole table, with both executors"
@@ -109,7 +111,7 @@ verify: lint manifest scripts links
 	@echo "verified"
 
 # The parts with traits come first, since a change of traits rebuilds everything.
-verify-all: install-packages verify older-releases traits plain-test release outside dependency dist-check docs simulate prove demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross memory alerts
+verify-all: install-packages verify monitoring dashboard older-releases traits plain-test release outside dependency dist-check docs simulate prove demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross memory alerts
 	@echo "verified, with the long checks"
 
 older-releases:
@@ -133,6 +135,12 @@ memory: release
 
 alerts:
 	@.ci/timed alerts .ci/check-alerts
+
+monitoring: build
+	@.ci/timed monitoring .ci/check-monitoring
+
+dashboard: build
+	@.ci/timed dashboard .ci/check-dashboard
 
 lint:
 	@.ci/timed lint $(SWIFT) format lint --recursive --strict --parallel $(SWIFT_SOURCES)

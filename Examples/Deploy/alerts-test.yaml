@@ -75,7 +75,7 @@ tests:
         alertname: RaftReplicasDiverged
         exp_alerts:
           - exp_labels: {severity: page, job: kv, instance: a}
-            exp_annotations: {summary: "The leader a has found replicas whose states differ."}
+            exp_annotations: {summary: "a has found replicas whose states differ."}
   - interval: 15s
     input_series:
       - {series: "raft_peer_acknowledged_age_milliseconds{job='kv',instance='a',peer='2'}", values: 90x20 15000+15000x40}
@@ -196,7 +196,7 @@ tests:
         alertname: RaftMachineSlow
         exp_alerts:
           - exp_labels: {severity: ticket, job: kv, instance: a}
-            exp_annotations: {summary: "The state machine of a is more than 10,000 entries behind."}
+            exp_annotations: {summary: "The state machine of a is slow, or far behind."}
   - interval: 15s
     input_series:
       - {series: "raft_repairs_waiting{job='kv',instance='a'}", values: 1x20 0x400}
@@ -268,4 +268,80 @@ tests:
         alertname: RaftEffectsFailing
         exp_alerts:
           - exp_labels: {severity: ticket, job: kv}
-            exp_annotations: {summary: "Effects of kv keep failing; see the leader's log."}
+            exp_annotations: {summary: "Effects of kv keep failing: run raftctl effects."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_writes_failed_total{job='kv',instance='a',reason='overloaded'}", values: 0x20 0+5x40}
+      - {series: "raft_writes_failed_total{job='kv',instance='a',reason='quota'}", values: 0+5x60}
+      - {series: "raft_ready{job='kv',instance='a'}", values: 1x60}
+      - {series: "raft_writes_failed_total{job='kv',instance='b',reason='unavailable'}", values: 0+5x60}
+      - {series: "raft_ready{job='kv',instance='b'}", values: 0x60}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftWritesFailing}
+      - eval_time: 12m
+        alertname: RaftWritesFailing
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a, reason: overloaded}
+            exp_annotations: {summary: "Writes at a fail as overloaded: run raftctl status."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_server_problem{job='kv',instance='a',kind='slow_commits'}", values: _x21 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftWritesSlow}
+      - eval_time: 12m
+        alertname: RaftWritesSlow
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a, kind: slow_commits}
+            exp_annotations: {summary: "Commits at a are slow: run raftctl status."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_server_problem{job='kv',instance='a',kind='slow_disk'}", values: _x21 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftDiskSlow}
+      - eval_time: 12m
+        alertname: RaftDiskSlow
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a, kind: slow_disk}
+            exp_annotations: {summary: "The disk of a takes over 100 ms for most syncs."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_server_problem{job='kv',instance='a',kind='quota'}", values: _x21 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftQuotaReached}
+      - eval_time: 12m
+        alertname: RaftQuotaReached
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a, kind: quota}
+            exp_annotations: {summary: "a rejects writes at a quota: run raftctl status."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_server_problem{job='kv',instance='a',kind='placement'}", values: 1x200}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftPlacementRisky}
+      - eval_time: 40m
+        alertname: RaftPlacementRisky
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv}
+            exp_annotations: {summary: "The zones or replicas of kv are badly placed: run raftctl status."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_groups_problems{job='kv',instance='a',kind='paused'}", values: 0x20 2x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftApplyPaused}
+      - eval_time: 12m
+        alertname: RaftApplyPaused
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a, kind: paused}
+            exp_annotations: {summary: "a has paused applying, and needs a newer build."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_groups_unavailable{job='kv',instance='a'}", values: 0x20 2x40}
+      - {series: "raft_groups_unavailable{job='kv',instance='b'}", values: 9x60}
+      - {series: "raft_leader_known{job='kv',instance='b'}", values: 0x60}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftGroupsUnavailable}
+      - eval_time: 12m
+        alertname: RaftGroupsUnavailable
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a}
+            exp_annotations: {summary: "a knows groups that take no writes: run raftctl groups."}

@@ -13,6 +13,16 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations: {summary: "The leader {{ $labels.instance }} rejects writes."}
+      - alert: RaftWritesFailing
+        expr: rate(raft_writes_failed_total{reason!="quota"}[1m]) > 0 and ignoring (reason) raft_ready == 1
+        for: 2m
+        labels: {severity: page}
+        annotations: {summary: "Writes at {{ $labels.instance }} fail as {{ $labels.reason }}: run raftctl status."}
+      - alert: RaftWritesSlow
+        expr: raft_server_problem{kind="slow_commits"} > 0
+        for: 2m
+        labels: {severity: page}
+        annotations: {summary: "Commits at {{ $labels.instance }} are slow: run raftctl status."}
       - alert: RaftOverloaded
         expr: rate(raft_api_refused_total[1m]) > 0
         for: 5m
@@ -24,8 +34,9 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations: {summary: "One more failure stops {{ $labels.job }}, or one of its groups."}
+      # A host that is cut off cannot judge the groups.
       - alert: RaftGroupsUnavailable
-        expr: raft_groups_unavailable > 0
+        expr: raft_groups_unavailable > 0 unless raft_leader_known == 0
         for: 1m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} knows groups that take no writes: run raftctl groups."}
@@ -34,9 +45,9 @@ groups:
         labels: {severity: page}
         annotations: {summary: "The disk of {{ $labels.instance }} is nearly full."}
       - alert: RaftReplicasDiverged
-        expr: raft_states_diverging > 0
+        expr: raft_states_diverging > 0 or ignoring (kind) raft_groups_problems{kind="diverged"} > 0
         labels: {severity: page}
-        annotations: {summary: "The leader {{ $labels.instance }} has found replicas whose states differ."}
+        annotations: {summary: "{{ $labels.instance }} has found replicas whose states differ."}
       - alert: RaftRepairWaiting
         expr: raft_repairs_waiting > 0
         for: 1m
@@ -60,7 +71,7 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} has no contact with a leader."}
       - alert: RaftApplyPaused
-        expr: raft_apply_paused == 1
+        expr: raft_apply_paused == 1 or ignoring (kind) raft_groups_problems{kind="paused"} > 0
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} has paused applying, and needs a newer build."}
       - alert: RaftClockSkewed
@@ -86,6 +97,20 @@ groups:
         expr: raft_disk_stalled_milliseconds > 0
         labels: {severity: ticket}
         annotations: {summary: "The disk of {{ $labels.instance }} has stalled."}
+      - alert: RaftDiskSlow
+        expr: raft_server_problem{kind="slow_disk"} > 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations: {summary: "The disk of {{ $labels.instance }} takes over 100 ms for most syncs."}
+      - alert: RaftQuotaReached
+        expr: raft_server_problem{kind="quota"} > 0
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} rejects writes at a quota: run raftctl status."}
+      - alert: RaftPlacementRisky
+        expr: max by (job) (raft_server_problem{kind="placement"}) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations: {summary: "The zones or replicas of {{ $labels.job }} are badly placed: run raftctl status."}
       - alert: RaftCertificateFailing
         expr: raft_certificate_expiry_seconds < 7 * 86400 or raft_certificate_trouble == 1
         labels: {severity: ticket}
@@ -95,10 +120,12 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.job }} has had more than three elections in an hour."}
       - alert: RaftMachineSlow
-        expr: raft_log_index_committed - raft_log_index_applied > 10000
+        expr: >
+          raft_log_index_committed - raft_log_index_applied > 10000
+          or ignoring (kind) raft_server_problem{kind="slow_machine"} > 0
         for: 1m
         labels: {severity: ticket}
-        annotations: {summary: "The state machine of {{ $labels.instance }} is more than 10,000 entries behind."}
+        annotations: {summary: "The state machine of {{ $labels.instance }} is slow, or far behind."}
       # Most repairs precede the first scrape, so the rule also takes counters that are new.
       - alert: RaftDataRepaired
         expr: raft_repairs_total > 0 unless raft_repairs_total == raft_repairs_total offset 1h
@@ -122,7 +149,7 @@ groups:
         expr: max by (job) (raft_effects_failing) > 0
         for: 30m
         labels: {severity: ticket}
-        annotations: {summary: "Effects of {{ $labels.job }} keep failing; see the leader's log."}
+        annotations: {summary: "Effects of {{ $labels.job }} keep failing: run raftctl effects."}
       - alert: RaftGroupsTroubled
         expr: raft_groups_troubled > 0
         for: 30m

@@ -130,7 +130,7 @@ extension RaftNode {
     let isBusy =
       metrics.hasCaughtUp && metrics.applied.nextIndex + 1024 >= metrics.lastLogID.nextIndex
       && (self.durableStore as? any SleepingStore)?.isBusy == true
-    return isBusy ? nil : "the server is catching up"
+    return isBusy ? nil : metrics.problems[.diskFull]?.description ?? "the server is catching up"
   }
 
   /// Whether the machine has the cluster's state, if perhaps an old one, and not its initial state

@@ -168,6 +168,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     self.replica = ReplicaService(
       forwarding, formation: formation, on: self.shared.transport.executor)
     self.node.setServerRecorder(lifecycle.measures)
+    self.node.setMonitor(self.shared.monitor)
+    if options.isRebuilding { self.shared.repairs.note("its directory", by: "by a rebuild") }
     self.allowRepairs(of: logStore)
   }
 
@@ -184,6 +186,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
         node, caller: caller, on: host.executor, keyLifetime: host.options.keyLifetime,
         keys: host.forwarding.keys, isStateInMemory: host.options.isStateInMemory,
         limits: host.options.applicationLimits, shared: sharing), on: host.executor)
+    node.setMonitor(host.shared.monitor)
     node.reportWarnings(to: logger)
   }
 

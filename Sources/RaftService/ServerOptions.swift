@@ -242,7 +242,7 @@ public struct ServerOptions: Sendable {
   }
 
   /// The name of a zone in one spelling.
-  private static func zone(_ text: String?) throws(ClusterError) -> String? {
+  static func zone(_ text: String?) throws(ClusterError) -> String? {
     let name = (text ?? "").lowercased().split(whereSeparator: \.isWhitespace).joined(
       separator: " ")
     guard name.utf8.count <= 128,

@@ -15,7 +15,11 @@ protocol GroupHost: BackedUpHost {
   var readiness: ProbeResult { get async }
   /// The least number of further failures that a group which this server leads tolerates.
   var groupFailuresTolerated: Int? { get }
+  /// What is wrong with the disk of the groups.
+  var storageTrouble: StorageTrouble? { get }
+  var problems: [ServerHealth.Problem] { get async }
 
+  func name(of group: UInt64) -> String?
   /// The numbers of the groups with a replica on a server, and their names for messages.
   func groups(on server: NodeID) async -> [(UInt64, String)]
   func describeGroups(of survey: Survey, in response: inout Survey.Response)
@@ -30,6 +34,7 @@ final class SharedResources: Sendable {
   let endpoint: ServerEndpoint
   let listeningAddress: String
   let repairs = RepairHistory()
+  let monitor = WriteMonitor()
   let heldResponses = HeldResponses()
   /// Tells this start from others, and from other servers.
   let run = UInt64.random(in: 0 ... .max)

@@ -122,6 +122,20 @@ struct TenantTests {
     }
   }
 
+  @Test("The status names the tenant that has reached its quota")
+  func quota() async throws {
+    try await TestCluster.runHosts(machine: Self.machine) { cluster in
+      try await Self.create("a", on: cluster[1])
+      let leader = try await cluster.leader(of: "a")
+      try await leader.execute("PRAGMA max_page_count = 20")
+      _ = try? await leader.execute("INSERT INTO missing VALUES (1)")
+      #expect(await leader.status.health?.problems == [])
+      _ = try? await leader.execute("INSERT INTO t VALUES (zeroblob(500000))")
+      let problem = try await cluster[leader.node.id].registry.status.health?.problems.first
+      #expect(problem?.kind == "quota" && problem?.description.contains("'a'") == true)
+    }
+  }
+
   @Test("Small writes wake no database, and reach its file after a pause, a crash or a stop")
   func deferredWrites() async throws {
     try await TestCluster.runHosts(machine: Self.machine) { cluster in

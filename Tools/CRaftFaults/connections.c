@@ -23,7 +23,7 @@ int connect(int descriptor, const struct sockaddr *address, socklen_t length) {
   memcpy(&other, address, sizeof(other));
   for (int64_t pair = 0; pair < count; pair++) {
     enum raft_faults_word place = RAFT_FAULTS_FIRST_REDIRECTION + 2 * pair;
-    if (place + 1 >= RAFT_FAULTS_WORDS) break;
+    if (place + 1 >= RAFT_FAULTS_SYNC_DELAY) break;
     if (raft_faults_word(place) != ntohs(other.sin_port)) continue;
     other.sin_port = htons((uint16_t)raft_faults_word(place + 1));
     return original(descriptor, (const struct sockaddr *)&other, sizeof(other));

@@ -91,6 +91,8 @@ ssize_t pwrite(int descriptor, const void *bytes, size_t count, off_t offset) {
 static int sync_with(int descriptor, int (*original)(int)) {
   if (medium_is_file(descriptor, NULL)) {
     wait_for_disk();
+    int64_t delay = raft_faults_word(RAFT_FAULTS_SYNC_DELAY);
+    if (delay > 0) nanosleep(&(struct timespec){delay / 1000, delay % 1000 * 1000000}, NULL);
     if (takes_failure(RAFT_FAULTS_FAIL_SYNCS)) {
       medium_sync_failed(descriptor);
       errno = EIO;

@@ -35,6 +35,7 @@ extension EngineDriver {
       self.reject(
         self.barrier.isEmpty ? self.takeBatch().writers : self.takeBarrier(), rejection)
     case .abandonWrites(let last):
+      self.openBatches.abandon()
       self.commitNotices.removeAll { $0.logID.index >= last.nextIndex }
       self.core.machine.reject(self.tail.takeWriters(from: last.nextIndex), .outcomeUnknown)
       self.core.worker.add(.abandon(from: last.nextIndex))
@@ -85,6 +86,9 @@ extension EngineDriver {
       chunk = EntryChunk(run: run, bytes: writes.payloads.buffer.compact, ends: writes.ends.compact)
       writers = writes.writers
       opened = writes.opened
+      if self.monitor != nil {
+        self.openBatches.appended(run.count, through: run.last, at: self.now)
+      }
     } else {
       chunk = EntryChunk(emptyPayloads: run)
       writers = run.kind == .blank ? self.takeBarrier() : []
@@ -113,7 +117,9 @@ extension EngineDriver {
     if self.isMeasuring { self.note(slice.count, in: .appendBatch) }
     self.tail.append(slice, writers: writers)
     let durability = self.store.append(slice, completion: self.core.completion(of: io))
-    if case .pending = durability { self.unflushed.add(slice.memoryByteCount, under: io.sequence) }
+    if case .pending = durability {
+      self.unflushed.add(slice.memoryByteCount, under: io.sequence, at: self.now)
+    }
     return durability
   }
 
@@ -128,6 +134,7 @@ extension EngineDriver {
 
   private mutating func apply(through logID: LogID) {
     let last = logID.index
+    if let monitor { self.openBatches.committed(through: last, at: self.now, monitor) }
     if let missing = self.tail.skipEntriesNotInMemory(through: last) {
       self.core.worker.applyStored(missing)
     }
@@ -185,6 +192,9 @@ extension EngineDriver {
     // After a pause, the worker must still fail the writers of the remaining entries.
     guard !applied.hasFailed else { return self.failure != nil }
     if let reached = applied.last {
+      if let monitor {
+        self.openBatches.applied(through: reached.index, at: self.clockRead, monitor)
+      }
       let unreceived = Int(applied.workerByteCount - self.workerBytesHandled)
       self.workerBytesHandled = applied.workerByteCount
       self.step(.applied(through: reached, byteCount: applied.byteCount + unreceived))
@@ -219,6 +229,7 @@ extension EngineDriver {
       // The report is stale: the core has since applied these or further entries inline.
       guard logID.index >= self.engine.applied.nextIndex else { return }
       self.workerBytesHandled += UInt64(byteCount)
+      if let monitor { self.openBatches.applied(through: logID.index, at: self.now, monitor) }
     case .snapshotInstalled: self.installsHandled += 1
     default: break
     }

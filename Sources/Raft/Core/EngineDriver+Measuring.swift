@@ -3,7 +3,8 @@
 extension EngineDriver {
   /// Reloads which measurements are enabled.
   mutating func planMeasuring() {
-    let (version, plan) = self.core.instruments.plan
+    let (version, plan, monitor) = self.core.instruments.plan
+    self.monitor = monitor
     self.planVersion = version
     self.plan = plan
     self.isMeasuring = !plan.isEmpty

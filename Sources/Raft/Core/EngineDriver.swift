@@ -42,6 +42,8 @@ struct EngineDriver {
   var isMeasuring = false
   var plan = Instruments.Plan()
   var planVersion: UInt64 = 0
+  var monitor: WriteMonitor?
+  var openBatches = OpenBatches()
   /// Whether a new recorder needs the values of all gauges.
   var areGaugesDue = false
   /// The entries of the message that is being handled.
@@ -298,7 +300,7 @@ struct EngineDriver {
 
   /// Handles the store's report that a write is durable.
   mutating func flushed(_ io: IOID) {
-    self.unflushed.flushed(through: io.sequence)
+    self.unflushed.flushed(through: io.sequence, at: self.now, self.monitor)
     if io.sequence > self.durableWrite {
       self.durableWrite = io.sequence
       self.durableVote = io.vote

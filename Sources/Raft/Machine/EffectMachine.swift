@@ -28,6 +28,9 @@ package protocol EffectStore: AnyObject, Sendable {
   /// Runs an encoded command, and returns its encoded response; empty if that cannot be encoded.
   func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8]
 
+  /// The error of the last command, if that has failed at a quota.
+  var quotaFailure: String? { get }
+
   /// Notes the loan under which commands run until it is `nil`.
   ///
   /// The store cancels the loan before it discards what is pending, or closes.
@@ -48,6 +51,10 @@ package protocol EffectStore: AnyObject, Sendable {
   ///
   /// The state changes only with the last part. The earlier ones are kept until then, also in snapshots.
   func apply(_ part: PayloadReader, in context: ApplyContext) throws
+}
+
+extension EffectStore {
+  package var quotaFailure: String? { nil }
 }
 
 /// What other threads know of an ``EffectStore``.

@@ -20,6 +20,7 @@ final class Instruments: Sendable {
   private struct State {
     var recorders: [(any MetricsRecorder)?] = [nil, nil]
     var recorder: (any MetricsRecorder)?
+    var monitor: WriteMonitor?
     var statistics: RuntimeStatistics?
     /// Batches in the order of the log.
     var traces: [Trace] = []
@@ -55,6 +56,11 @@ final class Instruments: Sendable {
       let all = state.recorders.compactMap { $0 }
       state.recorder = all.count > 1 ? Recorders(all: all) : all.first
     }
+    self.version.wrappingAdd(1, ordering: .releasing)
+  }
+
+  func set(_ monitor: WriteMonitor) {
+    self.state.withLock { $0.monitor = monitor }
     self.version.wrappingAdd(1, ordering: .releasing)
   }
 
@@ -98,11 +104,11 @@ final class Instruments: Sendable {
   }
 
   /// What to measure now, and the version of this plan.
-  var plan: (version: UInt64, plan: Plan) {
+  var plan: (version: UInt64, plan: Plan, monitor: WriteMonitor?) {
     // Reads the version first, so that a concurrent change is noticed in the next turn.
     let version = self.version.load(ordering: .acquiring)
     return self.state.withLock { state in
-      (version, Plan(recorder: state.recorder, isTiming: state.statistics != nil))
+      (version, Plan(recorder: state.recorder, isTiming: state.statistics != nil), state.monitor)
     }
   }
 

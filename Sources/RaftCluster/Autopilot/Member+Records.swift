@@ -80,7 +80,7 @@ extension [Member] {
 
 extension [String?] {
   /// Whether one zone has most of these servers; a server without a zone shares none.
-  var hasZoneMajority: Bool {
+  package var hasZoneMajority: Bool {
     self.contains { zone in
       let count = self.count { $0 == zone }
       return zone != nil && count > 1 && count * 2 > self.count

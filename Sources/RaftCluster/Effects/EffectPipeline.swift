@@ -50,6 +50,7 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
       makeThreads: node.makeCommandThreads)
     applier.effects = (store, self.sequencer)
     self.sequencer.wake = { [weak self] in self?.wake() }
+    self.sequencer.evaluator.onQuota = { [weak self] in self?.node.noteFailedWrite(.quota, $0) }
     node.divertCommands(to: Diversion(self))
   }
 

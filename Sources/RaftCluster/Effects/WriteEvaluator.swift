@@ -32,6 +32,8 @@ final class WriteEvaluator {
     }
   }
 
+  /// Is told of each command that fails at a quota; set before the node runs.
+  var onQuota: @Sendable (String) -> Void = { _ in }
   private let store: any EffectStore
   private unowned let applier: EnvelopeApplier
   /// The keys of all writes that have run and are not applied yet.
@@ -213,6 +215,7 @@ final class WriteEvaluator {
     } catch {
       return failure(ClusterError(.invalid, "\("\(error)".prefix(1000))"))
     }
+    if let failure = self.store.quotaFailure { self.onQuota(failure) }
     if let key = envelope.key {
       self.keys[Array(key.text.utf8)] = (key.fingerprint, response)
       self.unproposed.keys.append(Array(key.text.utf8))

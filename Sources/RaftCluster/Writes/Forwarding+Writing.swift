@@ -13,10 +13,10 @@ extension Forwarding {
       areOfClient: isOfClient, of: { [commandName(of: command)] })
     {
       // The retry of a write that took effect adds nothing, and must get its response.
-      guard let key else { throw error }
+      guard let key else { throw self.counting(error) }
       let deadline = self.node.clock.now() + limit
       try await self.node.read(.linearizable, retryingFor: limit) { _ in }
-      guard await self.hasAppliedKey(key: key) else { throw error }
+      guard await self.hasAppliedKey(key: key) else { throw self.counting(error) }
       limit = deadline - self.node.clock.now()
     }
     let keysMax = key == nil ? nil : await self.keys?.limit(for: self.applier.gauge)
@@ -36,7 +36,7 @@ extension Forwarding {
       throw ClusterError(.tooLarge, "one call takes at most \(EncodedCall.commandsMax) commands")
     }
     if let error = self.application?.rejection(of: { commands.map(commandName(of:)) }) {
-      throw error
+      throw self.counting(error)
     }
     var version = 1
     for index in commands.indices { version = max(version, try self.admit(commands[index])) }
@@ -69,10 +69,31 @@ extension Forwarding {
   }
 
   /// Whether to write without envelopes: beside older releases, the leader still takes that.
+  ///
+  /// Any other failure is final, and is counted.
   private func needsPlainWrite(_ call: EncodedCall, after outcome: Outbox.Outcome) -> Bool {
-    guard case .failed(let error) = outcome, error.kind == .unsupported else { return false }
-    return self.node.isLeader && self.versionMin.load(ordering: .relaxed) == 1
+    guard case .failed(let error) = outcome else { return false }
+    let isPlain =
+      error.kind == .unsupported && self.node.isLeader
+      && self.versionMin.load(ordering: .relaxed) == 1
       && !call.needsState && !self.mayHaveActions(under: call.version)
+    if !isPlain { _ = self.counting(error) }
+    return isPlain
+  }
+
+  /// Tells the monitor of an error, unless the writer has caused it.
+  private func counting(_ error: ClusterError) -> ClusterError {
+    let reason: WriteMonitor.Reason? =
+      switch error.kind {
+      case .unavailable: .unavailable
+      case .overloaded: .overloaded
+      case .storageFull: .storageFull
+      case .unsupported: .unsupported
+      case .outcomeUnknown: .outcomeUnknown
+      default: nil
+      }
+    if let reason, !Task.isCancelled { self.node.noteFailedWrite(reason, error.message) }
+    return error
   }
 
   /// It is not inlined, so that a waiting writer does not keep its variables.

@@ -39,7 +39,11 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
       }
       return result
     }
-    if case .failure(let error) = result { context.actions?.discard(because: error) }
+    self.store.effects.quotaFailure = nil
+    if case .failure(let error) = result {
+      context.actions?.discard(because: error)
+      if error == .noPageLeft { self.store.effects.quotaFailure = error.message }
+    }
     if Command.self == SQLCommand.self, let results = (try? result.get()) as? [SQLResult] {
       return DirectCoding.bytes(of: results)
     }
@@ -48,6 +52,8 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     if Command.conversionVersion != nil { writer.write(UInt8(1)) }
     return (try? writer.checked()) ?? []
   }
+
+  var quotaFailure: String? { self.store.effects.quotaFailure }
 
   func runCommands(under loan: MachineLoan?) { self.store.effects.loan = loan }
 
@@ -107,6 +113,7 @@ extension SQLiteStore {
     let observer = Guarded<@Sendable () -> Void>({})
     var evaluator: Evaluator?
     var loan: MachineLoan?
+    var quotaFailure: String?
     var schedule: (@Sendable (@escaping @Sendable () -> Void) -> Void)?
     var isCheckpointScheduled = false
     var parts: PartsFile?

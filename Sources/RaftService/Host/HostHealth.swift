@@ -39,15 +39,17 @@ final class HostHealth: Sendable {
     (self.node, self.store, self.limit, self.machineVersion) = (node, store, limit, machineVersion)
   }
 
-  private var isDiskHanging: Bool {
-    guard let limit, let since = self.state.withLock({ $0.probedAt }) else { return false }
-    return since + limit <= self.node.clock.now()
+  /// For how long the disk has hung, if that is beyond the limit.
+  var stall: Duration? {
+    guard let limit, let since = self.state.withLock({ $0.probedAt }) else { return nil }
+    let time = self.node.clock.now() - since
+    return time < limit ? nil : time
   }
 
   var beat: HostHeartbeats.Heartbeat {
     let state = self.state.withLock { $0 }
     var beat = HostHeartbeats.Heartbeat(
-      cluster: self.node.metrics.cluster, isWorking: state.isOpen && !self.isDiskHanging,
+      cluster: self.node.metrics.cluster, isWorking: state.isOpen && self.stall == nil,
       takesLeaders: state.isCurrent && !state.isDraining && !state.isStopping
         && self.store.shortage == nil)
     (beat.machineVersion, beat.raisedRevision) = (self.machineVersion, state.raisedRevision)

@@ -63,12 +63,13 @@ extension RaftHost {
       let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
       let (present, replicas) = (self.nodes.present, self.replicas.withLock { $0.all })
       let unprepared = self.replicas.withLock { $0.unprepared }
+      let stalled = self.health.stall == nil ? nil : self.member.id
       var groups: [HostStatus.Group] = []
       for (name, group) in registry.groups {
         var status = HostStatus.Group(name: name, servers: group.assignments.map(\.server).sorted())
         await status.describe(
           replicas[group.number], of: group,
-          isMoving: registry.unsettled[name] != nil, present: present)
+          isMoving: registry.unsettled[name] != nil, present: present, stalled: stalled)
         if status.problem == nil, let server = replicas[group.number]?.server,
           let error = unprepared[ObjectIdentifier(server)], !error.isEmpty
         {
@@ -104,13 +105,10 @@ extension RaftHost {
       page.gauge(
         "raft_groups_unavailable", status.groups.count(where: \.isUnavailable),
         "Groups that cannot take writes.")
-      let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
-      let count = self.replicaCount(in: registry)
+      let misplacedCount = await self.misplacedCount
       page.gauge(
-        "raft_groups_misplaced",
-        registry.groups.count {
-          $1.harmlessCount == nil && registry.saferServers(than: $1.servers, count: count) != nil
-        }, "Groups that a rebalancing would give more replicas or zones.")
+        "raft_groups_misplaced", misplacedCount,
+        "Groups that a rebalancing would give more replicas or zones.")
       page.gauge(
         "raft_groups_memory_bytes", self.nodes.memory.size - self.nodes.memory.free,
         "Memory of waiting writes and recent entries.")
@@ -119,15 +117,75 @@ extension RaftHost {
       page.gauge(
         "raft_groups_problems", counting: problems, "Replicas here that have this problem.")
       let applications = replicas.compactMap { $0.server?.forwarding.application }
-      return await self.registry.prometheusText + page.text + applications.prometheusText
+      let groups = self.problems(in: status, misplacedCount: misplacedCount)
+      return await self.registry.prometheusText(groups: groups) + page.text
+        + applications.prometheusText
     }
+  }
+
+  private var misplacedCount: Int {
+    get async {
+      let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
+      let count = self.replicaCount(in: registry)
+      return registry.groups.count {
+        $1.harmlessCount == nil && registry.saferServers(than: $1.servers, count: count) != nil
+      }
+    }
+  }
+
+  var storageTrouble: StorageTrouble? {
+    guard let stall = self.health.stall else { return self.store.shortage.map { .short($0) } }
+    let now = self.registry.node.now.nanoseconds
+    return .stalled(since: Timestamp(nanoseconds: now - min(now, UInt64(stall.nanoseconds))))
+  }
+
+  var problems: [ServerHealth.Problem] {
+    get async { await self.problems(in: self.status, misplacedCount: self.misplacedCount) }
+  }
+
+  func name(of group: UInt64) -> String? {
+    self.replicas.withLock { $0.all[group]?.log.identity?.name }
+  }
+
+  /// A summary for each kind of problem, which names the first group that has it.
+  private func problems(in status: HostStatus, misplacedCount: Int) -> [ServerHealth.Problem] {
+    func summary(_ count: Int, _ name: String?, _ text: String) -> String {
+      "group '\(name ?? "")'\(count > 1 ? " and \(count - 1) more" : ""): \(text)"
+    }
+    var problems: [ServerHealth.Problem] = []
+    if self.health.stall != nil { problems.append(.init(.diskStalled, "the disk has stalled")) }
+    if let error = self.store.shortage { problems.append(.init(.diskFull, error.message)) }
+    let replicas = self.replicas.withLock { $0.all }.sorted { $0.key < $1.key }.map(\.value)
+    let found = replicas.flatMap { replica in
+      (replica.server?.node.problems ?? []).map { (name: replica.log.identity?.name, problem: $0) }
+    }
+    // The host knows its disk better, and a replica is removed by each move.
+    for kind in ReplicaProblem.Kind.allCases
+    where ![.diskStalled, .diskFull, .removed].contains(kind) {
+      let all = found.filter { $0.problem.kind == kind }
+      guard let (name, problem) = all.first else { continue }
+      problems.append(.init(kind, summary(all.count, name, problem.description)))
+    }
+    for isUnavailable in [true, false] {
+      let all = status.groups.filter { $0.problem != nil && $0.isUnavailable == isUnavailable }
+      guard let first = all.first, let text = first.problem else { continue }
+      problems.append(
+        .init(
+          isUnavailable ? .groupsUnavailable : .groupsTroubled, summary(all.count, first.name, text)
+        ))
+    }
+    if misplacedCount > 0, self.registry.node.isLeader {
+      let text = "groups that 'raftctl rebalance' would give more replicas or zones"
+      problems.append(.init(.placement, "\(text): \(misplacedCount)"))
+    }
+    return problems + replicas.compactMap { $0.server?.forwarding.application }.problems
   }
 }
 
 extension HostStatus.Group {
   fileprivate mutating func describe<Machine>(
     _ replica: ReplicaTable<Machine>.Replica?, of group: GroupRegistry.Group, isMoving: Bool,
-    present: [NodeID]
+    present: [NodeID], stalled: NodeID?
   ) async {
     guard group.harmlessCount == nil else {
       self.problem = "it is being removed"
@@ -155,6 +213,9 @@ extension HostStatus.Group {
       self.problem = "it has lost its majority: remove and restore it, or recover it"
     } else if !redundancy.works(), !isMoving {
       (self.isUnavailable, self.problem) = (true, "no majority of its servers responds")
+    } else if let stalled, self.servers.contains(stalled) {
+      // Its replica cannot follow the others, which work without it.
+      self.problem = "the disk of server \(stalled) has stalled"
     } else if let failure = replica?.failure {
       self.isUnavailable = !redundancy.works(margin: 1) && !isMoving
       self.problem = "its replica has stopped: \(failure)"

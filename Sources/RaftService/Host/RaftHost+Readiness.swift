@@ -92,6 +92,7 @@ extension RaftHost {
     }
     let suspects = self.suspects(in: registry, since: state.firstRevision)
     guard let suspect = await self.findLaggingReplica(among: suspects) else { return nil }
+    if let shortage = self.store.shortage { return shortage.message }
     return "the replica of '\(suspect.name)' \(suspect.notCurrentReason ?? "is catching up")"
   }
 

@@ -125,6 +125,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       } closing: {
         await $0.close()
       }
+      if forGroups.isRebuilding { registry.shared.repairs.note("its groups", by: "by a rebuild") }
       forGroups.rebuilder?.end()
     } catch {
       await registry.shutdown()

@@ -8,11 +8,13 @@ extension RaftServer {
     get async {
       let readiness = await self.readiness
       let lead = self.node.logLeadSeconds.map { ["the log's time is \($0) s ahead of the clocks"] }
-      return ServerStatus(
+      var status = ServerStatus(
         self.node.metrics, at: self.member.address, readiness: readiness,
         failuresTolerated: self.failuresTolerated,
         notes: self.repairWarnings + (lead ?? [])
           + [self.forwarding.application?.mistake].compactMap(\.self))
+      status.health = await self.health(readiness: readiness, groups: self.host?.problems ?? [])
+      return status
     }
   }
 

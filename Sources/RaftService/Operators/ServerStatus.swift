@@ -48,6 +48,8 @@ public struct ServerStatus: Hashable, Sendable, Codable {
   public let members: [MemberState]
   /// Its problems besides that in ``readiness``, its repairs and, on a leader, replicas whose state or clock differs.
   public let warnings: [String]
+  /// Its problems with their remedies, and its latencies; `nil` from a server of release 0.4.0.
+  public internal(set) var health: ServerHealth?
 
   init(
     _ metrics: Metrics, at address: String, readiness: ProbeResult, failuresTolerated: Int? = nil,

@@ -64,14 +64,10 @@ final class MetricsCollector: MetricsRecorder {
     }
     for (index, histogram) in Measure.Histogram.allCases.enumerated() {
       let start = index * Self.width
-      var count = 0
-      let buckets = (0...Self.bounds).map { bucket in
-        count += state.sizes[start + bucket]
-        return ("_bucket{le=\"\(bucket < Self.bounds ? "\(1 << (2 * bucket))" : "+Inf")\"}", count)
-      }
-      page.family(
-        Self.name(histogram.rawValue), "histogram", histogram.help,
-        buckets + [("_sum", state.sizes[start + Self.bounds + 1]), ("_count", count)])
+      page.histogram(
+        Self.name(histogram.rawValue), histogram.help,
+        bounds: (0..<Self.bounds).map { "\(1 << (2 * $0))" }, counts: state.sizes[start...],
+        sum: "\(state.sizes[start + Self.bounds + 1])")
     }
     return page.text
   }

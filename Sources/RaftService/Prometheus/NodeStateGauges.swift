@@ -14,6 +14,8 @@ struct NodeStateGauges {
   var failuresTolerated: Int?
   var problems: [ReplicaProblem] = []
   var logLeadSeconds: Int?
+  /// That of the disk of a host's groups.
+  var hostTrouble: StorageTrouble?
 
   private var metrics: Metrics { self.standing.metrics }
   private var now: Timestamp { self.standing.now }
@@ -89,10 +91,9 @@ struct NodeStateGauges {
 
   /// How long the disk has stalled, and whether it is nearly full.
   private var disk: (stalled: Int, isShort: Bool) {
-    switch self.metrics.storageTrouble {
-    case .stalled(let since): (self.age(since), false)
-    case .short: (0, true)
-    default: (0, false)
+    [self.metrics.storageTrouble, self.hostTrouble].reduce(into: (0, false)) { disk, trouble in
+      if case .stalled(let since) = trouble { disk.0 = max(disk.0, self.age(since)) }
+      if case .short = trouble { disk.1 = true }
     }
   }
 
@@ -119,19 +120,27 @@ extension PrometheusText {
 extension RaftServer {
   /// The server's counters and gauges in the text format of Prometheus, version 0.0.4.
   public var prometheusText: String {
-    get async {
-      // The groups of a host are not measured one by one.
-      let measures: MetricsCollector? =
-        if case .standalone(let lifecycle) = self.role { lifecycle.measures } else { nil }
-      let gauges = await NodeStateGauges(
-        standing: self.node.standing, stateAge: measures?.stateAge ?? .zero,
-        isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated,
-        problems: self.node.problems, logLeadSeconds: self.node.logLeadSeconds)
-      return (measures?.text ?? "") + gauges.text + self.shared.repairs.prometheusText
-        + (self.forwarding.keys?.prometheusText ?? "")
-        + [self.forwarding.application].compactMap(\.self).prometheusText
-        + (self.backups?.prometheusText(at: self.node.clock.timestamp()) ?? "")
-        + (self.options.transport.security?.prometheusText ?? "")
-    }
+    get async { await self.prometheusText(groups: self.host?.problems ?? []) }
+  }
+
+  func prometheusText(groups: [ServerHealth.Problem]) async -> String {
+    // The groups of a host are not measured one by one.
+    let measures: MetricsCollector? =
+      if case .standalone(let lifecycle) = self.role { lifecycle.measures } else { nil }
+    let readiness = await self.readiness
+    let gauges = await NodeStateGauges(
+      standing: self.node.standing, stateAge: measures?.stateAge ?? .zero,
+      isReady: readiness.passes, failuresTolerated: self.failuresTolerated,
+      problems: self.node.problems, logLeadSeconds: self.node.logLeadSeconds,
+      hostTrouble: self.host?.storageTrouble)
+    let parts: [String?] = [
+      measures?.text, gauges.text, self.shared.monitor.prometheusText(at: self.node.clock.now()),
+      self.health(readiness: readiness, groups: groups).prometheusText,
+      self.shared.repairs.prometheusText, self.forwarding.keys?.prometheusText,
+      [self.forwarding.application].compactMap(\.self).prometheusText,
+      self.backups?.prometheusText(at: self.node.clock.timestamp()),
+      self.options.transport.security?.prometheusText,
+    ]
+    return parts.compactMap(\.self).joined()
   }
 }

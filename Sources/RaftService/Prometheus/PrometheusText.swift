@@ -30,6 +30,19 @@ package struct PrometheusText {
     if let value { self.family(name, "gauge", help, [("", value)]) }
   }
 
+  /// Adds a histogram; each count is without those before it, and the last one has no bound.
+  mutating func histogram(
+    _ name: String, _ help: String, bounds: [String], counts: some Sequence<Int>, sum: String
+  ) {
+    var total = 0
+    let buckets = zip(bounds + ["+Inf"], counts).map { bound, count in
+      total += count
+      return ("_bucket{le=\"\(bound)\"}", total)
+    }
+    self.family(name, "histogram", help, buckets)
+    self.text += "\(name)_sum \(sum)\n\(name)_count \(total)\n"
+  }
+
   /// Adds a metric, if it has samples; a sample's suffix follows the name, and includes its labels.
   mutating func family<Value: BinaryInteger>(
     _ name: String, _ type: String, _ help: String, _ samples: [(suffix: String, value: Value)]

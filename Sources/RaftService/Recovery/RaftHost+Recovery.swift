@@ -242,6 +242,7 @@ extension RaftHost {
       guard (try? await self.registry.write(.renew(name, assignment))) == .done else { return }
       self.replicas.withLock { _ = $0.waiting.remove(assignment.incarnation) }
       self.logger.log(.warning, "rebuilding after corruption", ["group": name])
+      self.registry.shared.repairs.note("the replica of '\(name)'", by: "by a rebuild")
     }
   }
 

@@ -53,6 +53,8 @@ enum raft_faults_word {
   RAFT_FAULTS_BAD_BLOCK = 15,
   /// Pairs of ports of this machine: connections to the first go to the second.
   RAFT_FAULTS_FIRST_REDIRECTION = 16,
+  /// How long each sync takes, in milliseconds.
+  RAFT_FAULTS_SYNC_DELAY = 511,
   RAFT_FAULTS_WORDS = 512
 };
 

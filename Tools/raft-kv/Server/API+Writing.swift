@@ -179,6 +179,7 @@ extension API {
       }
     }
     if let key, await self.server.hasAppliedKey(key: key) { return }
+    self.node.noteFailedWrite(.quota, "the map has reached its quota of \(quota) bytes")
     throw WriteFailure(
       .storageFull,
       "the write would exceed the quota of \(quota) bytes, and did not take effect: delete keys, or "

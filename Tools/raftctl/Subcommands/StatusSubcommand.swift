@@ -16,11 +16,13 @@ struct StatusSubcommand {
       let rows = await self.rows(client)
       let leader = Self.leader(among: rows.compactMap(\.status))
       let isOneCluster = Set(rows.compactMap { $0.status?.cluster }).count <= 1
+      let isFailing = rows.contains {
+        $0.error != nil || $0.status?.health?.problems.contains(where: \.affectsWrites) == true
+      }
       return Report(
         output: self.options.format == .json ? Self.json(rows, leader) : Self.table(rows, leader),
         note: isOneCluster ? nil : "the servers belong to different clusters",
-        code: leader != nil && isOneCluster && rows.allSatisfy { $0.error == nil } ? .done : .failed
-      )
+        code: leader != nil && isOneCluster && !isFailing ? .done : .failed)
     }
   }
 
@@ -51,12 +53,13 @@ struct StatusSubcommand {
     var cells = [
       [
         "NODE", "ADDRESS", "STATE", "READY", "TERM", "LAST", "COMMITTED", "APPLIED", "SNAPSHOT",
-        "LAG",
+        "LAG", "SYNC", "COMMIT", "APPLY", "ZONE",
       ]
     ]
     var notes: [String] = []
     for row in rows {
       let status = row.status
+      let member = (leader ?? status)?.members.first { $0.member.id == row.id }
       let state = status.map {
         "\($0.state)".lowercased() + ($0.role == .witness ? ", witness" : "")
       }
@@ -64,14 +67,12 @@ struct StatusSubcommand {
         text(row.id), row.address, state ?? "unknown",
         text(status.map { $0.readiness.passes ? "yes" : "no" }), text(status?.term),
         text(status?.lastLogIndex), text(status?.committed), text(status?.applied),
-        text(status?.snapshot), text(leader?.members.first { $0.member.id == row.id }?.lag),
+        text(status?.snapshot), text(member?.lag), Self.text(status?.health?.sync),
+        Self.text(status?.health?.commit), Self.text(status?.health?.apply),
+        text(member?.member.zone),
       ])
       if let error = row.error { notes.append(error) }
-      guard let status else { continue }
-      if !status.readiness.passes {
-        notes.append("node \(status.id) is not ready: \(status.readiness)")
-      }
-      notes += status.warnings.map { "node \(status.id): \($0)" }
+      if let status { notes += Self.notes(on: status) }
     }
     var summary = "no leader with a majority was found"
     if let leader {
@@ -83,11 +84,31 @@ struct StatusSubcommand {
         "cluster \(text(leader.cluster)), leader \(leader.id), voters \(ids[0])"
         + (ids[1].isEmpty ? "" : ", learners \(ids[1])")
         + ", machine version \(leader.machineVersion)"
+        + (rows.compactMap { $0.status?.failuresTolerated }.min().map {
+          ", failures tolerated \($0)"
+        } ?? "")
       notes += leader.members.compactMap { peer in
         peer.trouble.map { "node \(peer.member.id) is not up to date: \($0)" }
       }
     }
     return TextTable.aligned(cells, left: 4) + ([summary] + notes).map { "\($0)\n" }.joined()
+  }
+
+  /// The median in milliseconds.
+  private static func text(_ latency: ServerHealth.Latency?) -> String {
+    guard let tenths = latency?.median.map({ Int(min(max($0, 0), 1e6) * 10_000 + 0.5) }) else {
+      return "-"
+    }
+    return tenths < 100 ? "\(tenths / 10).\(tenths % 10)ms" : "\(tenths / 10)ms"
+  }
+
+  private static func notes(on status: ServerStatus) -> [String] {
+    let unready = status.readiness.passes ? nil : status.readiness.description
+    func line(_ text: String) -> String {
+      "node \(status.id)\(text == unready ? " is not ready" : ""): \(text)"
+    }
+    return status.health?.problems.flatMap { [line($0.description), "  \($0.remedy)"] }
+      ?? ([unready].compactMap(\.self) + status.warnings).map(line)
   }
 
   private static func json(_ rows: [Row], _ leader: ServerStatus?) -> String {
@@ -113,6 +134,8 @@ struct StatusSubcommand {
     writer.member("ready", status.readiness.passes)
     writer.member("readiness", status.readiness.description)
     writer.member("warnings", status.warnings)
+    writer.member("failures_tolerated", status.failuresTolerated)
+    if let health = status.health { Self.write(health, to: &writer) }
     writer.member("members") { writer in
       writer.array(status.members) { writer, peer in
         writer.object { writer in
@@ -120,10 +143,38 @@ struct StatusSubcommand {
           writer.member("raft_addr", peer.member.address)
           writer.member("role", "\(peer.member.role)")
           writer.member("voter", peer.isVoter)
+          writer.member("zone", peer.member.zone)
           writer.member("lag", peer.lag)
           writer.member("trouble", peer.trouble)
         }
       }
     }
+  }
+
+  private static func write(_ health: ServerHealth, to writer: inout JSONWriter) {
+    writer.member("problems") { writer in
+      writer.array(health.problems) { writer, problem in
+        writer.object { writer in
+          writer.member("kind", problem.kind)
+          writer.member("affects_writes", problem.affectsWrites)
+          writer.member("description", problem.description)
+          writer.member("remedy", problem.remedy)
+        }
+      }
+    }
+    for (name, latency) in [
+      ("sync", health.sync), ("commit", health.commit), ("apply", health.apply),
+    ] {
+      writer.member(name) { writer in
+        writer.object { writer in
+          writer.member("count", latency.count)
+          writer.member("median_us", latency.median.flatMap { Int(exactly: ($0 * 1e6).rounded()) })
+          writer.member(
+            "p99_us", latency.percentile99.flatMap { Int(exactly: ($0 * 1e6).rounded()) })
+        }
+      }
+    }
+    writer.member("failed_writes", health.failedWriteCount)
+    writer.member("last_backup", health.lastBackup)
   }
 }

@@ -1,0 +1,32 @@
+import RaftCollections
+
+/// The batches that a node with a ``WriteMonitor`` has begun to commit or to apply.
+struct OpenBatches {
+  /// A machine that hangs must not make this grow without a limit.
+  private static var countMax: Int { 1024 }
+
+  private var uncommitted = Deque<(last: LogIndex, count: Int, since: Instant)>()
+  private var unapplied = Deque<(last: LogIndex, since: Instant)>()
+
+  mutating func appended(_ count: Int, through last: LogIndex, at now: Instant) {
+    self.uncommitted.append((last, count, now))
+  }
+
+  /// Forgets the batches of a leadership that has ended.
+  mutating func abandon() { self.uncommitted = Deque() }
+
+  mutating func committed(through last: LogIndex, at now: Instant, _ monitor: WriteMonitor) {
+    while let batch = self.uncommitted.first, batch.last <= last {
+      self.uncommitted.removeFirst()
+      monitor.record(.commit, from: batch.since, to: now, writeCount: batch.count)
+    }
+    if self.unapplied.count < Self.countMax { self.unapplied.append((last, now)) }
+  }
+
+  mutating func applied(through last: LogIndex, at now: Instant, _ monitor: WriteMonitor) {
+    while let batch = self.unapplied.first, batch.last <= last {
+      self.unapplied.removeFirst()
+      monitor.record(.apply, from: batch.since, to: now)
+    }
+  }
+}

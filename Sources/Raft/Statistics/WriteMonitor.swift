@@ -1,0 +1,126 @@
+import RaftConcurrency
+
+/// How long the writes of one server take, and why they fail; the groups of a host share one.
+package final class WriteMonitor: Sendable {
+  package enum Stage: Int, CaseIterable, Sendable {
+    case sync, commit, apply
+  }
+
+  /// Why a write that was valid has failed; the names label a counter.
+  package enum Reason: String, CaseIterable, Sendable {
+    case unavailable, overloaded, unsupported, quota
+    case storageFull = "storage_full"
+    case outcomeUnknown = "outcome_unknown"
+  }
+
+  package struct Histogram: Sendable {
+    /// The upper bounds of all buckets but the last, in microseconds.
+    package static let bounds: [Int64] = [
+      100, 250, 500, 1000, 2500, 5000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000,
+      2_500_000, 5_000_000, 10_000_000,
+    ]
+
+    /// The count of each bucket, without those before it.
+    package fileprivate(set) var buckets = [Int](repeating: 0, count: Self.bounds.count + 1)
+    package fileprivate(set) var seconds = 0.0
+    package var count: Int { self.buckets.reduce(0, +) }
+
+    /// The seconds that this part of the times stays within, interpolated as Prometheus does.
+    package func quantile(_ part: Double) -> Double? {
+      var (rank, lower) = (part * Double(self.count), 0.0)
+      guard rank > 0 else { return nil }
+      for (bound, count) in zip(Self.bounds, self.buckets) {
+        let (upper, count) = (Double(bound) / 1e6, Double(count))
+        guard rank > count else { return lower + (upper - lower) * rank / count }
+        (rank, lower) = (rank - count, upper)
+      }
+      return lower
+    }
+  }
+
+  /// The times of a stage since the start, and those of the last 20 to 40 seconds.
+  package struct Times: Sendable {
+    package let total: Histogram
+    package let recent: Histogram
+  }
+
+  /// The writes that have failed for one reason.
+  package struct Failures: Sendable {
+    package fileprivate(set) var count = 0
+    /// The last one, and the first after the last pause of ``WriteMonitor/failureGap``.
+    package fileprivate(set) var (last, first) = (Instant(nanoseconds: 0), Instant(nanoseconds: 0))
+    package fileprivate(set) var message = ""
+    package fileprivate(set) var group: UInt64?
+  }
+
+  private struct State {
+    var totals = Stage.allCases.map { _ in Histogram() }
+    /// The totals at the start of this period, and of the one before it.
+    var (marked, former) = (Stage.allCases.map { _ in Histogram() }, [Histogram]())
+    var periodEnd = Instant(nanoseconds: .min / 2)
+    var writeCount = 0
+    var failures: [Reason: Failures] = [:]
+
+    mutating func advance(to now: Instant) {
+      guard now >= self.periodEnd else { return }
+      self.former = now < self.periodEnd + WriteMonitor.period ? self.marked : self.totals
+      (self.marked, self.periodEnd) = (self.totals, now + WriteMonitor.period)
+    }
+  }
+
+  /// After so long without a failure, writes count as working again.
+  package static var failureGap: Duration { .seconds(10) }
+  private static var period: Duration { .seconds(20) }
+
+  private let state = Guarded(State())
+
+  package init() {}
+
+  /// Adds the time of a batch, and the number of commands that it has committed.
+  func record(_ stage: Stage, from start: Instant, to now: Instant, writeCount: Int = 0) {
+    let nanoseconds = max(0, start.nanoseconds(to: now))
+    let bucket = Histogram.bounds.firstIndex { nanoseconds <= $0 * 1000 } ?? Histogram.bounds.count
+    self.state.withLock { state in
+      state.advance(to: now)
+      state.totals[stage.rawValue].buckets[bucket] += 1
+      state.totals[stage.rawValue].seconds += Double(nanoseconds) / 1e9
+      state.writeCount += writeCount
+    }
+  }
+
+  fileprivate func add(_ reason: Reason, _ message: String, in group: UInt64?, at now: Instant) {
+    self.state.withLock { state in
+      var failures = state.failures[reason] ?? Failures()
+      if failures.count == 0 || failures.last + Self.failureGap < now { failures.first = now }
+      failures.count += 1
+      (failures.last, failures.message, failures.group) = (now, message, group)
+      state.failures[reason] = failures
+    }
+  }
+
+  package func times(of stage: Stage, at now: Instant) -> Times {
+    self.state.withLock { state in
+      state.advance(to: now)
+      let (total, former) = (state.totals[stage.rawValue], state.former[stage.rawValue])
+      let recent = Histogram(
+        buckets: zip(total.buckets, former.buckets).map(-), seconds: total.seconds - former.seconds)
+      return Times(total: total, recent: recent)
+    }
+  }
+
+  /// The commands that were committed under this server's leadership.
+  package var writeCount: Int { self.state.withLock { $0.writeCount } }
+
+  package var failures: [Reason: Failures] { self.state.withLock { $0.failures } }
+}
+
+extension RaftNode {
+  /// Reports to this monitor; call it before the node runs.
+  package func setMonitor(_ monitor: WriteMonitor) { self.core.instruments.set(monitor) }
+
+  /// Tells the monitor, if there is one, that a valid write has failed.
+  package func noteFailedWrite(_ reason: WriteMonitor.Reason, _ message: String) {
+    self.core.instruments.plan.monitor?.add(
+      reason, message, in: self.hosting?.group, at: self.clock.now())
+  }
+}

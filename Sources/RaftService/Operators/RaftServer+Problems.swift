@@ -1,0 +1,164 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+
+// Decides what is wrong with a server, for its status and its gauges alike.
+extension RaftServer {
+  /// The health, with what only the host knows about its groups.
+  func health(readiness: ProbeResult, groups: [ServerHealth.Problem]) -> ServerHealth {
+    let (monitor, now) = (self.shared.monitor, self.node.clock.now())
+    let times = WriteMonitor.Stage.allCases.map { monitor.times(of: $0, at: now) }
+    let backup = self.backups?.summary(at: self.node.clock.timestamp())
+    var problems = self.replicaProblems() + groups + self.failedWrites(at: now)
+    problems += self.slowStages(times) + self.placementRisks
+    problems += [self.forwarding.application].compactMap(\.self).problems
+    if let failure = backup?.failure {
+      problems.append(.init(.backupFailing, "the last scheduled backup failed: \(failure)"))
+    }
+    if !readiness.passes, !problems.contains(where: { $0.description == readiness.description }) {
+      problems.append(.init(.notReady, readiness.description))
+    }
+    var seen: Set<String> = []
+    problems = problems.filter { seen.insert($0.description).inserted }
+    return ServerHealth(
+      problems: problems.filter(\.affectsWrites) + problems.filter { !$0.affectsWrites },
+      sync: .init(times[0]), commit: .init(times[1]), apply: .init(times[2]),
+      writeCount: monitor.writeCount,
+      failedWriteCount: monitor.failures.values.reduce(0) { $0 + $1.count },
+      lastBackup: backup?.last, backupInterval: backup?.interval, isHost: self.isRegistry)
+  }
+
+  private func replicaProblems() -> [ServerHealth.Problem] {
+    let metrics = self.node.metrics
+    let lead = self.node.logLeadSeconds.map { ["the log's time is \($0) s ahead of the clocks"] }
+    return self.node.problems.map { .init($0.kind, $0.description) }
+      + metrics.divergences.map { .init(.statesDiffer, "\($0)") }
+      + (metrics.clockSkews.map { "\($0)" } + (lead ?? [])).map { .init(.clock, $0) }
+      + self.repairWarnings.map { .init(.repaired, $0) }
+  }
+
+  /// A few failures in a row are part of each election, so only lasting ones affect writes.
+  private func failedWrites(at now: Instant) -> [ServerHealth.Problem] {
+    var problems: [ServerHealth.Problem] = []
+    for (reason, failures) in self.shared.monitor.failures.sorted(by: { $0.1.last > $1.1.last })
+    where now < failures.last + .seconds(60) {
+      var place = ""
+      if let group = failures.group, let name = self.host?.name(of: group) {
+        place = " in the group '\(name)'"
+      }
+      let isLasting = reason == .quota || failures.first + .seconds(5) <= failures.last
+      let isPresent = isLasting && now < failures.last + WriteMonitor.failureGap
+      let text = "writes \(isPresent ? "fail" : "have failed")\(place): \(failures.message)"
+      problems.append(
+        .init(reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent))
+    }
+    return problems
+  }
+
+  /// A cluster whose servers are far apart has longer timeouts, and so a higher limit.
+  private func slowStages(_ times: [WriteMonitor.Times]) -> [ServerHealth.Problem] {
+    let limit = max(0.25, self.node.configuration.electionTimeoutMin / .seconds(4))
+    let stages: [(kind: ServerHealth.Kind, limit: Double, subject: String)] = [
+      (.slowDisk, 0.1, "its disk is slow: a sync"),
+      (.slowCommits, limit, "writes are slow: a commit"),
+      (.slowMachine, limit, "its state machine is slow: applying a batch"),
+    ]
+    return zip(stages, times).compactMap { stage, times in
+      guard times.recent.count >= 4, let median = times.recent.quantile(0.5), median > stage.limit
+      else { return nil }
+      let mean = Int(times.recent.seconds * 1000) / times.recent.count
+      return .init(stage.kind, "\(stage.subject) takes \(mean) ms on average")
+    }
+  }
+
+  private var placementRisks: [ServerHealth.Problem] {
+    let metrics = self.node.metrics
+    guard metrics.state == .leader, let membership = metrics.effectiveMembership.membership else {
+      return []
+    }
+    let voters = membership.members.filter { membership.isVoter($0.id) }
+    let (zones, known) = (voters.map(\.zone), Set(membership.members.compactMap(\.zone)).sorted())
+    var risks: [String] = []
+    if known.count > 1, zones.hasZoneMajority,
+      let zone = known.first(where: { zone in 2 * zones.count { $0 == zone } > zones.count })
+    {
+      risks.append("the zone '\(zone)' has most voters, so its loss stops the cluster")
+    }
+    if !known.isEmpty, let voter = voters.first(where: { $0.zone == nil }) {
+      risks.append("server \(voter.id) has no zone, unlike others")
+    }
+    if let zone = try? ServerOptions.zone(self.options.preferredZone), !zones.contains(zone) {
+      risks.append("no voter is in the preferred zone '\(zone)'; the zones are \(known)")
+    }
+    return risks.map { .init(.placement, $0) }
+  }
+}
+
+extension [ApplicationService] {
+  var problems: [ServerHealth.Problem] {
+    let failing = self.reduce(0) { $0 + $1.counts.failing }
+    return self.lazy.compactMap(\.mistake).prefix(3).map { .init(.application, $0) }
+      + (failing == 0 ? [] : [.init(.effectsFailing, "effects that have failed: \(failing)")])
+  }
+}
+
+extension ServerHealth {
+  /// The problems besides those of a replica; their names label a gauge.
+  enum Kind: String {
+    case quota, placement, clock, repaired, application
+    case notReady = "not_ready"
+    case writesFailing = "writes_failing"
+    case slowDisk = "slow_disk"
+    case slowCommits = "slow_commits"
+    case slowMachine = "slow_machine"
+    case statesDiffer = "states_differ"
+    case effectsFailing = "effects_failing"
+    case backupFailing = "backup_failing"
+    case groupsUnavailable = "groups_unavailable"
+    case groupsTroubled = "groups_troubled"
+  }
+}
+
+extension ServerHealth.Problem {
+  init(_ kind: ServerHealth.Kind, _ description: String, affectsWrites: Bool = false) {
+    let remedy =
+      switch kind {
+      case .quota: "Delete data, or raise the quota."
+      case .placement: "Correct the zones, or spread the servers and replicas over three zones."
+      case .clock: "Synchronize the clocks of the servers."
+      case .repaired: "Check the disk, and replace it if this recurs."
+      case .application: "Correct the application, or return to its former build."
+      case .notReady: "If this lasts, read the server's log."
+      case .writesFailing: "Mend the other problems first; if there are none, reduce the load."
+      case .slowDisk: "Find what else uses the disk, or move the data to a faster one."
+      case .slowCommits: "Check the disks of the voters, and the network between them."
+      case .slowMachine: "Make the commands shorter, or give the server more processor time."
+      case .statesDiffer: "Make the state machine deterministic, and rebuild the replica."
+      case .effectsFailing: "Run 'raftctl effects' for their errors, and check their receivers."
+      case .backupFailing: "Check the volume of the backups."
+      case .groupsUnavailable, .groupsTroubled: "Run 'raftctl groups' for the details."
+      }
+    let affects = affectsWrites || [.slowCommits, .slowMachine, .groupsUnavailable].contains(kind)
+    self.init(kind: kind.rawValue, affectsWrites: affects, description: description, remedy: remedy)
+  }
+
+  init(_ kind: ReplicaProblem.Kind, _ description: String) {
+    let remedy =
+      switch kind {
+      case .failed: "Remove the cause, and restart the server."
+      case .filesMissing: "Put the files back, or restart the server."
+      case .rivalCluster: "Stop the servers of one of the two clusters."
+      case .diverged: "Make the state machine deterministic, and rebuild this replica."
+      case .paused: "Deploy a build that can apply the entry, or use 'raftctl skip'."
+      case .unfitMachine: "Give the server the same SQLite and extensions as the others."
+      case .copy: "Start the server at its own address, or empty its directory."
+      case .leftBehind, .removed: "Empty the server's directory, so that it joins again."
+      case .diskStalled: "Check the disk."
+      case .rolledBack: "Start the other servers, which refill this one."
+      case .corrupt: "Start the other servers, which supply the data."
+      case .diskFull: "Free some space."
+      }
+    let affects = kind.withheld.contains(.requests) || [.diskStalled, .diskFull].contains(kind)
+    self.init(kind: kind.rawValue, affectsWrites: affects, description: description, remedy: remedy)
+  }
+}

@@ -1,0 +1,113 @@
+import Raft
+import RaftStoreTesting
+import RaftTesting
+import Testing
+
+@testable import RaftCluster
+@testable import RaftService
+
+@Suite("The health of a server")
+struct HealthTests {
+  private struct Tally: SynchronousStateMachine, Codable {
+    var count = 0
+
+    mutating func apply(_ command: Int, in context: ApplyContext) { self.count += command }
+  }
+
+  private static func problems(of server: RaftServer<some StateMachine>) async -> [String: Bool] {
+    let problems = await server.status.health?.problems ?? []
+    return Dictionary(problems.map { ($0.kind, $0.affectsWrites) }) { $0 || $1 }
+  }
+
+  @Test("Each batch is timed, and a healthy cluster has no problem")
+  func healthy() async throws {
+    try await TestCluster.run(Tally()) { cluster in
+      let (leader, follower) = try await (cluster.leader, cluster.follower)
+      for _ in 0..<5 { try await follower.write(1) }
+      try await follower.write(contentsOf: [1, 1, 1])
+      let (own, other) = try await (
+        #require(leader.status.health), #require(follower.status.health)
+      )
+      #expect(own.problems == [] && other.problems == [])
+      #expect(own.commit.count == 6 && own.writeCount == 8 && other.commit.median == nil)
+      #expect(other.apply.count >= 6 && other.sync.count >= 6)
+      #expect(await leader.prometheusText.contains("raft_commit_seconds_bucket{le=\"+Inf\"} 6\n"))
+      try await cluster.advance(by: .seconds(45))
+      #expect(await leader.status.health?.commit.median == nil)
+    }
+  }
+
+  @Test("Slow disks are named while they are slow")
+  func slowDisks() async throws {
+    try await TestCluster.run(Tally()) { cluster in
+      let leader = try await cluster.leader
+      try await cluster.advance(by: .seconds(45))
+      for _ in 0..<5 {
+        for id in 1...3 { try cluster.disk(id).setHanging(true) }
+        let write = cluster.task { try await leader.write(1) }
+        try await cluster.advance(by: .milliseconds(700))
+        for id in 1...3 { try cluster.disk(id).setHanging(false) }
+        try await cluster.wait(for: write)
+      }
+      #expect(await Self.problems(of: leader) == ["slow_disk": false, "slow_commits": true])
+      #expect(await leader.prometheusText.contains("raft_server_problem{kind=\"slow_disk\"} 1\n"))
+      for _ in 0..<20 { try await leader.write(1) }
+      #expect(await Self.problems(of: leader) == [:])
+    }
+  }
+
+  @Test("Failed writes affect the status only while they go on")
+  func failedWrites() async throws {
+    try await TestCluster.run(Tally()) { cluster in
+      let server = try await cluster[cluster.isolate(.follower)]
+      _ = try? await server.write(1, within: .seconds(2))
+      #expect(await Self.problems(of: server)["writes_failing"] == false)
+      for _ in 0..<5 { _ = try? await server.write(1, within: .seconds(2)) }
+      #expect(await Self.problems(of: server)["writes_failing"] == true)
+      #expect(await server.status.health?.failedWriteCount == 6)
+      try await cluster.heal()
+      try await cluster.advance(by: .seconds(11))
+      #expect(await Self.problems(of: server) == ["writes_failing": false])
+      try await cluster.advance(by: .seconds(60))
+      #expect(await Self.problems(of: server) == [:])
+    }
+  }
+
+  @Test("A host names its full disk, and does not blame the groups for one that hangs")
+  func disksOfHost() async throws {
+    try await TestCluster.runHosts(machine: { _ in Tally() }) { hosts in
+      for name in ["a", "b"] { try await hosts[1].createGroup(name) }
+      let (host, disk) = try (hosts[3], hosts.disk(3))
+      disk.setHanging(true)
+      try await hosts.wait { await Self.problems(of: host.registry)["disk_stalled"] == true }
+      for name in ["a", "b"] { try await hosts[1].group(name).write(1) }
+      try await hosts.advance(by: .seconds(5))
+      let text = await host.prometheusText
+      #expect(text.contains("\nraft_groups_unavailable 0\n"))
+      #expect(!text.contains("\nraft_disk_stalled_milliseconds 0\n"))
+      disk.setHanging(false)
+      try await hosts.wait { await Self.problems(of: host.registry) == [:] }
+      disk.capacity = 1 << 40
+      disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + 1000
+      try await hosts.wait {
+        _ = try? await hosts[1].group("b").write(1)
+        return await host.prometheusText.contains("\nraft_disk_short 1\n")
+      }
+      #expect(await Self.problems(of: host.registry)["disk_full"] == true)
+      #expect(await !host.readiness.description.contains("catching up"))
+      disk.capacity = nil
+    }
+  }
+
+  @Test("The leader warns of a zone with the majority, and of a preferred zone without a voter")
+  func placement() async throws {
+    try await TestCluster.run(Tally()) { id, options in
+      (options.zone, options.preferredZone) = (id == 3 ? "west" : "east", "Eats")
+    } body: { cluster in
+      let texts = try await cluster.leader.status.health?.problems.map(\.description) ?? []
+      try #require(texts.count == 2)
+      #expect(texts[0].contains("'east' has most voters") && texts[1].contains("zone 'eats'"))
+      #expect(try await Self.problems(of: cluster.follower) == [:])
+    }
+  }
+}
