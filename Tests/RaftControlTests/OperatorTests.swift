@@ -206,6 +206,10 @@ struct OperatorTests {
       #expect(try await hosts[0].group("../b").read(within: Self.limit) { $0.value } == 4)
       let again = try await Self.run("backup", "restore", path, peers[0], "--format", "json")
       #expect(again.output == #"{"restored_earlier":["../b","a"]}"# + "\n")
+      #expect(again.code == .failed && again.note?.hasPrefix("nothing is restored") == true)
+      try await hosts[0].removeGroup("a", within: Self.limit)
+      let rest = try await Self.run("backup", "restore", path, peers[0])
+      #expect(rest.code == .done && rest.output.contains("1 group had been restored"))
     }
     try await Self.with(servers: 1) { _, addresses, _ in
       let report = try await Self.run("backup", "restore", path, addresses[0])

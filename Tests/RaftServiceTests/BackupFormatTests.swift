@@ -84,6 +84,24 @@ struct BackupFormatTests {
     #expect(try HostBackupInfo(manifest: Self.goldenManifest, at: "m") == info)
   }
 
+  @Test("Only the manifest of an incomplete backup has version 2, which release 0.4.0 rejects")
+  func incompleteFixture() throws {
+    var info = try Self.manifest(of: [])
+    info.missing = ["a"]
+    let golden = [UInt8](
+      hex: """
+        f548424b0201bf67636c757374657278203030303030303030303030303030303130303030303030
+        303030303030303032646e6f64650369637265617465644174046e6d616368696e6556657273696f
+        6e056667726f7570739fff676d697373696e679f6161ffffc82bfcec
+        """)
+    #expect(info.manifest == golden && golden[4] == 2)
+    #expect(try HostBackupInfo(manifest: golden, at: "m") == info)
+    var relabeled = ByteWriter()
+    relabeled.write(bytes: golden.prefix(4) + [1] + golden[5..<golden.count - 4])
+    relabeled.write(CRC32C.checksum(of: relabeled.bytes))
+    #expect(throws: StorageError.self) { try HostBackupInfo(manifest: relabeled.bytes, at: "m") }
+  }
+
   @Test("A manifest that is cut, changed, newer or has bad names is rejected")
   func badManifests() throws {
     func kind(_ bytes: [UInt8]) -> StorageError.Kind? {
@@ -99,7 +117,7 @@ struct BackupFormatTests {
       #expect(try kind(Self.manifest(of: names).manifest) == .corrupted)
     }
     var newer = ByteWriter()
-    newer.write(bytes: Self.goldenManifest.prefix(4) + [2])
+    newer.write(bytes: Self.goldenManifest.prefix(4) + [3])
     newer.write(CRC32C.checksum(of: newer.bytes))
     #expect(kind(newer.bytes) == .foreign)
   }

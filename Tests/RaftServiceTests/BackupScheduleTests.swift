@@ -133,6 +133,40 @@ struct BackupScheduleTests {
     }
   }
 
+  @Test("Incomplete backups are kept apart, do not count, and yield to a complete one")
+  func incomplete() async throws {
+    try await Hosts.with(1) { hosts in
+      let (clock, registry) = (ManualClock.calendar, try hosts[1].registry)
+      let files = UnreliableFiles()
+      let scheduler = try BackupScheduler(
+        BackupSchedule(in: hosts.directory, every: .seconds(2), keeping: 2), files: files)
+      let directory = try "\(hosts.directory)/\(#require(registry.node.metrics.cluster))"
+      /// The numbers of the backups, negative for incomplete ones.
+      func step() async throws -> [Int] {
+        clock.advance(by: .seconds(2))
+        await scheduler.step(on: registry, by: clock)
+        return try Self.files.names(in: directory).map {
+          (Int($0.prefix(6)) ?? 0) * ($0.hasSuffix("-node1.incomplete") ? -1 : 1)
+        }
+      }
+      try await hosts[1].createGroup("well")
+      #expect(try await [step(), step()] == [[1], [1, 2]])
+      let time = clock.time
+      try await hosts[1].createGroup("broken at 1")
+      #expect(
+        try await [step(), step(), step()] == [[1, 2, -3], [1, 2, -3, -4], [1, 2, -4, -5]])
+      let text = scheduler.prometheusText(at: clock.timestamp())
+      #expect(Self.metric(Self.gauge, in: text) == time && scheduler.report.hasFailed == false)
+      #expect(Self.metric("raft_backup_failures_total", in: text) == 3)
+      files.isFull.withLock { $0 = true }
+      #expect(try await [step(), step()] == [[1, 2, -5], [1, 2, -5]])
+      #expect(scheduler.report.hasFailed == true)
+      files.isFull.withLock { $0 = false }
+      try await hosts[1].removeGroup("broken at 1")
+      #expect(try await step() == [2, 6])
+    }
+  }
+
   @Test("A schedule that is not valid is rejected")
   func invalid() async throws {
     let schedules = [

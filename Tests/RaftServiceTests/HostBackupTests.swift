@@ -127,23 +127,6 @@ struct HostBackupTests {
     }
   }
 
-  @Test("A backup that lacks groups names them, and leaves nothing")
-  func incomplete() async throws {
-    try await Hosts.with { hosts in
-      try await hosts[1].createGroup("well", on: [1])
-      let lost = (10..<30).map { "z\($0)" }
-      for name in lost { try await hosts[1].createGroup(name, on: [3]) }
-      try await hosts.stop(3)
-      let error = await #expect(throws: HostBackupError.self) {
-        try await hosts[1].backUp(to: "\(hosts.directory)/backup", retryingFor: .zero)
-      }
-      let failure = try #require(error)
-      #expect((failure.groups.keys + failure.untried).sorted() == lost && !failure.untried.isEmpty)
-      #expect("\(failure)".contains("'z10' (server 3"))
-      #expect(try Self.files.names(in: hosts.directory).isEmpty)
-    }
-  }
-
   @Test("A restore that crashes hides no group, and is continued after a restart", arguments: 0..<3)
   func interrupted(step: Int) async throws {
     try await Self.withBackup(of: ["a", "b"]) { path in

@@ -5,7 +5,7 @@ import RaftFiles
 
 /// Writes backup files, also from a server in another process.
 package enum Backup {
-  /// A request of ``download(to:consistency:progress:call:)``.
+  /// A request of ``download(to:on:consistency:progress:call:)``.
   package enum Request: Hashable, Sendable, Codable {
     case begin(isLocal: Bool)
     /// Asks for the piece after the last one, or for that one again.
@@ -33,7 +33,7 @@ package enum Backup {
   /// Bodies have less than 100 bytes, and responses about 256 KiB.
   @discardableResult
   package static func download(
-    to path: String, consistency: ReadConsistency = .linearizable,
+    to path: String, on volume: BackupVolume? = nil, consistency: ReadConsistency = .linearizable,
     progress: (@Sendable (BackupProgress) -> Void)? = nil,
     call: ([UInt8]) async throws -> [UInt8]
   ) async throws -> BackupInfo {
@@ -49,7 +49,7 @@ package enum Backup {
     let result: Result<BackupInfo, any Error>
     do {
       result = .success(
-        try await Self.write(to: path, progress: progress) { offset in
+        try await Self.write(to: path, on: volume, progress: progress) { offset in
           if opened == nil,
             case .begun(let id) = try await send(.begin(isLocal: consistency == .local))
           {
@@ -79,43 +79,43 @@ package enum Backup {
 
   /// Writes pieces under a temporary name until one is empty, then verifies and renames the file.
   static func write(
-    to path: String, progress: (@Sendable (BackupProgress) -> Void)?,
+    to path: String, on volume: BackupVolume? = nil,
+    progress: (@Sendable (BackupProgress) -> Void)?,
     next: (_ offset: UInt64) async throws -> (bytes: [UInt8], total: UInt64)
   ) async throws -> BackupInfo {
-    let (files, thread) = (SystemFileSystem(), try WorkerThread(name: "raft-backup"))
-    func perform<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws
-      -> Value
-    {
-      try await thread.run { () throws(StorageError) in try Self.onDisk(body) }
-    }
-    guard !path.isEmpty, try await perform({ try files.status(of: path) })?.kind ?? .file == .file
+    let volume = volume ?? .of(path)
+    guard !path.isEmpty, try await volume.run({ try $0.status(of: path) })?.kind ?? .file == .file
     else {
       throw StorageError(.io, "cannot write the backup to '\(path)': it is not a regular file")
     }
     let draft = Self.draft(of: path)
-    let file = try await perform { try files.open(draft, .createNew) }
+    let file = try await volume.run { try $0.open(draft, .createNew) }
     do {
       var offset: UInt64 = 0
       while case (let bytes, let total) = try await next(offset), !bytes.isEmpty {
         try Task.checkCancellation()
         guard offset + UInt64(bytes.count) <= total else { throw Self.unexpected }
-        try await perform { [offset] in try file.write(bytes, at: Int(offset)) }
+        try await volume.append(bytes, to: file, at: Int(offset))
         offset += UInt64(bytes.count)
         progress?(BackupProgress(byteCount: offset, totalByteCount: total))
       }
-      try await perform {
+      try await volume.run { _ in
         try file.sync()
         file.dropCache()
         file.close()
       }
-      let info = try await BackupInfo.verify(draft)
-      try await perform {
+      let info = try await BackupFile(verifying: draft, on: volume).info
+      try await volume.run { files in
         try files.rename(draft, to: path)
         try files.syncDirectory(FilePath.parent(of: path))
       }
       return info
     } catch {
-      try? await perform { try files.remove(draft) }
+      await volume.cleanUp {
+        // Closing writes what is left, and so may hang too.
+        file.close()
+        try $0.remove(draft)
+      }
       throw error
     }
   }
@@ -126,15 +126,15 @@ package enum Backup {
   }
 
   /// Creates a directory but not its parent, which may be a volume that is not mounted.
-  static func createDirectory(_ path: String) async throws(StorageError) {
+  static func createDirectory(_ path: String, on volume: BackupVolume) async throws(StorageError) {
     let parent = FilePath.parent(of: path)
-    guard try await Self.withFiles({ try $0.status(of: parent)?.kind }) == .directory else {
+    guard try await volume.run({ try $0.status(of: parent)?.kind }) == .directory else {
       throw StorageError(.io, "cannot write a backup: there is no directory \(parent)")
     }
-    try await Self.withFiles { try $0.createDirectoryDurably(path) }
+    try await volume.run { try $0.createDirectoryDurably(path) }
   }
 
-  /// Runs file operations on a thread of their own, also if the task is cancelled.
+  /// Runs operations on a server's own files on a thread, without a limit, also if the task is cancelled.
   ///
   /// It is not inlined, since Swift 6.3.1 then crashes while it optimizes a caller.
   @inline(never)
@@ -148,7 +148,7 @@ package enum Backup {
 
   /// Runs file operations, and turns their error into a `StorageError`.
   static func onDisk<Value>(_ body: () throws -> Value) throws(StorageError) -> Value {
-    do { return try body() } catch {
+    do { return try body() } catch let error as StorageError { throw error } catch {
       throw StorageError((error as? FileError)?.code == .noSpace ? .full : .io, "\(error)")
     }
   }

@@ -8,19 +8,25 @@ import RaftSessions
 struct BackupFile: StoredSnapshot {
   let path: String
   let info: BackupInfo
-  let meta: SnapshotMeta
+  var meta: SnapshotMeta
+  private let volume: BackupVolume
 
-  init(verifying path: String) async throws(StorageError) {
-    let reader = try await Reader(path, expecting: nil)
+  init(verifying path: String, on volume: BackupVolume? = nil) async throws(StorageError) {
+    self.volume = volume ?? .of(path)
+    let reader = try await Reader(path, on: self.volume, expecting: nil)
     while try await reader.next() != nil {}
     guard let result = reader.scan.withLock({ $0.result }) else {
       preconditionFailure("a scan that has ended has a result")
     }
     (self.path, self.info, self.meta) = (path, result.info, result.meta)
     // Release 0.4.0 copies a page whose last write its disk has lost.
-    guard let content = try? await self.machineContent(),
-      try await DatabaseChecksum.isWrong(in: content)
-    else { return }
+    let content: PiecewiseReader
+    do { content = try await self.machineContent() } catch {
+      // Bytes of another form are no database, but a file that cannot be read is not verified.
+      if let error = error as? StorageError, error.kind == .io { throw error }
+      return
+    }
+    guard try await DatabaseChecksum.isWrong(in: content) else { return }
     throw StorageError(
       .corrupted,
       "the database in the backup \(path) contradicts its checksum: make a backup at another server"
@@ -35,23 +41,24 @@ struct BackupFile: StoredSnapshot {
   }
 
   func read() async throws(StorageError) -> any SnapshotReader {
-    try await Reader(self.path, expecting: self.info)
+    try await Reader(self.path, on: self.volume, expecting: self.info)
   }
 
   private final class Reader: SnapshotReader {
     let scan: Monitor<BackupScan>
-    private let thread: WorkerThread
+    private let volume: BackupVolume
     private let expected: BackupInfo?
 
-    init(_ path: String, expecting expected: BackupInfo?) async throws(StorageError) {
-      self.expected = expected
-      self.thread = try WorkerThread(name: "raft-backup")
-      self.scan = Monitor(
-        try await self.thread.run { () throws(StorageError) in try Self.open(path) })
+    init(_ path: String, on volume: BackupVolume, expecting expected: BackupInfo?)
+      async throws(StorageError)
+    {
+      (self.volume, self.expected) = (volume, expected)
+      self.scan = Monitor(try await volume.run { try Self.open(path, $0) })
     }
 
-    private static func open(_ path: String) throws(StorageError) -> BackupScan {
-      let files = SystemFileSystem()
+    private static func open(_ path: String, _ files: any FileSystem) throws(StorageError)
+      -> BackupScan
+    {
       guard let status = try Backup.onDisk({ try files.status(of: path) }) else {
         throw StorageError(.missing, "the backup \(path) does not exist")
       }
@@ -67,7 +74,7 @@ struct BackupFile: StoredSnapshot {
 
     func next() async throws(StorageError) -> [UInt8]? {
       guard !Task.isCancelled else { throw StorageError(.closed, "the task was cancelled") }
-      return try await self.thread.run { () throws(StorageError) in
+      return try await self.volume.run { _ in
         try self.scan.withLock { (scan) throws(StorageError) in
           if let piece = try scan.next() { return piece }
           guard self.expected == nil || self.expected == scan.result?.info else {

@@ -1,5 +1,4 @@
 public import Raft
-import RaftConcurrency
 import RaftFiles
 
 extension BackupInfo {
@@ -14,24 +13,19 @@ extension BackupInfo {
     -> BackupInfo
   {
     let backup = try await BackupFile(verifying: path)
-    let (files, thread) = (SystemFileSystem(), try WorkerThread(name: "raft-backup"))
-    func perform<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value)
-      async throws(StorageError) -> Value
-    {
-      try await thread.run { () throws(StorageError) in try Backup.onDisk(body) }
-    }
-    let file = try await perform { try files.open(output, .createNew) }
+    let volume = BackupVolume.of(output)
+    let file = try await volume.run { try $0.open(output, .createNew) }
     do {
       let content = try await backup.machineContent()
       var offset = 0
       while let piece = try await content.next() {
-        try await perform { [offset] in try file.write(piece, at: offset) }
+        try await volume.append(piece, to: file, at: offset)
         offset += piece.count
       }
-      try await perform { try file.sync() }
+      try await volume.run { _ in try file.sync() }
       return backup.info
     } catch {
-      try? await perform { try files.remove(output) }
+      await volume.cleanUp { try $0.remove(output) }
       throw error as? StorageError ?? StorageError(.foreign, "\(path): \(error)")
     }
   }

@@ -13,7 +13,8 @@ public struct BackupSchedule: Hashable, Sendable {
   public var interval: Duration
   /// How many of the cluster's scheduled backups a directory keeps; at least 1.
   ///
-  /// Older ones are deleted after a backup has succeeded. Other files are never deleted.
+  /// Older ones are deleted after a backup has succeeded. Other files are never deleted. The incomplete
+  /// backups of hosts are counted apart, and the next complete one replaces them.
   public var keptCount: Int
 
   /// Creates a schedule.
@@ -31,22 +32,28 @@ struct ScheduledBackup: Hashable, Sendable {
   /// When it began, in seconds since 1970.
   let time: Int
   let node: NodeID
+  /// Whether it has all groups of a host.
+  var isComplete = true
+
+  var incomplete: Self {
+    Self(number: self.number, time: self.time, node: self.node, isComplete: false)
+  }
 
   var name: String {
     let padding = String(repeating: "0", count: max(0, 6 - "\(self.number)".count))
-    return "\(padding)\(self.number)-\(self.time)-node\(self.node.rawValue).backup"
+    return "\(padding)\(self.number)-\(self.time)-node\(self.node.rawValue)."
+      + (self.isComplete ? "backup" : "incomplete")
   }
 
-  /// The complete backups in a cluster's directory, oldest first.
-  static func all(in directory: String, _ files: SystemFileSystem) throws -> [ScheduledBackup] {
+  /// The finished backups in a cluster's directory, oldest first.
+  static func all(in directory: String, _ files: any FileSystem) throws -> [ScheduledBackup] {
     guard try files.status(of: directory) != nil else { return [] }
     return try files.names(in: directory).compactMap(Self.init)
       .sorted { ($0.number, $0.time) < ($1.number, $1.time) }
   }
 
   /// Removes the unfinished backups of one server, or of all.
-  static func removeDrafts(of node: NodeID?, in directory: String, _ files: SystemFileSystem) throws
-  {
+  static func removeDrafts(of node: NodeID?, in directory: String, _ files: any FileSystem) throws {
     guard try files.status(of: directory) != nil else { return }
     for name in try files.names(in: directory) {
       let parts = name.split(separator: ".")
@@ -58,7 +65,7 @@ struct ScheduledBackup: Hashable, Sendable {
   }
 
   /// A host's backup is renamed first, so that a half-deleted one never has or gets a valid name.
-  func remove(named name: String, in directory: String, _ files: SystemFileSystem) throws {
+  func remove(named name: String, in directory: String, _ files: any FileSystem) throws {
     let path = FilePath.joining(directory, name)
     guard try files.status(of: path)?.kind == .directory else { return try files.remove(path) }
     let draft = Backup.draft(of: FilePath.joining(directory, self.name))
@@ -74,6 +81,7 @@ extension ScheduledBackup {
     let parts = name.split { !$0.isNumber }.compactMap { UInt64($0) }
     guard parts.count == 3, parts[0] < 1 << 60, parts[1] < 1 << 60 else { return nil }
     self.init(number: Int(parts[0]), time: Int(parts[1]), node: NodeID(parts[2]))
+    self.isComplete = name.hasSuffix(".backup")
     guard self.name == name else { return nil }
   }
 }

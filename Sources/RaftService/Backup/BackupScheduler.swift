@@ -3,7 +3,7 @@ import RaftCluster
 import RaftConcurrency
 import RaftFiles
 
-/// Takes the backups of a ``BackupSchedule`` while its server leads.
+/// Takes the backups of a ``BackupSchedule`` while its server leads, or the leader cannot take them.
 ///
 /// The names in the directories are its only lasting state. Each server reads its own directory and
 /// asks the others about theirs, so a new leader knows when the next backup is due.
@@ -14,24 +14,31 @@ final class BackupScheduler: Sendable {
     var newest: Int?
     /// Whether it is taking a backup, or has not read its directory yet.
     var isBusy: Bool
+    /// Whether it pauses after a failure, and leaves backups to the others; `nil` if it stands in for none.
+    var hasFailed: Bool?
   }
 
   private struct State {
     /// The last backup that each member is known to have, this server included.
     var newest: [NodeID: Int] = [:]
     var id: NodeID?
-    /// The server lets the others wait for at most an interval, since its directory may hang.
+    /// The server lets the others wait for at most an interval.
     var busySince: Instant?
     /// Keeps attempts apart, whatever the time of day does.
     var notBefore: Instant?
+    var hasFailed = false
     var failureCount = 0
   }
 
   private let schedule: BackupSchedule
   private let clock: any NodeClock
+  private let volume: BackupVolume
   private let state: Guarded<State>
 
-  init(_ schedule: BackupSchedule, clock: any NodeClock = SystemClock()) throws(ClusterError) {
+  init(
+    _ schedule: BackupSchedule, clock: any NodeClock = SystemClock(),
+    files: any FileSystem = SystemFileSystem()
+  ) throws(ClusterError) {
     guard !schedule.directory.isEmpty, schedule.keptCount >= 1,
       (.seconds(1) ... .seconds(366 * 86400)).contains(schedule.interval)
     else {
@@ -41,6 +48,9 @@ final class BackupScheduler: Sendable {
       )
     }
     (self.schedule, self.clock) = (schedule, clock)
+    self.volume = BackupVolume(
+      directory: schedule.directory, limit: min(max(schedule.interval, .seconds(10)), .seconds(60)),
+      clock: clock, files: files)
     self.state = Guarded(State(busySince: clock.now()))
   }
 
@@ -48,7 +58,8 @@ final class BackupScheduler: Sendable {
     self.state.withLock { state in
       Report(
         newest: state.id.flatMap { state.newest[$0] },
-        isBusy: state.busySince.map { self.clock.now() < $0 + self.schedule.interval } ?? false)
+        isBusy: state.busySince.map { self.clock.now() < $0 + self.schedule.interval } ?? false,
+        hasFailed: state.id == nil ? nil : state.hasFailed)
     }
   }
 
@@ -67,41 +78,58 @@ final class BackupScheduler: Sendable {
       let cluster = metrics.cluster, let members = metrics.effectiveMembership.membership?.members
     else { return }
     let directory = FilePath.joining(self.schedule.directory, "\(cluster)")
-    let isOtherBusy = await self.survey(members, from: server)
+    // Before it asks, so that either this server sees a stand-in at work, or the stand-in yields.
+    let isPausing = self.state.withLock { state in
+      let isPausing = state.notBefore.map { clock.now() < $0 } ?? false
+      state.hasFailed = state.hasFailed && isPausing
+      return isPausing
+    }
+    let reports = await self.survey(members, from: server)
     // A directory that cannot be read fails the next backup, which reports it.
-    let own = try? await Backup.withFiles { files in
+    let own = try? await self.volume.run { files in
       try? ScheduledBackup.removeDrafts(of: node.id, in: directory, files)
-      return try ScheduledBackup.all(in: directory, files).last?.time
+      return try ScheduledBackup.all(in: directory, files).last(where: \.isComplete)?.time
     }
-    let notBefore = self.state.withLock { state in
-      (state.id, state.newest[node.id], state.busySince) = (node.id, own, nil)
-      return state.notBefore
-    }
-    let now = clock.timestamp()
-    guard !isOtherBusy, notBefore.map({ $0 <= clock.now() }) ?? true,
-      self.newest(at: now).map({ .seconds(now.unixSeconds - $0) >= interval }) ?? true,
-      metrics.state == .leader
-    else { return }
+    self.state.withLock { ($0.id, $0.newest[node.id], $0.busySince) = (node.id, own, nil) }
+    guard !isPausing, self.isTurn(of: metrics, reports, at: clock.timestamp()) else { return }
     // A successor that asks from now on waits; one that has asked before has ended this term.
     self.state.withLock { $0.busySince = self.clock.now() }
     defer { self.state.withLock { $0.busySince = nil } }
-    guard node.metrics.state == .leader, node.metrics.term == metrics.term else { return }
-    let start = clock.now()
+    let latest = metrics.state == .leader ? reports : await self.survey(members, from: server)
+    let (start, now) = (clock.now(), clock.timestamp())
+    guard node.metrics.term == metrics.term, self.isTurn(of: node.metrics, latest, at: now) else {
+      return
+    }
     do {
       try await self.backUp(server, in: directory, at: now.unixSeconds)
       self.state.withLock { $0.notBefore = start + interval / 2 }
     } catch {
       guard !Task.isCancelled, server.replica.stopping.current == nil else { return }
+      let groups = error as? HostBackupError
+      let retry = clock.now() + min(interval / 3, .seconds(300))
       self.state.withLock {
-        $0.notBefore = clock.now() + min(interval / 10, .seconds(300))
+        $0.notBefore = groups?.incompleteBackup == nil ? retry : max(retry, start + interval / 2)
+        // Groups would fail at any other server too.
+        $0.hasFailed = groups == nil
         $0.failureCount += 1
       }
       server.logger.log(.error, "backup failed", ["directory": directory, "reason": error])
     }
   }
 
-  /// Notes the last backups of the others; returns whether one of them is busy.
-  private func survey(_ members: [Member], from server: RaftServer<some StateMachine>) async -> Bool
+  /// Whether a backup is due, and falls to this server: the leader, or else the first that has not failed.
+  private func isTurn(of metrics: Metrics, _ others: [NodeID: Report], at now: Timestamp) -> Bool {
+    guard !others.values.contains(where: \.isBusy),
+      self.newest(at: now).map({ .seconds(now.unixSeconds - $0) >= self.schedule.interval }) ?? true
+    else { return false }
+    return metrics.state == .leader
+      || metrics.leader.flatMap { others[$0]?.hasFailed } == true
+        && !others.contains { $0.key < metrics.id && $0.value.hasFailed == false }
+  }
+
+  /// Notes the last backups of the others, and returns the reports of those that respond.
+  private func survey(_ members: [Member], from server: RaftServer<some StateMachine>) async
+    -> [NodeID: Report]
   {
     self.state.withLock { state in
       state.newest = state.newest.filter { id, _ in members.contains { $0.id == id } }
@@ -115,10 +143,12 @@ final class BackupScheduler: Sendable {
         ($0.id, $0.address, .init(cluster: cluster, receiver: $0.id, request: .report))
       },
       within: .seconds(5))
+    var reports: [NodeID: Report] = [:]
     for case (let member, .success(let report)) in zip(others, results) {
       self.state.withLock { $0.newest[member.id] = report?.newest }
+      reports[member.id] = report
     }
-    return results.contains { (try? $0.get())?.isBusy == true }
+    return reports
   }
 
   /// When the last known backup began; one from the future had a wrong clock, and does not count.
@@ -130,34 +160,49 @@ final class BackupScheduler: Sendable {
   private func backUp(_ server: RaftServer<some StateMachine>, in directory: String, at time: Int)
     async throws
   {
-    try await Backup.createDirectory(directory)
-    let former = try await Backup.withFiles { files in
+    try await Backup.createDirectory(directory, on: self.volume)
+    let former = try await self.volume.run { files in
       try? ScheduledBackup.removeDrafts(of: nil, in: directory, files)
       return try ScheduledBackup.all(in: directory, files)
     }
     let next = ScheduledBackup(
       number: (former.last?.number ?? 0) + 1, time: time, node: server.node.id)
     let path = FilePath.joining(directory, next.name)
-    let content: any CustomStringConvertible & Sendable
-    if server.isRegistry {
-      guard let host = server.host else {
-        throw ClusterError(.unavailable, "the host is not running")
+    let (complete, incomplete) = (former.filter(\.isComplete), former.filter { !$0.isComplete })
+    func delete(_ backups: [ScheduledBackup]) async {
+      for backup in backups where !Task.isCancelled {
+        do {
+          try await self.volume.run { try backup.remove(named: backup.name, in: directory, $0) }
+        } catch {
+          server.logger.log(.warning, "old backup is not deleted", ["reason": error])
+        }
       }
-      content = try await host.backupClient(
-        retryingFor: min(self.schedule.interval / 2, .seconds(30))
-      ).backUp(to: path)
-    } else {
-      content = try await server.backUp(to: path)
+    }
+    let content: any CustomStringConvertible & Sendable
+    do {
+      if server.isRegistry {
+        guard let host = server.host else {
+          throw ClusterError(.unavailable, "the host is not running")
+        }
+        content = try await host.backupClient(
+          retryingFor: min(self.schedule.interval / 2, .seconds(30))
+        ).backUp(
+          to: path, ifIncomplete: FilePath.joining(directory, next.incomplete.name), on: self.volume
+        )
+      } else {
+        content = try await server.backUp(to: path, on: self.volume)
+      }
+    } catch let error as HostBackupError where error.incompleteBackup != nil {
+      await delete(incomplete.dropLast(self.schedule.keptCount - 1))
+      throw error
+    } catch let error as StorageError where error.kind == .full {
+      // Incomplete backups make room, but the newest has the latest data of its groups.
+      await delete(Array(incomplete.dropLast().prefix(1)))
+      throw error
     }
     self.state.withLock { $0.newest[next.node] = time }
     server.logger.log(.notice, "backup taken", ["path": path, "content": content])
-    for backup in former.dropLast(self.schedule.keptCount - 1) {
-      do {
-        try await Backup.withFiles { try backup.remove(named: backup.name, in: directory, $0) }
-      } catch {
-        server.logger.log(.warning, "old backup is not deleted", ["reason": error])
-      }
-    }
+    await delete(complete.dropLast(self.schedule.keptCount - 1) + incomplete)
   }
 
   /// The gauges of the schedule, in the text format of Prometheus.

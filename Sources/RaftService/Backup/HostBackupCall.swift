@@ -28,6 +28,8 @@ enum HostBackupCall: Hashable, Sendable, Codable {
     let restorer: NodeID?
     /// Whether so many replicas were lost that the others may be empty although it had data.
     let hasLostMajority: Bool
+    /// Whether no replica is being moved or replaced; release 0.4.0 does not say.
+    var isSettled: Bool?
   }
 
   enum Response: Hashable, Sendable, Codable {

@@ -8,8 +8,10 @@ struct HostBackupClient: Sendable {
   typealias Location = HostBackupCall.Location
 
   private static let groupsAtOnce = 4
-  /// After so many groups have used up their time, the others are not tried.
+  /// After so many groups have used up their time, the others are not retried.
   private static let timeoutsMax = 8
+  /// After so many in a row have not responded, the others are not tried.
+  private static let silentMax = 64
   private static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
 
   /// How long a group is retried after its first failure.
@@ -19,77 +21,112 @@ struct HostBackupClient: Sendable {
 
   // MARK: Backing up
 
-  /// Writes a directory under a temporary name, and renames it when all groups are verified.
-  func backUp(to path: String) async throws -> HostBackupInfo {
+  /// Writes a directory under a temporary name, and renames it when its groups are verified.
+  ///
+  /// If only some groups fail, the others are kept as an incomplete backup, by default at the same path.
+  func backUp(to path: String, ifIncomplete other: String? = nil, on volume: BackupVolume? = nil)
+    async throws -> HostBackupInfo
+  {
     guard case .listed(var info, let names) = try await self.call(.list) else {
       throw Self.unexpected
     }
-    let parent = FilePath.parent(of: path)
-    let target = FilePath.joining(parent, FilePath.lastComponent(of: path))
-    guard !path.isEmpty, try await Backup.withFiles({ try $0.status(of: target) }) == nil else {
+    let (parent, volume) = (FilePath.parent(of: path), volume ?? .of(path))
+    let whole = FilePath.joining(parent, FilePath.lastComponent(of: path))
+    guard !path.isEmpty, try await volume.run({ try $0.status(of: whole) }) == nil else {
       throw StorageError(
         .io, "cannot write the backup to '\(path)': give a path that is not in use")
     }
-    let draft = Backup.draft(of: target)
-    try await Backup.createDirectory(draft)
+    let draft = Backup.draft(of: whole)
+    try await Backup.createDirectory(draft, on: volume)
     do {
-      let groups = Guarded<[HostBackupInfo.Group]>([])
-      try await self.forEach(names) { index, attempt in
-        // A group that was removed meanwhile is left out.
-        guard let location = try await self.locate(names[index]) else { return }
-        let server = location.servers[attempt % location.servers.count]
-        let file = FilePath.joining(draft, HostBackupInfo.Group.file(location.number))
-        let backup = try await Backup.download(to: file) {
-          try await self.download($0, of: location.number, at: server)
-        }
-        groups.withLock {
-          $0.append(.init(name: names[index], backup: backup, number: location.number))
-        }
-      }
-      info.groups = groups.withLock { $0.sorted { $0.name < $1.name } }
+      var failure: HostBackupError?
+      (info.groups, failure) = try await self.copy(names, to: draft, on: volume)
+      if let failure, info.groups.isEmpty { throw failure }
+      info.missing = failure?.names
       info.machineVersion = info.groups.map(\.backup.machineVersion).reduce(
         info.machineVersion, max)
-      let manifest = info.manifest
-      try await Backup.withFiles { files in
+      let (manifest, target) = (info.manifest, failure == nil ? whole : other ?? whole)
+      try await volume.run { files in
         let file = FilePath.joining(draft, HostBackupInfo.fileName)
         try files.replaceFile(at: file, with: manifest)
         _ = try HostBackupInfo(manifest: files.readFile(at: file), at: file)
         try files.renameDirectory(draft, to: target)
         try files.syncDirectory(parent)
       }
+      failure?.incompleteBackup = target
+      if let failure { throw failure }
       return info
     } catch {
-      try? await Backup.withFiles { try $0.removeAll(draft) }
+      await volume.cleanUp { files in
+        // Only one of two renames succeeds, so nothing is deleted from a backup that has its name.
+        let rest = Backup.draft(of: whole)
+        try files.renameDirectory(draft, to: rest)
+        try files.removeAll(rest)
+      }
       throw error
     }
   }
 
+  /// Downloads the groups; throws if the volume fails, which is not the fault of a group.
+  private func copy(_ names: [String], to directory: String, on volume: BackupVolume) async throws
+    -> ([HostBackupInfo.Group], HostBackupError?)
+  {
+    let (groups, fault) = (Guarded<[HostBackupInfo.Group]>([]), Promise<StorageError>())
+    let failure = try await self.forEach(names) { index, attempt in
+      // A group that was removed meanwhile is left out.
+      guard fault.current == nil, let location = try await self.locate(names[index]) else { return }
+      let server = location.servers[attempt % location.servers.count]
+      let file = FilePath.joining(directory, HostBackupInfo.Group.file(location.number))
+      do {
+        let backup = try await Backup.download(to: file, on: volume) {
+          try await self.download($0, of: location.number, at: server)
+        }
+        groups.withLock {
+          $0.append(.init(name: names[index], backup: backup, number: location.number))
+        }
+      } catch let error as StorageError where error.kind == .io || error.kind == .full {
+        fault.fulfill(error)
+      }
+    }
+    if let error = fault.current { throw error }
+    return (groups.withLock { $0.sorted { $0.name < $1.name } }, failure)
+  }
+
   // MARK: Restoring
 
-  /// Reserves all names, then fills the groups; returns those that an earlier restore had filled.
+  /// Reserves all names, then fills the groups; returns those that had this backup already.
   func restore(from path: String) async throws -> [String] {
-    let groups = try await HostBackupInfo.read(path).groups
-    let names = groups.map(\.name)
-    try await self.forEach(names) { index, _ in
-      _ = try await self.locate(names[index], isReserving: true)
-    }
-    let kept = Guarded(Set(names))
-    try await self.forEach(names) { index, _ in
-      guard let location = try await self.locate(names[index]) else {
+    let backup = try await HostBackupInfo.read(path)
+    var failure =
+      try await self.forEach(backup.groups.map(\.name)) { index, _ in
+        _ = try await self.locate(backup.groups[index].name, isReserving: true)
+      } ?? HostBackupError(groups: [:], untried: [])
+    let unreserved = Set(failure.names)
+    let groups = backup.groups.filter { !unreserved.contains($0.name) }
+    let kept = Guarded(Set(groups.map(\.name)))
+    let unfilled = try await self.forEach(groups.map(\.name)) { index, _ in
+      let group = groups[index]
+      guard let location = try await self.locate(group.name) else {
         throw ClusterError(.invalid, "it was removed while it was restored")
       }
       guard location.restorer != nil else {
         throw ClusterError(.invalid, "it was created without the backup: remove it, and repeat")
       }
-      if let server = try await self.serverWithData(of: location) {
-        return try await self.fill(location, at: server, with: groups[index])
+      if let server = try await self.serverWithData(of: group.name, at: location) {
+        return try await self.fill(location, at: server, with: group)
       }
       guard !location.hasLostMajority else {
         throw ClusterError(.invalid, "it has lost its majority: remove it, and repeat")
       }
-      kept.withLock { _ = $0.remove(names[index]) }
-      try await self.upload(groups[index], in: path, to: location)
+      kept.withLock { _ = $0.remove(group.name) }
+      try await self.upload(group, in: path, to: location)
     }
+    failure.groups.merge(unfilled?.groups ?? [:]) { $1 }
+    failure.untried = (failure.untried + (unfilled?.untried ?? [])).sorted()
+    for name in backup.missing ?? [] {
+      failure.groups[name] = "the backup is incomplete, and lacks it"
+    }
+    guard failure.groups.isEmpty else { throw failure }
     return kept.withLock { $0.sorted() }
   }
 
@@ -97,36 +134,52 @@ struct HostBackupClient: Sendable {
   ///
   /// Several servers may do so at once; each begins with the groups that it restores itself.
   func fillReserved(of backup: HostBackupInfo, in path: String, at server: NodeID) async throws {
+    var failure: HostBackupError?
     for isOwn in [true, false] {
-      try await self.forEach(backup.groups.map(\.name)) { index, _ in
+      let next = try await self.forEach(backup.groups.map(\.name)) { index, _ in
+        let group = backup.groups[index]
         // A group with another number was created later.
-        guard let location = try await self.locate(backup.groups[index].name),
+        guard let location = try await self.locate(group.name),
           location.number == index + 1, let restorer = location.restorer,
-          (restorer == server) == isOwn,
-          !location.hasLostMajority, try await self.serverWithData(of: location) == nil
+          (restorer == server) == isOwn, !location.hasLostMajority,
+          try await self.serverWithData(of: group.name, at: location) == nil
         else { return }
-        try await self.upload(backup.groups[index], in: path, to: location)
+        try await self.upload(group, in: path, to: location)
       }
-    }
-  }
-
-  /// `nil` only if all replicas respond that they are empty.
-  private func serverWithData(of location: Location) async throws -> NodeID? {
-    var failure: (any Error)?
-    for server in location.servers {
-      do {
-        let state = try await self.call(.relay(.probe, group: location.number, to: server))
-        if state == .filled { return server }
-        // A move has changed the first replica, and two must not bootstrap.
-        if state == .filling, server != location.restorer {
-          throw ClusterError(.unavailable, "server \(server) is still restoring it")
-        }
-      } catch {
-        failure = error
-      }
+      failure = failure ?? next
     }
     if let failure { throw failure }
-    return nil
+  }
+
+  /// `nil` only if the replicas that may have restored the group respond that they are empty.
+  private func serverWithData(of name: String, at location: Location) async throws -> NodeID? {
+    var failures: [NodeID: ClusterError] = [:]
+    for server in location.servers {
+      let state: HostBackupCall.Response
+      do {
+        state = try await self.call(.relay(.probe, group: location.number, to: server))
+      } catch let error as ClusterError {
+        failures[server] = error
+        continue
+      }
+      if state == .filled { return server }
+      // A move has changed the first replica, and two must not bootstrap.
+      if state == .filling, server != location.restorer {
+        throw ClusterError(.unavailable, "server \(server) is still restoring it")
+      }
+    }
+    guard let failure = failures.min(by: { $0.key < $1.key })?.value else { return nil }
+    // Until a group's replicas change, only the first can restore it, so a minority may be down.
+    if location.isSettled == true, let first = location.restorer, failures[first] == nil,
+      Redundancy(of: location.servers, where: { failures[$0] == nil }).works(),
+      try await self.locate(name) == location
+    {
+      return nil
+    }
+    throw ClusterError(
+      failure.kind,
+      "\(failure.message); it may have data there: start that server, or remove the group, and repeat"
+    )
   }
 
   private func upload(_ group: HostBackupInfo.Group, in directory: String, to location: Location)
@@ -135,7 +188,7 @@ struct HostBackupClient: Sendable {
     guard let server = location.restorer else { throw Self.unexpected }
     let (path, size) = (try await group.verifiedFile(in: directory), Int(group.backup.byteCount))
     for offset in stride(from: 0, to: size, by: BackupSource.pieceBytes) {
-      let piece = try await Backup.withFiles {
+      let piece = try await BackupVolume.of(directory).run {
         try $0.open(path, .readOnly)
           .read(exactly: min(BackupSource.pieceBytes, size - offset), at: offset)
       }
@@ -184,27 +237,34 @@ struct HostBackupClient: Sendable {
   }
 
   /// Runs the body for each group, and again after a `ClusterError` that may pass.
+  ///
+  /// - Returns: The groups that have failed, if there are any.
   private func forEach(
     _ names: [String],
     _ body: @escaping @Sendable (_ index: Int, _ attempt: Int) async throws -> Void
-  ) async throws {
-    let state = Guarded((failures: [String: String](), untried: [String](), timeouts: 0))
+  ) async throws -> HostBackupError? {
+    let state = Guarded((error: HostBackupError(groups: [:], untried: []), timeouts: 0, silent: 0))
     await Array(names.indices).forEach(atOnce: Self.groupsAtOnce) { index in
-      guard state.withLock({ $0.timeouts < Self.timeoutsMax }) else {
-        return state.withLock { $0.untried.append(names[index]) }
+      guard state.withLock({ $0.silent < Self.silentMax }) else {
+        return state.withLock { $0.error.untried.append(names[index]) }
       }
+      let isRetried = state.withLock { $0.timeouts < Self.timeoutsMax }
       var deadline: Deadline?
       var backoff = Backoff(from: .milliseconds(10), upTo: .milliseconds(640))
       for attempt in 0... {
-        do { return try await body(index, attempt) } catch {
+        do {
+          try await body(index, attempt)
+          return state.withLock { $0.silent = 0 }
+        } catch {
           let (cause, end) = (
             error as? ClusterError, deadline ?? self.clock.deadline(in: self.limit)
           )
           let mayPass = cause != nil && cause?.kind != .invalid
-          guard mayPass, await end.pause(for: backoff.next()) else {
+          guard mayPass, isRetried, await end.pause(for: backoff.next()) else {
             return state.withLock {
-              $0.failures[names[index]] = cause?.message ?? "\(error)"
+              $0.error.groups[names[index]] = cause?.message ?? "\(error)"
               $0.timeouts += mayPass ? 1 : 0
+              $0.silent = mayPass ? $0.silent + 1 : 0
             }
           }
           deadline = end
@@ -212,9 +272,8 @@ struct HostBackupClient: Sendable {
       }
     }
     try Task.checkCancellation()
-    let (failures, untried, _) = state.withLock { $0 }
-    guard failures.isEmpty else {
-      throw HostBackupError(groups: failures, untried: untried.sorted())
-    }
+    var error = state.withLock { $0.error }
+    error.untried.sort()
+    return error.groups.isEmpty ? nil : error
   }
 }

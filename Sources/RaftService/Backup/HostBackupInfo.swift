@@ -22,7 +22,8 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
 
   /// The byte 0xF5, then `HBK`.
   private static let magic: [UInt8] = [0xF5, 0x48, 0x42, 0x4B]
-  static let version: UInt8 = 1
+  /// Only an incomplete backup has this version, so that no earlier release takes it for a whole one.
+  static let version: UInt8 = 2
   static let fileName = "manifest"
 
   /// The cluster of the hosts.
@@ -35,6 +36,10 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
   public internal(set) var machineVersion: Int
   /// The groups, sorted by name.
   public internal(set) var groups: [Group]
+  /// The sorted names of the groups that could not be copied; `nil` if the backup is complete.
+  var missing: [String]?
+
+  private var version: UInt8 { self.missing == nil ? 1 : Self.version }
 
   /// The length of all files of groups.
   public var byteCount: UInt64 { self.groups.reduce(0) { $0 &+ $1.backup.byteCount } }
@@ -50,12 +55,17 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
 
   /// Reads a whole backup in bounded memory, checks it, and describes it.
   ///
-  /// - Throws: The errors of ``BackupInfo/verify(_:)``, for the manifest or the first faulty group.
+  /// - Throws: The errors of ``BackupInfo/verify(_:)``, for the manifest or the first faulty group;
+  ///   the kind `corrupted` also if the backup is incomplete.
   @discardableResult
   public static func verify(_ path: String) async throws(StorageError) -> HostBackupInfo {
     let info = try await Self.read(path)
     for group in info.groups { _ = try await group.verifiedFile(in: path) }
-    return info
+    guard let missing = info.missing else { return info }
+    throw StorageError(
+      .corrupted,
+      "the backup \(path) is incomplete: it lacks \(HostBackupError.list(missing)); "
+        + "'raftctl backup restore' restores its other groups, which are intact")
   }
 
   /// The verified file of one group in a backup, as for ``RaftHost/createGroup(_:restoring:within:)``.
@@ -70,13 +80,13 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
 
   /// Whether the path is a directory, and so no backup of a single server.
   package static func isDirectory(_ path: String) async -> Bool {
-    (try? await Backup.withFiles { try $0.status(of: path)?.kind }) == .directory
+    (try? await BackupVolume.of(path).run { try $0.status(of: path)?.kind }) == .directory
   }
 
   /// Reads only the manifest.
-  static func read(_ path: String) async throws(StorageError) -> HostBackupInfo {
+  package static func read(_ path: String) async throws(StorageError) -> HostBackupInfo {
     let manifest = FilePath.joining(path, Self.fileName)
-    let (kind, bytes) = try await Backup.withFiles { files in
+    let (kind, bytes) = try await BackupVolume.of(path).run { files in
       let kind = try files.status(of: path)?.kind
       let hasManifest = try kind == .directory && files.status(of: manifest)?.kind == .file
       return (kind, hasManifest ? try files.readFile(at: manifest) : nil)
@@ -90,7 +100,7 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
 
   var manifest: [UInt8] {
     var writer = ByteWriter()
-    writer.write(bytes: Self.magic + [Self.version] + [UInt8](encoding: self))
+    writer.write(bytes: Self.magic + [self.version] + [UInt8](encoding: self))
     writer.write(CRC32C.checksum(of: writer.bytes))
     return writer.takeBytes()
   }
@@ -107,12 +117,14 @@ extension HostBackupInfo {
     var trailer = ByteReader(bytes, in: end..<bytes.count)
     guard (try? trailer.readUInt32("the checksum")) == CRC32C.checksum(of: bytes, in: 0..<end)
     else { throw corrupt }
-    guard bytes[start - 1] == Self.version else {
+    guard (1...Self.version).contains(bytes[start - 1]) else {
       throw StorageError(.foreign, "the manifest \(path) has a newer format")
     }
     guard let info = try? Array(bytes[start..<end]).decoded(as: Self.self),
-      Set(info.groups.map(\.name)).count == info.groups.count,
-      info.groups.allSatisfy({ (try? RaftHost<GroupRegistry>.check($0.name)) != nil })
+      info.version == bytes[start - 1],
+      case let names = info.groups.map(\.name) + (info.missing ?? []),
+      Set(names).count == names.count,
+      names.allSatisfy({ (try? RaftHost<GroupRegistry>.check($0)) != nil })
     else { throw corrupt }
     self = info
   }
@@ -123,7 +135,7 @@ extension HostBackupInfo.Group {
   func verifiedFile(in directory: String) async throws(StorageError) -> String {
     let path = FilePath.joining(directory, self.file)
     do throws(StorageError) {
-      guard try await BackupInfo.verify(path) == self.backup else {
+      guard try await BackupFile(verifying: path, on: .of(directory)).info == self.backup else {
         throw StorageError(.corrupted, "\(path) belongs to another group or backup")
       }
       return path
@@ -138,18 +150,26 @@ extension HostBackupInfo.Group {
 /// The groups that a backup or a restore of a host has failed for.
 public struct HostBackupError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The reason for each group, by its name.
-  public let groups: [String: String]
+  public internal(set) var groups: [String: String]
   /// The groups that were not tried, since many others had not responded.
-  public let untried: [String]
+  public internal(set) var untried: [String]
+  /// The path of the incomplete backup that has the other groups, if one was written.
+  public internal(set) var incompleteBackup: String?
+
+  var names: [String] { (self.groups.keys + self.untried).sorted() }
 
   /// The first hundred names, and the first three reasons.
   public var description: String {
-    let names = self.groups.keys.sorted()
-    let listed = names.prefix(100).enumerated().map { index, name in
-      "'\(name)'" + (index < 3 ? " (\(self.groups[name] ?? ""))" : "")
-    }
-    return "\(names.count) \(names.count == 1 ? "group has" : "groups have") failed: "
-      + listed.joined(separator: ", ") + (names.count > listed.count ? ", and others" : "")
+    "\(self.groups.count) \(self.groups.count == 1 ? "group has" : "groups have") failed: "
+      + Self.list(self.groups.keys.sorted(), reasons: self.groups)
       + (self.untried.isEmpty ? "" : "; \(self.untried.count) more were not tried")
+      + (self.incompleteBackup.map { "; the others are in the incomplete backup \($0)" } ?? "")
+  }
+
+  static func list(_ names: [String], reasons: [String: String] = [:]) -> String {
+    let listed = names.prefix(100).enumerated().map { index, name in
+      "'\(name)'" + (reasons[name].flatMap { index < 3 ? " (\($0))" : nil } ?? "")
+    }
+    return listed.joined(separator: ", ") + (names.count > listed.count ? ", and others" : "")
   }
 }

@@ -12,7 +12,8 @@ extension RaftHost: BackedUpHost {
   /// groups during the call, the backup may have only the later one. Groups that are created or
   /// removed meanwhile may be missing.
   ///
-  /// The directory appears only when it is complete, durable and verified.
+  /// The directory appears only when its files are durable and verified. If some groups cannot be
+  /// copied, it has the others and is marked as incomplete, and the call fails.
   ///
   /// - Parameters:
   ///   - path: A path that is not in use, in an existing directory.
@@ -47,7 +48,12 @@ extension RaftHost: BackedUpHost {
             name, on: [], isRestored: true,
             until: self.clock.deadline(in: .seconds(5)))
         }
-        return .located(self.location(of: try await self.lookUp(name, within: .seconds(5))))
+        let group = try await self.lookUp(name, within: .seconds(5))
+        var location = self.location(of: group)
+        location.isSettled = try await self.registry.node.read {
+          $0.groups[name] == group && $0.unsettled[name] == nil
+        }
+        return .located(location)
       case .relay(let step, let group, self.member.id):
         return try await self.perform(step, in: group)
       case .relay(let step, let group, let id):

@@ -19,9 +19,11 @@ extension RaftHost {
   /// - Parameters:
   ///   - path: The backup; only this server needs it.
   ///   - limit: How long a group is retried after its first failure.
-  /// - Returns: The groups that were left as they are, since an earlier restore had filled them.
+  /// - Returns: The groups that were left as they are, since they were restored from this backup
+  ///   earlier.
   /// - Throws: ``HostBackupError`` with the groups that are not restored, among them those that were
-  ///   created empty; `StorageError` if the manifest cannot be used; `CancellationError`.
+  ///   created empty or from another backup, and those that an incomplete backup lacks;
+  ///   `StorageError` if the manifest cannot be used; `CancellationError`.
   @discardableResult
   public func restore(from path: String, retryingFor limit: Duration = .seconds(30)) async throws
     -> [String]
@@ -196,12 +198,23 @@ extension RaftHost {
     }
     self.fills.withLock { if $0[log.group] === outcome { $0[log.group] = nil } }
     if let failure { throw failure }
+    // The restore that has ended may have been that of another client.
+    try await Self.requireOrigin(checksum, of: server)
     return .filled
+  }
+
+  /// Throws if the replica belongs to a group that began with another state than that of this backup.
+  private static func requireOrigin(_ checksum: UInt64, of server: RaftServer<Machine>) async throws
+  {
+    guard try await server.node.withState(\.cluster)?.high ?? checksum != checksum else { return }
+    throw ClusterError(
+      .invalid, "it was restored from another backup, or by release 0.4.0: remove it, and repeat")
   }
 
   private func bootstrap(_ server: RaftServer<Machine>, _ log: GroupLog, from checksum: UInt64)
     async throws
   {
+    try await Self.requireOrigin(checksum, of: server)
     if try await server.node.withState(\.lastLogID) == nil {
       let group = try await self.lookUp(log.identity?.name ?? "", within: .seconds(10))
       guard group.number == log.group, group.founders.isEmpty,

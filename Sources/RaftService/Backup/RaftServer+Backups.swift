@@ -17,15 +17,23 @@ extension RaftServer {
   ///     ``BackupInfo/unappliedCount``.
   ///   - progress: Called after each written piece.
   /// - Throws: `ClusterError` if there is no quorum, the server is a witness or the machine declines
-  ///   the snapshot; `StorageError` if a file cannot be read or written; `CancellationError`.
+  ///   the snapshot; `StorageError` if a file cannot be read or written, or its volume does not respond
+  ///   for a minute; `CancellationError`.
   @discardableResult
   public func backUp(
     to path: String, consistency: ReadConsistency = .linearizable,
     progress: (@Sendable (BackupProgress) -> Void)? = nil
   ) async throws -> BackupInfo {
+    try await self.backUp(to: path, on: .of(path), consistency, progress)
+  }
+
+  func backUp(
+    to path: String, on volume: BackupVolume, _ consistency: ReadConsistency = .linearizable,
+    _ progress: (@Sendable (BackupProgress) -> Void)? = nil
+  ) async throws -> BackupInfo {
     var opened: BackupSource?
     let end = consistency == .local ? await self.logEnd() : nil
-    var info = try await Backup.write(to: path, progress: progress) { _ in
+    var info = try await Backup.write(to: path, on: volume, progress: progress) { _ in
       var source = if let opened { opened } else { try await self.backupSource(consistency) }
       defer { opened = source }
       return (try await source.next(), source.byteCount)

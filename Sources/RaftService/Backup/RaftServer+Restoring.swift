@@ -85,7 +85,15 @@ extension RaftServer {
         .warning, "backup is of another type", ["backup": info.machine, "server": machine])
     }
     return ClusterSeed(checksum: info.checksum ^ info.lastLogID.index.rawValue) {
-      [node, logger] members in
+      [node, logger, role] members in
+      var backup = backup
+      // The new cluster takes over the first half of this ID. Clients know a host by its registry, so
+      // that of a group can say which backup it came from.
+      if case .group = role, var terms = backup.meta.membership.membership?.terms {
+        terms.cluster = ClusterID(high: info.checksum, low: 0)
+        backup.meta.membership = LoggedMembership(
+          logID: info.lastLogID, membership: try Membership(voters: members, terms: terms))
+      }
       try await node.bootstrap(with: members, restoring: backup, describe: failure)
       logger.log(.notice, "backup restored", ["path": path, "content": info])
     }

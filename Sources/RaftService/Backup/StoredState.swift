@@ -49,7 +49,9 @@ package struct StoredState: @unchecked Sendable {
 
   private static func has(_ name: String, in path: String) async throws -> Bool {
     guard await HostBackupInfo.isDirectory(path) else { return false }
-    return try await Backup.withFiles { try $0.status(of: FilePath.joining(path, name)) != nil }
+    return try await BackupVolume.of(path).run {
+      try $0.status(of: FilePath.joining(path, name)) != nil
+    }
   }
 
   private static func read(backup path: String) async throws -> StoredState {

@@ -65,20 +65,24 @@ struct BackupSubcommand: Equatable, Sendable {
 
   func restore(_ options: OperatorOptions) async throws(Failure) -> Report {
     try await options.connect { client in
-      let kept: [String]
-      do { kept = try await client(options.servers[0]).restoreHost(from: self.path) } catch let
-        error as StorageError
-      {
+      let (kept, count): ([String], Int)
+      do {
+        kept = try await client(options.servers[0]).restoreHost(from: self.path)
+        count = kept.isEmpty ? 0 : try await HostBackupInfo.read(self.path).groups.count
+      } catch let error as StorageError {
         throw Self.failure(error)
       }
-      guard self.format == .table else {
-        return Report(output: JSONWriter.line { $0.member("restored_earlier", kept) })
+      let json =
+        self.format == .json ? JSONWriter.line { $0.member("restored_earlier", kept) } : nil
+      let earlier =
+        "\(counted(kept.count, "group")) had been restored from this backup, and may have later writes"
+      guard kept.isEmpty || kept.count < count else {
+        let note = "nothing is restored: \(earlier); remove a group to restore it again"
+        return Report(output: json ?? "", note: note, code: .failed)
       }
-      guard !kept.isEmpty else { return Report(output: "\(self.path): all groups are restored\n") }
       return Report(
-        output:
-          "\(self.path): \(counted(kept.count, "group")) left unchanged, since this or another "
-          + "backup was restored there earlier; any others are restored\n")
+        output: json
+          ?? "\(self.path): all groups are restored\(kept.isEmpty ? "" : "; " + earlier)\n")
     }
   }
 
