@@ -183,7 +183,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
   /// Whether most of these members respond from now on, and are as wanted.
   ///
   /// An earlier response may be the last one of a server that has just failed.
-  private func mostRespond(
+  func mostRespond(
     of ids: [NodeID],
     where isWanted: @escaping @Sendable (Metrics, Metrics.Replication) -> Bool = { _, _ in true }
   ) async -> Bool {

@@ -45,7 +45,7 @@ public struct ServerOptions: Sendable {
   public var isPreferredLeader = false
   /// Makes this server a preferred leader if it is its ``zone``, so that all servers can be given one value.
   public var preferredZone: String?
-  /// Lets the leader remove or replace voters that are dead; give all servers the same value.
+  /// Lets the leader remove dead members, and replace dead or unfit voters; give all servers the same value.
   public var deadVoters: DeadVoterPolicy?
   /// Whether `raftctl` may operate the server through its raft port; under TLS it needs an operator's
   /// certificate or token.

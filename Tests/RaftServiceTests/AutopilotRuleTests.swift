@@ -25,11 +25,9 @@ struct AutopilotRuleTests {
     let membership = try Self.membership(zones)
     let policy = DeadVoterPolicy(after: .seconds(1), minimumVoters: minimum, promotesLearners: true)
     let working = membership.members.map(\.id).filter { $0 != 1 && !silent.contains($0) }
-    return switch policy.decide(on: 1, in: membership, working: working) {
-    case .remove: "remove"
-    case .replace(let id): "replace by \(id)"
-    case .keep(let reason): reason
-    }
+    let spare = policy.spares(for: 1, in: membership).map(\.id).first(where: working.contains)
+    return spare.map { "replace by \($0)" }
+      ?? policy.objection(toRemoving: 1, in: membership, working: working) ?? "remove"
   }
 
   // hashicorp/consul#4017, hashicorp/consul#8118
@@ -48,8 +46,26 @@ struct AutopilotRuleTests {
     #expect(try Self.decision("abcB").contains("at least 3"))
   }
 
-  @Test("Silence counts only while one leader runs with a majority")
-  func silence() throws {
+  // hashicorp/vault#18004
+  @Test("A spare is used however many voters are silent, from the zone that helps most")
+  func spares() throws {
+    #expect(try Self.decision("aabbcDE", silent: [2]) == "replace by 6")
+    #expect(try Self.decision("aabbcCD", silent: [2]) == "replace by 7")
+    #expect(try Self.decision("aabbcB", silent: [2]).contains("partition"))
+    #expect(try Self.decision("aabbcD", silent: [2, 6]).contains("partition"))
+    #expect(try Self.decision("aabAC") == "replace by 5")
+  }
+
+  @Test("A dead learner is removed at any number of voters, but not in what may be a partition")
+  func learners() throws {
+    #expect(try Self.decision("Aa") == "remove")
+    #expect(try Self.decision("AabcD") == "remove")
+    #expect(try Self.decision("Aabcde", silent: [2]) == "remove")
+    #expect(try Self.decision("Aabc", silent: [2]).contains("partition"))
+  }
+
+  /// The metrics of node 1, which leads the voter 2 and the learner 3.
+  private static func leading() throws -> Metrics {
     var metrics = Metrics(unstarted: 1)
     (metrics.state, metrics.hasQuorumContact) = (.leader, true)
     metrics.vote = Vote(leader: LeaderID(term: 1, node: 1), isCommitted: true)
@@ -59,18 +75,55 @@ struct AutopilotRuleTests {
       .init(
         id: $0, matched: nil, acknowledgedAt: nil, trouble: nil, phase: .probing, replacedBy: nil)
     }
-    var (timer, now) = (SilenceTimer(), Instant(nanoseconds: 0))
+    return metrics
+  }
+
+  @Test("A voter is unfit only while it responds, and neither recovers nor catches up")
+  func unfitness() throws {
+    var (metrics, timer, now) = (try Self.leading(), FailureTimer(), Instant(nanoseconds: 0))
+    metrics.dueIndex = 100
+    func unfit(
+      for seconds: Int, _ fitness: Fitness?, phase: Metrics.Phase = .probing,
+      matched: (Int) -> Int = { _ in 100 }
+    ) -> [NodeID: String] {
+      for second in 1...seconds {
+        let end = LogID(leader: metrics.vote.leader, index: LogIndex(UInt64(matched(second))))
+        metrics.replication = [2, 3].map {
+          .init(
+            id: $0, matched: end, acknowledgedAt: nil, trouble: nil, phase: phase, replacedBy: nil)
+        }
+        now = now + .seconds(1)
+        timer.note(
+          metrics, fitness: fitness.map { [2: $0, 3: $0] } ?? [:], at: now, step: .seconds(2))
+      }
+      return timer.voters(unfitFor: .seconds(10))
+    }
+    let full = Fitness(problem: "full")
+    #expect(unfit(for: 20, Fitness()) == [:])
+    #expect(unfit(for: 9, full) == [:])
+    #expect(unfit(for: 1, Fitness()) == [:])
+    #expect(unfit(for: 9, full) == [:])
+    #expect(unfit(for: 20, nil) == [:])
+    #expect(unfit(for: 1, full) == [2: "full"])
+    #expect(unfit(for: 1, nil) == [:])
+    #expect(unfit(for: 20, Fitness()) { $0 } == [:])
+    #expect(unfit(for: 20, Fitness(), phase: .sendingSnapshot) { _ in 20 } == [:])
+    #expect(unfit(for: 10, Fitness()) { _ in 20 } == [2: "it takes no entries"])
+  }
+
+  @Test("Silence counts only while one leader runs with a majority")
+  func silence() throws {
+    var (metrics, timer, now) = (try Self.leading(), FailureTimer(), Instant(nanoseconds: 0))
     func silent(after seconds: Int, times: Int = 1) -> [NodeID] {
       for _ in 1...times {
         now = now + .seconds(seconds)
         timer.note(metrics, at: now, step: .seconds(2))
       }
-      return timer.voters(silentFor: .seconds(10))
+      return timer.members(silentFor: .seconds(10))
     }
     #expect(silent(after: 1, times: 3) == [])
     #expect(silent(after: 3600) == [])
-    // hashicorp/raft-autopilot#17: a permanent learner is never dead.
-    #expect(silent(after: 1, times: 10) == [2])
+    #expect(silent(after: 1, times: 10) == [2, 3])
     metrics.hasQuorumContact = false
     #expect(silent(after: 1, times: 20) == [])
     metrics.hasQuorumContact = true

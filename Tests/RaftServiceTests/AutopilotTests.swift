@@ -184,7 +184,7 @@ struct AutopilotTests {
 
 extension TestCluster where Server == RaftServer<Entries> {
   /// Waits until all running servers know these members, by the numbers in their addresses.
-  fileprivate func until(
+  func until(
     voters: [Int], learners: [Int] = [], file: String = #fileID, line: Int = #line
   ) async throws {
     try await self.wait(file: file, line: line) {
@@ -194,7 +194,7 @@ extension TestCluster where Server == RaftServer<Entries> {
         }
         let found = [membership.voters, membership.learners].map { ids in
           ids.compactMap { id in
-            (1...5).first { self.address($0) == membership.member(id)?.address }
+            (1...7).first { self.address($0) == membership.member(id)?.address }
           }
           .sorted()
         }

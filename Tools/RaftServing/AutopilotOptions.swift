@@ -11,10 +11,10 @@ package struct AutopilotOptions: Equatable, Sendable {
     .init("preferred-zone", "NAME", "Let the leadership return to the servers of this zone."),
     .init(
       "dead-voter-timeout", "MS",
-      "Remove a voter that is silent for so long; it joins again by its peers if it returns. "
+      "Remove a member that is silent for so long; it joins again by its peers if it returns. "
         + "Default: never."),
     .init("min-voters", "N", "How many voters are kept when one is dead; at least 3. Default: 3."),
-    .init("promote-learners", nil, "Let a permanent learner take the place of a dead voter."),
+    .init("promote-learners", nil, "Let a permanent learner replace a dead or unfit voter."),
     .init(
       "backup-dir", "DIR",
       "Let the leader write backups to this existing directory, which the servers may share. "

@@ -19,7 +19,7 @@ extension Member {
   }
 }
 
-/// A voter that was removed as dead, and is admitted again if it returns.
+/// A member that was removed as dead, and is admitted again if it returns.
 package struct DeadVoter: Hashable, Sendable {
   /// How many are remembered; the oldest is forgotten first.
   static let countMax = 16
@@ -27,7 +27,7 @@ package struct DeadVoter: Hashable, Sendable {
   package let id: NodeID
   let incarnation: Incarnation
   let address: String
-  /// Whether a learner took its vote, so that it returns as a learner.
+  /// Whether it returns as a permanent learner, since it was one or a learner took its vote.
   let isReplaced: Bool
 
   /// Whether this is the same server with the same data; a copy would have another address.
@@ -49,7 +49,7 @@ extension Membership {
     self.isVoter(id) || self.member(id)?.isPromotedWhenCaughtUp == true
   }
 
-  /// The voters that were last removed as dead, oldest first.
+  /// The members that were last removed as dead, oldest first.
   package var deadVoters: [DeadVoter] {
     let text = self.members.lazy.compactMap { $0.metadata[Member.deadVotersKey] }.first
     let words = (text ?? "").split(separator: " ")

@@ -25,6 +25,7 @@ package enum Calls {
   static let join = ServiceCall<Member, ClusterError?>("join")
   static let joinLearner = ServiceCall<Member, ClusterError?>("join-learner")
   static let reach = ServiceCall<ReachQuery, Bool?>("reach")
+  package static let fitness = ServiceCall<NodeID, Fitness?>("fitness")
   static let pulse = ServiceCall<Int, HostHeartbeats.Heartbeat>("pulse")
   static let audit = ServiceCall<[UInt64], [UInt64]>("audit")
 }

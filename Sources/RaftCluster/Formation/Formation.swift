@@ -332,6 +332,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
   func register(in table: inout ServiceTable) {
     table.handle(Calls.hello) { message, _ in await self.respond(to: message) }
     table.handle(Calls.reach) { query, _ in await self.respond(to: query) }
+    table.handle(Calls.fitness) { id, _ in Fitness(of: self.node, askedAs: id) }
     for call in [Calls.join, Calls.joinLearner] {
       table.handle(call) { try await self.respond(toJoin: $0, from: $1.sender) }
     }
