@@ -7,9 +7,10 @@ package enum ServiceRoute {
   private static let prefix = "/service/"
   package static let clientPath = Self.prefix + ServiceRequest.clientCall
 
-  /// The longest body of an operator's request; the restore of a host sends pieces of 256 KiB.
+  /// The longest body of an operator's request; SQL and the pieces of a restore have up to 256 KiB.
   static func operatorBytesMax(of request: HTTPRequest) -> Int {
-    request.path == Self.prefix + ServiceRequest.operatorPrefix + "host-backup" ? 257 << 10 : 1024
+    let paths = ["host-backup", "query"].map { Self.prefix + ServiceRequest.operatorPrefix + $0 }
+    return paths.contains { $0 == request.path } ? 257 << 10 : 1024
   }
 
   /// Whether operators may send the request, and not only members.

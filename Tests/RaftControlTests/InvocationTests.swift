@@ -47,6 +47,9 @@ struct InvocationTests {
       (["backup", "file"], "ADDR is missing"),
       (["transfer", "127.0.0.1:1,127.0.0.1:2"], "one server"),
       (["status", ","], "names no server"),
+      (["timers", "cancel", "127.0.0.1:1"], "ADDR is missing"),
+      (["effects", "127.0.0.1:1", "--limit", "1001"], "--limit must be"),
+      (["effects", "retry", "1-1", "127.0.0.1:1", "--local"], "unknown option --local"),
     ])
   func explains(_ words: [String], _ expected: String) {
     let error = #expect(throws: UsageError.self) { try Invocation(words) }
@@ -69,6 +72,8 @@ struct InvocationTests {
         "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR",
         "backup": "FILE", "can-stop": "ID ADDR", "recover": "[GROUP] [ADDR]", "promote": "ID ADDR",
         "demote": "ID ADDR", "rebalance": "ADDR", "state": "SOURCE", "skip": "ITEM ADDR",
+        "timers": words.count == 1 ? "ADDR" : "ID ADDR", "query": "SQL ADDR",
+        "effects": words.count == 1 ? "ADDR" : "ID ADDR",
       ][words[0]]
     #expect(
       Invocation.help(on: subcommand).contains("Usage: raftctl \(subcommand) \(operand ?? "DIR")"))

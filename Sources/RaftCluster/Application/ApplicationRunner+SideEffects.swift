@@ -17,8 +17,13 @@ public struct PendingEffect<Effect: Sendable>: Sendable {
 
 extension ApplicationService {
   /// The ID of a side effect, which differs between the groups of a host.
-  fileprivate func id(of effect: Stamp) -> String {
-    (self.name.map { "\($0)/" } ?? "") + effect.text
+  func id(of effect: Stamp) -> String { (self.name.map { "\($0)/" } ?? "") + effect.text }
+
+  /// `nil` unless the text could be the ID of one of its side effects.
+  func stamp(ofEffect id: String) -> Stamp? {
+    id.split(separator: "/").last.flatMap(Stamp.init(text:)).flatMap {
+      self.id(of: $0) == id ? $0 : nil
+    }
   }
 }
 
@@ -257,35 +262,5 @@ extension ApplicationRunner {
         failureCount: Int(effect.failures),
         lastFailure: effect.failures > 0 ? effect.lastFailure : nil)
     }
-  }
-
-  /// Removes a side effect; returns whether it was pending.
-  package func removeEffect(_ id: String, within limit: Duration) async throws(ClusterError) -> Bool
-  {
-    let application = try self.requireApplication()
-    guard let stamp = id.split(separator: "/").last.flatMap(Stamp.init(text:)),
-      application.id(of: stamp) == id
-    else { return false }
-    if let error = await self.forwarding.olderReleaseError() { throw error }
-    let envelope = WriteEnvelope(report: EffectReport(stamp, failure: nil))
-    return try await self.forwarding.write(envelope, within: limit)
-  }
-
-  /// Removes the timer or the side effect with this ID; returns whether one was pending.
-  package func removeTimerOrEffect(_ id: String, within limit: Duration) async throws(ClusterError)
-    -> Bool
-  {
-    let application = try await self.current(within: limit)
-    guard let stamp = id.split(separator: "/").last.flatMap(Stamp.init(text:)) else { return false }
-    guard application.read({ $0.timers[stamp] != nil }) else {
-      return try await self.removeEffect(application.id(of: stamp), within: limit)
-    }
-    guard
-      application.isConfirming.load(ordering: .relaxed)
-        || self.forwarding.versions.isSupportedByAll(.confirmations)
-    else {
-      throw ClusterError(.unsupported, "this needs this release of the library on all members")
-    }
-    return try await self.forwarding.write(WriteEnvelope(entry: .removal(stamp)), within: limit)
   }
 }

@@ -224,6 +224,9 @@ package final class ApplicationService: Sendable {
       let wasPending = self.removeTimer(due) != nil
       self.hasRemovedTimer.store(true, ordering: .relaxed)
       return wasPending
+    case .retry(let effect):
+      defer { self.wake(.effectTask) }
+      return self.state.withLock { $0.replicated.retry(effect, at: time) }
     }
     return true
   }

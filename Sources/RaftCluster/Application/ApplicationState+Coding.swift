@@ -111,6 +111,7 @@ extension PayloadWriter {
     case .attempt(let stamp): self.write(2, stamp)
     case .interruption(let stamp): self.write(3, stamp)
     case .removal(let stamp): self.write(4, stamp)
+    case .retry(let stamp): self.write(5, stamp)
     }
   }
 
@@ -146,6 +147,7 @@ extension PayloadReader {
     case 2: return .attempt(try self.readStamp())
     case 3: return .interruption(try self.readStamp())
     case 4: return .removal(try self.readStamp())
+    case 5: return .retry(try self.readStamp())
     default: throw unknownForm
     }
   }

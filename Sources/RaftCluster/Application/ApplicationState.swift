@@ -70,7 +70,7 @@ package struct ApplicationState: Sendable {
   var lastNumber: UInt64 = 0
   /// By the time at which they are due, then in the order in which they were set.
   private(set) var timers = SortedMap<Stamp, Timer>()
-  private var timersByID = SortedMap<Text, Stamp>()
+  private(set) var timersByID = SortedMap<Text, Stamp>()
   /// By the time at which they were asked for.
   private(set) var effects = SortedMap<Stamp, SideEffect>()
   /// The same, by the time of their next attempt; first attempts come first.
@@ -154,6 +154,14 @@ package struct ApplicationState: Sendable {
 
   /// Notes that an attempt of a side effect begins.
   mutating func begin(_ stamp: Stamp) { self.effects[stamp]?.isBegun = true }
+
+  /// Makes the next attempt of a side effect due; returns whether it is pending.
+  mutating func retry(_ stamp: Stamp, at time: Timestamp) -> Bool {
+    guard var effect = self.effects[stamp] else { return false }
+    effect.nextAttempt = min(effect.nextAttempt, time)
+    self.add(effect, as: stamp)
+    return true
+  }
 
   /// Removes a side effect, or postpones it after a failure; returns whether it was pending.
   mutating func apply(_ report: EffectReport, isInterruption: Bool = false, at time: Timestamp)

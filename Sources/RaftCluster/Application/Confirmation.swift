@@ -56,6 +56,8 @@ package indirect enum ApplicationEntry: Hashable, Sendable {
   case interruption(Stamp)
   /// An operator removes this timer.
   case removal(Stamp)
+  /// An operator ends the pause before the next attempt of this side effect.
+  case retry(Stamp)
 }
 
 /// The actions of this replica's own run of the commands that are not confirmed yet.

@@ -104,6 +104,16 @@ extension RaftServer where Machine: RaftApplication {
     try await self.replica.application.pendingEffects(limit: count, within: limit)
   }
 
+  /// Ends the pause after a side effect's failure, and returns whether it was pending; call it on any server.
+  ///
+  /// An attempt that has begun is not repeated, and the count of failures stays.
+  @discardableResult
+  public func retryEffect(_ id: String, within limit: Duration = .seconds(10))
+    async throws(ClusterError) -> Bool
+  {
+    try await self.replica.application.retryEffect(id, within: limit)
+  }
+
   /// Gives a side effect up, and returns whether it was pending; call it on any server.
   ///
   /// An attempt that has begun is not cancelled.

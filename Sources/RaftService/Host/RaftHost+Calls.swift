@@ -1,6 +1,7 @@
 import Raft
 import RaftCluster
 import RaftConcurrency
+import RaftFileStore
 
 /// Passes the calls for the groups of a host to their handlers.
 private final class GroupCalls: GroupResponder {
@@ -59,13 +60,31 @@ extension RaftHost: GroupHost {
       try await self.demoteServer($0.member, within: $0.limit)
       return .changedRole
     }
-    self.registry.handle(.skip, in: &table) { change in
-      guard let name = change.group else {
-        throw ClusterError(.invalid, "the server is a host: name a group")
-      }
-      return try await self.group(name, within: change.limit).skip(change)
+    self.registry.handle(.skip, in: &table) {
+      try await self.operated($0.group, within: $0.limit).skip($0)
     }
     self.registry.handle(.rebalance, in: &table) { try await self.rebalance($0) }
+    RaftServer<Machine>.registerApplicationCalls(in: &table, at: self.registry) {
+      name, limit throws(ClusterError) in
+      try await self.operated(name, within: limit)
+    } all: {
+      self.replicas.withLock { $0.running.sorted { $0.key < $1.key }.map(\.value) }
+    }
+    // The registry seldom writes, and so may not notice what is wrong with the disk.
+    table.handle(Calls.fitness) { id, _ in
+      let problem =
+        self.health.beat.isWorking ? nil : "the host is starting, or its disk has stalled"
+      return Fitness(
+        of: self.registry.node, askedAs: id, problem: problem ?? self.store.shortage?.message)
+    }
+  }
+
+  /// The replica that an operator means, whether the application has prepared it or not.
+  private func operated(_ name: String?, within limit: Duration) async throws(ClusterError)
+    -> RaftServer<Machine>
+  {
+    guard let name else { throw ClusterError(.invalid, "the server is a host: name a group") }
+    return try await self.replica(of: name, within: limit)
   }
 
   private func rebalance(_ change: OperatorCall.Change) async throws(ClusterError)

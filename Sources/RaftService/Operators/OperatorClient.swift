@@ -6,10 +6,15 @@ enum OperatorCall: String {
   case status, transfer, remove, backup, groups, recover, promote, demote, rebalance, skip
   case canStop = "can-stop"
   case hostBackup = "host-backup"
+  case timers, effects, query
+  case cancelTimer = "cancel-timer"
+  case retryEffect = "retry-effect"
+  case removeEffect = "remove-effect"
 
   var name: String { ServiceRequest.operatorPrefix + self.rawValue }
   var changesState: Bool {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
+      || [.cancelTimer, .retryEffect, .removeEffect].contains(self)
   }
 
   /// The body of the calls that concern a member, and of `rebalance` and `skip`.
@@ -64,7 +69,7 @@ package struct OperatorClient: Sendable {
     [UInt8]
 
   /// The time for a server's last attempt, and for its response.
-  private static let margin = Duration.seconds(10)
+  static let margin = Duration.seconds(10)
 
   let address: String
   let timeout: Duration
@@ -213,7 +218,7 @@ package struct OperatorClient: Sendable {
     }
   }
 
-  private func decode<Value: Decodable>(_ body: [UInt8]) throws(ClusterError) -> Value {
+  func decode<Value: Decodable>(_ body: [UInt8]) throws(ClusterError) -> Value {
     do { return try body.decoded() } catch { throw self.malformed }
   }
 

@@ -41,6 +41,10 @@ extension RaftServer {
       guard change.group == nil else { throw ClusterError(.invalid, "the server has no groups") }
       return try await self.skip(change)
     }
+    Self.registerApplicationCalls(in: &table, at: self) { group, _ throws(ClusterError) in
+      guard group == nil else { throw ClusterError(.invalid, "the server has no groups") }
+      return self
+    }
     // An unknown call would look like an older release.
     self.handle(.rebalance, in: &table) { _ in
       .failed(ClusterError(.invalid, "the server runs a single group"))

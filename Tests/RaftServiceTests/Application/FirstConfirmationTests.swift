@@ -30,6 +30,25 @@ struct FirstConfirmationTests {
     #expect(try !Self.isConfirming(cluster[1]))
   }
 
+  @Test("An operator's retry or cancellation does not reach a member of 0.4.0")
+  func operatorEntries() async throws {
+    try await TestCluster.stage(First()) { cluster in
+      try await Self.start(cluster)
+      try await cluster[1].write(First.Order(name: "b", delay: 600))
+      let (server, runner) = try (cluster[1], cluster[1].replica.application)
+      let effect = try await server.pendingEffects()[0].id
+      let application = try await runner.inspected(isLocal: false, within: .seconds(1))
+      let timer = TimerList(of: application, limit: 1).timers[0].id
+      let end = server.node.metrics.lastLogID
+      await expectError(.unsupported) { try await server.retryEffect(effect) }
+      await expectError(.unsupported) {
+        _ = try await runner.cancelTimer(timer, within: .seconds(1))
+      }
+      #expect(server.node.metrics.lastLogID == end)
+      #expect(try await server.removeEffect(effect))
+    }
+  }
+
   @Test("A new one begins with its first write, although a member has not responded")
   func newCluster() async throws {
     try await TestCluster.run(First()) { cluster in

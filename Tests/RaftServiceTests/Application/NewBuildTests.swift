@@ -144,7 +144,7 @@ struct NewBuildTests {
     for (entry, text): (ApplicationEntry, String) in [
       (.confirmation(confirmation), "01 \(zero) 0500000000000000 \(zero) \(causeText)"),
       (.attempt(stamp), "02 \(seven) \(two)"), (.interruption(stamp), "03 \(seven) \(two)"),
-      (.removal(stamp), "04 \(seven) \(two)"),
+      (.removal(stamp), "04 \(seven) \(two)"), (.retry(stamp), "05 \(seven) \(two)"),
     ] {
       let golden = [UInt8](hex: "f69d454e564c50c1 80 \(zero) \(zero) \(text)")
       var (writer, reader) = (PayloadWriter(), PayloadReader(golden))

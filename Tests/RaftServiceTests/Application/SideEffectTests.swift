@@ -37,6 +37,23 @@ struct SideEffectTests {
       body: { try await body($0, attempts) })
   }
 
+  @Test("A retry ends the pause after a failure, on all replicas")
+  func retry() async throws {
+    try await Self.run { cluster, attempts in
+      try await cluster.leader.write(Alarms.Ring("fails"))
+      try await cluster.wait(within: .seconds(200)) {
+        try await cluster.leader.pendingEffects().first?.failureCount == 7
+      }
+      let id = try await cluster.leader.pendingEffects()[0].id
+      #expect(try await cluster.follower.retryEffect(id))
+      try await cluster.advance(by: .seconds(1))
+      #expect(attempts.withLock { $0.map(\.id) } == Array(repeating: id, count: 8))
+      #expect(try await cluster.follower.pendingEffects().map(\.failureCount) == [8])
+      #expect(try await cluster.follower.removeEffect(id))
+      #expect(try await !cluster.follower.retryEffect(id))
+    }
+  }
+
   @Test("Restarts and new servers do not repeat effects (rabbitmq/ra#387, redpanda#13614)")
   func once() async throws {
     try await Self.run { cluster, attempts in

@@ -9,9 +9,9 @@ extension Help {
         0    success; no corruption was found
         1    the request failed, or data is corrupt or cannot be read; the output has the cause
         2    an address, directory or file cannot be used, or was written by a newer version
-        3    log dump: there is no such entry; a command with an ID: there is no such member;
-             state: there is no such group, or no snapshot
-        4    transfer, remove, recover: the request may or may not have taken effect
+        3    log dump: there is no such entry; a command with an ID: there is no such member,
+             timer or effect; with --group: there is no such group; state: there is no snapshot
+        4    a command that changes something: the request may or may not have taken effect
         64   the command line is not valid
       """,
     examples: ["raftctl status 10.0.0.1:7000", "raftctl log verify n1"])

@@ -13,6 +13,7 @@ enum Invocation: Command, Equatable {
   case status(OperatorOptions)
   case groups(GroupsSubcommand)
   case state(StateSubcommand)
+  case application(ApplicationSubcommand)
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
   case changeRole(NodeID, toVoter: Bool, OperatorOptions)
@@ -32,6 +33,12 @@ enum Invocation: Command, Equatable {
     .init("status", .status) { try .status(OperatorOptions($0, takesList: true)) },
     .init("groups", .groups) { try .groups(GroupsSubcommand($0)) },
     .init("state", .state) { try .state(StateSubcommand($0)) },
+    .init("timers cancel", .cancelTimer) { try .application(.init(.cancelTimer, $0)) },
+    .init("timers", .timers) { try .application(.init(.timers, $0)) },
+    .init("effects retry", .retryEffect) { try .application(.init(.retryEffect, $0)) },
+    .init("effects remove", .removeEffect) { try .application(.init(.removeEffect, $0)) },
+    .init("effects", .effects) { try .application(.init(.effects, $0)) },
+    .init("query", .query) { try .application(.init(.query, $0)) },
     .init("transfer", .transfer) {
       try .transfer(to: $0.number("to", in: 0...UInt64.max).map { NodeID($0) }, OperatorOptions($0))
     },
@@ -109,6 +116,7 @@ enum Invocation: Command, Equatable {
     case .status(let options): try await StatusSubcommand(options: options).status()
     case .groups(let subcommand): try await subcommand.show()
     case .state(let subcommand): try await subcommand.show(until: stop)
+    case .application(let subcommand): try await subcommand.perform()
     case .transfer(let id, let options):
       try await MemberSubcommands(options: options).transfer(to: id)
     case .remove(let id, let options): try await MemberSubcommands(options: options).remove(id)

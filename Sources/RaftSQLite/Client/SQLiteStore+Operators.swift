@@ -1,0 +1,75 @@
+#if SQLite
+import Raft
+package import RaftCluster
+package import RaftService
+
+extension SQLiteStore: QueriedStore {
+  package func rows(
+    of sql: String, rowsMax: Int, bytesMax: Int, within limit: Duration, workLimit: Int
+  ) async throws(ClusterError) -> QueryRows {
+    guard self.holdsState else {
+      throw ClusterError(.unsupported, "the state has not been converted to SQLite yet")
+    }
+    let limit = min(max(limit, .seconds(1)), .seconds(EvaluationRules.seconds(for: workLimit)))
+    guard await self.readers.awaitCommit(within: limit) else {
+      throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
+    }
+    do {
+      return try await self.query(within: limit) { try $0.rows(of: sql, rowsMax, bytesMax) }
+    } catch let error as SQLiteError {
+      throw ClusterError(error.isTimeout ? .unavailable : .invalid, "\(error)")
+    } catch {
+      throw error as? ClusterError ?? ClusterError(.unavailable, "\(error)")
+    }
+  }
+}
+
+extension SQLiteDatabase {
+  private struct Enough: Error {}
+
+  fileprivate func rows(of sql: String, _ rowsMax: Int, _ bytesMax: Int) throws -> QueryRows {
+    var (result, room, statementCount) = (QueryRows(), bytesMax, 0)
+    do {
+      let columns = try self.connection.run(SQL(text: sql), under: self.rules, keepsRows: true) {
+        statementCount += 1
+      } row: { columns, values in
+        result.columns = columns
+        room -= values.reduce(0) { $0 + 32 + $1.contentByteCount }
+        guard result.rows.count < rowsMax, room >= 0 else { throw Enough() }
+        result.rows.append(values.map(QueryRows.Value.init))
+      }
+      .columns
+      result.columns = columns
+    } catch is Enough {
+      result.isTruncated = true
+    }
+    guard statementCount == 1 else { throw SQLiteError(.invalid, "a query is one statement") }
+    guard room >= 0 || !result.rows.isEmpty else {
+      throw SQLiteError(.limit, "the first row has more than \(bytesMax) bytes: select less of it")
+    }
+    return result
+  }
+}
+
+extension SQLValue {
+  fileprivate var contentByteCount: Int {
+    switch self {
+    case .text(let text): text.utf8.count
+    case .blob(let bytes): bytes.count
+    case .null, .integer, .real: 0
+    }
+  }
+}
+
+extension QueryRows.Value {
+  fileprivate init(_ value: SQLValue) {
+    switch value {
+    case .null: self = .null
+    case .integer(let number): self = .integer(number)
+    case .real(let number): self = .real(number)
+    case .text(let text): self = .text(text)
+    case .blob(let bytes): self = .blob(bytes)
+    }
+  }
+}
+#endif

@@ -1,0 +1,91 @@
+import Raft
+package import RaftCluster
+
+/// The body of the calls that look into an application, or change its timers and side effects.
+struct ApplicationCall: Hashable, Codable {
+  enum Response<Value: Codable & Sendable>: Codable {
+    case done(Value)
+    case failed(ClusterError)
+  }
+
+  var group: String?
+  /// The ID of a timer or an effect, or SQL.
+  var text = ""
+  /// How many timers, effects or rows are wanted.
+  var count = 0
+  var isLocal = false
+  var milliseconds: UInt32 = 0
+
+  var limit: Duration { .milliseconds(min(self.milliseconds, OperatorCall.Change.millisecondsMax)) }
+}
+
+/// The first rows of an operator's query.
+package struct QueryRows: Hashable, Sendable, Codable {
+  package enum Value: Hashable, Sendable, Codable {
+    case null
+    case integer(Int64)
+    case real(Double)
+    case text(String)
+    case blob([UInt8])
+  }
+
+  package var columns: [String] = []
+  package var rows: [[Value]] = []
+  /// Whether the query has further rows.
+  package var isTruncated = false
+
+  package init() {}
+}
+
+// `group` is required at a host, and rejected elsewhere. With `isLocal`, the server gives what it has
+// applied, which needs no majority. A change throws `notFound` unless its subject is pending.
+extension OperatorClient {
+  /// The most timers or effects, and the most rows, that a server returns.
+  package static let (listedMax, rowsMax) = (1000, 100_000)
+
+  package func timers(in group: String?, limit: Int, isLocal: Bool = false)
+    async throws(ClusterError) -> TimerList
+  {
+    try await self.ask(.timers, ApplicationCall(group: group, count: limit, isLocal: isLocal))
+  }
+
+  /// Without a group, a host lists the local effects of all its replicas; that wakes none of them.
+  package func effects(in group: String?, limit: Int, isLocal: Bool = false)
+    async throws(ClusterError) -> EffectList
+  {
+    try await self.ask(.effects, ApplicationCall(group: group, count: limit, isLocal: isLocal))
+  }
+
+  /// Runs a statement that only reads.
+  package func query(_ sql: String, in group: String?, limit: Int, isLocal: Bool = false)
+    async throws(ClusterError) -> QueryRows
+  {
+    try await self.ask(
+      .query, ApplicationCall(group: group, text: sql, count: limit, isLocal: isLocal))
+  }
+
+  package func cancelTimer(_ id: String, in group: String?) async throws(ClusterError) {
+    let _: Bool = try await self.ask(.cancelTimer, ApplicationCall(group: group, text: id))
+  }
+
+  package func retryEffect(_ id: String, in group: String?) async throws(ClusterError) {
+    let _: Bool = try await self.ask(.retryEffect, ApplicationCall(group: group, text: id))
+  }
+
+  package func removeEffect(_ id: String, in group: String?) async throws(ClusterError) {
+    let _: Bool = try await self.ask(.removeEffect, ApplicationCall(group: group, text: id))
+  }
+
+  private func ask<Value: Codable & Sendable>(_ call: OperatorCall, _ request: ApplicationCall)
+    async throws(ClusterError) -> Value
+  {
+    var request = request
+    request.milliseconds = UInt32(clamping: Int(self.timeout / .milliseconds(1)))
+    let body = try await self.call(
+      call, [UInt8](encoding: request), within: request.limit + Self.margin)
+    switch try self.decode(body) as ApplicationCall.Response<Value> {
+    case .done(let value): return value
+    case .failed(let error): throw error
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import Raft
+package import RaftCluster
+import RaftTCPTransport
+
+/// The store of a machine whose state an operator can query.
+package protocol QueriedStore {
+  /// Runs a statement that only reads, with the limits of a client's query.
+  ///
+  /// It ends the statement before the row that would exceed `rowsMax` or `bytesMax`.
+  func rows(of sql: String, rowsMax: Int, bytesMax: Int, within limit: Duration, workLimit: Int)
+    async throws(ClusterError) -> QueryRows
+}
+
+extension RaftServer {
+  /// Adds the handlers with which `raftctl` looks into an application.
+  ///
+  /// - Parameters:
+  ///   - port: The server that takes the calls.
+  ///   - find: Returns the replica of a group, or the server itself.
+  ///   - all: Returns the replicas of a host.
+  static func registerApplicationCalls(
+    in table: inout ServiceTable, at port: RaftServer<some StateMachine>,
+    find: @escaping @Sendable (String?, Duration) async throws(ClusterError) -> RaftServer,
+    all: (@Sendable () -> [RaftServer])? = nil
+  ) {
+    let (clock, logger) = (port.node.clock, port.logger)
+    func handle<Value: Codable & Sendable>(
+      _ call: OperatorCall,
+      _ body: @escaping @Sendable (ApplicationCall, Deadline) async throws -> Value
+    ) {
+      table.handle(call.name) { request in
+        // Long lists are not made on the thread that sends heartbeats.
+        try await withTaskExecutorPreference(clock.taskExecutor ?? globalConcurrentExecutor) {
+          var request: ApplicationCall = try request.body.decoded()
+          let countMax = call == .query ? OperatorClient.rowsMax : OperatorClient.listedMax
+          request.count = min(max(request.count, 0), countMax)
+          let response: ApplicationCall.Response<Value>
+          do {
+            response = .done(try await body(request, clock.deadline(in: request.limit)))
+          } catch let error as ClusterError {
+            response = .failed(error)
+          }
+          return [UInt8](encoding: response)
+        }
+      }
+    }
+    func change(
+      _ call: OperatorCall, of subject: String,
+      _ body:
+        @escaping @Sendable (ApplicationRunner<Machine>, String, Duration) async throws -> Bool
+    ) {
+      handle(call) { request, deadline in
+        let (id, server) = (request.text, try await find(request.group, request.limit))
+        logger.log(
+          .notice, "operator request",
+          ["request": call.rawValue, "id": id, "group": request.group ?? "none"])
+        guard try await body(server.replica.application, id, deadline.rest) else {
+          throw ClusterError(.notFound, "no pending \(subject) has the ID '\(id.prefix(200))'")
+        }
+        return true
+      }
+    }
+    change(.cancelTimer, of: "timer") { try await $0.cancelTimer($1, within: $2) }
+    change(.retryEffect, of: "effect") { try await $0.retryEffect($1, within: $2) }
+    change(.removeEffect, of: "effect") { try await $0.removeEffect($1, within: $2) }
+    handle(.timers) { request, deadline in
+      let application = try await find(request.group, request.limit).replica.application
+        .inspected(isLocal: request.isLocal, within: deadline.rest)
+      return TimerList(of: application, limit: request.count)
+    }
+    handle(.effects) { request, deadline in
+      guard let all, request.group == nil, request.isLocal else {
+        let application = try await find(request.group, request.limit).replica.application
+          .inspected(isLocal: request.isLocal, within: deadline.rest)
+        return EffectList(of: [application], limit: request.count)
+      }
+      var applications: [ApplicationService] = []
+      for server in all() {
+        do throws(ClusterError) {
+          applications.append(
+            try await server.replica.application.inspected(isLocal: true, within: .zero))
+        } catch {
+          // One replica that is out of service must not hide the others.
+          guard error.kind == .unavailable else { throw error }
+        }
+      }
+      return EffectList(of: applications, limit: request.count)
+    }
+    handle(.query) { request, deadline in
+      try await find(request.group, request.limit).rows(for: request, until: deadline)
+    }
+  }
+
+  private func rows(for request: ApplicationCall, until deadline: Deadline)
+    async throws(ClusterError) -> QueryRows
+  {
+    let noSQL = ClusterError(
+      .unsupported,
+      self.node.configuration.role == .replica
+        ? "\(Machine.self) keeps no state in SQLite: see 'raftctl state'" : "a witness has no state"
+    )
+    guard Machine.self is any DurableStateMachine.Type, self.node.configuration.role == .replica
+    else { throw noSQL }
+    do {
+      try await self.node.reach(
+        request.isLocal ? .local : .linearizable, retryingFor: deadline.rest)
+    } catch {
+      throw self.replica.explained(error)
+    }
+    guard let store = self.node.durableStore as? any QueriedStore else { throw noSQL }
+    return try await store.rows(
+      of: request.text, rowsMax: request.count,
+      bytesMax: min(4 << 20, self.options.transport.messageBytesMax / 2), within: deadline.rest,
+      workLimit: self.options.clientWorkLimit)
+  }
+}
+
+extension Deadline {
+  fileprivate var rest: Duration { max(.zero, self.remaining) }
+}

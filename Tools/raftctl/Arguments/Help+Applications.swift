@@ -1,0 +1,87 @@
+import RaftCommandLine
+
+extension Help {
+  private static let changing =
+    [Option("group", "NAME", "The group, if the server is a host.")] + connecting
+
+  private static func listing(_ limit: String) -> [Option] {
+    [
+      Option("limit", "N", limit),
+      Option("local", nil, "Take what this server has applied, which needs no majority."),
+    ] + changing
+  }
+
+  static let timers = Help(
+    summary: "Lists the pending timers of an application, the next one first.",
+    operands: ["ADDR"], options: listing("How many are listed; at most 1000. Default: 100."),
+    text: """
+      Any member takes the request. NAME is the ID that the application has given a timer. Times are
+      in UTC, and in JSON nanoseconds since 1970. Of a long command, the beginning is shown.
+
+      \(access)
+      """,
+    examples: ["raftctl timers 10.0.0.1:7000", "raftctl timers a:7000 --group acme --format json"])
+
+  static let cancelTimer = Help(
+    summary: "Cancels a timer, so that it never fires.",
+    operands: ["ID", "ADDR"], options: changing,
+    text: """
+      ID is the ID or the NAME that 'timers' shows. The application is not told. The exit status is 3
+      if no such timer is pending.
+
+      \(access)
+      """,
+    examples: ["raftctl timers cancel 'seat 12' 10.0.0.1:7000"])
+
+  static let effects = Help(
+    summary: "Lists the pending effects of an application, those that fail first.",
+    operands: ["ADDR"], options: listing("How many are listed; at most 1000. Default: 100."),
+    text: """
+      Any member takes the request. With --local and no group, a host lists the effects of all its
+      replicas, and wakes none. Times are in UTC, and in JSON nanoseconds since 1970. Of a long effect,
+      the beginning is shown.
+
+      \(access)
+      """,
+    examples: [
+      "raftctl effects 10.0.0.1:7000", "raftctl effects a:7000 --group acme --format json",
+    ])
+
+  static let retryEffect = Help(
+    summary: "Ends the pause before the next attempt of an effect that has failed.",
+    operands: ["ID", "ADDR"], options: changing,
+    text: """
+      The command does not wait for the attempt; 'effects' shows how it has ended. The exit status is
+      3 if no such effect is pending.
+
+      \(access)
+      """,
+    examples: ["raftctl effects retry 1767225600000000000-42 10.0.0.1:7000"])
+
+  static let removeEffect = Help(
+    summary: "Gives an effect up, so that it is not tried again.",
+    operands: ["ID", "ADDR"], options: changing,
+    text: """
+      An attempt that has begun is not cancelled. The exit status is 3 if no such effect is pending.
+
+      \(access)
+      """,
+    examples: ["raftctl effects remove acme/1767225600000000000-42 10.0.0.1:7000 --group acme"])
+
+  static let query = Help(
+    summary: "Runs a SQL statement that only reads, on a state in SQLite.",
+    operands: ["SQL", "ADDR"],
+    options: listing("How many rows are shown; at most 100k. Default: 100."),
+    text: """
+      Any member takes the request, and the rows have every write that was acknowledged before. The
+      statement has the limits of a client's query, and ends at the timeout. The output says if there
+      are more rows than the limit, or than fit into 4 MiB. A table shows 300 characters of a value.
+      JSON has all of it, and a blob as {"hex": DIGITS}.
+
+      \(access)
+      """,
+    examples: [
+      "raftctl query 'SELECT name FROM sqlite_master' 10.0.0.1:7000",
+      "raftctl query 'SELECT * FROM orders' a:7000 --group acme --format json",
+    ])
+}

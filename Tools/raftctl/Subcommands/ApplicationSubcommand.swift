@@ -1,0 +1,204 @@
+import RaftCommandLine
+import RaftJSON
+import RaftPlatform
+import RaftService
+import RaftServing
+
+/// The subcommands that show and change the timers and effects of an application, and query its tables.
+struct ApplicationSubcommand: Equatable, Sendable {
+  enum Action: Equatable, Sendable {
+    case timers, cancelTimer, effects, retryEffect, removeEffect, query
+  }
+
+  /// How many characters of a value a table shows.
+  private static let cellMax = 300
+
+  private let action: Action
+  /// The ID, or the SQL.
+  private let operand: String
+  private let options: OperatorOptions
+  private let group: String?
+  private var limit = 100
+  private var isLocal = false
+
+  init(_ action: Action, _ arguments: Arguments) throws(UsageError) {
+    (self.action, self.operand) = (action, arguments.operands[0])
+    (self.options, self.group) = (try OperatorOptions(arguments), arguments.value("group"))
+    guard [.timers, .effects, .query].contains(action) else { return }
+    let most = action == .query ? OperatorClient.rowsMax : OperatorClient.listedMax
+    self.limit = try arguments.magnitude("limit", in: 0...most) ?? self.limit
+    self.isLocal = arguments.has("local")
+  }
+
+  func perform() async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      do throws(ClusterError) {
+        do throws(ClusterError) {
+          return try await self.perform(at: client(self.options.servers[0]))
+        } catch {
+          // A host without a replica of the group names those that have one.
+          guard !self.isLocal, let server = error.servers.first else { throw error }
+          return try await self.perform(at: client(server.address))
+        }
+      } catch {
+        let message = Self.escaped(error.message.unicodeScalars)
+        guard error.kind == .notFound else { throw ClusterError(error.kind, message) }
+        throw Failure(.noMatch, message)
+      }
+    }
+  }
+
+  private func perform(at client: OperatorClient) async throws(ClusterError) -> Report {
+    let (group, limit, isLocal) = (self.group, self.limit, self.isLocal)
+    switch self.action {
+    case .timers:
+      return self.report(try await client.timers(in: group, limit: limit, isLocal: isLocal))
+    case .effects:
+      return self.report(try await client.effects(in: group, limit: limit, isLocal: isLocal))
+    case .query:
+      return self.report(
+        try await client.query(self.operand, in: group, limit: limit, isLocal: isLocal))
+    case .cancelTimer:
+      try await client.cancelTimer(self.operand, in: group)
+      return self.report("timer", is: "cancelled")
+    case .retryEffect:
+      try await client.retryEffect(self.operand, in: group)
+      return self.report("effect", is: "due")
+    case .removeEffect:
+      try await client.removeEffect(self.operand, in: group)
+      return self.report("effect", is: "removed")
+    }
+  }
+
+  private func report(_ subject: String, is state: String) -> Report {
+    Report(
+      output: self.options.format == .json
+        ? JSONWriter.line { $0.member(state, self.operand) }
+        : "the \(subject) \(Self.escaped(self.operand.unicodeScalars)) is \(state)\n")
+  }
+
+  private func report(_ list: TimerList) -> Report {
+    guard self.options.format == .json else {
+      let rows = list.timers.map { [$0.id, Self.text(of: $0.due), $0.name ?? "-", $0.command] }
+      return Self.table(
+        ["ID", "DUE", "NAME", "COMMAND"], rows, counted(list.count, "timer"),
+        isTruncated: list.count > rows.count)
+    }
+    let json = JSONWriter.line { writer in
+      writer.member("count", list.count)
+      writer.member("timers") { writer in
+        writer.array(list.timers) { writer, timer in
+          writer.object { writer in
+            writer.member("id", timer.id)
+            writer.member("name", timer.name)
+            writer.member("due", timer.due.nanoseconds)
+            writer.member("command", timer.command)
+          }
+        }
+      }
+    }
+    return Report(output: json)
+  }
+
+  private func report(_ list: EffectList) -> Report {
+    guard self.options.format == .json else {
+      let rows = list.effects.map { effect in
+        let next = effect.isRunning ? "running" : effect.nextAttempt.map(Self.text) ?? "now"
+        return [
+          effect.id, "\(effect.failureCount)", next, effect.content, effect.lastFailure ?? "-",
+        ]
+      }
+      return Self.table(
+        ["ID", "FAILURES", "NEXT ATTEMPT", "EFFECT", "LAST FAILURE"], rows,
+        "\(counted(list.count, "effect")), \(list.failingCount) failing",
+        isTruncated: list.count > rows.count)
+    }
+    let json = JSONWriter.line { writer in
+      writer.member("count", list.count)
+      writer.member("failing", list.failingCount)
+      writer.member("effects") { writer in
+        writer.array(list.effects) { writer, effect in
+          writer.object { writer in
+            writer.member("id", effect.id)
+            writer.member("effect", effect.content)
+            writer.member("failures", effect.failureCount)
+            writer.member("last_failure", effect.lastFailure)
+            writer.member("next_attempt", effect.nextAttempt?.nanoseconds)
+            writer.member("running", effect.isRunning)
+          }
+        }
+      }
+    }
+    return Report(output: json)
+  }
+
+  private func report(_ result: QueryRows) -> Report {
+    guard self.options.format == .json else {
+      let count = result.rows.count
+      return Self.table(
+        result.columns, result.rows.map { $0.map(Self.text) },
+        result.isTruncated ? "more than \(counted(count, "row"))" : counted(count, "row"),
+        isTruncated: result.isTruncated, isAtLimit: count == self.limit)
+    }
+    let json = JSONWriter.line { writer in
+      writer.member("columns", result.columns)
+      writer.member("rows") { writer in
+        writer.array(result.rows) { writer, row in writer.array(row) { Self.write($1, to: &$0) } }
+      }
+      writer.member("truncated", result.isTruncated)
+    }
+    return Report(output: json)
+  }
+
+  private static func write(_ value: QueryRows.Value, to writer: inout JSONWriter) {
+    switch value {
+    case .null: writer.null()
+    case .integer(let number): writer.number(number)
+    case .real(let real):
+      if let number = JSONNumber(real) { writer.number(number) } else { writer.string("\(real)") }
+    case .text(let text): writer.string(text)
+    case .blob(let bytes): writer.object { $0.member("hex", EntryLine.hexadecimal(bytes)) }
+    }
+  }
+
+  private static func table(
+    _ heading: [String], _ rows: [[String]], _ summary: String, isTruncated: Bool,
+    isAtLimit: Bool = true
+  ) -> Report {
+    let cells = ([heading] + rows).map { row in
+      row.map { cell in
+        let scalars = cell.unicodeScalars
+        return Self.escaped(scalars.prefix(Self.cellMax))
+          + (scalars.dropFirst(Self.cellMax).isEmpty ? "" : "…")
+      }
+    }
+    let hint = isAtLimit ? "see --limit" : "the rest does not fit into a response"
+    return Report(
+      output: TextTable.aligned(cells, left: heading.count) + summary
+        + (isTruncated ? ", \(rows.count) shown; \(hint)\n" : "\n"))
+  }
+
+  /// What users have written must neither control the terminal nor begin a line.
+  private static func escaped(_ scalars: some Sequence<Unicode.Scalar>) -> String {
+    scalars.map { EntryLine.isPrintable($0) ? String($0) : $0.escaped(asASCII: true) }.joined()
+  }
+
+  private static func text(of value: QueryRows.Value) -> String {
+    switch value {
+    case .null: "NULL"
+    case .integer(let number): "\(number)"
+    case .real(let number): "\(number)"
+    case .text(let text): text
+    case .blob(let bytes): "x'\(EntryLine.hexadecimal(bytes.prefix(Self.cellMax)))'"
+    }
+  }
+
+  /// The time in UTC, in the form of RFC 3339.
+  private static func text(of time: Timestamp) -> String {
+    var (second, parts) = (time_t(time.nanoseconds / 1_000_000_000), tm())
+    gmtime_r(&second, &parts)
+    func two(_ value: Int32) -> String { value < 10 ? "0\(value)" : "\(value)" }
+    return "\(parts.tm_year + 1900)-\(two(parts.tm_mon + 1))-\(two(parts.tm_mday))"
+      + "T\(two(parts.tm_hour)):\(two(parts.tm_min)):\(two(parts.tm_sec))Z"
+  }
+}
