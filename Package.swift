@@ -21,11 +21,13 @@ let version: [CSetting]? = Context.environment["SWIFT_RAFT_VERSION"].map {
 }
 
 /// A target of the library; of the programs, if it lies outside Sources.
-func module(_ name: String, on lower: [Target.Dependency] = [], in directory: String? = nil)
-  -> Target
-{
+func module(
+  _ name: String, on lower: [Target.Dependency] = [], in directory: String? = nil,
+  embedding files: [String] = []
+) -> Target {
   .target(
-    name: name, dependencies: lower, path: directory.map { "\($0)/\(name)" }, swiftSettings: strict)
+    name: name, dependencies: lower, path: directory.map { "\($0)/\(name)" },
+    resources: files.map { .embedInCode($0) }, swiftSettings: strict)
 }
 
 /// A program.
@@ -241,7 +243,10 @@ let package = Package(
         "RaftTCPTransport", "RaftCollections", "RaftFileStore", .sqlite("RaftSQLite"),
         .rocksDB("RaftRocksDBStore"),
       ],
-      in: "Tools"),
+      in: "Tools",
+      embedding: ["dashboard.html", "dashboard.css", "dashboard.js", "icon.svg"].map {
+        "Dashboard/Page/\($0)"
+      }),
     module(
       "RaftFaultRun",
       on: [
@@ -382,7 +387,12 @@ let package = Package(
       besides: ["Transcripts"]),
     tests(of: "RaftTesting", with: ["RaftConcurrency", "RaftFiles", .sqlite("RaftSQLite")]),
     tests(of: "RaftCommandLine", with: ["RaftConcurrency"]),
-    tests(of: "RaftServing", with: ["Raft", "RaftCommandLine", "RaftHTTP", "RaftSockets"]),
+    tests(
+      of: "RaftServing",
+      with: [
+        "Raft", "RaftCommandLine", "RaftHTTP", "RaftSockets", "RaftConcurrency", "RaftJSON",
+        "RaftHTTPTransport", "RaftService", "RaftTesting",
+      ]),
     tests(of: "SensorFleetModel", with: ["RaftEngine", "RaftJSON"]),
     tests(
       of: "sensor-fleet", named: "SensorFleetTests",

@@ -285,6 +285,10 @@ extension Help {
         "Write the lines of the text files under PATH. Default: \(DemoSubcommand.lineCount) generated lines."
       ),
       Option("keep", nil, "Keep the servers' data directories and logs, and print their path."),
+      Option(
+        "dashboard", nil,
+        "Serve the page of 'raftctl dashboard', wait until a browser shows it, and spread the load "
+          + "over half a minute. The servers then allow operators."),
     ],
     text: """
       Starts three servers with --peers and --forward-writes on free ports of this machine, and
@@ -292,5 +296,7 @@ extension Help {
       it, and adds a fourth server. At the end it compares the content of the cluster with every
       acknowledged write. Exit status 0: nothing was lost or changed.
       """,
-    examples: ["raft-kv demo", "raft-kv demo --load /usr/share/dict --keep"])
+    examples: [
+      "raft-kv demo", "raft-kv demo --dashboard", "raft-kv demo --load /usr/share/dict --keep",
+    ])
 }

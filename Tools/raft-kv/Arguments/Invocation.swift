@@ -75,7 +75,9 @@ enum Invocation: Command {
       return try .load(path: $0.operands[0], concurrency: concurrency, ClientOptions($0))
     },
     .init("demo", .demo) {
-      .demo(DemoSubcommand(load: $0.value("load"), isDataKept: $0.has("keep")))
+      .demo(
+        DemoSubcommand(
+          load: $0.value("load"), isDataKept: $0.has("keep"), hasDashboard: $0.has("dashboard")))
     },
   ]
 }

@@ -3,12 +3,15 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
+import RaftService
 import RaftServing
 
 /// A cluster of processes that loses its leader during a load, and loses no data.
 struct Demo: Sendable {
   /// The number of concurrent writes, and later reads.
   private static let concurrency = 64
+  /// The same for the writes while a dashboard shows them, and about how long they then take.
+  private static let shownLoad = (concurrency: 8, duration: Duration.seconds(30))
   /// The time limit of each step.
   private static let stepTimeout: Duration = .seconds(60)
   /// The time limits of clients: a request outlasts many failovers, and an attempt the 4 seconds for
@@ -22,6 +25,7 @@ struct Demo: Sendable {
   let directory: String
   let http: HTTPClient
   let timeline: Timeline
+  let hasDashboard: Bool
   private let ledger = Ledger()
 
   /// Runs the whole demonstration.
@@ -29,6 +33,20 @@ struct Demo: Sendable {
   /// - Throws: ``Failure`` if a step fails, or an acknowledged write was lost or changed.
   func run() async throws(Failure) {
     let client = try await self.formCluster()
+    if self.hasDashboard {
+      let seeds = self.servers.all.map { "\($0.raft)" }
+      try await Dashboard.serve(seeds, port: 0, client: self.operatorClient) { page in
+        self.timeline.report("open \(page.url) in a browser: the load begins then")
+        await page.waitUntilShown()
+        try await self.perform(client)
+      }
+    } else {
+      try await self.perform(client)
+    }
+    try await self.servers.concurrently { try await $0.stop(within: .seconds(5)) }
+  }
+
+  private func perform(_ client: KVClient) async throws(Failure) {
     let start = ContinuousClock.now
     async let loading = outcome { try await self.load(client) }
     try await self.loseLeader(client)
@@ -45,7 +63,6 @@ struct Demo: Sendable {
     try await Verification(self.ledger.lines, client: client)
       .run(concurrency: Self.concurrency, timeline: self.timeline)
     try await self.compareLogs(client)
-    try await self.servers.concurrently { try await $0.stop(within: .seconds(5)) }
   }
 
   // MARK: Acts
@@ -72,7 +89,13 @@ struct Demo: Sendable {
     // Releases the steps that wait for further lines.
     defer { self.ledger.end() }
     let total = self.source.census.lines
-    let loader = Loader(client: client, source: self.source, concurrency: Self.concurrency)
+    var loader = Loader(client: client, source: self.source, concurrency: Self.concurrency)
+    if self.hasDashboard {
+      let (count, duration) = Self.shownLoad
+      loader = Loader(
+        client: client, source: self.source, concurrency: count,
+        pause: duration * count / max(total, 100))
+    }
     try await loader.run { line, receipt in
       let count = self.ledger.note(line, receipt)
       self.timeline.show("\(count) of \(total) lines acknowledged")
@@ -143,6 +166,14 @@ struct Demo: Sendable {
   private var clusterOptions: [String] {
     let peers = self.servers.all.prefix(3).map { "\($0.raft)" }
     return ["--peers", peers.joined(separator: ","), "--forward-writes"]
+      + (self.hasDashboard ? ["--allow-operators"] : [])
+  }
+
+  private func operatorClient(of address: String) -> OperatorClient {
+    OperatorClient(of: address, timeout: .seconds(5)) { name, body, limit throws(TransportError) in
+      try await ServiceRoute.call(
+        name, body, at: address, member: nil, within: limit, over: self.http)
+    }
   }
 
   private func announce(_ server: ServerProcess<NodeID>) {

@@ -12,6 +12,7 @@ struct DemoSubcommand {
   /// The path whose lines are loaded; `nil` for generated lines.
   let load: String?
   let isDataKept: Bool
+  let hasDashboard: Bool
 
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let source =
@@ -27,7 +28,8 @@ struct DemoSubcommand {
         "\(counted(source.census.lines, "line")) to write; the servers keep their data in \(directory)"
       )
       try await Demo(
-        servers: servers, source: source, directory: directory, http: http, timeline: timeline
+        servers: servers, source: source, directory: directory, http: http, timeline: timeline,
+        hasDashboard: self.hasDashboard
       ).run()
       timeline.report("nothing was lost or changed")
       return Report()

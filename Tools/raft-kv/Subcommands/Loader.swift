@@ -6,6 +6,8 @@ struct Loader: Sendable {
   let client: KVClient
   let source: LineSource
   let concurrency: Int
+  /// How long each task waits after a write.
+  var pause = Duration.zero
 
   /// Writes all lines; calls the closure for each acknowledged one, on any thread.
   ///
@@ -18,6 +20,7 @@ struct Loader: Sendable {
       while !Task.isCancelled, let line = self.source.next() {
         let receipt = try await self.client.write(.set(key: Key(line.key), value: line.text))
         whenAcknowledged(line, receipt)
+        if self.pause > .zero { try? await ContinuousClock().sleep(for: self.pause) }
       }
     }
     if Task.isCancelled { throw .cancelled }
