@@ -37,16 +37,16 @@ struct HealthTests {
     }
   }
 
-  @Test("Slow disks are named while they are slow")
+  @Test("A slow disk is named while it is slow")
   func slowDisks() async throws {
-    try await TestCluster.run(Tally()) { cluster in
+    try await TestCluster.run(Tally(), servers: 1) { cluster in
       let leader = try await cluster.leader
       try await cluster.advance(by: .seconds(45))
       for _ in 0..<5 {
-        for id in 1...3 { try cluster.disk(id).setHanging(true) }
+        cluster.hangDisk(of: 1)
         let write = cluster.task { try await leader.write(1) }
         try await cluster.advance(by: .milliseconds(700))
-        for id in 1...3 { try cluster.disk(id).setHanging(false) }
+        cluster.hangDisk(of: nil)
         try await cluster.wait(for: write)
       }
       #expect(await Self.problems(of: leader) == ["slow_disk": false, "slow_commits": true])
@@ -78,14 +78,14 @@ struct HealthTests {
     try await TestCluster.runHosts(machine: { _ in Tally() }) { hosts in
       for name in ["a", "b"] { try await hosts[1].createGroup(name) }
       let (host, disk) = try (hosts[3], hosts.disk(3))
-      disk.setHanging(true)
+      hosts.hangDisk(of: 3)
       try await hosts.wait { await Self.problems(of: host.registry)["disk_stalled"] == true }
       for name in ["a", "b"] { try await hosts[1].group(name).write(1) }
       try await hosts.advance(by: .seconds(5))
       let text = await host.prometheusText
       #expect(text.contains("\nraft_groups_unavailable 0\n"))
       #expect(!text.contains("\nraft_disk_stalled_milliseconds 0\n"))
-      disk.setHanging(false)
+      hosts.hangDisk(of: nil)
       try await hosts.wait { await Self.problems(of: host.registry) == [:] }
       disk.capacity = 1 << 40
       disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + 1000

@@ -28,6 +28,8 @@ final class BackupScheduler: Sendable {
     var notBefore: Instant?
     var hasFailed = false
     var failureCount = 0
+    /// Why this server's last attempt failed, and when it began.
+    var failure: (reason: String, time: Int)?
   }
 
   private let schedule: BackupSchedule
@@ -112,6 +114,7 @@ final class BackupScheduler: Sendable {
         // Groups would fail at any other server too.
         $0.hasFailed = groups == nil
         $0.failureCount += 1
+        $0.failure = ("\(error)", now.unixSeconds)
       }
       server.logger.log(.error, "backup failed", ["directory": directory, "reason": error])
     }
@@ -203,6 +206,13 @@ final class BackupScheduler: Sendable {
     self.state.withLock { $0.newest[next.node] = time }
     server.logger.log(.notice, "backup taken", ["path": path, "content": content])
     await delete(complete.dropLast(self.schedule.keptCount - 1) + incomplete)
+  }
+
+  /// The last backup, the seconds between two, and this server's failure unless one has succeeded since.
+  func summary(at now: Timestamp) -> (last: Int?, interval: Int, failure: String?) {
+    let (last, failure) = (self.newest(at: now), self.state.withLock { $0.failure })
+    let reason = failure.flatMap { $0.time > last ?? .min ? $0.reason : nil }
+    return (last, Int(self.schedule.interval.components.seconds), reason)
   }
 
   /// The gauges of the schedule, in the text format of Prometheus.

@@ -22,11 +22,25 @@ extension Help {
     operands: ["ADDRS"], options: connecting,
     text: """
       Asks the servers in ADDRS, separated by commas, and the members that they know. The exit status
-      is 0 if all respond and one leads a majority.
+      is 0 if all respond, one leads a majority, and writes neither fail nor are slow at any of them.
 
       \(access)
       """,
     examples: ["raftctl status 10.0.0.1:7000", "raftctl status a:7000,b:7000 --format json"])
+
+  static let dashboard = Help(
+    summary: "Serves a live, read-only page about a cluster on this machine.",
+    operands: ["ADDRS"],
+    options: connecting.filter { $0.name != "format" }
+      + [Option("port", "N", "The port of the page on 127.0.0.1. Default: a free one.")],
+    text: """
+      Prints the address of the page, and runs until it is interrupted. It asks the given servers and the
+      members that they know with your credentials, and goes on when a server fails. Every user of this
+      machine can read the page.
+
+      \(access)
+      """,
+    examples: ["raftctl dashboard 10.0.0.1:7000 --port 8300"])
 
   static let groups = Help(
     summary: "Shows the groups of running hosts, those with problems first.",
@@ -154,8 +168,8 @@ extension Help {
       cluster from the file.
 
       For a host, FILE must not exist. It becomes a directory with all groups, each as of a moment of
-      its own. If a group fails for longer than the timeout, it is named, and nothing is written.
-      --local is not for hosts.
+      its own. If a group fails for longer than the timeout, it is named, and the exit status is 1;
+      FILE then has the others, and is marked as incomplete. --local is not for hosts.
 
       \(access)
       """,
@@ -166,8 +180,9 @@ extension Help {
     operands: ["FILE", "ADDR"], options: connecting,
     text: """
       FILE is the directory that 'backup' wrote; it is sent to the servers. No data is overwritten, so
-      repeat the command after a failure. A group that was created without the backup is left alone
-      and named, and the exit status is 1. If the application creates groups by itself, use
+      repeat the command after a failure. A group that was created empty or from another backup is left
+      alone and named, as is one that an incomplete backup lacks. The exit status is then 1, and also if
+      nothing was left to restore. If the application creates groups by itself, use
       ServerOptions.restore, as for a single server.
 
       \(access)
@@ -184,8 +199,8 @@ extension Help {
     summary: "Reads a whole backup, checks it, and describes it.",
     operands: ["FILE"], options: [tableFormat],
     text: """
-      The exit status is 0 for an intact backup, and 1 for a truncated or corrupt one. For the
-      directory of a host, the output names the file of each group, which is a backup by itself.
+      The exit status is 0 for an intact backup, and 1 for a truncated, corrupt or incomplete one. For
+      the directory of a host, the output names the file of each group, which is a backup by itself.
       """,
     examples: ["raftctl backup verify orders.backup"])
 }

@@ -18,6 +18,7 @@ enum Invocation: Command, Equatable {
   case remove(NodeID, OperatorOptions)
   case changeRole(NodeID, toVoter: Bool, OperatorOptions)
   case rebalance(atOnce: Int?, perSecond: Int?, OperatorOptions)
+  case dashboard(DashboardSubcommand)
   case skip(String, group: String?, OperatorOptions)
   case canStop(NodeID, OperatorOptions)
   case recover(RecoverSubcommand)
@@ -31,6 +32,7 @@ enum Invocation: Command, Equatable {
   static let help = Help.program
   static let subcommands: [Subcommand<Self>] = [
     .init("status", .status) { try .status(OperatorOptions($0, takesList: true)) },
+    .init("dashboard", .dashboard) { try .dashboard(DashboardSubcommand($0)) },
     .init("groups", .groups) { try .groups(GroupsSubcommand($0)) },
     .init("state", .state) { try .state(StateSubcommand($0)) },
     .init("timers cancel", .cancelTimer) { try .application(.init(.cancelTimer, $0)) },
@@ -124,6 +126,7 @@ enum Invocation: Command, Equatable {
       try await MemberSubcommands(options: options).changeRole(of: id, toVoter: toVoter)
     case .rebalance(let atOnce, let perSecond, let options):
       try await MemberSubcommands(options: options).rebalance(atOnce, perSecond, until: stop)
+    case .dashboard(let subcommand): try await subcommand.run(until: stop)
     case .skip(let item, let group, let options):
       try await MemberSubcommands(options: options).skip(item, in: group)
     case .canStop(let id, let options): try await MemberSubcommands(options: options).canStop(id)
