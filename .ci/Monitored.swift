@@ -34,12 +34,17 @@ struct ReceiverIsDown: Error {}
   /// Usage: `PROGRAM server|host memory|sqlite PEERS ADDRESS API DIRECTORY [old]`.
   static func main() async throws {
     guard CommandLine.arguments[2] == "memory" else {
-      return try await Self.serve({ SQLMachine(in: $0) }, alongside: { _ in }) { path, server in
+      return try await Self.serve {
+        SQLMachine(in: $0)
+      } alongside: { _ in
+      } write: { path, server in
         try await server.execute("CREATE TABLE IF NOT EXISTS t (x); PRAGMA max_page_count = 20")
         if path == "/fill" { try await server.execute("INSERT INTO t VALUES (zeroblob(500000))") }
       }
     }
-    try await Self.serve({ _ in Mailer() }) { server in
+    try await Self.serve { _ in
+      Mailer()
+    } alongside: { server in
       try await server.performEffects { _, _ in throw ReceiverIsDown() }
     } write: { path, server in
       switch path {
@@ -87,7 +92,9 @@ struct ReceiverIsDown: Error {}
       $0.server.allowsOperators = true
     }
     host.runOnEachReplica { _, server in try await work(server) }
-    let port = try await listen(metrics: { await host.prometheusText }) {
+    let port = try await listen {
+      await host.prometheusText
+    } server: {
       if (try? await host.group("tenant")) == nil { try await host.createGroup("tenant") }
       return try await host.group("tenant")
     }

@@ -14,6 +14,8 @@ struct HealthTests {
     mutating func apply(_ command: Int, in context: ApplyContext) { self.count += command }
   }
 
+  private static func machine(for replica: HostedReplica) -> Tally { Tally() }
+
   private static func problems(of server: RaftServer<some StateMachine>) async -> [String: Bool] {
     let problems = await server.status.health?.problems ?? []
     return Dictionary(problems.map { ($0.kind, $0.affectsWrites) }) { $0 || $1 }
@@ -75,7 +77,7 @@ struct HealthTests {
 
   @Test("A host names its full disk, and does not blame the groups for one that hangs")
   func disksOfHost() async throws {
-    try await TestCluster.runHosts(machine: { _ in Tally() }) { hosts in
+    try await TestCluster.runHosts(machine: Self.machine) { hosts in
       for name in ["a", "b"] { try await hosts[1].createGroup(name) }
       let (host, disk) = try (hosts[3], hosts.disk(3))
       hosts.hangDisk(of: 3)

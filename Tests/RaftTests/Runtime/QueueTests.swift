@@ -53,13 +53,15 @@ struct QueueTests {
   @Test("Bytes under way to the disk are counted until they are durable")
   func unflushed() {
     var writes = UnflushedWrites()
-    for number in 1...100 as ClosedRange<UInt64> { writes.add(10, under: number) }
+    for number in 1...100 as ClosedRange<UInt64> {
+      writes.add(10, under: number, at: Instant(nanoseconds: 0))
+    }
     #expect(writes.byteCount == 1000)
-    writes.flushed(through: 60)
-    writes.flushed(through: 40)
+    writes.flushed(through: 60, at: Instant(nanoseconds: 0), nil)
+    writes.flushed(through: 40, at: Instant(nanoseconds: 0), nil)
     #expect(writes.byteCount == 400)
-    writes.add(5, under: 101)
-    writes.flushed(through: 200)
+    writes.add(5, under: 101, at: Instant(nanoseconds: 0))
+    writes.flushed(through: 200, at: Instant(nanoseconds: 0), nil)
     #expect(writes.byteCount == 0)
   }
 
