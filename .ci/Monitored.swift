@@ -70,7 +70,7 @@ struct ReceiverIsDown: Error {}
     ) async throws -> HTTPServer {
       try await HTTPServer.bind(to: words[5]) { request in
         guard request.path != "/metrics" else { return await .text(metrics()) }
-        do { try await write(request.path, server()) } catch {
+        do { try await write(String(request.path), server()) } catch {
           return .text("\(error)\n", .serviceUnavailable)
         }
         return .text("done\n")

@@ -272,6 +272,9 @@ tests:
   - interval: 15s
     input_series:
       - {series: "raft_writes_failed_total{job='kv',instance='a',reason='overloaded'}", values: 0x20 0+5x40}
+      - {series: "raft_writes_committed_total{job='kv',instance='a'}", values: 0+200x60}
+      - {series: "raft_writes_committed_total{job='kv',instance='b'}", values: 0x60}
+      - {series: "raft_writes_failed_total{job='kv',instance='a',reason='unavailable'}", values: 0+1x60}
       - {series: "raft_writes_failed_total{job='kv',instance='a',reason='quota'}", values: 0+5x60}
       - {series: "raft_ready{job='kv',instance='a'}", values: 1x60}
       - {series: "raft_writes_failed_total{job='kv',instance='b',reason='unavailable'}", values: 0+5x60}

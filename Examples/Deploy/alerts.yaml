@@ -14,7 +14,10 @@ groups:
         labels: {severity: page}
         annotations: {summary: "The leader {{ $labels.instance }} rejects writes."}
       - alert: RaftWritesFailing
-        expr: rate(raft_writes_failed_total{reason!="quota"}[1m]) > 0 and ignoring (reason) raft_ready == 1
+        expr: >
+          rate(raft_writes_failed_total{reason!="quota"}[1m])
+          > on (job) group_left 0.01 * sum by (job) (rate(raft_writes_committed_total[1m]))
+          and ignoring (reason) raft_ready == 1
         for: 2m
         labels: {severity: page}
         annotations: {summary: "Writes at {{ $labels.instance }} fail as {{ $labels.reason }}: run raftctl status."}

@@ -16,7 +16,7 @@ protocol GroupHost: BackedUpHost {
   /// The least number of further failures that a group which this server leads tolerates.
   var groupFailuresTolerated: Int? { get }
   /// What is wrong with the disk of the groups.
-  var storageTrouble: StorageTrouble? { get }
+  var storageFault: StorageTrouble? { get }
   var problems: [ServerHealth.Problem] { get async }
 
   func name(of group: UInt64) -> String?

@@ -69,7 +69,8 @@ struct InvocationTests {
     }
     let operand =
       [
-        "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR",
+        "dashboard": "ADDRS", "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR",
+        "remove": "ID ADDR",
         "backup": "FILE", "can-stop": "ID ADDR", "recover": "[GROUP] [ADDR]", "promote": "ID ADDR",
         "demote": "ID ADDR", "rebalance": "ADDR", "state": "SOURCE", "skip": "ITEM ADDR",
         "timers": words.count == 1 ? "ADDR" : "ID ADDR", "query": "SQL ADDR",

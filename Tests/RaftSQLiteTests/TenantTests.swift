@@ -133,6 +133,7 @@ struct TenantTests {
       _ = try? await leader.execute("INSERT INTO t VALUES (zeroblob(500000))")
       let problem = try await cluster[leader.node.id].registry.status.health?.problems.first
       #expect(problem?.kind == "quota" && problem?.description.contains("'a'") == true)
+      #expect(leader.shared.monitor.times(of: .run, at: leader.node.clock.now()).total.count >= 3)
     }
   }
 

@@ -1,3 +1,4 @@
+import Raft
 import RaftCluster
 import RaftConcurrency
 import RaftFiles
@@ -148,6 +149,19 @@ struct BackupFaultTests {
       #expect(error?.names == names && error?.untried.isEmpty == false)
       let left = try site.backups()
       #expect(error?.incompleteBackup == nil && left.isEmpty)
+    }
+  }
+
+  @Test("A download gives up a snapshot that never finishes")
+  func endlessSnapshot() async throws {
+    try await LoopbackSite.with { site in
+      let error = await #expect(throws: ClusterError.self) {
+        try await Backup.download(to: site.file, deadline: SystemClock().deadline(in: .zero)) {
+          let isFirst = try $0.decoded(as: Backup.Request.self) == .begin(isLocal: false)
+          return [UInt8](encoding: isFirst ? Backup.Response.begun(transfer: 1) : .pending)
+        }
+      }
+      #expect(error?.message.contains("does not finish") == true)
     }
   }
 

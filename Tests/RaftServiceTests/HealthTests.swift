@@ -1,8 +1,8 @@
-import Raft
 import RaftStoreTesting
 import RaftTesting
 import Testing
 
+@testable import Raft
 @testable import RaftCluster
 @testable import RaftService
 
@@ -41,15 +41,14 @@ struct HealthTests {
 
   @Test("A slow disk is named while it is slow")
   func slowDisks() async throws {
-    try await TestCluster.run(Tally(), servers: 1) { cluster in
+    try await TestCluster.run(Tally()) { cluster in
       let leader = try await cluster.leader
       try await cluster.advance(by: .seconds(45))
+      let now = leader.node.clock.now()
       for _ in 0..<5 {
-        cluster.hangDisk(of: 1)
-        let write = cluster.task { try await leader.write(1) }
-        try await cluster.advance(by: .milliseconds(700))
-        cluster.hangDisk(of: nil)
-        try await cluster.wait(for: write)
+        for stage in [WriteMonitor.Stage.sync, .commit] {
+          leader.shared.monitor.record(stage, from: now + .milliseconds(-700), to: now)
+        }
       }
       #expect(await Self.problems(of: leader) == ["slow_disk": false, "slow_commits": true])
       #expect(await leader.prometheusText.contains("raft_server_problem{kind=\"slow_disk\"} 1\n"))
@@ -68,20 +67,43 @@ struct HealthTests {
       #expect(await Self.problems(of: server)["writes_failing"] == true)
       #expect(await server.status.health?.failedWriteCount == 6)
       try await cluster.heal()
-      try await cluster.advance(by: .seconds(11))
+      try await cluster.advance(by: .seconds(16))
       #expect(await Self.problems(of: server) == ["writes_failing": false])
       try await cluster.advance(by: .seconds(60))
       #expect(await Self.problems(of: server) == [:])
+      try await cluster.isolate(server.node.id)
+      for _ in 0..<2 { _ = try? await server.write(1) }
+      #expect(await Self.problems(of: server)["writes_failing"] == true)
+      try await cluster.heal()
+    }
+  }
+
+  @Test("Rare timeouts among good writes do not affect the status")
+  func rareTimeouts() async throws {
+    try await TestCluster.run(Tally()) { cluster in
+      let leader = try await cluster.leader
+      for _ in 0..<2 {
+        leader.node.noteFailedWrite(.outcomeUnknown, "timeout")
+        for _ in 0..<12 { try await leader.write(1) }
+        try await cluster.advance(by: .seconds(6))
+      }
+      #expect(await Self.problems(of: leader) == ["writes_failing": false])
     }
   }
 
   @Test("A host names its full disk, and does not blame the groups for one that hangs")
   func disksOfHost() async throws {
-    try await TestCluster.runHosts(machine: Self.machine) { hosts in
+    try await TestCluster.runHosts(machine: Self.machine) { _, options in
+      options.store.reserveSize = 128 << 10
+    } body: { hosts in
       for name in ["a", "b"] { try await hosts[1].createGroup(name) }
       let (host, disk) = try (hosts[3], hosts.disk(3))
+      try await host.registry.transferLeadership(to: 3)
       hosts.hangDisk(of: 3)
       try await hosts.wait { await Self.problems(of: host.registry)["disk_stalled"] == true }
+      try await hosts.wait {
+        try hosts[1].registry.node.isLeader || hosts[2].registry.node.isLeader
+      }
       for name in ["a", "b"] { try await hosts[1].group(name).write(1) }
       try await hosts.advance(by: .seconds(5))
       let text = await host.prometheusText

@@ -4,6 +4,8 @@ import RaftConcurrency
 package final class WriteMonitor: Sendable {
   package enum Stage: Int, CaseIterable, Sendable {
     case sync, commit, apply
+    /// Commands that run only on the leader, before their effect enters the log.
+    case run
   }
 
   /// Why a write that was valid has failed; the names label a counter.
@@ -49,6 +51,8 @@ package final class WriteMonitor: Sendable {
     package fileprivate(set) var count = 0
     /// The last one, and the first after the last pause of ``WriteMonitor/failureGap``.
     package fileprivate(set) var (last, first) = (Instant(nanoseconds: 0), Instant(nanoseconds: 0))
+    /// The failures since that first one, and how many batches were applied before it.
+    package fileprivate(set) var (recentCount, appliedCount) = (0, 0)
     package fileprivate(set) var message = ""
     package fileprivate(set) var group: UInt64?
   }
@@ -69,7 +73,7 @@ package final class WriteMonitor: Sendable {
   }
 
   /// After so long without a failure, writes count as working again.
-  package static var failureGap: Duration { .seconds(10) }
+  package static var failureGap: Duration { .seconds(15) }
   private static var period: Duration { .seconds(20) }
 
   private let state = Guarded(State())
@@ -91,8 +95,12 @@ package final class WriteMonitor: Sendable {
   fileprivate func add(_ reason: Reason, _ message: String, in group: UInt64?, at now: Instant) {
     self.state.withLock { state in
       var failures = state.failures[reason] ?? Failures()
-      if failures.count == 0 || failures.last + Self.failureGap < now { failures.first = now }
+      if failures.count == 0 || failures.last + Self.failureGap < now {
+        (failures.first, failures.recentCount) = (now, 0)
+        failures.appliedCount = state.totals[Stage.apply.rawValue].count
+      }
       failures.count += 1
+      failures.recentCount += 1
       (failures.last, failures.message, failures.group) = (now, message, group)
       state.failures[reason] = failures
     }
@@ -117,6 +125,11 @@ package final class WriteMonitor: Sendable {
 extension RaftNode {
   /// Reports to this monitor; call it before the node runs.
   package func setMonitor(_ monitor: WriteMonitor) { self.core.instruments.set(monitor) }
+
+  /// Tells the monitor, if there is one, that commands have run on the leader since this time.
+  package func noteRun(since start: Instant) {
+    self.core.instruments.plan.monitor?.record(.run, from: start, to: self.clock.now())
+  }
 
   /// Tells the monitor, if there is one, that a valid write has failed.
   package func noteFailedWrite(_ reason: WriteMonitor.Reason, _ message: String) {

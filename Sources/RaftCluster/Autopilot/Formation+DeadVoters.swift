@@ -88,7 +88,7 @@ extension Formation {
     let record = dead.incarnation.map {
       DeadVoter(
         id: id, incarnation: $0, address: dead.address,
-        isReplaced: spare != nil || membership.isPermanentLearner(id))
+        isReplaced: spare != nil || !membership.shallVote(id))
     }
     let change = MembershipChange.batch([
       .updateMembers(rest.recording(membership.deadVoters + [record].compactMap { $0 })),

@@ -27,7 +27,7 @@ package struct DeadVoter: Hashable, Sendable {
   package let id: NodeID
   let incarnation: Incarnation
   let address: String
-  /// Whether it returns as a permanent learner, since it was one or a learner took its vote.
+  /// Whether it returns as a permanent learner, since it had no vote or a learner took its vote.
   let isReplaced: Bool
 
   /// Whether this is the same server with the same data; a copy would have another address.

@@ -51,6 +51,11 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
     applier.effects = (store, self.sequencer)
     self.sequencer.wake = { [weak self] in self?.wake() }
     self.sequencer.evaluator.onQuota = { [weak self] in self?.node.noteFailedWrite(.quota, $0) }
+    self.sequencer.timing = { [weak self, clock = node.clock] work in
+      let start = clock.now()
+      work()
+      self?.node.noteRun(since: start)
+    }
     node.divertCommands(to: Diversion(self))
   }
 

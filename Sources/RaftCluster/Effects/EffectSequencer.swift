@@ -61,6 +61,8 @@ final class EffectSequencer: @unchecked Sendable {
 
   /// Requests another call of ``prepare(after:as:at:)``; set before the node runs.
   var wake: @Sendable () -> Void = {}
+  /// Runs and times a batch of commands; set before the node runs.
+  var timing: @Sendable (() -> Void) -> Void = { $0() }
   private let queue: EffectQueue
   private let store: any EffectStore
   let evaluator: WriteEvaluator
@@ -309,8 +311,11 @@ final class EffectSequencer: @unchecked Sendable {
     let batch = WriteEvaluator.Batch()
     let loan = MachineLoan(machineThreads: self.threads?.machines, requestTurn: self.wake)
     let work: @Sendable () -> Void = {
-      self.evaluator.runJobs(of: self.queue, into: batch, bytesMax: self.partBytes, from: context) {
-        !loan.wasInterrupted
+      self.timing {
+        self.evaluator.runJobs(of: self.queue, into: batch, bytesMax: self.partBytes, from: context)
+        {
+          !loan.wasInterrupted
+        }
       }
     }
     if let threads {

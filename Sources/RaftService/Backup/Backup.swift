@@ -5,7 +5,7 @@ import RaftFiles
 
 /// Writes backup files, also from a server in another process.
 package enum Backup {
-  /// A request of ``download(to:on:consistency:progress:call:)``.
+  /// A request of ``download(to:on:consistency:deadline:progress:call:)``.
   package enum Request: Hashable, Sendable, Codable {
     case begin(isLocal: Bool)
     /// Asks for the piece after the last one, or for that one again.
@@ -31,10 +31,12 @@ package enum Backup {
   ///
   /// `call` passes a body to `RaftServer.respondToBackup` of always the same server, and may retry.
   /// Bodies have less than 100 bytes, and responses about 256 KiB.
+  ///
+  /// - Parameter deadline: Until when the server may build its snapshot.
   @discardableResult
   package static func download(
     to path: String, on volume: BackupVolume? = nil, consistency: ReadConsistency = .linearizable,
-    progress: (@Sendable (BackupProgress) -> Void)? = nil,
+    deadline: Deadline? = nil, progress: (@Sendable (BackupProgress) -> Void)? = nil,
     call: ([UInt8]) async throws -> [UInt8]
   ) async throws -> BackupInfo {
     func send(_ request: Request) async throws -> Response {
@@ -59,7 +61,10 @@ package enum Backup {
             try Task.checkCancellation()
             switch try await send(.read(transfer: opened, offset: offset)) {
             case .piece(let bytes, let total): return (bytes, total)
-            case .pending: continue
+            case .pending:
+              guard offset == 0, deadline?.isOver == true else { continue }
+              throw ClusterError(
+                .unavailable, "its snapshot does not finish: check its state machine")
             default: throw Self.unexpected
             }
           }

@@ -12,6 +12,8 @@ struct HostBackupClient: Sendable {
   private static let timeoutsMax = 8
   /// After so many in a row have not responded, the others are not tried.
   private static let silentMax = 64
+  /// A group whose snapshot takes longer must not keep the backup of the others from ending.
+  private static let snapshotLimit = Duration.seconds(600)
   private static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
 
   /// How long a group is retried after its first failure.
@@ -78,7 +80,9 @@ struct HostBackupClient: Sendable {
       let server = location.servers[attempt % location.servers.count]
       let file = FilePath.joining(directory, HostBackupInfo.Group.file(location.number))
       do {
-        let backup = try await Backup.download(to: file, on: volume) {
+        let backup = try await Backup.download(
+          to: file, on: volume, deadline: self.clock.deadline(in: Self.snapshotLimit)
+        ) {
           try await self.download($0, of: location.number, at: server)
         }
         groups.withLock {

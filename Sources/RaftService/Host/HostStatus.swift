@@ -133,7 +133,7 @@ extension RaftHost {
     }
   }
 
-  var storageTrouble: StorageTrouble? {
+  var storageFault: StorageTrouble? {
     guard let stall = self.health.stall else { return self.store.shortage.map { .short($0) } }
     let now = self.registry.node.now.nanoseconds
     return .stalled(since: Timestamp(nanoseconds: now - min(now, UInt64(stall.nanoseconds))))

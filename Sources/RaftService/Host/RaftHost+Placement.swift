@@ -122,8 +122,10 @@ extension RaftHost {
       let unequal = others.keys.filter { preferred.contains($0) != preferred.contains(id) }
       let due = preference.due(among: unequal.filter(preferred.contains), at: self.clock.now())
       // A server that is cut off from the directory's leader would learn of no new group.
-      var own = LeaderBalance(own: 1, others: others, isLeaving: false, evensOut: false, due: due)
-      if broken > 0 || !due.isEmpty,
+      // And a leader judges only its peers, so one with a bad disk would never be replaced.
+      let isUnfit = self.storageFault != nil
+      var own = LeaderBalance(own: 1, others: others, isLeaving: isUnfit, evensOut: false, due: due)
+      if broken > 0 || !due.isEmpty || isUnfit,
         let successor = own.successor(in: self.registry.node.metrics, over: links)
       {
         _ = try? await self.registry.node.transferLeadership(to: successor)

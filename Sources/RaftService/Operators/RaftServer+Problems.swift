@@ -42,13 +42,18 @@ extension RaftServer {
     var problems: [ServerHealth.Problem] = []
     for (reason, failures) in self.shared.monitor.failures.sorted(by: { $0.1.last > $1.1.last })
     where now < failures.last + .seconds(60) {
-      var place = ""
+      var location = ""
       if let group = failures.group, let name = self.host?.name(of: group) {
-        place = " in the group '\(name)'"
+        location = " in the group '\(name)'"
       }
-      let isLasting = reason == .quota || failures.first + .seconds(5) <= failures.last
+      // Some callers give up early, so timeouts count only if they are frequent.
+      let applied =
+        self.shared.monitor.times(of: .apply, at: now).total.count - failures.appliedCount
+      let isRare =
+        [.unavailable, .outcomeUnknown].contains(reason) && applied > 5 * failures.recentCount
+      let isLasting = reason == .quota || !isRare && failures.first + .seconds(5) <= failures.last
       let isPresent = isLasting && now < failures.last + WriteMonitor.failureGap
-      let text = "writes \(isPresent ? "fail" : "have failed")\(place): \(failures.message)"
+      let text = "writes \(isPresent ? "fail" : "have failed")\(location): \(failures.message)"
       problems.append(
         .init(reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent))
     }
@@ -62,9 +67,12 @@ extension RaftServer {
       (.slowDisk, 0.1, "its disk is slow: a sync"),
       (.slowCommits, limit, "writes are slow: a commit"),
       (.slowMachine, limit, "its state machine is slow: applying a batch"),
+      (.slowMachine, limit, "its SQL commands are slow: running a batch"),
     ]
     return zip(stages, times).compactMap { stage, times in
-      guard times.recent.count >= 4, let median = times.recent.quantile(0.5), median > stage.limit
+      // One long batch is no trend, and very long ones are never many.
+      guard times.recent.count >= (times.recent.seconds < 10 ? 4 : 2),
+        let median = times.recent.quantile(0.5), median > stage.limit
       else { return nil }
       let mean = Int(times.recent.seconds * 1000) / times.recent.count
       return .init(stage.kind, "\(stage.subject) takes \(mean) ms on average")

@@ -15,7 +15,7 @@ struct NodeStateGauges {
   var problems: [ReplicaProblem] = []
   var logLeadSeconds: Int?
   /// That of the disk of a host's groups.
-  var hostTrouble: StorageTrouble?
+  var hostFault: StorageTrouble?
 
   private var metrics: Metrics { self.standing.metrics }
   private var now: Timestamp { self.standing.now }
@@ -91,9 +91,9 @@ struct NodeStateGauges {
 
   /// How long the disk has stalled, and whether it is nearly full.
   private var disk: (stalled: Int, isShort: Bool) {
-    [self.metrics.storageTrouble, self.hostTrouble].reduce(into: (0, false)) { disk, trouble in
-      if case .stalled(let since) = trouble { disk.0 = max(disk.0, self.age(since)) }
-      if case .short = trouble { disk.1 = true }
+    [self.metrics.storageTrouble, self.hostFault].reduce(into: (0, false)) { disk, fault in
+      if case .stalled(let since) = fault { disk.0 = max(disk.0, self.age(since)) }
+      if case .short = fault { disk.1 = true }
     }
   }
 
@@ -132,7 +132,7 @@ extension RaftServer {
       standing: self.node.standing, stateAge: measures?.stateAge ?? .zero,
       isReady: readiness.passes, failuresTolerated: self.failuresTolerated,
       problems: self.node.problems, logLeadSeconds: self.node.logLeadSeconds,
-      hostTrouble: self.host?.storageTrouble)
+      hostFault: self.host?.storageFault)
     let parts: [String?] = [
       measures?.text, gauges.text, self.shared.monitor.prometheusText(at: self.node.clock.now()),
       self.health(readiness: readiness, groups: groups).prometheusText,

@@ -8,12 +8,13 @@ extension WriteMonitor {
       "From giving a batch to the log store until it is durable.",
       "From appending a batch as the leader until it is committed.",
       "From the commit of a batch until it is applied.",
+      "Running a batch of SQL commands as the leader.",
     ]
     let bounds = Histogram.bounds.map { "\(Double($0) / 1e6)" }
     for (stage, help) in zip(Stage.allCases, helps) {
       let total = self.times(of: stage, at: now).total
       page.histogram(
-        ["raft_sync_seconds", "raft_commit_seconds", "raft_apply_seconds"][stage.rawValue], help,
+        "raft_\(stage)_seconds", help,
         bounds: bounds, counts: total.buckets, sum: "\(total.seconds)")
     }
     page.counter("raft_writes_committed_total", self.writeCount, "Commands committed as a leader.")
