@@ -1,3 +1,4 @@
+import RaftFileStore
 import RaftStoreTesting
 import RaftTesting
 import Testing
