@@ -95,7 +95,7 @@ function showSummary({ members, leader, term, host, failures_tolerated: tolerate
       members.some((member) => member.silent) ? "warning" : ""),
     tile("Failures tolerated", number(tolerated) ?? none, host ? "by the weakest group" : "before writes stop", tolerated === 0 && voters > 1 ? "warning" : ""),
     tile("Writes per second", rate(writes), failed == null ? "" : failed ? `${rate(failed)} fail` : "none fail", failed ? "critical" : ""),
-    tile("Commit latency", latency(commits.length ? Math.max(...commits) : null), "p99 of the last minute"),
+    tile("Commit latency", latency(commits.length ? Math.max(...commits) : null), "p99 of the last half minute"),
     tile("Last backup", time ? `${duration(backup.age)} ago` : backup ? "None" : none, time ? `${time}, ${schedule}` : schedule,
       backup?.interval && backup.age > backup.interval * 2 ? "warning" : ""),
   );
@@ -113,7 +113,7 @@ function showMembers({ members, host }) {
     witness && h("span.soft", " witness"),
   ];
   const stage = (name, index) =>
-    [`${name} p99`, "number.wide", (member) => latency(member.percentiles[index]), "99 % of the batches of about the last minute were this fast"];
+    [`${name} p99`, "number.wide", (member) => latency(member.percentiles[index]), "99 % of the batches of the last half minute were this fast"];
   const columns = [
     ["Node", "", (member) => [h("b", member.id), h("small.compact", member.address)]],
     ["Address", "medium", (member) => h("code", member.address)],
