@@ -37,6 +37,7 @@ struct ReceiverIsDown: Error {}
       return try await Self.serve {
         SQLMachine(in: $0)
       } alongside: { _ in
+        while !Task.isCancelled { try await ContinuousClock().sleep(for: .seconds(60)) }
       } write: { path, server in
         try await server.execute("CREATE TABLE IF NOT EXISTS t (x); PRAGMA max_page_count = 20")
         if path == "/fill" { try await server.execute("INSERT INTO t VALUES (zeroblob(500000))") }
