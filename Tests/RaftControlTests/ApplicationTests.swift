@@ -272,7 +272,7 @@ struct ApplicationTests {
 
     let endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT"
     #expect(
-      try await raftctl("query", "\(endless) i FROM n", "--limit", "2").output
+      try await raftctl("query", "\(endless) i FROM n; -- all", "--limit", "2").output
         == "i\n1\n2\nmore than 2 rows, 2 shown; see --limit\n")
     let wide = try await raftctl("query", "\(endless) zeroblob(1000000) FROM n").output
     #expect(wide.count < 2000 && wide.hasSuffix("4 shown; the rest does not fit into a response\n"))
@@ -283,6 +283,8 @@ struct ApplicationTests {
       ("DELETE FROM notes", "can only read"), ("SELECT 1; DROP TABLE notes", "can only read"),
       ("CREATE TEMP TABLE t (x)", "can only read"), ("PRAGMA user_version = 1", "not allowed"),
       ("SELECT 1; SELECT 2", "one statement"), ("", "one statement"),
+      ("\(endless) i FROM n; SELECT 2", "one statement"),
+      ("\(endless) i FROM n; DELETE FROM notes", "can only read"),
       ("SELECT * FROM \"\(noisy)\"", #"no such table: a\u{1B}"#),
     ] {
       try await raftctl.expect(.failed, reason, from: "query", sql)

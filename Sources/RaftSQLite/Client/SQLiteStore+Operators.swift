@@ -28,10 +28,11 @@ extension SQLiteDatabase {
   private struct Enough: Error {}
 
   fileprivate func rows(of sql: String, _ rowsMax: Int, _ bytesMax: Int) throws -> QueryRows {
-    var (result, room, statementCount) = (QueryRows(), bytesMax, 0)
+    var (result, room, ends) = (QueryRows(), bytesMax, [Int]())
+    let notOne = SQLiteError(.invalid, "a query is one statement")
     do {
       let columns = try self.connection.run(SQL(text: sql), under: self.rules, keepsRows: true) {
-        statementCount += 1
+        ends.append($0)
       } row: { columns, values in
         result.columns = columns
         room -= values.reduce(0) { $0 + 32 + $1.contentByteCount }
@@ -42,8 +43,14 @@ extension SQLiteDatabase {
       result.columns = columns
     } catch is Enough {
       result.isTruncated = true
+      let rest = SQL(text: String(decoding: sql.utf8.dropFirst(ends[0]), as: UTF8.self))
+      _ = try self.connection.run(rest, under: self.rules) {
+        ends.append($0)
+      } row: { _, _ in
+        throw notOne
+      }
     }
-    guard statementCount == 1 else { throw SQLiteError(.invalid, "a query is one statement") }
+    guard ends.count == 1 else { throw notOne }
     guard room >= 0 || !result.rows.isEmpty else {
       throw SQLiteError(.limit, "the first row has more than \(bytesMax) bytes: select less of it")
     }

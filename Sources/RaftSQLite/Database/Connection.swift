@@ -183,10 +183,10 @@ final class Connection {
   ///
   /// - Parameters:
   ///   - keepsRows: Whether the rules count the memory of the rows.
-  ///   - willRun: Called before each statement.
+  ///   - willRun: Called before each statement, with the offset of the text behind it.
   func run(
     _ sql: SQL, under rules: (any StatementRules)?, keepsRows: Bool = false,
-    willRun: () -> Void = {},
+    willRun: (Int) -> Void = { _ in },
     row: ([String], [SQLValue]) throws -> Void
   ) throws -> SQLResult {
     if let failure { throw failure }
@@ -203,7 +203,7 @@ final class Connection {
   }
 
   private func run(
-    _ sql: SQL, _ keepsRows: Bool, _ willRun: () -> Void,
+    _ sql: SQL, _ keepsRows: Bool, _ willRun: (Int) -> Void,
     _ row: ([String], [SQLValue]) throws -> Void
   ) throws -> SQLResult {
     let rules = self.rules
@@ -223,7 +223,7 @@ final class Connection {
       let isKept = isFirst && offset == length && length <= 4096
       defer { self.release(statement, as: isKept && generation == self.generation ? key : nil) }
       try self.bind(&parameters, to: statement.pointer, isLast: offset == length)
-      willRun()
+      willRun(offset)
       result = try self.run(statement, keepsRows, row: row)
     }
     guard parameters.isEmpty else { throw Self.wrongParameterCount }

@@ -15,7 +15,7 @@ public struct SQLiteDatabase {
   public func execute(_ sql: SQL) throws -> SQLResult {
     try sql.validate()
     var rows: [[SQLValue]] = []
-    var result = try self.connection.run(sql, under: self.rules, keepsRows: true) {
+    var result = try self.connection.run(sql, under: self.rules, keepsRows: true) { _ in
       rows = []
     } row: { _, row in
       rows.append(row)
