@@ -198,6 +198,16 @@ struct ForwardingTests {
     #expect(machine.byteCount == machine.values.reduce(0) { $0 + 66 + $1.value.value.utf8.count })
   }
 
+  @Test("Writes that find no leader are counted, also without forwarding")
+  func failedWrites() async throws {
+    try await ServerUnderTest.withOne { server in
+      _ = try await server.text("/write", Self.set("a"))
+      _ = try await server.text("/write_many", "[\(Self.set("a"))]")
+      let page = try await server.text("/metrics/text")
+      #expect(page.contains("\nraft_writes_failed_total{reason=\"unavailable\"} 2\n"))
+    }
+  }
+
   @Test("Probes follow the server's state, and only a scraper gets text from /metrics")
   func probes() async throws {
     try await ServerUnderTest.withOne { server in

@@ -38,7 +38,9 @@ extension API {
       }
     } catch {
       guard error == .outcomeUnknown else { return responses }
-      for index in locations { responses[index] = Self.response(Outcome.failure(error)) }
+      for index in locations {
+        responses[index] = Self.response(Outcome.failure(self.counting(error)))
+      }
     }
     return responses
   }

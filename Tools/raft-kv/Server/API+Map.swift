@@ -9,7 +9,23 @@ extension API {
     _ request: WriteRequest
   ) async throws(WriteError) -> ClientWriteResponse<KVResponse> {
     if KVReplica.version(of: request.command) > 1 { try await self.versions.raise() }
-    return self.response(to: try await self.node.write(request.command))
+    do { return self.response(to: try await self.node.write(request.command)) } catch {
+      throw self.counting(error)
+    }
+  }
+
+  /// Tells the server's monitor of an error, unless the client has caused it or is sent on.
+  func counting(_ error: WriteError) -> WriteError {
+    let reason: WriteMonitor.Reason? =
+      switch error {
+      case .notLeader(nil), .noQuorum: .unavailable
+      case .overloaded: .overloaded
+      case .storageFull: .storageFull
+      case .outcomeUnknown: .outcomeUnknown
+      default: nil
+      }
+    if let reason, !Task.isCancelled { self.node.noteFailedWrite(reason, "\(error)") }
+    return error
   }
 
   func response(to receipt: KVReceipt) -> ClientWriteResponse<KVResponse> {
@@ -28,8 +44,9 @@ extension API {
     if commands.contains(where: { KVReplica.version(of: $0) > 1 }) {
       try await self.versions.raise()
     }
-    let receipts = try await self.node.write(contentsOf: commands)
-    return self.responses(to: receipts)
+    do { return self.responses(to: try await self.node.write(contentsOf: commands)) } catch {
+      throw self.counting(error)
+    }
   }
 
   private func responses(to receipts: [KVReceipt]) -> [ClientWriteResponse<KVResponse>] {
