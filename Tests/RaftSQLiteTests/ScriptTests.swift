@@ -124,6 +124,20 @@ struct ScriptTests {
     #expect(try await log.rows("PRAGMA secure_delete") == [[.integer(2)]])
   }
 
+  @Test("A short effect that drops many pages counts as long work, which costs no lock")
+  func shrinking() throws {
+    let log = try EffectLog()
+    try log.execute("CREATE TABLE t (x); INSERT INTO t VALUES (zeroblob(1200000))")
+    try log.execute("DELETE FROM t")
+    try log.run(["VACUUM"])
+    let part = try #require(try log.takeParts().first)
+    try #require(part.count < 16 << 10)
+    try log.follower.apply(part: part)
+    #expect(log.follower.machine.store.isBusy)
+    try log.follower.commit()
+    #expect(!log.follower.machine.store.isBusy && !log.leader.machine.store.isBusy)
+  }
+
   @Test("auto_vacuum is set before the first table, or with a VACUUM")
   func autoVacuum() async throws {
     let log = try EffectLog()
@@ -149,6 +163,27 @@ struct ScriptTests {
     #expect(try await log.rows(bound)[0][3] == expected)
   }
 
+  @TaskLocal private static var setsJournalMode = false
+
+  @Test("An automatic extension of the application may set the journal mode of each connection")
+  func automaticExtension() async throws {
+    let entry: @convention(c) (OpaquePointer?, OpaquePointer?, OpaquePointer?) -> Int32 = {
+      handle, _, _ in
+      guard ScriptTests.setsJournalMode else { return SQLITE_OK }
+      return sqlite3_exec(handle, "PRAGMA journal_mode = WAL", nil, nil, nil)
+    }
+    let untyped = unsafeBitCast(entry, to: (@convention(c) () -> Void).self)
+    sqlite3_auto_extension(untyped)
+    defer { sqlite3_cancel_auto_extension(untyped) }
+    let log = try Self.$setsJournalMode.withValue(true) {
+      let log = try EffectLog(before: [SQL(text: Self.shop)])
+      try log.append(log.leader.effects.copyBase())
+      try log.execute("INSERT INTO users VALUES (3, 'c')")
+      return log
+    }
+    #expect(try await log.rows("SELECT count(*) FROM users") == [[.integer(3)]])
+  }
+
   @Test("A migration may keep the orphans of an import, but add none")
   func orphans() throws {
     let log = try Self.log(
@@ -158,8 +193,11 @@ struct ScriptTests {
         """)
     let first = "ALTER TABLE orders RENAME TO sales; CREATE TABLE orders (x)"
     #expect(try Self.migrate(log, [first]) == nil)
-    let second = "DROP TABLE old; DELETE FROM users"
-    #expect(try Self.migrate(log, [first, second])?.constraint == .foreignKey)
+    for start in ["", "PRAGMA foreign_keys = ON;"] {
+      let error = try Self.migrate(log, [first, start + "DROP TABLE old; DELETE FROM users"])
+      #expect(error?.constraint == .foreignKey)
+      #expect(error?.message.hasSuffix("change those rows in it too") == true)
+    }
   }
 
   @Test("Neither the settings nor the transaction of a migration reach the next one")

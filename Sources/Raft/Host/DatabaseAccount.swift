@@ -10,6 +10,9 @@ package protocol SleepingStore: DurableStore {
   /// Whether it is applying a large change; any thread may ask.
   var isBusy: Bool { get }
 
+  /// Whether a long command runs beside the machine, and keeps it awake.
+  var hasLongCommand: Bool { get }
+
   /// Makes it use the threads and limits of a host; called before it is opened.
   func join(_ account: DatabaseAccount)
 
@@ -28,6 +31,7 @@ package final class DatabaseAccount: @unchecked Sendable {
   /// The jobs and queries that have begun and not ended.
   var userCount = 0
   var lastUse: UInt64 = 0
+  var hasLongCommand = false
 
   init(in budget: DatabaseBudget, post: @escaping @Sendable (MachineWorker.Job) -> Void) {
     (self.budget, self.post) = (budget, post)
@@ -65,7 +69,7 @@ package final class DatabaseAccount: @unchecked Sendable {
       if store.isAwake { _ = self.budget.admit(self, evenIfFull: true) }
     }
     if !store.isAwake { self.budget.release(self) }
-    self.budget.end(self, isUse: isUse)
+    self.budget.end(self, isUse: isUse, hasLongCommand: store.hasLongCommand)
   }
 
   /// Sends the database to sleep, unless the reason for that has passed.

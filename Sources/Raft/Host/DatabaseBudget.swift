@@ -20,6 +20,14 @@ package final class DatabaseBudget: Sendable {
     var closedCount = 0
     /// How many have opened since the last sweep, and how many sweeps in a row were left out.
     var (openedCount, skippedSweeps) = (0, 0)
+    var longCommandCount = 0
+
+    mutating func note(hasLongCommand: Bool, of account: DatabaseAccount) {
+      guard exchange(&account.hasLongCommand, with: hasLongCommand) != hasLongCommand else {
+        return
+      }
+      self.longCommandCount += hasLongCommand ? 1 : -1
+    }
   }
 
   /// How far a holder is in going to sleep.
@@ -117,9 +125,10 @@ package final class DatabaseBudget: Sendable {
   }
 
   /// Notes the end of a job or query.
-  func end(_ account: DatabaseAccount, isUse: Bool) {
+  func end(_ account: DatabaseAccount, isUse: Bool, hasLongCommand: Bool? = nil) {
     self.change { state in
       account.userCount -= 1
+      if let hasLongCommand { state.note(hasLongCommand: hasLongCommand, of: account) }
       guard isUse else { return }
       state.useCount += 1
       account.lastUse = state.useCount
@@ -131,7 +140,7 @@ package final class DatabaseBudget: Sendable {
   func admit(_ account: DatabaseAccount, evenIfFull: Bool) -> Bool {
     self.change { state in
       guard !account.hasSlot else { return true }
-      guard evenIfFull || state.holders.count < self.slotCount else { return false }
+      guard evenIfFull || state.holders.count < self.capacity(state) else { return false }
       self.hold(account, &state)
       return true
     }
@@ -142,6 +151,7 @@ package final class DatabaseBudget: Sendable {
     let endsBurst = self.change { state in
       guard exchange(&account.hasSlot, with: false) else { return false }
       state.holders.removeAll { $0 === account }
+      state.note(hasLongCommand: false, of: account)
       account.phase = .staying
       state.closedCount += 1
       guard state.holders.isEmpty, state.waiting.isEmpty, state.closedCount >= Self.trimmedCount
@@ -167,8 +177,13 @@ package final class DatabaseBudget: Sendable {
     self.change { _ in account.phase = .unable }
   }
 
+  /// Long commands get further slots, since they cannot give theirs up for other tenants.
+  private func capacity(_ state: State) -> Int {
+    self.slotCount + min(state.longCommandCount, Self.defaultSlotCount)
+  }
+
   private func shortage(_ state: State) -> Int {
-    state.holders.count + state.waiting.count - self.slotCount
+    state.holders.count + state.waiting.count - self.capacity(state)
   }
 
   private func hold(_ account: DatabaseAccount, _ state: inout State) {
@@ -183,7 +198,7 @@ package final class DatabaseBudget: Sendable {
     var (turns, asked, needsTimer) = ([Promise<Void>](), [DatabaseAccount](), false)
     let value = self.state.withLock { state in
       let value = body(&state)
-      while state.holders.count < self.slotCount, let next = state.waiting.popFirst() {
+      while state.holders.count < self.capacity(state), let next = state.waiting.popFirst() {
         self.hold(next.account, &state)
         turns.append(next.turn)
       }
@@ -202,10 +217,15 @@ package final class DatabaseBudget: Sendable {
     let expected = state.holders.count {
       $0.phase == .closing || $0.phase == .asked && $0.userCount == 0
     }
-    let chosen = state.holders.filter { $0.phase == .staying && $0.userCount == 0 }
-      .sorted { $0.lastUse < $1.lastUse }.prefix(max(0, self.shortage(state) - expected))
-    for account in chosen { account.phase = .asked }
-    return Array(chosen)
+    let unused = state.holders.lazy.filter { $0.phase == .staying && $0.userCount == 0 }
+    var chosen: [DatabaseAccount] = []
+    while chosen.count < self.shortage(state) - expected,
+      let oldest = unused.min(by: { $0.lastUse < $1.lastUse })
+    {
+      oldest.phase = .asked
+      chosen.append(oldest)
+    }
+    return chosen
   }
 
   /// Sends the databases to sleep that were not used since the last sweep.

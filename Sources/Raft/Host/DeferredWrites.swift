@@ -4,6 +4,8 @@ import RaftConcurrency
 ///
 /// Waking costs as much as a dozen small writes. So a database collects them, and wakes when it has been
 /// idle for a sweep or is ten sweeps behind. They wake one after the other, which leaves threads for other work.
+/// While many are written and memory is left, they wait ten times as long, since waking would take a
+/// third of the host's time.
 package final class DeferredWrites: Sendable {
   /// Writes the pages of a database, with access to its machine.
   package typealias Write = @Sendable (_ isIdle: Bool) -> Void
@@ -29,6 +31,8 @@ package final class DeferredWrites: Sendable {
 
   private static let pagesMax = (database: 32, host: 16_384)
   private static let ageMax = 10
+  /// A host is busy if more databases were written since the last sweep.
+  private static let busyCount = 2 * DatabaseBudget.defaultSlotCount
 
   private let afterPause: @Sendable (@escaping @Sendable () -> Void) -> Void
   private let state = Guarded(State())
@@ -68,7 +72,11 @@ package final class DeferredWrites: Sendable {
 
   private func sweep() {
     let (isStalled, needsTimer) = self.state.withLock { state in
-      state.due = state.entries.values.filter { !$0.isUsed || $0.age >= Self.ageMax }
+      let isBusy =
+        state.entries.values.count(where: \.isUsed) > Self.busyCount
+        && state.pageCount < Self.pagesMax.host * 3 / 4
+      state.due = state.entries.values
+        .filter { isBusy ? $0.age >= 10 * Self.ageMax : !$0.isUsed || $0.age >= Self.ageMax }
         .sorted { $0.number > $1.number }
       for index in state.entries.indices {
         state.entries.values[index].isUsed = false

@@ -74,6 +74,13 @@ extension Connection {
     return values
   }
 
+  /// Runs a `VACUUM`, which attaches a temporary database through the connection's file system.
+  func vacuum(through files: VirtualFileSystem?) throws {
+    sqlite3_limit(self.handle, SQLITE_LIMIT_ATTACHED, 1)
+    defer { sqlite3_limit(self.handle, SQLITE_LIMIT_ATTACHED, 0) }
+    _ = try files?.whileKnown { try self.run("VACUUM", under: nil) { _, _ in } }
+  }
+
   /// The text of a `VACUUM`, which SQLite does not name to the authorizer; `nil` for other statements.
   static func vacuumText(of statement: OpaquePointer) -> String? {
     guard var text = sqlite3_sql(statement) else { return nil }

@@ -64,6 +64,9 @@ struct SQLExtensions: Sendable {
     }
     func check(_ code: Int32, _ name: String) throws(StorageError) {
       guard code != SQLITE_OK else { return }
+      guard code != SQLITE_NOMEM else {
+        throw StorageError(.io, "SQLite is out of memory: raise its hard heap limit, if it has one")
+      }
       throw StorageError(
         .application, "SQLite does not accept the name or the arguments of '\(name)'")
     }

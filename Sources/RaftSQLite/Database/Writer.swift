@@ -65,6 +65,10 @@ final class Writer {
     var reserved = Int32(ChecksumVFS.reservedSize)
     try self.connection.runInternal("PRAGMA page_size = \(SQL(text: "\(ChecksumVFS.pageSize)"))")
     sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved)
+    // An automatic extension of the application may have created the file, without reserved bytes.
+    if reserved == 0, try self.connection.setting("page_count") == 1 {
+      try onDisk { [connection] in try connection.vacuum(through: layer.systems.writer) }
+    }
     try self.connection.runInternal(
       """
       PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA journal_mode = WAL;

@@ -58,7 +58,10 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
   func runCommands(under loan: MachineLoan?) { self.store.effects.loan = loan }
 
   func takeEffect() throws(StorageError) -> (any Effect)? {
-    guard self.store.effects.evaluator != nil else { return nil }
+    guard let evaluator = self.store.effects.evaluator else { return nil }
+    let isLong = evaluator.droppedPageCount > LongWork.droppedPagesMin
+    if isLong { self.store.longWork.begin(in: self.store.account?.budget) }
+    defer { if isLong { self.store.longWork.end() } }
     return try self.store.evaluate { (evaluator) throws(StorageError) in try evaluator.takeEffect()
     }
     .map { WatchedEffect($0, self.store) }
@@ -203,7 +206,10 @@ extension SQLiteStore {
     if let end = part.end, self.applyAsleep(part, at: logID) { return self.noteApplied(end.state) }
     try self.wakeUp()
     guard try !self.applyInMemory(part, at: logID) else { return }
-    if part.end != nil, (self.effects.parts?.content?.size ?? 0) + bytes.bytes.count > 16 << 10 {
+    if let end = part.end,
+      (self.effects.parts?.content?.size ?? 0) + bytes.bytes.count > 16 << 10
+        || self.writer?.pages?.state.pageCount ?? 0 > end.state.pageCount + LongWork.droppedPagesMin
+    {
       self.longWork.begin(in: self.account?.budget)
     }
     let isComplete = try self.use { writer in

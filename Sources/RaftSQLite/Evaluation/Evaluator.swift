@@ -75,14 +75,17 @@ final class Evaluator {
     func run() throws(StorageError) -> Result<Output, SQLiteError> {
       try self.runOnConnection(context, workLimit, isText, body)
     }
+    let start = ContinuousClock.now
     let result = if let loan { try loan.withoutMachine(run) } else { try run() }
-    guard case .failure = result, database.writeCount != writeCount, database.isUndoable else {
-      return result
+    guard case .failure = result else { return result }
+    if database.writeCount != writeCount, database.isUndoable {
+      (self.open, self.files.failure) = (nil, nil)
+      database.undoWrites()
+      raft_trim_heap()
+    } else if start.duration(to: .now) > .milliseconds(50) {
+      // A short one cannot have used much memory.
+      raft_trim_heap()
     }
-    self.open = nil
-    self.files.failure = nil
-    database.undoWrites()
-    raft_trim_heap()
     return result
   }
 
@@ -127,16 +130,8 @@ final class Evaluator {
     if rules.isOverdue, case .failure = result { self.open = nil }
     self.hasAnalyzed = self.hasAnalyzed || rules.hasAnalyzed || rules.script.changesStoredSettings
     guard case .success = result, rules.wantsVacuum else { return result }
-    return try self.vacuum(connection).flatMap { result }
-  }
-
-  private func vacuum(_ connection: Connection) throws(StorageError) -> Result<Void, SQLiteError> {
-    // It attaches a temporary database.
-    sqlite3_limit(connection.handle, SQLITE_LIMIT_ATTACHED, 1)
-    defer { sqlite3_limit(connection.handle, SQLITE_LIMIT_ATTACHED, 0) }
-    return try self.attempt(on: connection) {
-      _ = try self.files.system?.whileKnown { try connection.run("VACUUM", under: nil) { _, _ in } }
-    }
+    return try self.attempt(on: connection) { try connection.vacuum(through: self.files.system) }
+      .flatMap { result }
   }
 
   /// Runs a transaction, and rolls it back if it fails; throws if the pending pages may then be wrong.
@@ -161,6 +156,9 @@ final class Evaluator {
     if failure.kind == .full, failure == connection.failure { return .failure(.noPageLeft) }
     return .failure(SQLiteError(.limit, "the command lacks memory or space: \(failure.message)"))
   }
+
+  /// By how many pages the commands since the last effect have shortened the database.
+  var droppedPageCount: Int { self.files.database.droppedPageCount }
 
   /// Returns the effect of the commands since the last call; `nil` if they have written nothing.
   func takeEffect() throws(StorageError) -> (any Effect)? {

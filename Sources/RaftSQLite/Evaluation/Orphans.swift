@@ -33,7 +33,9 @@ struct Orphans {
       let count = try found.get()
       if before == nil { spare -= count }
       guard spare >= 0, count <= (try before?.get() ?? count) else {
-        throw .foreignKey(" in \(table)")
+        throw .foreignKey(
+          " in \(table): foreign keys have no actions in a migration, so change those rows in it too"
+        )
       }
     }
   }

@@ -66,6 +66,8 @@ final class PendingDatabase: VirtualFile, PageSource {
 
   var hasChanges: Bool { !self.top.offsets.isEmpty || self.top.new != self.top.old }
 
+  var droppedPageCount: Int { self.top.old.pageCount - self.top.new.pageCount }
+
   var hasPendingPages: Bool { self.hasChanges || !self.proposed.layers.isEmpty }
 
   func read(into bytes: UnsafeMutableRawPointer, count: Int, at offset: Int) throws(StorageError) {

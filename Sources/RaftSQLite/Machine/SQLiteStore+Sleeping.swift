@@ -42,6 +42,8 @@ extension SQLiteStore: SleepingStore {
 
   package var isBusy: Bool { self.longWork.isRunning }
 
+  package var hasLongCommand: Bool { self.effects.loan != nil }
+
   /// Whether the database is in format 2; `nil` while it is closed.
   var takesEffects: Bool? { self.writer.map { $0.pages != nil } ?? self.asleep?.takesEffects }
 

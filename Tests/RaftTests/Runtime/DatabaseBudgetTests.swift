@@ -11,6 +11,7 @@ struct DatabaseBudgetTests {
     let isBusy = false
     var isAwake = false
     var canSleep = true
+    var hasLongCommand = false
     private let requests = Guarded(0)
     private let account: DatabaseAccount
     private var turn: Promise<Void>?
@@ -129,6 +130,21 @@ struct DatabaseBudgetTests {
     #expect(self.budget.openCount == 0 && self.timers.withLock { $0.isEmpty })
   }
 
+  @Test("Long commands in all slots keep no other database waiting")
+  func longCommands() {
+    for tenant in [self.a, self.b] {
+      (tenant.hasLongCommand, tenant.canSleep) = (true, false)
+      tenant.use()
+    }
+    self.c.use()
+    #expect(self.budget.openCount == 3 && !self.a.isAsked && !self.b.isAsked)
+    for tenant in [self.a, self.b] {
+      tenant.hasLongCommand = false
+      tenant.use()
+    }
+    #expect(self.c.isAsked)
+  }
+
   @Test("None sleeps for being idle while many others open")
   func filling() {
     let budget = DatabaseBudget(slotCount: 999) { [timers] job in timers.withLock { $0.append(job) }
@@ -141,6 +157,25 @@ struct DatabaseBudgetTests {
     #expect(!tenants[0].isAsked)
     for _ in 1...2 { self.sweep() }
     #expect(tenants[0].isAsked && tenants[399].isAsked)
+  }
+
+  @Test("While many are written, an idle one keeps its pages until memory is short, or it is old")
+  func deferredWrites() {
+    func sweepsUntilWrite(beside count: Int, of pageCount: Int) -> Int? {
+      let writes = DeferredWrites { [timers] job in timers.withLock { $0.append(job) } }
+      let isAsked = Guarded(false)
+      let idle = DatabaseAccount(in: self.budget) { _ in isAsked.withLock { $0 = true } }
+      let others = (0..<count).map { _ in DatabaseAccount(in: self.budget) { _ in } }
+      #expect(writes.admit(1, of: idle) { _ in })
+      return (1...200).first { _ in
+        for other in others { #expect(writes.admit(pageCount, of: other) { _ in }) }
+        self.sweep()
+        return isAsked.withLock { $0 }
+      }
+    }
+    #expect(sweepsUntilWrite(beside: 10, of: 1) == 2)
+    #expect(sweepsUntilWrite(beside: 100, of: 1) == 101)
+    #expect(sweepsUntilWrite(beside: 400, of: 32) == 2)
   }
 
   @Test("The write-ahead logs share their bytes")
