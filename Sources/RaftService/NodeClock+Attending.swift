@@ -10,4 +10,13 @@ extension NodeClock {
       do throws(Failure) { return .success(try await call()) } catch { return .failure(error) }
     }.get()
   }
+
+  /// Runs work that grows with the state, which must not hold up the thread that sends heartbeats.
+  func inBackground<Value: Sendable, Failure: Error>(_ work: () async throws(Failure) -> Value)
+    async throws(Failure) -> Value
+  {
+    try await withTaskExecutorPreference(self.taskExecutor ?? globalConcurrentExecutor) {
+      () throws(Failure) in try await work()
+    }
+  }
 }

@@ -152,19 +152,6 @@ struct BackupFaultTests {
     }
   }
 
-  @Test("A download gives up a snapshot that never finishes")
-  func endlessSnapshot() async throws {
-    try await LoopbackSite.with { site in
-      let error = await #expect(throws: ClusterError.self) {
-        try await Backup.download(to: site.file, deadline: SystemClock().deadline(in: .zero)) {
-          let isFirst = try $0.decoded(as: Backup.Request.self) == .begin(isLocal: false)
-          return [UInt8](encoding: isFirst ? Backup.Response.begun(transfer: 1) : .pending)
-        }
-      }
-      #expect(error?.message.contains("does not finish") == true)
-    }
-  }
-
   @Test("A restore fails for a group that has another backup, and restores the rest")
   func otherBackup() async throws {
     try await Hosts.with(1) { old in

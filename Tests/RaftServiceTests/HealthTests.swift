@@ -89,6 +89,44 @@ struct HealthTests {
         try await cluster.advance(by: .seconds(6))
       }
       #expect(await Self.problems(of: leader) == ["writes_failing": false])
+      // The good writes between them do not hide a later outage.
+      for _ in 0..<50 { try await leader.write(1) }
+      for _ in 0..<4 {
+        leader.node.noteFailedWrite(.outcomeUnknown, "timeout")
+        try await cluster.advance(by: .seconds(2))
+      }
+      #expect(await Self.problems(of: leader) == ["writes_failing": true])
+    }
+  }
+
+  @Test("A busy group does not hide one whose writes all fail")
+  func failingGroup() async throws {
+    try await TestCluster.runHosts(machine: Self.machine) { hosts in
+      for name in ["busy", "bad"] { try await hosts[1].createGroup(name) }
+      let (busy, bad) = try await (hosts[1].group("busy"), hosts[1].group("bad"))
+      for _ in 0..<4 {
+        for group in [bad, busy] { group.node.noteFailedWrite(.outcomeUnknown, "timeout") }
+        for _ in 0..<12 { try await busy.write(1) }
+        try await hosts.advance(by: .seconds(2))
+      }
+      let problems = try await hosts[1].registry.status.health?.problems ?? []
+      #expect(problems.map(\.description) == ["writes fail in the group 'bad': timeout"])
+    }
+  }
+
+  @Test("A backup gives up a snapshot that never finishes")
+  func endlessSnapshot() async throws {
+    try await TestCluster.run(Tally()) { cluster in
+      let server = try await cluster.follower
+      try await server.write(1)
+      cluster.hangDisk(of: Int(server.node.id.rawValue))
+      defer { cluster.hangDisk(of: nil) }
+      let error = await #expect(throws: ClusterError.self) {
+        try await server.node.clock.attending {
+          _ = try await server.backupSource(.local, within: .seconds(2))
+        }
+      }
+      #expect(error?.message.contains("does not finish") == true)
     }
   }
 

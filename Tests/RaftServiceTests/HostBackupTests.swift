@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftFileStore
 import RaftFiles
+import TestNodes
 import TestPace
 import Testing
 
@@ -194,6 +195,22 @@ struct HostBackupTests {
         }
       }
       await #expect(throws: HostBackupError.self) { try await client.restore(from: path) }
+    }
+  }
+
+  @Test("A restore gives up a replica that never finishes reading the backup")
+  func endlessFill() async throws {
+    try await Self.withBackup(of: ["a"]) { path in
+      let clock = ManualClock()
+      let client = HostBackupClient(limit: Self.limit, clock: clock) { call in
+        clock.advance(by: .seconds(10))
+        guard case .locate = call else { return .filling }
+        return .located(.init(number: 1, servers: [1], restorer: 1, hasLostMajority: false))
+      }
+      let error = await #expect(throws: HostBackupError.self) {
+        try await client.restore(from: path)
+      }
+      #expect(error?.groups["a"]?.contains("still restoring") == true)
     }
   }
 

@@ -46,15 +46,31 @@ package final class WriteMonitor: Sendable {
     package let recent: Histogram
   }
 
-  /// The writes that have failed for one reason.
+  /// Why and where writes fail.
+  package struct Cause: Hashable, Sendable {
+    package let reason: Reason
+    package let group: UInt64?
+  }
+
+  /// The latest run of writes that have failed for one cause.
+  ///
+  /// It ends with a pause of ``WriteMonitor/failureGap``, or when applied entries outweigh it.
   package struct Failures: Sendable {
-    package fileprivate(set) var count = 0
-    /// The last one, and the first after the last pause of ``WriteMonitor/failureGap``.
-    package fileprivate(set) var (last, first) = (Instant(nanoseconds: 0), Instant(nanoseconds: 0))
-    /// The failures since that first one, and how many batches were applied before it.
-    package fileprivate(set) var (recentCount, appliedCount) = (0, 0)
-    package fileprivate(set) var message = ""
-    package fileprivate(set) var group: UInt64?
+    /// Some callers give up early, so a timeout weighs only as much as this many applied entries.
+    private static var timeoutWeight: UInt64 { 5 }
+
+    package private(set) var (first, last) = (Instant(nanoseconds: 0), Instant(nanoseconds: 0))
+    package private(set) var message = ""
+    private var (weight, applied) = (UInt64(0), UInt64(0))
+
+    fileprivate mutating func add(_ message: String, applied: UInt64, at now: Instant) {
+      self.weight -= min(self.weight, applied - min(applied, self.applied))
+      if self.weight == 0 || self.last + WriteMonitor.failureGap < now {
+        (self.first, self.weight) = (now, 0)
+      }
+      self.weight = min(self.weight + Self.timeoutWeight, 64 * Self.timeoutWeight)
+      (self.last, self.message, self.applied) = (now, message, applied)
+    }
   }
 
   private struct State {
@@ -63,17 +79,20 @@ package final class WriteMonitor: Sendable {
     var (marked, former) = (Stage.allCases.map { _ in Histogram() }, [Histogram]())
     var periodEnd = Instant(nanoseconds: .min / 2)
     var writeCount = 0
-    var failures: [Reason: Failures] = [:]
+    var failureCounts: [Reason: Int] = [:]
+    var failures: [Cause: Failures] = [:]
 
     mutating func advance(to now: Instant) {
       guard now >= self.periodEnd else { return }
       self.former = now < self.periodEnd + WriteMonitor.period ? self.marked : self.totals
       (self.marked, self.periodEnd) = (self.totals, now + WriteMonitor.period)
+      self.failures = self.failures.filter { now < $1.last + WriteMonitor.failureMemory }
     }
   }
 
   /// After so long without a failure, writes count as working again.
   package static var failureGap: Duration { .seconds(15) }
+  private static var failureMemory: Duration { .seconds(60) }
   private static var period: Duration { .seconds(20) }
 
   private let state = Guarded(State())
@@ -92,17 +111,11 @@ package final class WriteMonitor: Sendable {
     }
   }
 
-  fileprivate func add(_ reason: Reason, _ message: String, in group: UInt64?, at now: Instant) {
+  fileprivate func add(_ cause: Cause, _ message: String, applied: UInt64, at now: Instant) {
     self.state.withLock { state in
-      var failures = state.failures[reason] ?? Failures()
-      if failures.count == 0 || failures.last + Self.failureGap < now {
-        (failures.first, failures.recentCount) = (now, 0)
-        failures.appliedCount = state.totals[Stage.apply.rawValue].count
-      }
-      failures.count += 1
-      failures.recentCount += 1
-      (failures.last, failures.message, failures.group) = (now, message, group)
-      state.failures[reason] = failures
+      state.advance(to: now)
+      state.failureCounts[cause.reason, default: 0] += 1
+      state.failures[cause, default: Failures()].add(message, applied: applied, at: now)
     }
   }
 
@@ -119,7 +132,13 @@ package final class WriteMonitor: Sendable {
   /// The commands that were committed under this server's leadership.
   package var writeCount: Int { self.state.withLock { $0.writeCount } }
 
-  package var failures: [Reason: Failures] { self.state.withLock { $0.failures } }
+  /// The failed writes since the start.
+  package var failureCounts: [Reason: Int] { self.state.withLock { $0.failureCounts } }
+
+  /// The failures of the last minute.
+  package func failures(at now: Instant) -> [Cause: Failures] {
+    self.state.withLock { $0.failures }.filter { now < $1.last + Self.failureMemory }
+  }
 }
 
 extension RaftNode {
@@ -133,7 +152,10 @@ extension RaftNode {
 
   /// Tells the monitor, if there is one, that a valid write has failed.
   package func noteFailedWrite(_ reason: WriteMonitor.Reason, _ message: String) {
+    // No success makes up for the other reasons.
+    let isTimeout = reason == .unavailable || reason == .outcomeUnknown
     self.core.instruments.plan.monitor?.add(
-      reason, message, in: self.hosting?.group, at: self.clock.now())
+      .init(reason: reason, group: self.hosting?.group), message,
+      applied: isTimeout ? self.metrics.applied?.index.rawValue ?? 0 : 0, at: self.clock.now())
   }
 }

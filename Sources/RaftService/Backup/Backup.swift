@@ -31,12 +31,10 @@ package enum Backup {
   ///
   /// `call` passes a body to `RaftServer.respondToBackup` of always the same server, and may retry.
   /// Bodies have less than 100 bytes, and responses about 256 KiB.
-  ///
-  /// - Parameter deadline: Until when the server may build its snapshot.
   @discardableResult
   package static func download(
     to path: String, on volume: BackupVolume? = nil, consistency: ReadConsistency = .linearizable,
-    deadline: Deadline? = nil, progress: (@Sendable (BackupProgress) -> Void)? = nil,
+    progress: (@Sendable (BackupProgress) -> Void)? = nil,
     call: ([UInt8]) async throws -> [UInt8]
   ) async throws -> BackupInfo {
     func send(_ request: Request) async throws -> Response {
@@ -61,10 +59,7 @@ package enum Backup {
             try Task.checkCancellation()
             switch try await send(.read(transfer: opened, offset: offset)) {
             case .piece(let bytes, let total): return (bytes, total)
-            case .pending:
-              guard offset == 0, deadline?.isOver == true else { continue }
-              throw ClusterError(
-                .unavailable, "its snapshot does not finish: check its state machine")
+            case .pending: continue
             default: throw Self.unexpected
             }
           }
@@ -80,6 +75,8 @@ package enum Backup {
     return info
   }
 
+  /// How long a server may take to build the snapshot of a backup, or to restore it in a group.
+  static let snapshotLimit = Duration.seconds(600)
   private static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
 
   /// Writes pieces under a temporary name until one is empty, then verifies and renames the file.

@@ -12,8 +12,6 @@ struct HostBackupClient: Sendable {
   private static let timeoutsMax = 8
   /// After so many in a row have not responded, the others are not tried.
   private static let silentMax = 64
-  /// A group whose snapshot takes longer must not keep the backup of the others from ending.
-  private static let snapshotLimit = Duration.seconds(600)
   private static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
 
   /// How long a group is retried after its first failure.
@@ -80,9 +78,7 @@ struct HostBackupClient: Sendable {
       let server = location.servers[attempt % location.servers.count]
       let file = FilePath.joining(directory, HostBackupInfo.Group.file(location.number))
       do {
-        let backup = try await Backup.download(
-          to: file, on: volume, deadline: self.clock.deadline(in: Self.snapshotLimit)
-        ) {
+        let backup = try await Backup.download(to: file, on: volume) {
           try await self.download($0, of: location.number, at: server)
         }
         groups.withLock {
@@ -208,7 +204,12 @@ struct HostBackupClient: Sendable {
     async throws
   {
     let step = HostBackupCall.Step.fill(checksum: group.backup.checksum)
-    while try await self.call(.relay(step, group: location.number, to: server)) == .filling {}
+    let deadline = self.clock.deadline(in: Backup.snapshotLimit)
+    while try await self.call(.relay(step, group: location.number, to: server)) == .filling {
+      guard deadline.isOver else { continue }
+      throw ClusterError(
+        .invalid, "server \(server) is still restoring it: check its disk, and repeat")
+    }
   }
 
   // MARK: Calls

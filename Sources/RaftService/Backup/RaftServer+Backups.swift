@@ -82,15 +82,30 @@ extension RaftServer {
     }
   }
 
-  private func backupSource(_ consistency: ReadConsistency) async throws(ClusterError)
-    -> BackupSource
+  func backupSource(_ consistency: ReadConsistency, within limit: Duration = Backup.snapshotLimit)
+    async throws(ClusterError) -> BackupSource
   {
     try await self.read(consistency) { _ in }
     let header = BackupHeader(
       isLocal: consistency == .local, node: self.node.id, createdAt: self.node.clock.timestamp(),
       machine: BackupHeader.name(of: Machine.self))
+    let built = Promise<Result<any StoredSnapshot, StorageError>>()
+    let builder = Task(executorPreference: self.node.clock.taskExecutor) { [node] in
+      do throws(StorageError) {
+        let snapshot = try await node.currentSnapshot()
+        built.fulfill(.success(snapshot))
+      } catch {
+        built.fulfill(.failure(error))
+      }
+    }
+    defer { builder.cancel() }
+    guard let outcome = await built.value(within: limit, on: self.node.clock) else {
+      let reason =
+        Task.isCancelled ? "was cancelled" : "does not finish: check the state machine and the disk"
+      throw ClusterError(.unavailable, "the snapshot for the backup \(reason)")
+    }
     do throws(StorageError) {
-      let snapshot = try await self.node.currentSnapshot()
+      let snapshot = try outcome.get()
       guard snapshot.meta.form == .data else {
         throw StorageError(.application, "the state machine's snapshots only refer to its state")
       }

@@ -59,6 +59,10 @@ extension RaftHost {
 
   /// What this server knows; no group is woken.
   public var status: HostStatus {
+    get async { await self.clock.inBackground { await self.currentStatus } }
+  }
+
+  private var currentStatus: HostStatus {
     get async {
       let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
       let (present, replicas) = (self.nodes.present, self.replicas.withLock { $0.all })
@@ -94,8 +98,12 @@ extension RaftHost {
 
   /// The directory's counters and gauges, and the numbers of ``status``, in the text format of Prometheus.
   public var prometheusText: String {
+    get async { await self.clock.inBackground { await self.currentPage } }
+  }
+
+  private var currentPage: String {
     get async {
-      let status = await self.status
+      let status = await self.currentStatus
       var page = PrometheusText()
       page.gauge("raft_groups", status.groupCount, "Groups in the directory.")
       page.gauge("raft_groups_hosted", status.replicaCount, "Groups with a replica on this server.")
@@ -140,7 +148,11 @@ extension RaftHost {
   }
 
   var problems: [ServerHealth.Problem] {
-    get async { await self.problems(in: self.status, misplacedCount: self.misplacedCount) }
+    get async {
+      await self.clock.inBackground {
+        await self.problems(in: self.currentStatus, misplacedCount: self.misplacedCount)
+      }
+    }
   }
 
   func name(of group: UInt64) -> String? {

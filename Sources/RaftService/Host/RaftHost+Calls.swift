@@ -38,10 +38,12 @@ extension RaftHost: GroupHost {
   }
 
   func registerOperatorCalls(in table: inout ServiceTable) {
-    table.handle(Calls.groups) { limit, _ in
-      var status = await self.status
-      status.groups = Array(status.groups.prefix(max(0, limit)))
-      return status
+    table.handle(Calls.groups.name) { request in
+      try await self.clock.inBackground {
+        var status = await self.status
+        status.groups = Array(status.groups.prefix(max(0, try request.body.decoded(as: Int.self))))
+        return [UInt8](message: status)
+      }
     }
     table.handle(Calls.hostBackup) { call, _ in await self.respond(to: call) }
     table.handle(Calls.recover) { request, _ in

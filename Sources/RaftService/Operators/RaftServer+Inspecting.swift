@@ -29,8 +29,7 @@ extension RaftServer {
       _ body: @escaping @Sendable (ApplicationCall, Deadline) async throws -> Value
     ) {
       table.handle(call.name) { request in
-        // Long lists are not made on the thread that sends heartbeats.
-        try await withTaskExecutorPreference(clock.taskExecutor ?? globalConcurrentExecutor) {
+        try await clock.inBackground {
           var request: ApplicationCall = try request.body.decoded()
           let countMax = call == .query ? OperatorClient.rowsMax : OperatorClient.listedMax
           request.count = min(max(request.count, 0), countMax)

@@ -24,7 +24,7 @@ extension RaftServer {
       problems: problems.filter(\.affectsWrites) + problems.filter { !$0.affectsWrites },
       sync: .init(times[0]), commit: .init(times[1]), apply: .init(times[2]),
       writeCount: monitor.writeCount,
-      failedWriteCount: monitor.failures.values.reduce(0) { $0 + $1.count },
+      failedWriteCount: monitor.failureCounts.values.reduce(0, +),
       lastBackup: backup?.last, backupInterval: backup?.interval, isHost: self.isRegistry)
   }
 
@@ -39,25 +39,21 @@ extension RaftServer {
 
   /// A few failures in a row are part of each election, so only lasting ones affect writes.
   private func failedWrites(at now: Instant) -> [ServerHealth.Problem] {
-    var problems: [ServerHealth.Problem] = []
-    for (reason, failures) in self.shared.monitor.failures.sorted(by: { $0.1.last > $1.1.last })
-    where now < failures.last + .seconds(60) {
-      var location = ""
-      if let group = failures.group, let name = self.host?.name(of: group) {
-        location = " in the group '\(name)'"
-      }
-      // Some callers give up early, so timeouts count only if they are frequent.
-      let applied =
-        self.shared.monitor.times(of: .apply, at: now).total.count - failures.appliedCount
-      let isRare =
-        [.unavailable, .outcomeUnknown].contains(reason) && applied > 5 * failures.recentCount
-      let isLasting = reason == .quota || !isRare && failures.first + .seconds(5) <= failures.last
-      let isPresent = isLasting && now < failures.last + WriteMonitor.failureGap
-      let text = "writes \(isPresent ? "fail" : "have failed")\(location): \(failures.message)"
-      problems.append(
-        .init(reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent))
+    func isPresent(_ cause: WriteMonitor.Cause, _ failures: WriteMonitor.Failures) -> Bool {
+      (cause.reason == .quota || failures.first + .seconds(5) <= failures.last)
+        && now < failures.last + WriteMonitor.failureGap
     }
-    return problems
+    let all = self.shared.monitor.failures(at: now).sorted { $0.1.last > $1.1.last }
+    var reasons: Set<WriteMonitor.Reason> = []
+    // Each reason is named once, with the group where it is worst.
+    return (all.filter(isPresent) + all).filter { reasons.insert($0.0.reason).inserted }.map {
+      cause, failures in
+      let location = cause.group.flatMap { self.host?.name(of: $0) }.map { " in the group '\($0)'" }
+      let isPresent = isPresent(cause, failures)
+      let text =
+        "writes \(isPresent ? "fail" : "have failed")\(location ?? ""): \(failures.message)"
+      return .init(cause.reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent)
+    }
   }
 
   /// A cluster whose servers are far apart has longer timeouts, and so a higher limit.
@@ -160,7 +156,8 @@ extension ServerHealth.Problem {
       case .paused: "Deploy a build that can apply the entry, or use 'raftctl skip'."
       case .unfitMachine: "Give the server the same SQLite and extensions as the others."
       case .copy: "Start the server at its own address, or empty its directory."
-      case .leftBehind, .removed: "Empty the server's directory, so that it joins again."
+      case .leftBehind, .removed:
+        "Empty its directory and restart it; if it has no peers, also add it to the cluster again."
       case .diskStalled: "Check the disk."
       case .rolledBack: "Start the other servers, which refill this one."
       case .corrupt: "Start the other servers, which supply the data."

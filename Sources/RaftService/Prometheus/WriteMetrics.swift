@@ -18,10 +18,10 @@ extension WriteMonitor {
         bounds: bounds, counts: total.buckets, sum: "\(total.seconds)")
     }
     page.counter("raft_writes_committed_total", self.writeCount, "Commands committed as a leader.")
-    let failures = self.failures
+    let failures = self.failureCounts
     page.family(
       "raft_writes_failed_total", "counter", "Valid writes that have failed at this server.",
-      Reason.allCases.map { ("{reason=\"\($0.rawValue)\"}", failures[$0]?.count ?? 0) })
+      Reason.allCases.map { ("{reason=\"\($0.rawValue)\"}", failures[$0] ?? 0) })
     return page.text
   }
 }
