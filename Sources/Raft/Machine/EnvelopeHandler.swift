@@ -139,11 +139,15 @@ extension MachineBox {
         let writer = self.writers.writer(at: logID.index), writer.last == logID.index
       else { return }
       // Only a durable machine has these, and envelopes have no response for them.
-      guard writer.form != .submission else {
-        return self.report(writer.token, .failure(.outcomeUnknown))
-      }
+      guard writer.form != .submission else { return self.reportUnknownOutcome(to: writer.token) }
       token = writer.token
     }
     token.continuation(for: LogID.self).resume(returning: .success(logID))
+  }
+
+  /// It is not inlined, since its caller would then look up a generic type for each envelope.
+  @inline(never)
+  private func reportUnknownOutcome(to token: ReplyToken) {
+    self.report(token, .failure(.outcomeUnknown))
   }
 }

@@ -168,7 +168,11 @@ extension ResponseCoder {
   func responses(in outcome: Outbox.Outcome) throws(ClusterError) -> [Value] {
     guard case .several(let outcomes) = outcome else { return [try self.response(in: outcome)] }
     for case .failed(let error) in outcomes where !error.mayHaveTakenEffect { throw error.inPart }
-    return try outcomes.map(self.response(in:))
+    // A closure would look up this generic type for each response.
+    var responses: [Value] = []
+    responses.reserveCapacity(outcomes.count)
+    for outcome in outcomes { responses.append(try self.response(in: outcome)) }
+    return responses
   }
 
   /// Casts a response; comparing the types first saves the runtime's general cast.
