@@ -114,6 +114,20 @@ struct HealthTests {
     }
   }
 
+  @Test("Failures count together if each group has only one")
+  func failingGroups() async throws {
+    try await TestCluster.runHosts(machine: Self.machine) { hosts in
+      let names = ["a", "b", "c", "d"]
+      for name in names { try await hosts[1].createGroup(name) }
+      try await hosts.advance(by: .seconds(5))
+      for name in names {
+        try await hosts[1].group(name).node.noteFailedWrite(.outcomeUnknown, "timeout")
+        try await hosts.advance(by: .seconds(2))
+      }
+      #expect(try await Self.problems(of: hosts[1].registry)["writes_failing"] == true)
+    }
+  }
+
   @Test("A backup gives up a snapshot that never finishes")
   func endlessSnapshot() async throws {
     try await TestCluster.run(Tally()) { cluster in

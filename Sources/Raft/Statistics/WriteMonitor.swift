@@ -13,6 +13,9 @@ package final class WriteMonitor: Sendable {
     case unavailable, overloaded, unsupported, quota
     case storageFull = "storage_full"
     case outcomeUnknown = "outcome_unknown"
+
+    /// Whether a caller can cause it by giving up early; no success makes up for the others.
+    fileprivate var isTimeout: Bool { self == .unavailable || self == .outcomeUnknown }
   }
 
   package struct Histogram: Sendable {
@@ -48,15 +51,21 @@ package final class WriteMonitor: Sendable {
 
   /// Why and where writes fail.
   package struct Cause: Hashable, Sendable {
+    package enum Scope: Hashable, Sendable {
+      case node(group: UInt64?)
+      /// All groups of a host together, since each of them may be written too seldom to tell.
+      case groups
+    }
+
     package let reason: Reason
-    package let group: UInt64?
+    package let scope: Scope
   }
 
   /// The latest run of writes that have failed for one cause.
   ///
   /// It ends with a pause of ``WriteMonitor/failureGap``, or when applied entries outweigh it.
   package struct Failures: Sendable {
-    /// Some callers give up early, so a timeout weighs only as much as this many applied entries.
+    /// A timeout weighs as much as this many applied entries.
     private static var timeoutWeight: UInt64 { 5 }
 
     package private(set) var (first, last) = (Instant(nanoseconds: 0), Instant(nanoseconds: 0))
@@ -111,11 +120,20 @@ package final class WriteMonitor: Sendable {
     }
   }
 
-  fileprivate func add(_ cause: Cause, _ message: String, applied: UInt64, at now: Instant) {
+  fileprivate func add(
+    _ reason: Reason, _ message: String, in group: UInt64?, applied: UInt64, at now: Instant
+  ) {
     self.state.withLock { state in
+      func add(to scope: Cause.Scope, applied: UInt64) {
+        state.failures[Cause(reason: reason, scope: scope), default: Failures()]
+          .add(message, applied: reason.isTimeout ? applied : 0, at: now)
+      }
       state.advance(to: now)
-      state.failureCounts[cause.reason, default: 0] += 1
-      state.failures[cause, default: Failures()].add(message, applied: applied, at: now)
+      state.failureCounts[reason, default: 0] += 1
+      add(to: .node(group: group), applied: applied)
+      if group != nil {
+        add(to: .groups, applied: UInt64(state.totals[Stage.apply.rawValue].count))
+      }
     }
   }
 
@@ -152,10 +170,9 @@ extension RaftNode {
 
   /// Tells the monitor, if there is one, that a valid write has failed.
   package func noteFailedWrite(_ reason: WriteMonitor.Reason, _ message: String) {
-    // No success makes up for the other reasons.
-    let isTimeout = reason == .unavailable || reason == .outcomeUnknown
     self.core.instruments.plan.monitor?.add(
-      .init(reason: reason, group: self.hosting?.group), message,
-      applied: isTimeout ? self.metrics.applied?.index.rawValue ?? 0 : 0, at: self.clock.now())
+      reason, message, in: self.hosting?.group,
+      applied: reason.isTimeout ? self.metrics.applied?.index.rawValue ?? 0 : 0,
+      at: self.clock.now())
   }
 }

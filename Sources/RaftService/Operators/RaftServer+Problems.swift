@@ -43,15 +43,20 @@ extension RaftServer {
       (cause.reason == .quota || failures.first + .seconds(5) <= failures.last)
         && now < failures.last + WriteMonitor.failureGap
     }
-    let all = self.shared.monitor.failures(at: now).sorted { $0.1.last > $1.1.last }
+    let all = self.shared.monitor.failures(at: now).sorted {
+      ($0.1.last, $0.0.scope == .groups ? 0 : 1) > ($1.1.last, $1.0.scope == .groups ? 0 : 1)
+    }
     var reasons: Set<WriteMonitor.Reason> = []
     // Each reason is named once, with the group where it is worst.
     return (all.filter(isPresent) + all).filter { reasons.insert($0.0.reason).inserted }.map {
       cause, failures in
-      let location = cause.group.flatMap { self.host?.name(of: $0) }.map { " in the group '\($0)'" }
+      var location = ""
+      if case .node(let group?) = cause.scope, let name = self.host?.name(of: group) {
+        location = " in the group '\(name)'"
+      }
       let isPresent = isPresent(cause, failures)
       let text =
-        "writes \(isPresent ? "fail" : "have failed")\(location ?? ""): \(failures.message)"
+        "writes \(isPresent ? "fail" : "have failed")\(location): \(failures.message)"
       return .init(cause.reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent)
     }
   }
