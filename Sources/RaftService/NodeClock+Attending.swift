@@ -1,4 +1,5 @@
 import Raft
+import RaftConcurrency
 
 extension NodeClock {
   /// Runs a call that may need time, so that a test's clock moves while the test waits for it.
@@ -15,8 +16,6 @@ extension NodeClock {
   func inBackground<Value: Sendable, Failure: Error>(_ work: () async throws(Failure) -> Value)
     async throws(Failure) -> Value
   {
-    try await withTaskExecutorPreference(self.taskExecutor ?? globalConcurrentExecutor) {
-      () throws(Failure) in try await work()
-    }
+    try await onExecutor(self.taskExecutor ?? globalConcurrentExecutor, work)
   }
 }

@@ -50,6 +50,13 @@ struct ThreadTests {
     #expect(order.withLock { $0 } == Array(0..<1000))
   }
 
+  @Test("Work on another executor runs there before it first suspends")
+  func executorChange() async throws {
+    let thread = try BackgroundThread(named: "other")
+    let expected = await Task.detached(executorPreference: thread) { raft_thread_number() }.value
+    #expect(await onExecutor(thread) { raft_thread_number() } == expected)
+  }
+
   @Test("The system shows the first 15 bytes of a name", .linuxOnly("/proc"))
   func names() async throws {
     let worker = try WorkerThread(named: "raft-with-a-long-name")

@@ -70,7 +70,7 @@ final class FrozenSnapshot: StoredSnapshot {
   /// Serializes the state once to compute its length and hash, which a transfer sends first.
   init(_ frozen: MachineWorker.Frozen, on thread: (any TaskExecutor)?) async throws(StorageError) {
     let hash = Monitor(ContentHash())
-    try await withTaskExecutorPreference(thread) { () throws(StorageError) in
+    try await onExecutor(thread) { () throws(StorageError) in
       try await Self.write(frozen) { bytes in hash.withLock { $0.update(with: bytes) } }
     }
     var meta = frozen.meta

@@ -27,7 +27,7 @@ extension RaftServer {
     let store = try await self.read(within: .seconds(60)) { $0.store }
     if !replacing, try await store.query({ try $0.connection.hasTables() }) { return false }
     let thread = try BackgroundThread(named: "raft-import")
-    let copy = try await withTaskExecutorPreference(thread) {
+    let copy = try await onExecutor(thread) {
       try await DatabaseImport.make(of: path, for: store) { progress($0 / 2) }
     }
     let isKept = Guarded(false)

@@ -24,17 +24,10 @@ extension RaftServer {
     _ query: Query, consistency: ReadConsistency = .linearizable,
     within limit: Duration = .seconds(10)
   ) async throws -> Query.Response {
-    try await self.besideSockets { () throws(ClusterError) in
+    // An idle machine is read on the caller's thread.
+    try await self.node.clock.inBackground { () throws(ClusterError) in
       try await self.read(consistency, within: limit) { query.result(on: $0) }
     }.get()
-  }
-
-  /// An idle machine is read on the caller's thread, which must not be the one that sends heartbeats.
-  fileprivate func besideSockets<Value: Sendable>(
-    _ body: () async throws(ClusterError) -> Value
-  ) async throws(ClusterError) -> Value {
-    try await withTaskExecutorPreference(
-      self.node.clock.taskExecutor ?? globalConcurrentExecutor, operation: body)
   }
 }
 
@@ -48,7 +41,7 @@ extension ReplicatedQuery {
     async throws(ClusterError) -> [UInt8]?
   {
     guard let server = server as? RaftServer<State> else { return nil }
-    return try await server.besideSockets { () throws(ClusterError) in
+    return try await server.node.clock.inBackground { () throws(ClusterError) in
       try Self.bytes(of: await server.read(consistency, within: limit) { self.result(on: $0) })
     }
   }

@@ -42,7 +42,7 @@ extension RaftHost: GroupHost {
       try await self.clock.inBackground {
         var status = await self.status
         status.groups = Array(status.groups.prefix(max(0, try request.body.decoded(as: Int.self))))
-        return [UInt8](message: status)
+        return [UInt8](message: Optional(status))
       }
     }
     table.handle(Calls.hostBackup) { call, _ in await self.respond(to: call) }

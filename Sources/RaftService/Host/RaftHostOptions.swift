@@ -41,7 +41,7 @@ public struct RaftHostOptions: Sendable {
   ///
   /// The others sleep until they are needed, which costs a write three syncs. The default, from 32 to
   /// 4,096, follows from the limits of the process: one for each 15 descriptors beyond 1,024, and for each
-  /// 8 MiB of memory.
+  /// 8 MiB of memory. Up to 32 more are open while they run long commands.
   public var openDatabasesMax: Int {
     get {
       self.chosenDatabasesMax

@@ -20,7 +20,9 @@ extension RaftServer {
 
   /// Adds the handlers for `raftctl`; the port checks its credentials.
   func registerOperatorCalls(in table: inout ServiceTable) {
-    table.handle(OperatorCall.status.name) { _ in [UInt8](encoding: await self.status) }
+    table.handle(OperatorCall.status.name) { _ in
+      await self.node.clock.inBackground { [UInt8](encoding: await self.status) }
+    }
     table.handle(OperatorCall.backup.name) { try await self.respondToBackup($0.body) }
     self.handle(.canStop, in: &table) {
       .checked(try await self.canStop($0.node ?? self.node.id, within: $0.limit))
