@@ -1,6 +1,6 @@
 /// Runs the work on this executor from its beginning; with `nil`, where the task is.
 ///
-/// A preference alone may move a task only when it first suspends.
+/// A preference alone may move a task only when it first suspends. Work of an actor stays on that actor.
 package func onExecutor<Value: Sendable, Failure: Error>(
   _ executor: (any TaskExecutor)?, _ work: () async throws(Failure) -> Value
 ) async throws(Failure) -> Value {

@@ -114,6 +114,20 @@ struct HealthTests {
     }
   }
 
+  @Test("A timeout beside each large batch of a group does not affect the status")
+  func rareTimeoutsOfGroup() async throws {
+    try await TestCluster.runHosts(machine: Self.machine) { hosts in
+      try await hosts[1].createGroup("a")
+      let group = try await hosts[1].group("a")
+      for _ in 0..<4 {
+        group.node.noteFailedWrite(.outcomeUnknown, "timeout")
+        _ = try await group.write(contentsOf: Array(repeating: 1, count: 50))
+        try await hosts.advance(by: .seconds(2))
+      }
+      #expect(try await Self.problems(of: hosts[1].registry)["writes_failing"] == false)
+    }
+  }
+
   @Test("Failures count together if each group has only one")
   func failingGroups() async throws {
     try await TestCluster.runHosts(machine: Self.machine) { hosts in

@@ -105,6 +105,23 @@ import Testing
     }
   }
 
+  private struct Score: ReplicatedState {
+    static let operations: Operations<Score> = ["get": GetScore.self]
+    var value = 7
+  }
+
+  private struct GetScore: ReplicatedQuery {
+    func run(on score: Score) -> Int { score.value }
+  }
+
+  @Test func movesForQueriesOfOtherTasks() async throws {
+    try await TestCluster.run(Score()) { cluster in
+      let follower = try await cluster.follower
+      try await cluster.isolate(.leader)
+      #expect(try await Task.detached { try await follower.read(GetScore()) }.value == 7)
+    }
+  }
+
   @Test func movesUntilATaskHasEnded() async throws {
     try await TestCluster.run(Alarms()) { cluster in
       let (follower, due) = try await (cluster.follower, cluster.now + .seconds(2))

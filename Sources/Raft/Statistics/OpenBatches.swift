@@ -7,6 +7,7 @@ struct OpenBatches {
 
   private var uncommitted = Deque<(last: LogIndex, count: Int, since: Instant)>()
   private var unapplied = Deque<(last: LogIndex, since: Instant)>()
+  private var lastApplied: UInt64 = 0
 
   mutating func appended(_ count: Int, through last: LogIndex, at now: Instant) {
     self.uncommitted.append((last, count, now))
@@ -26,7 +27,9 @@ struct OpenBatches {
   mutating func applied(through last: LogIndex, at now: Instant, _ monitor: WriteMonitor) {
     while let batch = self.unapplied.first, batch.last <= last {
       self.unapplied.removeFirst()
-      monitor.record(.apply, from: batch.since, to: now)
+      let count = batch.last.rawValue - min(batch.last.rawValue, self.lastApplied)
+      self.lastApplied = batch.last.rawValue
+      monitor.record(.apply, from: batch.since, to: now, appliedCount: count)
     }
   }
 }

@@ -87,7 +87,7 @@ package final class WriteMonitor: Sendable {
     /// The totals at the start of this period, and of the one before it.
     var (marked, former) = (Stage.allCases.map { _ in Histogram() }, [Histogram]())
     var periodEnd = Instant(nanoseconds: .min / 2)
-    var writeCount = 0
+    var (writeCount, appliedCount) = (0, UInt64(0))
     var failureCounts: [Reason: Int] = [:]
     var failures: [Cause: Failures] = [:]
 
@@ -108,8 +108,11 @@ package final class WriteMonitor: Sendable {
 
   package init() {}
 
-  /// Adds the time of a batch, and the number of commands that it has committed.
-  func record(_ stage: Stage, from start: Instant, to now: Instant, writeCount: Int = 0) {
+  /// Adds the time of a batch, and the number of commands that it has committed or entries it has applied.
+  func record(
+    _ stage: Stage, from start: Instant, to now: Instant, writeCount: Int = 0,
+    appliedCount: UInt64 = 0
+  ) {
     let nanoseconds = max(0, start.nanoseconds(to: now))
     let bucket = Histogram.bounds.firstIndex { nanoseconds <= $0 * 1000 } ?? Histogram.bounds.count
     self.state.withLock { state in
@@ -117,6 +120,7 @@ package final class WriteMonitor: Sendable {
       state.totals[stage.rawValue].buckets[bucket] += 1
       state.totals[stage.rawValue].seconds += Double(nanoseconds) / 1e9
       state.writeCount += writeCount
+      state.appliedCount &+= appliedCount
     }
   }
 
@@ -132,7 +136,7 @@ package final class WriteMonitor: Sendable {
       state.failureCounts[reason, default: 0] += 1
       add(to: .node(group: group), applied: applied)
       if group != nil {
-        add(to: .groups, applied: UInt64(state.totals[Stage.apply.rawValue].count))
+        add(to: .groups, applied: state.appliedCount)
       }
     }
   }

@@ -24,9 +24,11 @@ extension RaftServer {
     _ query: Query, consistency: ReadConsistency = .linearizable,
     within limit: Duration = .seconds(10)
   ) async throws -> Query.Response {
-    // An idle machine is read on the caller's thread.
-    try await self.node.clock.inBackground { () throws(ClusterError) in
-      try await self.read(consistency, within: limit) { query.result(on: $0) }
+    try await self.node.clock.attending { () throws(ClusterError) in
+      // An idle machine is read on the caller's thread.
+      try await self.node.clock.inBackground { () throws(ClusterError) in
+        try await self.read(consistency, within: limit) { query.result(on: $0) }
+      }
     }.get()
   }
 }

@@ -44,7 +44,7 @@ extension RaftServer {
         && now < failures.last + WriteMonitor.failureGap
     }
     let all = self.shared.monitor.failures(at: now).sorted {
-      ($0.1.last, $0.0.scope == .groups ? 0 : 1) > ($1.1.last, $1.0.scope == .groups ? 0 : 1)
+      ($0.0.scope == .groups ? 0 : 1, $0.1.last) > ($1.0.scope == .groups ? 0 : 1, $1.1.last)
     }
     var reasons: Set<WriteMonitor.Reason> = []
     // Each reason is named once, with the group where it is worst.
