@@ -13,7 +13,7 @@ final class TurnChain {
     return key
   }()
 
-  private var runners: [TurnRunner] = []
+  @exclusivity(unchecked) private var runners: [TurnRunner] = []
 
   /// Whether this thread is running a turn of a chain.
   static var isOpen: Bool { pthread_getspecific(self.slot) != nil }

@@ -42,7 +42,10 @@ public struct EntrySlice: Sendable {
   }
 
   /// The length of all payloads, in bytes.
-  public var byteCount: Int { self.byteRange.count }
+  @inline(__always)
+  public var byteCount: Int {
+    self.count == self.chunk.run.count ? self.chunk.run.byteCount : self.byteRange.count
+  }
 
   /// The bytes that the entries need in memory, including those without payloads.
   var memoryByteCount: Int { self.byteCount + self.count * EntryChunk.entryOverhead }
