@@ -76,7 +76,8 @@ package enum Backup {
   }
 
   /// How long a server may take to build the snapshot of a backup, or to restore it in a group.
-  static let snapshotLimit = Duration.seconds(600)
+  static func snapshotLimit(byteCount: UInt64) -> Duration { .seconds(600 + byteCount >> 20) }
+
   private static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
 
   /// Writes pieces under a temporary name until one is empty, then verifies and renames the file.

@@ -204,7 +204,7 @@ struct HostBackupClient: Sendable {
     async throws
   {
     let step = HostBackupCall.Step.fill(checksum: group.backup.checksum)
-    let deadline = self.clock.deadline(in: Backup.snapshotLimit)
+    let deadline = self.clock.deadline(in: Backup.snapshotLimit(byteCount: group.backup.byteCount))
     while try await self.call(.relay(step, group: location.number, to: server)) == .filling {
       guard deadline.isOver else { continue }
       throw ClusterError(

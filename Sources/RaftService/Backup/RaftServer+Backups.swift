@@ -82,10 +82,14 @@ extension RaftServer {
     }
   }
 
-  func backupSource(_ consistency: ReadConsistency, within limit: Duration = Backup.snapshotLimit)
+  func backupSource(_ consistency: ReadConsistency, within limit: Duration? = nil)
     async throws(ClusterError) -> BackupSource
   {
-    try await self.read(consistency) { _ in }
+    let byteCount = try await self.read(consistency) { [node] _ in node.durableStore?.byteCount ?? 0
+    }
+    let limit =
+      limit
+      ?? max(Backup.snapshotLimit(byteCount: byteCount), self.node.configuration.snapshotTimeout)
     let header = BackupHeader(
       isLocal: consistency == .local, node: self.node.id, createdAt: self.node.clock.timestamp(),
       machine: BackupHeader.name(of: Machine.self))
