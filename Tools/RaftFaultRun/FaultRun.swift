@@ -51,6 +51,8 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     self.steps = (0..<stepCount).map { _ in random.pick(FaultStep.allCases) }
   }
 
+  package var usesSQLite: Bool { self.uses(.sqlite) }
+
   func uses(_ feature: Feature) -> Bool { self.features.contains(feature) }
 
   package var description: String {

@@ -189,7 +189,10 @@ private struct Usage {
     let (pid, files) = (server.child?.pid ?? 0, SystemFileSystem())
     (self.time, self.memory) = (raft_processor_time(pid), ProcessFigures.memory(of: "\(pid)"))
     self.threads = try files.names(in: "/proc/\(pid)/task").count
-    self.descriptors = try files.names(in: "/proc/\(pid)/fd").count
+    // Since Linux 6.2 the size is their number; listing thousands of them would slow the servers down.
+    var status = stat()
+    let count = stat("/proc/\(pid)/fd", &status) == 0 ? Int(status.st_size) : 0
+    self.descriptors = count > 0 ? count : try files.names(in: "/proc/\(pid)/fd").count
   }
 }
 

@@ -12,6 +12,7 @@ struct ServersSubcommand: Equatable {
       Help.Option("seeds", "FIRST..LAST", "The seeds, inclusive. Default: 1..100."),
       Help.Option("steps", "N", "How many faults and acts each run has. Default: 10."),
       Help.Option("jobs", "N", "How many processes run at once. Default: 1."),
+      Help.Option("sqlite", nil, "Of several seeds, run only those that use SQLite."),
       Help.Option("logs", nil, "Print the servers' logs between the steps."),
     ],
     text: """
@@ -25,9 +26,11 @@ struct ServersSubcommand: Equatable {
   private let steps: Int
   private let jobs: Int
   private let showsLogs: Bool
+  private let needsSQLite: Bool
 
   init(_ words: Arguments) throws(UsageError) {
     self.seeds = try RunOptions.seeds(words.value("seeds") ?? "1..100")
+    self.needsSQLite = words.has("sqlite")
     self.steps = try words.number("steps", in: 0...40) ?? 10
     (self.jobs, self.showsLogs) = (try words.number("jobs", in: 1...256) ?? 1, words.has("logs"))
   }
@@ -57,12 +60,14 @@ struct ServersSubcommand: Equatable {
   private func runInProcesses() async throws {
     let directory = try TemporaryDirectory(prefix: "raft-sim-")
     defer { directory.remove() }
-    let state = Guarded((seeds: self.seeds.makeIterator(), failed: [UInt64]()))
+    let state = Guarded((seeds: self.seeds.makeIterator(), count: 0, failed: [UInt64]()))
     let (progress, path) = (Guarded(ProgressLine(interval: .seconds(10))), directory.path)
     try await withThrowingDiscardingTaskGroup { group in
       for _ in 0..<self.jobs {
         group.addTask {
           while let seed = state.withLock({ $0.seeds.next() }) {
+            if self.needsSQLite, !FaultRun(seed: seed, stepCount: 0).usesSQLite { continue }
+            state.withLock { $0.count += 1 }
             progress.withLock { $0.show("seed \(seed)") }
             guard let text = try await self.failure(of: seed, errors: "\(path)/\(seed)") else {
               continue
@@ -77,9 +82,10 @@ struct ServersSubcommand: Equatable {
       }
     }
     progress.withLock { $0.clear() }
-    let failed = state.withLock { $0.failed.sorted() }
+    let (count, failed) = state.withLock { ($0.count, $0.failed.sorted()) }
+    guard count > 0 else { throw Failure(.failed, "no seed uses SQLite: build with that trait") }
     guard failed.isEmpty else { throw Failure(.failed, "these seeds failed: \(failed)") }
-    Output.write("all \(self.seeds.count) seeds passed\n")
+    Output.write("all \(count) seeds passed\n")
   }
 
   /// The steps and the error of a run; `nil` if it passes.
