@@ -49,6 +49,13 @@ package final class ThreadPool: TaskExecutor {
     self.submit {}
   }
 
+  /// Ends the threads that have no job, but for one.
+  package func endSpareThreads() {
+    self.state.withLock { state in
+      while state.threadCount > 1, state.idle.popLast() != nil { state.threadCount -= 1 }
+    }
+  }
+
   package func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
     self.submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }

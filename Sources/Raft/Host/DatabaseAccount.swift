@@ -7,11 +7,19 @@ package protocol SleepingStore: DurableStore {
   /// Whether it has a connection.
   var isAwake: Bool { get }
 
+  /// Whether its files are open, although they have hardly been needed since it was started or replaced.
+  var isSeldomNeeded: Bool { get }
+
   /// Whether it is applying a large change; any thread may ask.
   var isBusy: Bool { get }
 
-  /// Whether a long command runs beside the machine, and keeps it awake.
+  /// Whether a long command, or the writing of its change, keeps it awake.
   var hasLongCommand: Bool { get }
+
+  /// Whether it has written much of an unfinished change, which it would have to repeat after a sync.
+  ///
+  /// That ends during a job of the worker, even if the change is never finished.
+  var hasStagedChange: Bool { get }
 
   /// Makes it use the threads and limits of a host; called before it is opened.
   func join(_ account: DatabaseAccount)
@@ -26,7 +34,8 @@ package final class DatabaseAccount: @unchecked Sendable {
   /// Gives the database's worker a job.
   let post: @Sendable (MachineWorker.Job) -> Void
   // The lock of the budget guards these.
-  var hasSlot = false
+  /// Its place among the holders.
+  var slot: Int?
   var phase = DatabaseBudget.Phase.staying
   /// The jobs and queries that have begun and not ended.
   var userCount = 0
@@ -63,12 +72,17 @@ package final class DatabaseAccount: @unchecked Sendable {
 
   /// Ends a job, after which the database has a slot exactly if it is awake.
   func endJob(in store: any SleepingStore, isUse: Bool) {
+    let wasAwake = store.isAwake
+    // Thousands of starts would fill all slots, and leave the heap in fragments for good.
+    if store.isSeldomNeeded, self.budget.openCount > DatabaseBudget.defaultSlotCount {
+      store.fallAsleep()
+    }
     // A job that seldom needs the database, such as a backup, wakes it without a slot.
     if store.isAwake, !self.budget.admit(self, evenIfFull: false) {
       store.fallAsleep()
       if store.isAwake { _ = self.budget.admit(self, evenIfFull: true) }
     }
-    if !store.isAwake { self.budget.release(self) }
+    if !store.isAwake { self.budget.release(self, wasOpen: wasAwake) }
     self.budget.end(self, isUse: isUse, hasLongCommand: store.hasLongCommand)
   }
 

@@ -49,7 +49,7 @@ package final class DatabaseBudget: Sendable {
   /// What the write-ahead logs of the open databases share.
   private static let logBytes = 32 << 20
   private static let machineThreadsMax = 4
-  /// The caches of so many databases are worth returning to the system, when the last one closes.
+  /// The caches and threads of so many databases are worth returning to the system, when the last one closes.
   private static let trimmedCount = 16
 
   package let deferredWrites: DeferredWrites
@@ -117,7 +117,7 @@ package final class DatabaseBudget: Sendable {
   func begin(_ account: DatabaseAccount, needsSlot: Bool) -> Promise<Void>? {
     self.change { state in
       account.userCount += 1
-      guard needsSlot, !account.hasSlot else { return nil }
+      guard needsSlot, account.slot == nil else { return nil }
       let turn = Promise<Void>()
       state.waiting.append((account, turn))
       return turn
@@ -139,7 +139,7 @@ package final class DatabaseBudget: Sendable {
   /// Gives a slot to a database that has opened without one; `false` if none is free.
   func admit(_ account: DatabaseAccount, evenIfFull: Bool) -> Bool {
     self.change { state in
-      guard !account.hasSlot else { return true }
+      guard account.slot == nil else { return true }
       guard evenIfFull || state.holders.count < self.capacity(state) else { return false }
       self.hold(account, &state)
       return true
@@ -147,19 +147,23 @@ package final class DatabaseBudget: Sendable {
   }
 
   /// Takes back the slot of a database that is closed, if it has one.
-  func release(_ account: DatabaseAccount) {
+  func release(_ account: DatabaseAccount, wasOpen: Bool = true) {
     let endsBurst = self.change { state in
-      guard exchange(&account.hasSlot, with: false) else { return false }
-      state.holders.removeAll { $0 === account }
+      guard let slot = account.slot else { return false }
+      state.holders.swapAt(slot, state.holders.count - 1)
+      state.holders[slot].slot = slot
+      state.holders.removeLast().slot = nil
       state.note(hasLongCommand: false, of: account)
       account.phase = .staying
-      state.closedCount += 1
+      if wasOpen { state.closedCount += 1 }
       guard state.holders.isEmpty, state.waiting.isEmpty, state.closedCount >= Self.trimmedCount
       else { return false }
       state.closedCount = 0
       return true
     }
-    if endsBurst { raft_trim_heap() }
+    guard endsBurst else { return }
+    for pool in self.pools.withLock({ $0 }).values { pool.endSpareThreads() }
+    raft_trim_heap()
   }
 
   /// Whether a database that was asked to sleep still has to.
@@ -190,7 +194,7 @@ package final class DatabaseBudget: Sendable {
     state.holders.append(account)
     state.openedCount += 1
     state.useCount += 1
-    (account.hasSlot, account.lastUse) = (true, state.useCount)
+    (account.slot, account.lastUse) = (state.holders.count - 1, state.useCount)
   }
 
   /// Changes the state, hands out the free slots, and asks for those that are lacking.

@@ -41,8 +41,8 @@ package protocol EffectStore: AnyObject, Sendable {
   /// No command may run until its last part is taken.
   func takeEffect() throws(StorageError) -> (any Effect)?
 
-  /// Takes a function that runs its argument a second later, with access to the machine.
-  func deferWork(with schedule: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void)
+  /// Takes the function with which it continues work between entries.
+  func deferWork(with schedule: @escaping WorkScheduler)
 
   /// Forgets all pending effects, and a copy of the base.
   func discardPending()
@@ -52,6 +52,9 @@ package protocol EffectStore: AnyObject, Sendable {
   /// The state changes only with the last part. The earlier ones are kept until then, also in snapshots.
   func apply(_ part: PayloadReader, in context: ApplyContext) throws
 }
+
+/// Runs work after a pause, with access to the machine.
+package typealias WorkScheduler = @Sendable (Duration, @escaping @Sendable () -> Void) -> Void
 
 extension EffectStore {
   package var quotaFailure: String? { nil }

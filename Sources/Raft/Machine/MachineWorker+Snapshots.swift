@@ -60,6 +60,9 @@ extension MachineWorker {
     _ position: Position, _ group: inout DiscardingTaskGroup,
     _ report: @escaping @Sendable (Event) -> Void
   ) async throws(NodeFailure) {
+    self.workerState.isSnapshotDeferred =
+      (self.durability?.store as? any SleepingStore)?.hasStagedChange == true
+    guard !self.workerState.isSnapshotDeferred else { return }
     guard let meta = position.snapshotMeta else { return report(.input(.snapshotBuildFailed)) }
     let frozen: Frozen
     let mark: Frozen?

@@ -54,6 +54,8 @@ final class MachineWorker: Sendable {
     var installs: UInt64 = 0
     /// How many bytes of entries the worker has applied and reported to the core.
     var byteCount: UInt64 = 0
+    /// Whether a snapshot waits until the database has finished a large change.
+    var isSnapshotDeferred = false
   }
 
   let machine: any UntypedMachine
@@ -209,6 +211,9 @@ final class MachineWorker: Sendable {
             try await self.beginUse(for: job, of: account)
           }
           try await self.work(job, &position, &group, report)
+          if self.workerState.isSnapshotDeferred {
+            try await self.work(.buildSnapshot, &position, &group, report)
+          }
         } catch {
           self.workerState.failure = error
           report(self.workerState.pause.map(Event.paused) ?? .stop(error))
@@ -228,6 +233,9 @@ final class MachineWorker: Sendable {
 
   /// Completes a job that a paused machine skips, so that the engine does not wait for it.
   private func skip(_ job: Job, _ report: (Event) -> Void) {
+    if exchange(&self.workerState.isSnapshotDeferred, with: false) {
+      report(.input(.snapshotBuildFailed))
+    }
     switch job {
     case .apply: self.backlog.store(0, ordering: .relaxed)
     case .buildSnapshot: report(.input(.snapshotBuildFailed))

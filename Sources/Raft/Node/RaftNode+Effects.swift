@@ -20,9 +20,9 @@ extension RaftNode {
     store.observeStatus { [weak core = self.core, weak store] in
       core?.set(.unfitMachine, to: store?.status.obstacle.map { ReplicaProblem(.unfitMachine, $0) })
     }
-    store.deferWork { [weak core = self.core, clock = self.clock] work in
+    store.deferWork { [weak core = self.core, clock = self.clock] pause, work in
       Task(executorPreference: clock.taskExecutor) { [weak core] in
-        await clock.sleep(for: .seconds(1))
+        await clock.sleep(for: pause)
         core?.worker.add(.lend(.init(lend: work, reject: {})))
       }
     }

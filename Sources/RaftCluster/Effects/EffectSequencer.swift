@@ -266,9 +266,13 @@ final class EffectSequencer: @unchecked Sendable {
     }
     // A copy of the base shares the log with commands, which should not wait behind much of it.
     let partsMax = self.remainder?.effect?.admitsCommands == true ? 4 : 16
-    guard self.inFlight.reduce(0, { $0 + $1.byteCount }) < partsMax * self.partBytes else {
-      return nil
+    // A part that ends early takes long to apply, and queries wait for all that is committed.
+    let load = self.inFlight.reduce(0) {
+      $0
+        + ($1.isLast || $1.byteCount >= self.partBytes
+          ? $1.byteCount : partsMax * self.partBytes / 4)
     }
+    guard load < partsMax * self.partBytes else { return nil }
     if self.remainder == nil {
       guard self.queue.first != nil else { return nil }
       if knowsTime { try self.runJobs(in: context) }

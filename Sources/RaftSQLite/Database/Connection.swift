@@ -42,7 +42,7 @@ final class Connection {
     let isChecked: Bool
 
     static func == (left: Key, right: Key) -> Bool {
-      left.isChecked == right.isChecked && left.text.utf8.elementsEqual(right.text.utf8)
+      left.isChecked == right.isChecked && left.text.hasSameBytes(as: right.text)
     }
 
     func hash(into hasher: inout Hasher) {

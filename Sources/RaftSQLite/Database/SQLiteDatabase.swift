@@ -1,5 +1,6 @@
 #if SQLite
 import Raft
+import RaftPlatform
 
 /// The database, as one command or one query sees it: within one transaction.
 ///
@@ -57,7 +58,9 @@ public struct SQLiteDatabase {
     guard let rules = self.rules as? any WritingRules else { throw SQLiteError.readOnly }
     let done = try self.connection.runInternal("SELECT sql FROM _raft_migrations ORDER BY number")
     for (number, (old, new)) in zip(1..., zip(done, migrations))
-    where Self.words(old[0].text ?? "") != Self.words(new) {
+    where old[0].text?.hasSameBytes(as: new) != true
+      && Self.words(old[0].text ?? "") != Self.words(new)
+    {
       throw SQLiteError(.rejected, "migration \(number) differs from the one that was applied")
     }
     guard migrations.count > done.count else { return 0 }
@@ -87,6 +90,12 @@ public struct SQLiteDatabase {
   /// Indentation and line ends do not count.
   private static func words(_ text: String) -> [[UInt8]] {
     text.utf8.split { $0 <= UInt8(ascii: " ") }.map(Array.init)
+  }
+}
+
+extension String {
+  func hasSameBytes(as other: String) -> Bool {
+    self.utf8.count == other.utf8.count && memcmp(self, other, self.utf8.count) == 0
   }
 }
 

@@ -10,8 +10,6 @@ final class Writer {
   static let format: UInt64 = 1
   /// "Raft", as the `application_id` in the file's header.
   static let applicationID: UInt64 = 0x5261_6674
-  /// With so many pages in the write-ahead log, queries that prevent a checkpoint are interrupted.
-  private static let logPagesMax = 65_536
   /// When the write-ahead log begins anew, it is cut to this size.
   static let logBytesKept = 50_000_000
   /// Creates the library's tables.
@@ -31,9 +29,10 @@ final class Writer {
   var position: LogID?
   /// The sum of a hash for each change that commands have made.
   private var changeSum: UInt64 = 0
-  private let path: String
-  private let layer: ChecksumVFS
-  private let readers: Readers
+  var checkpoints = Checkpoints()
+  let path: String
+  let layer: ChecksumVFS
+  let readers: Readers
   private var rules: CommandRules?
   /// Repeats the commands of the open transaction that had an effect; `false` if one fails now.
   private var repeats: [() -> Bool] = []
@@ -42,17 +41,16 @@ final class Writer {
   private var hasDeferredKeys = false
   /// Whether the file of the hashes may say that the write-ahead log is empty.
   private var isLogKnownEmpty = true
-  private var logPages = 0
-  /// The pages that the last checkpoint has left in the log, and after how many more the next is tried.
-  private var (logPagesLeft, checkpointPages) = (0, 8192)
   /// The most pages that the file has had since it was last cut.
   private var pagesPeak = 0
   /// Whether `secure_delete` is on.
   var erasesDeletedRows = false {
-    didSet { if self.erasesDeletedRows, self.logPages > 0 { self.needsEmptyLog = true } }
+    didSet {
+      if self.erasesDeletedRows, self.checkpoints.logPages > 0 {
+        self.checkpoints.needsEmptyLog = true
+      }
+    }
   }
-  /// Whether the files have space or deleted rows that ``emptyLog()`` would remove.
-  private(set) var needsEmptyLog = false
 
   /// Opens the database, or creates it.
   init(_ path: String, _ layer: ChecksumVFS, _ readers: Readers) throws(StorageError) {
@@ -83,7 +81,7 @@ final class Writer {
       self.connection.handle,
       { context, _, _, pages in
         let writer: Writer = unretained(context)
-        writer.logPages = Int(pages)
+        writer.checkpoints.logPages = Int(pages)
         try? writer.log.noteCommit()
         return SQLITE_OK
       }, Unmanaged.passUnretained(self).toOpaque())
@@ -93,8 +91,6 @@ final class Writer {
   }
 
   var digest: UInt64 { self.pages?.state.checksum ?? self.changeSum }
-
-  private var nextCheckpoint: Int { self.logPagesLeft + self.checkpointPages }
 
   var isInTransaction: Bool { self.connection.isInTransaction || self.log.isInTransaction }
 
@@ -138,7 +134,7 @@ final class Writer {
   /// Stores the hashes of the pages in the file, while no repair runs.
   ///
   /// - Parameter isSynced: Whether all batches are durable.
-  private func saveHashes(isSynced: Bool, isLogEmpty: Bool) {
+  func saveHashes(isSynced: Bool, isLogEmpty: Bool) {
     guard self.pages == nil else { return self.layer.repair.hashes.save(nil) }
     self.isLogKnownEmpty = isLogEmpty
     self.layer.repair.hashes.save { origin in
@@ -279,22 +275,36 @@ final class Writer {
   /// Ends the batch, and makes a checkpoint if one is due.
   func commit(notes: [UInt8]) throws(StorageError) {
     if let pages, let position {
-      let limit = self.nextCheckpoint
+      let limit = self.checkpoints.nextLength
       let count = try pages.commit(through: position, notes: notes, checkpointAt: limit)
       self.readers.noteCommit()
-      if self.erasesDeletedRows { self.needsEmptyLog = true }
+      if self.erasesDeletedRows { self.checkpoints.needsEmptyLog = true }
       guard let count else { return }
-      (self.logPages, self.pagesPeak) = (count, max(self.pagesPeak, pages.state.pageCount))
+      (self.checkpoints.logPages, self.pagesPeak) = (
+        count, max(self.pagesPeak, pages.state.pageCount)
+      )
       if self.pagesPeak - pages.state.pageCount > max(256, self.pagesPeak / 8) {
-        (self.pagesPeak, self.needsEmptyLog) = (pages.state.pageCount, true)
-        try self.emptyLog()
+        (self.pagesPeak, self.checkpoints.needsEmptyLog) = (pages.state.pageCount, true)
+        return try self.continueCheckpoint()
       }
     } else {
       try self.commitCommands(notes: notes)
       self.readers.noteCommit()
     }
-    guard self.logPages >= self.nextCheckpoint else { return }
-    _ = try self.checkpoint(isUrgent: self.logPages >= Self.logPagesMax)
+    if self.checkpoints.isDue { try self.continueCheckpoint() }
+  }
+
+  /// Writes parts ahead of the end of their effect, unless the log is about to begin anew.
+  ///
+  /// Until then, no position is committed, and a crash repeats their entries.
+  func stage(_ parts: PartsFile, at position: LogID) throws {
+    if self.isInTransaction {
+      try parts.sync()
+      self.position = position
+      try self.commit(notes: [])
+    }
+    if self.checkpoints.phase == .copying { try self.continueCheckpoint() }
+    if self.checkpoints.phase != .copying { try self.pages?.stage(parts) }
   }
 
   private func commitCommands(notes: [UInt8]) throws(StorageError) {
@@ -333,56 +343,6 @@ final class Writer {
     }
     let last = index?.rawValue ?? UInt64(Int64.max)
     try self.connection.runInternal("DELETE FROM _raft_notes WHERE log_index <= \(last)")
-  }
-
-  /// Copies the write-ahead log into the file; `true` if all of it, so that the log begins anew.
-  ///
-  /// No other connection does this: beside a write, it can corrupt the database before SQLite
-  /// 3.51.3.
-  func checkpoint(isUrgent: Bool, emptiesLog: Bool = false) throws(StorageError) -> Bool {
-    if self.isInTransaction { try self.commit(notes: []) }
-    // Most pages are copied while queries go on. The log restarts only if none still reads from it.
-    _ = try self.copyLog()
-    let isAlone = self.readers.pause(isUrgent: isUrgent)
-    defer { self.readers.resume() }
-    let isComplete = try self.copyLog()
-    if isComplete, isAlone { self.logPages = 0 }
-    if isComplete, isAlone, emptiesLog {
-      sqlite3_busy_timeout(self.connection.handle, 0)
-      defer { sqlite3_busy_timeout(self.connection.handle, 2000) }
-      self.needsEmptyLog = try !self.copyLog(SQLITE_CHECKPOINT_TRUNCATE)
-      try self.log.noteCommit()
-    }
-    self.logPagesLeft = self.logPages
-    return isComplete
-  }
-
-  /// Sets the length of the write-ahead log at which a checkpoint is tried.
-  func limitLog(to byteCount: Int) {
-    (self.checkpointPages, self.log.bytesKept) = (byteCount / Page.size, byteCount * 3 / 2)
-  }
-
-  /// Returns whether all of the log is in the file; with `TRUNCATE`, it is then empty.
-  func copyLog(_ mode: Int32 = SQLITE_CHECKPOINT_PASSIVE) throws(StorageError) -> Bool {
-    var (pages, copied) = (Int32(0), Int32(0))
-    let code = try self.layer.repair.excluded { () throws(StorageError) in
-      try self.layer.index.check()
-      let before = try self.log.uncopiedFrames()
-      self.layer.noteCopies()
-      let code = sqlite3_wal_checkpoint_v2(self.connection.handle, "main", mode, &pages, &copied)
-      let frames = try self.log.uncopiedFrames()
-      self.layer.noteCopies()
-      self.layer.repair.files.committed.withLock { $0?.frames = frames }
-      let isComplete = code == SQLITE_OK && pages == copied
-      self.saveHashes(
-        isSynced: isComplete || frames.lowerBound > before.lowerBound,
-        isLogEmpty: isComplete && pages == 0)
-      return code
-    }
-    guard code != SQLITE_BUSY else { return false }
-    try self.connection.check(code)
-    // Beside an older reader, it succeeds without being complete.
-    return pages == copied
   }
 }
 #endif

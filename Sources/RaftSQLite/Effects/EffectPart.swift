@@ -22,6 +22,8 @@ struct EffectPart {
     var state: PageState
   }
 
+  /// The most pages that a leader compares for one part; earlier releases have no limit.
+  static let pagesMax = 1024
   private static let version: UInt8 = 1
 
   let flags: Flags

@@ -60,6 +60,9 @@ final class LogIndexCopy: Sendable {
 
   func noteWritten(frame: Int, as page: Int) { self.state.withLock { $0.written[frame] = page } }
 
+  /// Notes that the uncommitted frames are dropped.
+  func forgetWritten() { self.state.withLock { $0.written = [:] } }
+
   /// Notes that the log begins anew; call it before the index changes.
   func restart() { self.state.withLock { $0 = State(header: $0.header) } }
 

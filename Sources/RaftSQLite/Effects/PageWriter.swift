@@ -11,6 +11,8 @@ final class PageWriter {
   private let path: String
   private let reserved: Int
   private let page = Page()
+  /// How much of the ``PartsFile`` the suspended transaction has, and what that adds to the checksum.
+  private var staged: (offset: Int, change: UInt64) = (0, 0)
 
   init(_ log: WriteAheadLog, at path: String, statePage: Int, checksum: UInt64, notes: [UInt8])
     throws(StorageError)
@@ -32,19 +34,37 @@ final class PageWriter {
       return false
     }
     return try self.buffer.change { pages in
-      try self.apply(end, to: pages) { try $0(part) }
+      try self.apply(part, end, to: pages)
       return self.commit(at: position)
     }
   }
 
+  /// Writes the next parts of an unfinished effect to a suspended transaction, so that its last part is quick.
+  func stage(_ parts: PartsFile) throws {
+    // More than one, to catch up after the transaction was dropped.
+    try self.write(parts, atMost: 4)
+    try self.log.suspend()
+  }
+
   /// Adds an effect to the batch's transaction, which must not be committed if this throws.
-  ///
-  /// - Parameter forEachPart: Passes each part of the effect to its argument, in order.
-  func apply(
-    _ end: EffectPart.End, to pages: any PageTarget,
-    forEachPart: ((EffectPart) throws -> Void) throws -> Void
+  func apply(_ last: EffectPart, _ end: EffectPart.End, after parts: PartsFile) throws {
+    try self.write(parts, atMost: .max)
+    try self.apply(last, end, after: self.staged.change, to: self.log)
+  }
+
+  private func write(_ parts: PartsFile, atMost count: Int) throws {
+    var (offset, change) = self.log.resume() ? self.staged : (0, 0)
+    try parts.forEachPart(from: &offset, atMost: count) {
+      change &+= try self.state.write($0, to: self.log, using: self.page)
+    }
+    self.staged = (offset, change)
+  }
+
+  private func apply(
+    _ last: EffectPart, _ end: EffectPart.End, after change: UInt64 = 0, to pages: any PageTarget
   ) throws {
-    do { try self.state.apply(end, to: pages, using: self.page, forEachPart) } catch let error
+    do { try self.state.apply(last, end, after: change, to: pages, using: self.page) } catch let
+      error
       as PageState.Disagreement
     {
       // All pages that were read have their hashes, so the leader's copy may be the corrupt one.
@@ -68,10 +88,15 @@ final class PageWriter {
   func commit(through position: LogID, notes: [UInt8], checkpointAt logPages: Int)
     throws(StorageError) -> Int?
   {
-    if (1...StatePage.notesMax).contains(notes.count) { self.notes = notes }
+    self.keep(notes)
     let commit = self.commit(at: position)
     guard try !self.buffer.hold(commit, below: logPages) else { return nil }
     return try self.log.commit(commit.statePage, of: self.state)
+  }
+
+  /// Takes the notes of a batch for the next commit.
+  func keep(_ notes: [UInt8]) {
+    if (1...StatePage.notesMax).contains(notes.count) { self.notes = notes }
   }
 
   private func commit(at position: LogID) -> PageBuffer.Commit {
@@ -88,25 +113,33 @@ extension PageState {
     case after = "a page differs from that of the leader"
   }
 
-  /// Changes pages in this state by an effect, and compares the checksums before and after it.
+  /// Changes pages in this state by the last part of an effect, and compares the checksums before and after it.
+  ///
+  /// - Parameter change: What the earlier parts have added to the checksum.
   func apply(
-    _ end: EffectPart.End, to pages: any PageTarget, using page: Page,
-    _ forEachPart: ((EffectPart) throws -> Void) throws -> Void
+    _ last: EffectPart, _ end: EffectPart.End, after change: UInt64 = 0, to pages: any PageTarget,
+    using page: Page
   ) throws {
     guard self.checksum == end.checksumBefore else { throw Disagreement.before }
-    var checksum =
-      try self.checksum &- self.hashOfPages(missingIn: end.state, from: pages, using: page)
-    try forEachPart { part in
-      try part.forEachPage(using: page) { number in
-        guard self.has(number) else { return page.clear() }
-        try pages.read(number, into: page)
-        checksum &-= page.hash(as: number)
-      } store: { number in
-        checksum &+= page.hash(as: number)
-        try pages.write(page, as: number)
-      }
+    let dropped = try self.hashOfPages(missingIn: end.state, from: pages, using: page)
+    let added = try change &+ self.write(last, to: pages, using: page)
+    guard self.checksum &- dropped &+ added == end.state.checksum else { throw Disagreement.after }
+  }
+
+  /// Changes the pages of one part; returns what that adds to the checksum.
+  fileprivate func write(_ part: EffectPart, to pages: any PageTarget, using page: Page) throws
+    -> UInt64
+  {
+    var change: UInt64 = 0
+    try part.forEachPage(using: page) { number in
+      guard self.has(number) else { return page.clear() }
+      try pages.read(number, into: page)
+      change &-= page.hash(as: number)
+    } store: { number in
+      change &+= page.hash(as: number)
+      try pages.write(page, as: number)
     }
-    guard checksum == end.state.checksum else { throw Disagreement.after }
+    return change
   }
 }
 #endif

@@ -82,8 +82,11 @@ final class PartsFile {
   }
 
   /// Passes the parts from an offset on to the body, and advances the offset.
-  func forEachPart(from offset: inout Int, _ body: (EffectPart) throws -> Void) throws {
-    while let size = self.content?.size, offset < size {
+  func forEachPart(
+    from offset: inout Int, atMost count: Int = .max, _ body: (EffectPart) throws -> Void
+  ) throws {
+    for _ in 0..<count {
+      guard offset < self.content?.size ?? 0 else { return }
       guard let header = try self.header(at: offset),
         case let bytes = try self.read(header.length, at: offset + Header.size),
         CRC32C.checksum(of: bytes) == header.checksum

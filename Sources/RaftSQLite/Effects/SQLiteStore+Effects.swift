@@ -16,7 +16,7 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     self.store.effects.observer.withLock { $0 = observer }
   }
 
-  func deferWork(with schedule: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void) {
+  func deferWork(with schedule: @escaping WorkScheduler) {
     self.store.effects.schedule = schedule
   }
 
@@ -117,8 +117,10 @@ extension SQLiteStore {
     var evaluator: Evaluator?
     var loan: MachineLoan?
     var quotaFailure: String?
-    var schedule: (@Sendable (@escaping @Sendable () -> Void) -> Void)?
-    var isCheckpointScheduled = false
+    var schedule: WorkScheduler?
+    var isUpkeepScheduled = false
+    /// For how many seconds no further part has been staged.
+    var secondsWithoutPart = 0
     var parts: PartsFile?
     var image: BaseImage?
     /// Whether the open batch changes the schema.
@@ -212,7 +214,8 @@ extension SQLiteStore {
     {
       self.longWork.begin(in: self.account?.budget)
     }
-    let isComplete = try self.use { writer in
+    let isComplete = try self.use(keepingBuffer: true) { writer in
+      try writer.pages?.buffer.flush()
       guard let parts = self.effects.parts else { throw StorageError.storeClosed }
       if part.number == 0 {
         // The leader has given the earlier effect up. Its own first entry comes before any part.
@@ -224,7 +227,12 @@ extension SQLiteStore {
       }
       guard let end = part.end else {
         try parts.append(bytes.bytes, flags: part.flags, at: logID)
-        if part.flags.contains(.base) { _ = try self.updateImage(parts) }
+        if part.flags.contains(.base) {
+          _ = try self.updateImage(parts)
+        } else {
+          self.effects.secondsWithoutPart = 0
+          try writer.stage(parts, at: logID)
+        }
         return false
       }
       guard !part.flags.contains(.base) else {
@@ -233,11 +241,8 @@ extension SQLiteStore {
       guard let pages = writer.pages else {
         throw StorageError.corruption(self.path, "it lacks the common base of the replicas")
       }
-      try pages.apply(end, to: writer.log) { body in
-        var offset = 0
-        try parts.forEachPart(from: &offset, body)
-        try body(part)
-      }
+      writer.checkpoints.stagedCount += writer.log.suspendedCount
+      try pages.apply(part, end, after: parts)
       if part.flags.contains(.schema) { self.effects.hasChangedSchema = true }
       self.readers.noteOpenBatch(changesSchema: part.flags.contains(.schema))
       self.noteApplied(end.state)
@@ -314,17 +319,23 @@ extension SQLiteStore {
     try self.remove(BaseImage.suffix)
   }
 
-  /// Empties the write-ahead log soon, even without another write, if it holds back space or deleted rows.
-  func scheduleCheckpoint() {
-    guard self.writer?.needsEmptyLog == true,
-      !exchange(&self.effects.isCheckpointScheduled, with: true)
+  /// Looks after the write-ahead log even without another write.
+  ///
+  /// That continues a checkpoint, frees space and deleted rows, and drops the pages of a given-up effect.
+  func scheduleUpkeep() {
+    guard let writer, writer.checkpoints.isUnfinished || writer.log.suspendedCount > 0,
+      !exchange(&self.effects.isUpkeepScheduled, with: true)
     else { return }
-    self.effects.schedule? { [weak self] in
-      guard let self else { return }
-      self.effects.isCheckpointScheduled = false
-      // An error stops the node.
-      guard self.writer != nil, (try? self.use { try $0.emptyLog() }) != nil else { return }
-      self.scheduleCheckpoint()
+    self.effects.schedule?(writer.checkpoints.phase == .copying ? .zero : .seconds(1)) {
+      [weak self] in
+      self?.effects.isUpkeepScheduled = false
+      guard let self, let stagedCount = self.writer?.log.suspendedCount else { return }
+      self.effects.secondsWithoutPart += 1
+      if stagedCount == 0 || self.effects.secondsWithoutPart > 5 {
+        // An error stops the node.
+        guard (try? self.use { try $0.continueCheckpoint() }) != nil else { return }
+      }
+      self.scheduleUpkeep()
     }
   }
 

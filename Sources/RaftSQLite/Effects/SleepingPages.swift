@@ -35,7 +35,7 @@ final class SleepingPages: PageTarget {
     var count = 0
     guard (try? part.forEachPage(using: page, load: { _ in count += 1 }, store: { _ in })) != nil,
       count <= PageBuffer.effectPagesMax, end.state.pageCount >= self.state.pageCount,
-      (try? self.state.apply(end, to: self, using: page) { try $0(part) }) != nil,
+      (try? self.state.apply(part, end, to: self, using: page)) != nil,
       admits(self.changed.count)
     else {
       self.changed = former

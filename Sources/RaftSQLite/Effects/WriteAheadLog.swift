@@ -26,6 +26,8 @@ final class WriteAheadLog: PageTarget {
   private static let frameSize = frameHeaderSize + Page.size
   /// SQLite's file layer writes less than 128 KiB at once.
   private static let bufferedFramesMax = 31
+  /// A longer transaction is synced as it grows, since one long sync would also stall the Raft log.
+  static let unsyncedFramesMax = 2048
   /// The words of the index after the headers.
   private static let (copiedWord, readMarkWords, attemptedWord) = (24, 26...29, 32)
   private static let (writeLock, readLocks): (Int32, Range<Int32>) = (0, 4..<8)
@@ -43,6 +45,8 @@ final class WriteAheadLog: PageTarget {
   private var openFrames: [Int: Int] = [:]
   /// The last frames of the transaction, which are not written yet.
   private var buffer: [UInt8] = []
+  /// A transaction that keeps the writer's lock, but that no read sees.
+  private var suspended: (header: Header, frames: [Int: Int])?
 
   init(_ connection: Connection, _ layer: ChecksumVFS) throws(StorageError) {
     var handles: (database: Handle?, log: Handle?)
@@ -58,6 +62,9 @@ final class WriteAheadLog: PageTarget {
   deinit { self.layer.index.close() }
 
   var isInTransaction: Bool { self.open != nil }
+
+  /// The pages of the suspended transaction; 0 without one.
+  var suspendedCount: Int { self.suspended?.frames.count ?? 0 }
 
   // MARK: Reading
 
@@ -111,7 +118,7 @@ final class WriteAheadLog: PageTarget {
     _ = try self.table(withFrame: max(1, Int(header.frameCount)))
     self.layer.index.commit(
       through: Int(header.frameCount), changeCount: header.changeCount, in: self.regions)
-    self.openFrames.removeAll(keepingCapacity: true)
+    self.openFrames.removeAll(keepingCapacity: self.openFrames.count <= Self.unsyncedFramesMax)
   }
 
   // MARK: Writing
@@ -120,6 +127,29 @@ final class WriteAheadLog: PageTarget {
   func write(_ page: Page, as number: Int) throws(StorageError) {
     try self.append(page, as: number, pageCount: 0)
     if self.buffer.count >= Self.bufferedFramesMax * Self.frameSize { try self.flush() }
+    if self.openFrames.count > Self.unsyncedFramesMax,
+      Int(self.open?.frameCount ?? 0).isMultiple(of: Self.unsyncedFramesMax)
+    {
+      try self.sync()
+    }
+  }
+
+  /// Sets the open transaction aside until ``resume()``; any write before that drops it.
+  func suspend() throws(StorageError) {
+    try self.flush()
+    self.suspended = self.open.take().map { ($0, exchange(&self.openFrames, with: [:])) }
+  }
+
+  /// Opens the suspended transaction again; `false` if there is none.
+  func resume() -> Bool {
+    guard let (header, frames) = self.suspended.take() else { return false }
+    (self.open, self.openFrames) = (header, frames)
+    return true
+  }
+
+  /// Makes the committed transactions durable.
+  func sync() throws(StorageError) {
+    try self.connection.check(self.log.pointee.pMethods.pointee.xSync(self.log, SQLITE_SYNC_FULL))
   }
 
   /// Adds the state page, and commits the transaction without a sync; returns the frames in the log.
@@ -159,6 +189,7 @@ final class WriteAheadLog: PageTarget {
   }
 
   private func flush() throws(StorageError) {
+    guard !self.buffer.isEmpty else { return }
     let first = Int(self.open?.frameCount ?? 0) - self.buffer.count / Self.frameSize + 1
     try self.writeToLog(self.buffer, at: Self.offset(ofFrame: first))
     self.buffer.removeAll(keepingCapacity: true)
@@ -171,6 +202,10 @@ final class WriteAheadLog: PageTarget {
 
   /// Takes the writer's lock; if all of the log is in the file and no query reads it, the log begins anew.
   private func begin() throws(StorageError) -> Header {
+    if self.suspended.take() != nil {
+      self.layer.index.forgetWritten()
+      _ = self.lock(Self.writeLock..<Self.writeLock + 1, SQLITE_SHM_UNLOCK)
+    }
     // A reader takes this lock for an instant if it sees a header that is being written.
     var attempts = 0
     while case let code = self.lock(Self.writeLock..<Self.writeLock + 1), code != SQLITE_OK {
@@ -209,7 +244,7 @@ final class WriteAheadLog: PageTarget {
     let methods = self.log.pointee.pMethods.pointee
     // Otherwise, a crash could leave the old header with only the first of the old frames, which would
     // then be taken for newer than the database file.
-    try self.connection.check(methods.xSync(self.log, SQLITE_SYNC_FULL))
+    try self.sync()
     var size: Int64 = 0
     try self.connection.check(methods.xFileSize(self.log, &size))
     if size > self.bytesKept {
@@ -232,6 +267,40 @@ final class WriteAheadLog: PageTarget {
       words += 2
     }
     sum = (first, second)
+  }
+
+  // MARK: Checkpoints
+
+  /// Lets the body's checkpoint end at a frame, and syncs what it has copied.
+  ///
+  /// SQLite has no such limit, but stops at the mark of a reader, so another connection poses as one. The
+  /// body does not run while queries have all marks.
+  func limitCheckpoint(
+    toFrame frame: Int, as reader: Connection, _ body: () throws(StorageError) -> Void
+  ) throws(StorageError) {
+    // Its first read maps the index.
+    _ = try reader.setting("schema_version")
+    var file: Handle?
+    sqlite3_file_control(reader.handle, "main", SQLITE_FCNTL_FILE_POINTER, &file)
+    func change(_ lock: Int32, _ operation: Int32) -> Bool {
+      file?.pointee.pMethods.pointee.xShmLock(file, lock, 1, operation | SQLITE_SHM_EXCLUSIVE)
+        == SQLITE_OK
+    }
+    defer { withExtendedLifetime(reader) {} }
+    let words = try self.region(0)
+    // Queries take the first mark that is free.
+    let marks = zip(Self.readLocks, Self.readMarkWords).dropFirst().reversed()
+    guard let (lock, word) = marks.first(where: { change($0.0, SQLITE_SHM_LOCK) }) else { return }
+    words[word] = UInt32(frame)
+    do {
+      defer {
+        words[word] = .max
+        _ = change(lock, SQLITE_SHM_UNLOCK)
+      }
+      try body()
+    }
+    try self.connection.check(
+      self.database.pointee.pMethods.pointee.xSync(self.database, SQLITE_SYNC_FULL))
   }
 
   // MARK: The index

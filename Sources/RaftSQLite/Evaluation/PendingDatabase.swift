@@ -190,7 +190,9 @@ final class PendingDatabase: VirtualFile, PageSource {
     func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool) {
       let (layer, after) = (self.database.top, self.database.page)
       var records: [UInt8] = []
-      while records.count < bytes, let number = self.pages.popLast() {
+      // Few bytes can change many pages, each of which keeps the machine busy.
+      let rest = self.pages.count - EffectPart.pagesMax
+      while records.count < bytes, self.pages.count > rest, let number = self.pages.popLast() {
         guard layer.new.has(number) else { continue }
         let isOld = layer.old.has(number)
         if isOld {

@@ -33,6 +33,8 @@ extension SQLiteStore: SleepingStore {
     self.writer != nil || self.effects.loan != nil || self.effects.evaluator?.isConnected == true
   }
 
+  package var isSeldomNeeded: Bool { self.writer != nil && self.wakeCount < 3 }
+
   var hasDeferredPages: Bool { self.asleep?.pages?.changed.isEmpty == false }
 
   /// The position of the last batch.
@@ -42,7 +44,13 @@ extension SQLiteStore: SleepingStore {
 
   package var isBusy: Bool { self.longWork.isRunning }
 
-  package var hasLongCommand: Bool { self.effects.loan != nil }
+  package var hasLongCommand: Bool {
+    self.effects.loan != nil || self.hasStagedChange || self.writer?.checkpoints.phase == .copying
+  }
+
+  package var hasStagedChange: Bool {
+    self.writer?.log.suspendedCount ?? 0 > WriteAheadLog.unsyncedFramesMax
+  }
 
   /// Whether the database is in format 2; `nil` while it is closed.
   var takesEffects: Bool? { self.writer.map { $0.pages != nil } ?? self.asleep?.takesEffects }
@@ -56,7 +64,7 @@ extension SQLiteStore: SleepingStore {
   }
 
   package func fallAsleep() {
-    guard self.effects.loan == nil else { return }
+    guard !self.hasLongCommand else { return }
     if self.effects.evaluator?.disconnect() != true { self.effects.evaluator = nil }
     // Closing a file without a name would destroy it.
     guard self.writer?.isInTransaction == false, self.lostPath == nil, self.readers.fallAsleep()
@@ -104,6 +112,7 @@ extension SQLiteStore: SleepingStore {
   /// Opens the database again if it sleeps.
   func wakeUp() throws(StorageError) {
     guard let summary = self.asleep else { return }
+    self.wakeCount += 1
     defer { self.releaseDeferredPages() }
     try self.guarded {
       // SQLite would create a new one.

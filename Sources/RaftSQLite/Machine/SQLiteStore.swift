@@ -32,6 +32,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Only whoever has the node's machine uses these two; both are `nil` while the database is closed.
   var writer: Writer? { willSet { self.setNeedsLog(newValue != nil) } }
   var asleep: Summary?
+  /// How often it has woken since it was started or replaced.
+  var wakeCount = 0
   /// The inode of the writer's log; under the lock of the file's descriptor.
   var logNumber: UInt64?
   /// `nil` unless the database is on a host; set before it is opened.
@@ -150,6 +152,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   func connect() throws(StorageError) {
     try self.guarded {
       let writer = try self.openFiles()
+      self.wakeCount = 0
       try self.files.syncDirectory(FilePath.parent(of: self.path))
       self.discardPending()
       let isNew = try writer.pages == nil && writer.digest == 0 && !writer.connection.hasTables()
@@ -285,14 +288,18 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
   }
 
-  /// Runs the body with the writer; if it keeps the ``PageBuffer``, it must not use the files directly.
+  /// Runs the body with the writer; if it keeps the ``PageBuffer`` and staged pages, it must not use the files
+  /// directly.
   func use<Value>(keepingBuffer: Bool = false, _ body: (Writer) throws -> Value)
     throws(StorageError) -> Value
   {
     try self.wakeUp()
     guard let writer else { throw self.health.withLock { $0.failure } ?? .storeClosed }
     return try self.guarded {
-      if !keepingBuffer { try writer.pages?.buffer.flush() }
+      if !keepingBuffer {
+        try writer.pages?.buffer.flush()
+        if writer.log.suspendedCount > 0 { try writer.commit(notes: []) }
+      }
       return try body(writer)
     }
   }
@@ -351,13 +358,17 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       try self.effects.parts?.sync()
       writer.position = position
       if let budget = self.account?.budget { writer.limitLog(to: budget.logBytesShare) }
-      try writer.commit(notes: notes)
+      if writer.log.suspendedCount > 0 {
+        writer.pages?.keep(notes)
+      } else {
+        try writer.commit(notes: notes)
+      }
       if let leadership = self.effects.parts?.leadership, leadership != position.leader {
         try self.removeParts(after: position)
       }
       if exchange(&self.effects.hasChangedSchema, with: false) { try self.checkSchema() }
     }
-    self.scheduleCheckpoint()
+    self.scheduleUpkeep()
   }
 
   /// Commits rows of a database that has no position yet, and so counts as empty.

@@ -8,7 +8,8 @@ struct DatabaseBudgetTests {
   /// A database and its worker, whose steps the test takes.
   private final class Tenant: SleepingStore, @unchecked Sendable {
     let byteCount: UInt64 = 0
-    let isBusy = false
+    let (isBusy, hasStagedChange) = (false, false)
+    var isSeldomNeeded = false
     var isAwake = false
     var canSleep = true
     var hasLongCommand = false
@@ -77,6 +78,18 @@ struct DatabaseBudgetTests {
     #expect(!self.c.isWaiting && self.d.isWaiting)
     self.b.doRequest()
     #expect(!self.d.isWaiting && self.budget.openCount == 2)
+  }
+
+  @Test("Databases that are open only for their start take no more than the first 32 slots")
+  func starts() {
+    let budget = DatabaseBudget(slotCount: 100) { _ in }
+    let tenants = (0..<60).map { _ in Tenant(in: budget) }
+    for (number, tenant) in tenants.enumerated() {
+      tenant.isSeldomNeeded = number < 50
+      tenant.use()
+    }
+    #expect(tenants.indices.filter { !tenants[$0].isAwake } == Array(32..<50))
+    #expect(budget.openCount == 42)
   }
 
   @Test("A job does not wait for a database that becomes busy after it was asked")

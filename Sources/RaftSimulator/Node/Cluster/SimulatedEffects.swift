@@ -92,7 +92,7 @@ final class SimulatedEffects: EffectStore, @unchecked Sendable {
 
   var takesEffects: Bool { self.staged.phase == .effects }
 
-  func deferWork(with schedule: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void) {}
+  func deferWork(with schedule: @escaping WorkScheduler) {}
 
   func observeStatus(_ observer: @escaping @Sendable () -> Void) { self.observer = observer }
 
