@@ -193,6 +193,13 @@ func createUnnamedFile(at path: String) throws -> any File {
   return file
 }
 
+/// Gives up a file without a name; a large one on another thread, since freeing its space takes long.
+func releaseUnnamed(_ file: consuming (any File)?, size: Int) {
+  guard size > 32 << 20 else { return }
+  let last = Monitor(file.take())
+  _ = (try? WorkerThread(named: "raft-release"))?.submit { last.withLock { $0 = nil } }
+}
+
 /// Runs file operations, and turns their error into a `StorageError`.
 func onDisk<Value>(_ body: () throws -> Value) throws(StorageError) -> Value {
   do { return try body() } catch {

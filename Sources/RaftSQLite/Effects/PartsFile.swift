@@ -124,8 +124,9 @@ final class PartsFile {
 
   /// Removes the file, which frozen states can still read; the database must no longer need it.
   func remove() throws {
-    guard self.content.take() != nil else { return }
+    guard let size = self.content?.size else { return }
     try self.files.remove(self.path)
+    releaseUnnamed(self.content.take()?.file, size: size)
     (self.partCount, self.leadership, self.isSealed, self.isSynced) = (0, nil, false, true)
   }
 }

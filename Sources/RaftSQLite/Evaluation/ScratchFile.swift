@@ -72,9 +72,10 @@ final class ScratchFile: VirtualFile {
   }
 
   func truncate(to size: Int) {
-    self.size = min(self.size, size)
+    let former = exchange(&self.size, with: min(self.size, size))
     guard size <= Self.memoryMax else { return }
-    (self.file, self.checkedSize) = (nil, Self.uncheckedMax)
+    releaseUnnamed(self.file.take(), size: former)
+    self.checkedSize = Self.uncheckedMax
     guard size == 0, self.memory.capacity > 256 << 10 else { return }
     free(exchange(&self.memory, with: (nil, 0)).start)
   }
