@@ -13,15 +13,14 @@ let package = Package(
     .executableTarget(
       name: "sharding",
       dependencies: [
-        .product(name: "Raft", package: "swift-raft"),
-        .product(name: "RaftMemoryStore", package: "swift-raft"),
+        .product(name: "RaftService", package: "swift-raft"),
+        .product(name: "RaftTesting", package: "swift-raft"),
       ]),
     .testTarget(
       name: "ShardingTests",
       dependencies: [
         "sharding",
-        .product(name: "Raft", package: "swift-raft"),
-        .product(name: "RaftStoreTesting", package: "swift-raft"),
+        .product(name: "RaftTesting", package: "swift-raft"),
       ]),
   ]
 )

@@ -1,16 +1,18 @@
 import RaftService
 
 /// The replicated state: texts by name.
-struct Notebook: SynchronousStateMachine, Codable {
-  /// The command: this note has this text from now on.
-  struct Note: Codable {
-    var name: String
-    var text: String
-  }
+struct Notebook: ReplicatedState {
+  static let operations: Operations<Notebook> = ["save": SaveNote.self]
 
-  private(set) var texts = SortedMap<String, String>()
+  var texts = SortedMap<String, String>()
+}
 
-  mutating func apply(_ note: Note, in context: ApplyContext) {
-    self.texts[note.name] = note.text
+/// Creates a note, or replaces its text.
+struct SaveNote: ReplicatedOperation {
+  var name: String
+  var text: String
+
+  func apply(to notebook: inout Notebook, in step: Step<Notebook>) {
+    notebook.texts[self.name] = self.text
   }
 }

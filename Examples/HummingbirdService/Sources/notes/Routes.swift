@@ -13,7 +13,7 @@ func makeRouter(for server: RaftServer<Notebook>) -> Router<BasicRequestContext>
   router.put("notes/{name}") { request, context in
     let name = try context.parameters.require("name")
     let body = try await request.body.collect(upTo: 65536)
-    try await server.write(Notebook.Note(name: name, text: String(buffer: body)))
+    try await server.write(SaveNote(name: name, text: String(buffer: body)))
     return HTTPResponse.Status.noContent
   }
   router.get("readyz") { _, _ in

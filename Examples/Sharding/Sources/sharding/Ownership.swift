@@ -1,9 +1,9 @@
-import Raft
+import RaftService
 
 /// The time during which a server may act as the owner of its shards.
 ///
 /// A server that was paused or cut off cannot know that another one owns its shards now. So it acts only for
-/// a limited time after it last learned from the leader how far the log is committed.
+/// a limited time after it last read the current owners.
 struct Ownership: Sendable {
   static let length: Duration = .seconds(1)
   /// How long a new owner waits before it acts, by its own clock: until the ownership of the former one
@@ -16,16 +16,11 @@ struct Ownership: Sendable {
     self.end.map { now < $0 } ?? false
   }
 
-  /// Applies everything that is committed now, and extends the ownership from when the read began.
-  ///
-  /// Between machines the leader responds to a request of yours with the index of its barrier, and
-  /// the server waits for `.applied(atLeast:)`.
-  mutating func renew(
-    for node: RaftNode<Owners>, asking leader: RaftNode<Owners>
-  ) async throws(ReadError) {
+  /// Reads the current owners, and extends the ownership from when the read began.
+  mutating func renew(at server: RaftServer<Owners>) async throws(ClusterError) -> [Owners.Shard] {
     let askedAt = ContinuousClock.now
-    let barrier = try await leader.readBarrier()
-    try await node.waitUntilApplied(through: barrier)
+    let shards = try await server.read { $0.shards }
     self.end = askedAt + Self.length
+    return shards
   }
 }
