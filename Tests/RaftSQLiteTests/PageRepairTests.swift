@@ -57,6 +57,22 @@ struct PageRepairTests {
     #expect(#expect(throws: StorageError.self) { try replica.reopen() } == error)
   }
 
+  @Test("A repair outlasts its timeout while the peers are down")
+  func waitsForPeers() async throws {
+    try await self.run { log in
+      let (store, peer, silence) = (
+        log.follower.machine.store, log.leader.machine.store, Guarded([1, 2])
+      )
+      self.connect(log.follower) { request in
+        silence.withLock { $0.popLast() } == nil ? await peer.respond(toRepair: request) : nil
+      }
+      store.layer.repair.peers.withLock { $0?.areAwaited = { true } }
+      try store.corrupt(page: Self.leaf)
+      #expect(try await log.rows(Self.select).count == 10)
+      #expect(self.repairs.withLock { $0 } == [1])
+    }
+  }
+
   @Test("Whatever finds a corrupt page goes on with that of a peer", arguments: Finder.allCases)
   func finders(finder: Finder) async throws {
     try await self.run { log in

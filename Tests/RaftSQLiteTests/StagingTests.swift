@@ -1,6 +1,8 @@
 #if SQLite
+import RaftFiles
 import RaftTesting
 import TestPace
+import TestServers
 import Testing
 
 @testable import RaftSQLite
@@ -25,11 +27,12 @@ struct StagingTests {
     }
     #expect(store.writer?.log.suspendedCount == 4 * EffectPart.pagesMax && store.hasStagedChange)
     try log.append(.part(parts[4]))
-    #expect(try store.use { try $0.log.uncopiedFrames().count } == 2048)
+    #expect(try store.use { try !$0.log.uncopiedFrames().isEmpty } && store.isWritingLargeChange)
     let crashed = try log.follower.crashed()
     #expect(try await log.follower.query(Self.sum, as: Int.self) == [1])
     try store.use { try $0.continueCheckpoint() }
     #expect(try store.use { try $0.log.uncopiedFrames().isEmpty } && !store.hasLongCommand)
+    #expect(try SystemFileSystem().readFile(at: store.path + "-wal").isEmpty)
     log.follower = crashed
     #expect(try await log.rows(Self.sum) == [[.real(1)]])
   }
@@ -63,6 +66,26 @@ struct StagingTests {
     #expect(try await log.rows(Self.sum) == [[.real(Double(expected))]])
   }
 
+  @Test("Parts without pages do not keep later ones from being staged")
+  func emptyParts() throws {
+    let log = try EffectLog()
+    for number in 0..<6 { try log.append(.part(EffectPart.bytes([], number: number))) }
+    try log.append(.part(EffectPart.bytes([], number: 6, records: [99, 0, 0, 0, 0, 0])))
+    #expect(log.follower.machine.store.writer?.log.suspendedCount == 1)
+  }
+
+  @Test(
+    "Queries are interrupted only if they hold up a second checkpoint, however often it is tried")
+  func urgency() {
+    var plan = Writer.Checkpoints()
+    let urgent = stride(from: 70_000, to: 90_000, by: 1000).first { length in
+      plan.logPages = length
+      defer { plan.noteAttempt() }
+      return plan.isUrgent
+    }
+    #expect(urgent == 79_000)
+  }
+
   @Test("A snapshot that is due within a large effect is made after it")
   func snapshot() async throws {
     try await TestCluster.run {
@@ -81,8 +104,10 @@ struct StagingTests {
       server.node.triggers.buildSnapshot()
       try await cluster.advance(by: .seconds(2))
       #expect(server.node.metrics.snapshot == former)
-      try await cluster.advance(by: .seconds(6))
-      #expect(server.node.metrics.snapshot != former)
+      try await cluster.wait(within: .seconds(10)) { server.node.metrics.snapshot != former }
+      #expect(
+        try SystemFileSystem().readFile(at: cluster.directory(1) + "/state.sqlite-wal").count
+          < 100_000)
       try await server.execute("INSERT INTO t VALUES (2, 0)")
       #expect(try await server.query(Self.sum) == [2])
     }

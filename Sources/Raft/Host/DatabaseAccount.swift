@@ -21,6 +21,9 @@ package protocol SleepingStore: DurableStore {
   /// That ends during a job of the worker, even if the change is never finished.
   var hasStagedChange: Bool { get }
 
+  /// Whether it has that, or is copying a finished change in steps.
+  var isWritingLargeChange: Bool { get }
+
   /// Makes it use the threads and limits of a host; called before it is opened.
   func join(_ account: DatabaseAccount)
 

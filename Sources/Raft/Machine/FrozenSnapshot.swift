@@ -101,6 +101,15 @@ extension RaftCore {
   /// Freezes a durable machine at its current position; any corruption found stops the node.
   func frozenSnapshot() async throws(StorageError) -> FrozenSnapshot {
     let worker = self.worker
+    // Freezing would do the rest of that work at once, while queries wait.
+    let (store, end) = (
+      worker.durability?.store as? any SleepingStore, self.clock.now() + .seconds(30)
+    )
+    while let store, !Task.isCancelled, self.clock.now() < end,
+      try await self.withMachine({ store.isWritingLargeChange })
+    {
+      await self.clock.sleep(for: .milliseconds(50))
+    }
     let result = try await self.withMachine { () -> Result<MachineWorker.Frozen, StorageError> in
       guard let meta = worker.workerState.position.snapshotMeta else {
         return .failure(StorageError(.missing, "this server has not applied its log yet"))

@@ -32,14 +32,7 @@ extension RaftNode {
   /// The metrics, together with the values that depend on the current time.
   package var standing: NodeStanding {
     get async {
-      var hasContact = false
-      // A node that still reads its stores knows no leader, and would keep the request waiting.
-      if self.metrics.leader != nil {
-        let result = await withUnsafeContinuation {
-          self.core.send(LeaderContactRequest(reply: $0))
-        }
-        hasContact = (try? result.get()) ?? false
-      }
+      let hasContact = await self.core.hasLeaderContact
       return NodeStanding(metrics: self.metrics, now: self.now, hasLeaderContact: hasContact)
     }
   }
@@ -129,6 +122,17 @@ package struct NodeStanding: Sendable {
   /// date is set.
   package var now: Timestamp
   package var hasLeaderContact: Bool
+}
+
+extension RaftCore {
+  var hasLeaderContact: Bool {
+    get async {
+      // A node that still reads its stores knows no leader, and would keep the request waiting.
+      guard self.board.latest.leader != nil else { return false }
+      let result = await withUnsafeContinuation { self.send(LeaderContactRequest(reply: $0)) }
+      return (try? result.get()) ?? false
+    }
+  }
 }
 
 private struct LeaderContactRequest: Request {

@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 /// The store of a durable machine that repairs its own files with the help of other replicas.
 package protocol RepairableState: Sendable {
   /// Called before the machine is opened, unless repairs are off.
@@ -15,6 +17,8 @@ package struct RepairPeers: Sendable {
   package let didRepair: @Sendable (_ what: String, _ peer: NodeID, _ byteCount: Int) -> Void
   /// Whether there is any other replica.
   package var exist: @Sendable () async -> Bool = { true }
+  /// Whether to keep waiting although none responds.
+  package var areAwaited: @Sendable () async -> Bool = { false }
 
   package init(
     ask: @escaping @Sendable ([UInt8]) async -> [(peer: NodeID, response: [UInt8])],
@@ -51,6 +55,14 @@ extension Repairer {
     peers.exist = { [weak self] in
       guard let self else { return true }
       return await !self.peers(in: self.runningMemberships).isEmpty
+    }
+    // The wait blocks a thread. A host shares those and starts its replica again; a virtual clock would stop.
+    guard self.core.clock is SystemClock else { return peers }
+    peers.areAwaited = { [weak self] in
+      guard let self, self.core.hosting == nil, self.state.withLock({ $0.isRunning }),
+        self.stopping.current == nil
+      else { return false }
+      return await !self.core.hasLeaderContact
     }
     return peers
   }

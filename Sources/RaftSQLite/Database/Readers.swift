@@ -307,10 +307,10 @@ final class Readers: Sendable {
 
   /// Starts no further query, and waits briefly for the running ones; `true` if they have ended.
   ///
-  /// - Parameter isUrgent: Whether to interrupt those that remain, which then begin again.
+  /// - Parameter isUrgent: Whether to interrupt those that take another second, which then begin again.
   func pause(isUrgent: Bool) -> Bool {
     self.state.withLock { $0.isPaused = true }
-    if self.awaitIdle(atMost: 20_000_000) { return true }
+    if self.awaitIdle(atMost: isUrgent ? 1_000_000_000 : 20_000_000) { return true }
     guard isUrgent else { return false }
     self.interrupt()
     return self.awaitIdle(atMost: 1_000_000_000)

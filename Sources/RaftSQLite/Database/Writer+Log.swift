@@ -13,7 +13,7 @@ extension Writer {
     var logPages = 0
     /// The pages that the last checkpoint has left in the log, and after how many more the next is tried.
     var (logPagesLeft, interval) = (0, 8192)
-    /// How many of the uncopied pages were staged; these are copied in steps, between other work.
+    /// How many of the uncopied pages are of effects with several parts; these are copied in steps, between other work.
     var stagedCount = 0
     var phase = Phase.idle
     /// Whether the files have space or deleted rows that the next checkpoint must remove.
@@ -22,8 +22,13 @@ extension Writer {
     var nextLength: Int { self.logPagesLeft + self.interval }
     var isDue: Bool { self.logPages >= self.nextLength }
     var isUnfinished: Bool { self.needsEmptyLog || self.phase != .idle }
-    /// Whether queries that prevent a checkpoint are interrupted.
-    var isUrgent: Bool { self.isDue && self.logPages >= 65_536 }
+    /// Whether queries that prevent a checkpoint are interrupted; never for a single large effect.
+    var isUrgent: Bool { self.isDue && self.logPagesLeft > 0 && self.logPages >= 65_536 }
+
+    /// Notes an attempt; those that were not due must not put off the next one, which may be urgent.
+    mutating func noteAttempt() {
+      if self.isDue || self.logPages < self.logPagesLeft { self.logPagesLeft = self.logPages }
+    }
   }
 
   /// Syncs the write-ahead log, which makes all committed batches durable.
@@ -38,7 +43,11 @@ extension Writer {
     guard plan.isDue || plan.isUnfinished else { return }
     // SQLite sorts all frames for each step.
     let step = max(WriteAheadLog.unsyncedFramesMax, plan.logPages / 64)
-    guard case let rest = min(plan.stagedCount, frames.count) - step, rest > 0 else {
+    guard case let rest = min(plan.stagedCount, frames.count) - step, rest > 0,
+      let reader = try? Connection(
+        self.path, vfs: self.layer.systems.reader, isReadOnly: true, repair: self.layer.repair),
+      (try? reader.setting("schema_version")) != nil
+    else {
       _ = try self.checkpoint(isUrgent: plan.isUrgent, emptiesLog: plan.needsEmptyLog)
       return
     }
@@ -47,15 +56,14 @@ extension Writer {
       _ = self.readers.pause(isUrgent: plan.isUrgent)
       self.readers.resume()
     }
-    let reader = try Connection(
-      self.path, vfs: self.layer.systems.reader, isReadOnly: true, repair: self.layer.repair)
+    if plan.logPages * Page.size > self.log.bytesKept { self.checkpoints.needsEmptyLog = true }
     try self.log.limitCheckpoint(toFrame: frames.upperBound - 1 - rest, as: reader) {
       () throws(StorageError) in _ = try self.copyLog()
     }
     let uncopied = try self.log.uncopiedFrames().count
     self.checkpoints.stagedCount = min(plan.stagedCount, uncopied)
     self.checkpoints.phase = uncopied < frames.count ? .copying : .waitingForReaders
-    if uncopied == frames.count { self.checkpoints.logPagesLeft = plan.logPages }
+    if uncopied == frames.count { self.checkpoints.noteAttempt() }
   }
 
   /// Copies the write-ahead log into the file; `true` if all of it, so that the log begins anew.
@@ -76,7 +84,7 @@ extension Writer {
       self.checkpoints.needsEmptyLog = try !self.copyLog(SQLITE_CHECKPOINT_TRUNCATE)
       try self.log.noteCommit()
     }
-    self.checkpoints.logPagesLeft = self.checkpoints.logPages
+    self.checkpoints.noteAttempt()
     if isComplete { self.checkpoints.stagedCount = 0 }
     self.checkpoints.phase = .idle
     return isComplete

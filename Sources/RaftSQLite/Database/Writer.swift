@@ -275,6 +275,8 @@ final class Writer {
   /// Ends the batch, and makes a checkpoint if one is due.
   func commit(notes: [UInt8]) throws(StorageError) {
     if let pages, let position {
+      // This drops the staged pages.
+      if self.log.suspendedCount > 256 { self.checkpoints.needsEmptyLog = true }
       let limit = self.checkpoints.nextLength
       let count = try pages.commit(through: position, notes: notes, checkpointAt: limit)
       self.readers.noteCommit()

@@ -51,6 +51,8 @@ struct EffectPart {
     self.records = reader
   }
 
+  var hasPages: Bool { !self.records.isAtEnd }
+
   private static var malformed: DecodingError {
     .dataCorrupted(.init(codingPath: [], debugDescription: "the effect has an unknown form"))
   }

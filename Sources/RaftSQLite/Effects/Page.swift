@@ -45,6 +45,12 @@ final class Page {
 /// Something that has the pages of a database, which are numbered from 1.
 protocol PageSource: AnyObject {
   func read(_ number: Int, into page: Page) throws(StorageError)
+  /// What a page adds to the checksum, if that is known without reading it.
+  func knownHash(of number: Int) -> UInt64?
+}
+
+extension PageSource {
+  func knownHash(of number: Int) -> UInt64? { nil }
 }
 
 /// Something whose pages can also be changed.
@@ -79,6 +85,10 @@ struct PageState: Equatable {
     var sum: UInt64 = 0
     func add(_ number: Int) throws(StorageError) {
       guard self.has(number), !next.has(number) else { return }
+      if let hash = source.knownHash(of: number) {
+        sum &+= hash
+        return
+      }
       try source.read(number, into: page)
       sum &+= page.hash(as: number)
     }

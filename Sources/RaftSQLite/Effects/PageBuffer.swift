@@ -66,6 +66,12 @@ final class PageBuffer: PageSource, @unchecked Sendable {
     try self.locked { try self.overlay.read(number, into: page) }
   }
 
+  func knownHash(of number: Int) -> UInt64? {
+    try? self.locked {
+      self.overlay.pages[number] == nil ? self.overlay.log.knownHash(of: number) : nil
+    }
+  }
+
   /// Lets the body change pages in memory; returns `false`, without calling it, if that does not pay.
   func change(_ body: (any PageTarget) throws -> Commit) throws(StorageError) -> Bool {
     try self.locked {

@@ -82,16 +82,22 @@ final class PartsFile {
   }
 
   /// Passes the parts from an offset on to the body, and advances the offset.
+  ///
+  /// - Parameter count: The most parts with pages.
   func forEachPart(
     from offset: inout Int, atMost count: Int = .max, _ body: (EffectPart) throws -> Void
   ) throws {
-    for _ in 0..<count {
-      guard offset < self.content?.size ?? 0 else { return }
+    var count = count
+    while count > 0, offset < self.content?.size ?? 0 {
       guard let header = try self.header(at: offset),
         case let bytes = try self.read(header.length, at: offset + Header.size),
         CRC32C.checksum(of: bytes) == header.checksum
       else { throw StorageError.corruption(self.path, "the record at byte \(offset) is wrong") }
-      if !bytes.isEmpty { try body(EffectPart(PayloadReader(bytes))) }
+      if !bytes.isEmpty {
+        let part = try EffectPart(PayloadReader(bytes))
+        try body(part)
+        if part.hasPages { count -= 1 }
+      }
       offset += Header.size + header.length
     }
   }

@@ -107,6 +107,10 @@ final class AppliedPages: PageSource {
     guard let buffer = writer.pages?.buffer else { return try writer.log.read(number, into: page) }
     try buffer.read(number, into: page)
   }
+
+  func knownHash(of number: Int) -> UInt64? {
+    self.store?.writer?.pages?.buffer.knownHash(of: number)
+  }
 }
 
 extension SQLiteStore {
@@ -241,8 +245,8 @@ extension SQLiteStore {
       guard let pages = writer.pages else {
         throw StorageError.corruption(self.path, "it lacks the common base of the replicas")
       }
-      writer.checkpoints.stagedCount += writer.log.suspendedCount
       try pages.apply(part, end, after: parts)
+      if part.number > 0 { writer.checkpoints.stagedCount += writer.log.openCount }
       if part.flags.contains(.schema) { self.effects.hasChangedSchema = true }
       self.readers.noteOpenBatch(changesSchema: part.flags.contains(.schema))
       self.noteApplied(end.state)

@@ -63,6 +63,9 @@ final class WriteAheadLog: PageTarget {
 
   var isInTransaction: Bool { self.open != nil }
 
+  /// The pages of the open transaction.
+  var openCount: Int { self.openFrames.count }
+
   /// The pages of the suspended transaction; 0 without one.
   var suspendedCount: Int { self.suspended?.frames.count ?? 0 }
 
@@ -94,6 +97,13 @@ final class WriteAheadLog: PageTarget {
       return try self.read(number, into: page)
     }
     try self.connection.check(code)
+  }
+
+  func knownHash(of number: Int) -> UInt64? {
+    guard self.openFrames[number] == nil, self.layer.index.frame(of: number) == nil else {
+      return nil
+    }
+    return self.layer.repair.hashes.hash(of: number)
   }
 
   /// The committed frames that no checkpoint has copied.
@@ -273,13 +283,11 @@ final class WriteAheadLog: PageTarget {
 
   /// Lets the body's checkpoint end at a frame, and syncs what it has copied.
   ///
-  /// SQLite has no such limit, but stops at the mark of a reader, so another connection poses as one. The
-  /// body does not run while queries have all marks.
+  /// SQLite has no such limit, but stops at the mark of a reader, so another connection, which must have
+  /// read, poses as one. The body does not run while queries have all marks.
   func limitCheckpoint(
     toFrame frame: Int, as reader: Connection, _ body: () throws(StorageError) -> Void
   ) throws(StorageError) {
-    // Its first read maps the index.
-    _ = try reader.setting("schema_version")
     var file: Handle?
     sqlite3_file_control(reader.handle, "main", SQLITE_FCNTL_FILE_POINTER, &file)
     func change(_ lock: Int32, _ operation: Int32) -> Bool {

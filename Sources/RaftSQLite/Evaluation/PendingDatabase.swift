@@ -41,6 +41,13 @@ final class PendingDatabase: VirtualFile, PageSource {
       for layer in self.layers.reversed() where try layer.read(number, into: page) { return }
       try self.applied.read(number, into: page)
     }
+
+    func knownHash(of number: Int) -> UInt64? {
+      let isPending = self.layers.contains {
+        $0.offsets[number] != nil || number > $0.old.pageCount
+      }
+      return isPending ? nil : self.applied.knownHash(of: number)
+    }
   }
 
   /// Counts the writes.

@@ -6,7 +6,7 @@ import RaftConcurrency
 final class LongWork: Sendable {
   /// After this time, the disk may as well hang.
   private static let limit = Duration.seconds(120)
-  /// An effect that drops more pages is large, since each one is read for the checksum.
+  /// An effect that drops more pages is large, since they are cut off the file, and may have to be read.
   static let droppedPagesMin = 256
 
   private let state = Guarded<(since: ContinuousClock.Instant, threads: ThreadPool?)?>(nil)

@@ -5,6 +5,17 @@ import RaftFiles
 import RaftPlatform
 
 extension SQLiteStore: FileBackedStore {
+  /// The descriptor through which frozen states and repairs use the database file.
+  var file: (any File)? { self.layer.repair.files.descriptor.withLock { $0 } }
+
+  func openFile() throws {
+    try self.layer.repair.files.descriptor.withLock {
+      $0 = try $0 ?? self.files.open(self.path, .readWrite)
+    }
+  }
+
+  func closeFile() { self.layer.repair.files.descriptor.withLock { $0.take()?.close() } }
+
   /// A file of the open database that was removed or replaced; a sleeping one is checked when it wakes.
   var lostPath: String? {
     self.layer.repair.files.descriptor.withLock { file in

@@ -45,7 +45,11 @@ extension SQLiteStore: SleepingStore {
   package var isBusy: Bool { self.longWork.isRunning }
 
   package var hasLongCommand: Bool {
-    self.effects.loan != nil || self.hasStagedChange || self.writer?.checkpoints.phase == .copying
+    self.effects.loan != nil || self.isWritingLargeChange
+  }
+
+  package var isWritingLargeChange: Bool {
+    self.hasStagedChange || self.writer?.checkpoints.phase == .copying
   }
 
   package var hasStagedChange: Bool {

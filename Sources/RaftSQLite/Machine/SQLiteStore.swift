@@ -197,17 +197,6 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     return writer
   }
 
-  /// The descriptor through which frozen states and repairs use the database file.
-  var file: (any File)? { self.layer.repair.files.descriptor.withLock { $0 } }
-
-  func openFile() throws {
-    try self.layer.repair.files.descriptor.withLock {
-      $0 = try $0 ?? self.files.open(self.path, .readWrite)
-    }
-  }
-
-  func closeFile() { self.layer.repair.files.descriptor.withLock { $0.take()?.close() } }
-
   private func disconnect() {
     self.effects.loan?.cancel()
     self.readers.disconnect()

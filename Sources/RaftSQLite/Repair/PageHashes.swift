@@ -55,6 +55,11 @@ final class PageHashes: Sendable {
   /// Whether the database file has this page, as far as that is known.
   func has(_ number: Int) -> Bool { self.state.withLock { $0.table?[number] != nil } }
 
+  /// The hash of a page in the database file; `nil` if it is not known.
+  func hash(of number: Int) -> UInt64? {
+    self.state.withLock { $0.table?[number] }.flatMap { $0 == 0 ? nil : $0 }
+  }
+
   /// Whether this is what the database file must have as the page.
   func matches(_ page: UnsafeRawBufferPointer, as number: Int) -> Bool {
     guard number != Page.lockNumber else { return true }

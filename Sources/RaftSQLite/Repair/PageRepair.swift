@@ -24,7 +24,7 @@ final class PageRepair: Sendable {
   let files: PageFiles
   let hashes: PageHashes
   let peers = Guarded<RepairPeers?>(nil)
-  /// For how long a request is repeated, since peers may be starting or behind.
+  /// For how long a request is repeated, since peers may be behind; that begins when the cluster is back.
   let timeout = Guarded(Duration.seconds(5))
   /// Brings the hashes up to date before a page is judged.
   let prepare = Guarded<(@Sendable () -> Void)?>(nil)
@@ -178,21 +178,25 @@ final class PageRepair: Sendable {
   {
     var writer = PayloadWriter()
     writer.encode(request)
-    let (bytes, deadline) = (writer.bytes, ContinuousClock.now + self.timeout.withLock { $0 })
+    let (bytes, timeout) = (writer.bytes, self.timeout.withLock { $0 })
+    var deadline = ContinuousClock.now + timeout
     TestThread.time?.willBlock()
     while true {
-      let result = Monitor<(Responses, Bool)?>(nil)
+      let result = Monitor<(Responses, Bool, Bool)?>(nil)
       Task.detached {
-        let outcome = await (peers.ask(bytes), peers.exist())
+        let outcome = await (peers.ask(bytes), peers.exist(), peers.areAwaited())
         result.withLock { $0 = outcome }
         result.wake()
       }
-      let (responses, hasPeers) = result.wait(atMost: 10_000_000_000) { $0 } ?? ([], true)
+      let (responses, hasPeers, areAwaited) =
+        result.wait(atMost: 10_000_000_000) { $0 } ?? ([], true, false)
       guard hasPeers else { throw Obstacle("there is none") }
       for (peer, response) in responses {
         if let pages = request.pages(in: response) { return (peer, pages) }
       }
-      guard ContinuousClock.now < deadline else {
+      if responses.isEmpty, areAwaited {
+        deadline = .now + timeout
+      } else if ContinuousClock.now >= deadline {
         throw Obstacle(
           responses.isEmpty
             ? Self.silence

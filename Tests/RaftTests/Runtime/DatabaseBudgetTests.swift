@@ -8,7 +8,7 @@ struct DatabaseBudgetTests {
   /// A database and its worker, whose steps the test takes.
   private final class Tenant: SleepingStore, @unchecked Sendable {
     let byteCount: UInt64 = 0
-    let (isBusy, hasStagedChange) = (false, false)
+    let (isBusy, hasStagedChange, isWritingLargeChange) = (false, false, false)
     var isSeldomNeeded = false
     var isAwake = false
     var canSleep = true
