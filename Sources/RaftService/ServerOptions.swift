@@ -102,8 +102,11 @@ public struct ServerOptions: Sendable {
   /// The node's timeouts, limits and policies.
   ///
   /// The default timeouts also suit servers on different continents: elections start after 1 to 2 s
-  /// without a leader, and reads and appends may take 1 s.
-  public var configuration = Configuration().forServers
+  /// without a leader, and reads and appends may take 1 s. They also apply to a `Configuration` that you
+  /// assign, unless you have set its election timeouts.
+  public var configuration = Configuration().forServers {
+    didSet { self.configuration.adoptServerTimeouts() }
+  }
   /// The encryption and the limits of TCP connections between servers.
   public var transport = TCPTransport.Configuration()
   /// Creates another transport than TCP; all servers need the same kind.
@@ -287,6 +290,10 @@ public struct ServerOptions: Sendable {
 }
 
 extension Configuration {
+  mutating func adoptServerTimeouts() {
+    if !self.choices.hasElectionTimeouts { self = self.forServers }
+  }
+
   /// The same with the timeouts of a server, unless the application has chosen any for elections.
   fileprivate var forServers: Configuration {
     let defaults = Configuration()

@@ -46,6 +46,19 @@ extension Site {
     return true
   }
 
+  /// Fails a test that awaits a task which needs the time to move; stopping the servers ends that task.
+  func endStandstill() async {
+    let text =
+      "the test awaits something while the cluster's time stands still: start tasks with cluster.task, "
+      + "and await them with cluster.wait(for:)"
+    self.endlessWait.withLock { $0 = TestClusterError(text) }
+    // What it awaits may not depend on a server.
+    self.logger.log(.error, text, [:])
+    await Task(executorPreference: self.clock) {
+      await VirtualClock.owner.withValue(.test) { await self.close() }
+    }.value
+  }
+
   /// Heals the network, restarts the servers, and compares the replicas when they have caught up.
   func check() async throws {
     await self.clock.settle()

@@ -43,9 +43,14 @@ public struct TestCluster<Server: Sendable>: Sendable {
     _ body: @Sendable (Self) async throws -> Value
   ) async throws -> Value {
     let site = try Site(serverCount: count)
+    let watcher = Task.detached { [seconds = VirtualClock.standstillSeconds.get()] in
+      if await site.clock.waitForStandstill(seconds: seconds) { await site.endStandstill() }
+    }
     let result: Result<Value, any Error> = await site.clock.run {
       site.clock.watchWaits { [weak site] in site?.givesUp(after: $0) ?? false }
       let result = await Self(site: site, program: program).result(of: body)
+      watcher.cancel()
+      if site.endlessWait.withLock({ $0 != nil }) { await watcher.value }
       await site.close()
       return site.endlessWait.withLock { $0 }.map { .failure($0) } ?? result
     }

@@ -48,6 +48,8 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
     /// After the test: how many more sleeps end, so that a task that sleeps in a loop keeps no thread.
     var lastSleeps: Int?
     var hasEnded = false
+    /// How many checks in a row have found that nothing can run; `nil` while something can.
+    var idleChecks: Int?
 
     mutating func endSleep(_ number: UInt64) -> UnsafeContinuation<Void, Never>? {
       guard let (key, sleeper) = self.sleeps.removeValue(forKey: number) else { return nil }
@@ -57,6 +59,7 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
     }
 
     mutating func nextTurn() -> Turn? {
+      self.idleChecks = nil
       if let job = self.jobs.popFirst() { return .run(job) }
       guard self.holds <= self.stuckHolds ?? 0 else { return nil }
       if let wait, wait.nextCheck <= self.now {
@@ -72,7 +75,7 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
         }
       }
       if let continuation = self.settling.popFirst() { return .resume(continuation) }
-      self.hasEnded = self.lastSleeps != nil
+      (self.hasEnded, self.idleChecks) = (self.lastSleeps != nil, 0)
       return self.hasEnded ? .end : nil
     }
   }
@@ -85,6 +88,8 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
   }
 
   static let owner = TaskLocal<Owner?>(wrappedValue: nil)
+  /// After how many real seconds without any work a test fails.
+  static let standstillSeconds = TaskLocal(wrappedValue: 60)
   private static let checkInterval: Int64 = 600_000_000_000
   /// The beginning of the year 2030.
   private static let start: UInt64 = 1_893_456_000_000_000_000
@@ -225,6 +230,20 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
       givesUp?(.nanoseconds(now - wait.start)) == true
     else { return }
     self.state.withLock { $0.body }?.cancel()
+  }
+
+  /// Waits until nothing has run for so many real seconds; `false` if the task is cancelled first.
+  ///
+  /// Each second is a task of the global pool, so a pool that keeps the test waiting delays this too.
+  func waitForStandstill(seconds: Int) async -> Bool {
+    while (try? await ContinuousClock().sleep(for: .seconds(1))) != nil {
+      let count = self.state.withLock { state in
+        state.idleChecks? += 1
+        return state.idleChecks ?? 0
+      }
+      if count > seconds { return true }
+    }
+    return false
   }
 
   // MARK: Time

@@ -18,7 +18,7 @@ struct SettingTests {
   /// The fields by name, as text.
   private func fields(_ configuration: Configuration) -> [String: String] {
     var fields: [String: String] = [:]
-    for child in Mirror(reflecting: configuration).children {
+    for child in Mirror(reflecting: configuration).children where child.label != "choices" {
       fields[child.label ?? ""] = String(describing: child.value)
     }
     return fields

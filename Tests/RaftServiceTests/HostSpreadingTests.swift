@@ -1,3 +1,4 @@
+import RaftConcurrency
 import RaftMemoryStore
 import TestPace
 import Testing
@@ -98,6 +99,21 @@ struct HostSpreadingTests {
       try await hosts.wait { hosts.count(ofMessage: "joined again") > 0 }
       try await hosts[4].waitUntilReady()
       try await hosts[1].drainServer(1)
+    }
+  }
+
+  @Test("A host that has just started places a group only when it knows which others are present")
+  func placementAfterStart() async throws {
+    try await Hosts.with(4) { _ in
+    } body: { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 3])
+      try await hosts.crash(1)
+      hosts.network.isolate(address: hosts.address(4))
+      try await hosts.start(1)
+      try await hosts.wait { (try? hosts[1].health.state.withLock { $0.isCurrent }) == true }
+      hosts.network.heal()
+      try await hosts[1].createGroup("b")
+      #expect(try await hosts[1].registry.read { $0.groups["b"]?.servers.contains(4) } == true)
     }
   }
 

@@ -1,5 +1,6 @@
-import RaftTesting
 import Testing
+
+@testable import RaftTesting
 
 private struct Club: ReplicatedState {
   typealias Event = Int
@@ -58,6 +59,17 @@ struct MistakeTests {
 
   @Test(arguments: [Act.Kind.none, .onlyThrow])
   private func passes(kind: Act.Kind) async throws { try await Self.run(kind) }
+
+  @Test func endsAWaitForATask() async {
+    let text = await VirtualClock.standstillSeconds.withValue(1) {
+      await failure {
+        try await TestCluster.run(Club(), servers: 1) { cluster in
+          try await Task { for try await _ in try await cluster[1].events() {} }.value
+        }
+      }
+    }
+    #expect(text.contains("cluster.wait(for:)"), "\(text)")
+  }
 
   @Test func endsAnEndlessWait() async {
     // In a task of its own, since that is cancelled.

@@ -46,7 +46,7 @@ public struct PayloadWriter: Sendable {
     self.write(text.utf8)
   }
 
-  /// Adds a value in the library's layout for `Codable` types; see <doc:StateMachines>.
+  /// Adds a value in the library's layout for `Codable` types; see `docs/guide/state.md`.
   ///
   /// A value that is also `Decodable` is read back. If that fails, or its `encode(to:)` throws, the
   /// command is rejected with ``WriteError/notEncodable(_:)``, or the snapshot is abandoned.

@@ -1,7 +1,7 @@
 import RaftConcurrency
 
 extension StateMachine where Command: Codable {
-  /// Writes the command in the library's layout for `Codable` types; see <doc:StateMachines>.
+  /// Writes the command in the library's layout for `Codable` types; see `docs/guide/state.md`.
   ///
   /// A command is rejected if it is nested more than 256 levels deep, or cannot be decoded whole.
   public static func encode(_ command: Command, into writer: inout PayloadWriter) {

@@ -4,7 +4,7 @@
 /// position, and the locks, idempotency keys and sessions. It calls ``StateMachine/freeze()`` only
 /// for a peer or a backup, and writes the frozen state several times, so that must give the same
 /// bytes each time. ``StateMachine/recover()`` returns the store's position. See
-/// <doc:StateMachines#Keep-the-state-on-disk>.
+/// `docs/advanced/state-machines.md`.
 ///
 /// Commands are applied on a thread of their own, so they may block. If a method throws a
 /// ``StorageError``, the node stops with ``NodeFailure/storage(_:)``.

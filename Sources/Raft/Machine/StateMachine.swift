@@ -8,7 +8,7 @@
 /// There are three ways to check this: `StateMachineSuite` of the product `RaftStoreTesting` in a
 /// test; a cluster of `RaftSimulator`, which takes the machine through crashes and snapshots; and
 /// the comparison of replicas in production, by ``digest`` or by what a `Codable` machine encodes.
-/// See <doc:StateMachines>.
+/// See `docs/advanced/state-machines.md`.
 ///
 /// If commands are `Codable`, ``encode(_:into:)`` and ``decode(_:)`` have defaults; for `[UInt8]`
 /// these keep the bytes as they are. If the machine is `Codable`, so have ``freeze()`` and
@@ -35,7 +35,7 @@ public protocol StateMachine: Sendable {
   ///
   /// Increase it whenever commands, the state or the effect of a command change. A build supports
   /// all earlier versions too: ``ApplyContext/version`` says which one applies. See
-  /// <doc:Upgrading>.
+  /// `docs/guide/upgrading.md`.
   static var version: Int { get }
 
   /// The lowest version that understands this command with all its fields; 1 by default.
@@ -79,7 +79,7 @@ public protocol StateMachine: Sendable {
   /// It is called once, before all other methods. The default returns `nil`: the machine persists
   /// nothing, is in its initial state, and is restored from the newest snapshot. A machine that
   /// keeps its state on disk must write each ``ApplyContext/logID`` together with the effect of the
-  /// command, in one atomic step; these commands are not applied again. See <doc:StateMachines>.
+  /// command, in one atomic step; these commands are not applied again. See `docs/advanced/state-machines.md`.
   ///
   /// - Throws: Any error; the node does not start.
   mutating func recover() async throws -> LogID?

@@ -1,7 +1,7 @@
 /// A transport for a whole server: it also receives at an address, and carries service calls.
 ///
 /// A `RaftServer` or `RaftHost` over it has all its features, such as writes at any server, formation,
-/// locks and backups. See <doc:WritingATransport>.
+/// locks and backups. See `docs/advanced/transports.md`.
 public protocol ServerTransport: Transport, ServiceCaller {
   /// Begins to deliver the messages and calls that arrive at this `host:port` to the endpoint.
   ///

@@ -22,7 +22,7 @@ extension Transport {
 ///
 /// Calls may run at the same time. Each must end within its timeout, with a response or with a
 /// ``TransportError`` that says whether the peer may have received the request: see
-/// <doc:WritingATransport>.
+/// `docs/advanced/transports.md`.
 public protocol PeerConnection: Sendable {
   /// Sends an append and waits for the response.
   ///

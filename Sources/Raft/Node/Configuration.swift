@@ -7,9 +7,13 @@ public struct Configuration: Hashable, Sendable {
   /// The shortest time without a leader after which a voter campaigns; default 150 ms.
   ///
   /// It is more than twice ``heartbeatInterval`` and less than ``electionTimeoutMax``.
-  public var electionTimeoutMin: Duration = .milliseconds(150)
+  public var electionTimeoutMin: Duration = .milliseconds(150) {
+    didSet { self.choices.hasElectionTimeouts = true }
+  }
   /// The upper bound, exclusive, of the random election timeouts; default 300 ms, at most a minute.
-  public var electionTimeoutMax: Duration = .milliseconds(300)
+  public var electionTimeoutMax: Duration = .milliseconds(300) {
+    didSet { self.choices.hasElectionTimeouts = true }
+  }
   /// The role of this node; default `Member.Role.replica`.
   ///
   /// A witness never applies commands to its machine. It must be a witness in the membership too,
@@ -193,7 +197,7 @@ public struct Configuration: Hashable, Sendable {
   ///
   /// Use the same number on all nodes; with different ones, states are compared at common
   /// multiples. A `Codable` machine without a ``StateMachine/digest`` is compared by time instead,
-  /// unless this is 0; see <doc:StateMachines#Compare-replicas-in-production>.
+  /// unless this is 0; see `docs/guide/state.md`.
   public var digestInterval = 256
   /// How many entries a ``SynchronousStateMachine`` applies at most in one turn of the core,
   /// without a change of tasks; default 16,384, 0 for none.
@@ -243,6 +247,16 @@ public struct Configuration: Hashable, Sendable {
 
   /// The defaults.
   public init() {}
+
+  /// What the application has set, since a server has other defaults; it does not count for equality.
+  package struct Choices: Hashable, Sendable {
+    package var hasElectionTimeouts = false
+
+    package static func == (_: Self, _: Self) -> Bool { true }
+    package func hash(into hasher: inout Hasher) {}
+  }
+
+  package private(set) var choices = Choices()
 
   /// The promise in effect: ``promise`` or its default.
   package var effectivePromise: Duration {

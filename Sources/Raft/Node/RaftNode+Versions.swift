@@ -4,7 +4,7 @@ extension RaftNode {
   ///
   /// Afterwards, builds that do not support the version pause applying, so there is no rollback to
   /// them. A version that is in force already, or a lower one, changes nothing; so the call may be
-  /// retried after any error. See <doc:Upgrading>.
+  /// retried after any error. See `docs/guide/upgrading.md`.
   ///
   /// - Throws: ``WriteError``; ``WriteError/unsupportedVersion(_:)`` names the members that lack
   ///   the version.

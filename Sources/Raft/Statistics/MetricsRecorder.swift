@@ -1,6 +1,6 @@
 /// What a node counts and measures for a ``MetricsRecorder``.
 ///
-/// The raw values are names for monitoring systems, such as `raft.log.index.last`; <doc:Diagnosing>
+/// The raw values are names for monitoring systems, such as `raft.log.index.last`; `docs/operating/diagnosing.md`
 /// lists them. The leader, quorum contact and the positions of peers are in ``RaftNode/metrics``.
 public enum Measure {
   /// The number of times that something has happened.

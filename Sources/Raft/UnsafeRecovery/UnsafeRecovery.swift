@@ -25,7 +25,7 @@
 /// were left behind, and the other way round. Such a server can join again with an empty directory.
 ///
 /// When the node starts, its log continues at a far higher index, so versions and fencing tokens
-/// that are made of indexes do not go back; see <doc:Recovery>.
+/// that are made of indexes do not go back; see `docs/operating/recovery.md`.
 public struct UnsafeRecovery: Sendable {
   /// What the caller must state, which requires having read the result of the examination.
   @nonexhaustive

@@ -43,6 +43,18 @@ extension HeldLock {
   }
 }
 
+extension RaftNode.Leadership {
+  /// Replicates an operation under this leadership, and returns its response.
+  ///
+  /// - Throws: The operation's own error; `WriteError`, which is `notLeader` if the leadership is over.
+  @discardableResult
+  public func write<Operation: WriteOperation>(_ operation: Operation) async throws
+    -> Operation.Response where Machine.Command == AnyOperation<Operation.State>
+  {
+    try OperationResult.get(Operation.self, from: await self.write(AnyOperation(operation)))
+  }
+}
+
 extension RaftServer where Machine: RaftApplication {
   /// The events after a position, as this server applies them.
   ///

@@ -13,7 +13,7 @@ import RaftTCPTransport
 ///
 /// The servers need ``ServerOptions/allowsClients``. The client stays with one server, and moves to
 /// another when that fails. It sends concurrent writes in batches, and to the leader if it can reach
-/// that. Create one for each cluster or group, and share it between tasks. See <doc:Clients>.
+/// that. Create one for each cluster or group, and share it between tasks. See `docs/guide/clients.md`.
 public final class RaftClient<Machine: StateMachine>: Sendable {
   /// Half of the connections to a server, so that the others remain for writes and queries.
   private static var pollsMax: Int { 32 }

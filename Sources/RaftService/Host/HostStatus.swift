@@ -6,7 +6,7 @@ import RaftFileStore
 
 /// What a host knows about itself and all groups, for operators and status pages.
 public struct HostStatus: Hashable, Sendable, Codable {
-  /// A group of the directory.
+  /// A group of the registry.
   public struct Group: Hashable, Sendable, Codable {
     /// Its name.
     public let name: String
@@ -37,7 +37,7 @@ public struct HostStatus: Hashable, Sendable, Codable {
   public let isDraining: Bool
   /// The servers that respond to it and whose disks work, itself included.
   public let present: [NodeID]
-  /// How many groups the directory has.
+  /// How many groups the registry has.
   public let groupCount: Int
   /// How many replicas it has.
   public let replicaCount: Int
@@ -52,7 +52,7 @@ public struct HostStatus: Hashable, Sendable, Codable {
 }
 
 extension RaftHost {
-  /// Fails if the directory's node or the disk has failed, so that only a restart helps.
+  /// Fails if the registry's node or the disk has failed, so that only a restart helps.
   public var liveness: ProbeResult {
     self.failure.current.map { ProbeResult(failure: "\($0)") } ?? self.registry.liveness
   }
@@ -96,7 +96,7 @@ extension RaftHost {
     }
   }
 
-  /// The directory's counters and gauges, and the numbers of ``status``, in the text format of Prometheus.
+  /// The registry's counters and gauges, and the numbers of ``status``, in the text format of Prometheus.
   public var prometheusText: String {
     get async { await self.clock.inBackground { await self.currentPage } }
   }

@@ -34,7 +34,7 @@ extension RaftHost {
   /// Passes if the server can serve, and each of its replicas is a current voter of its group.
   ///
   /// Problems of a whole group do not count: no leader, or a machine that fails on all servers. Nor
-  /// does a directory without a majority. They show in ``status`` and ``canStop(_:within:)``.
+  /// does a registry without a majority. They show in ``status`` and ``canStop(_:within:)``.
   public var readiness: ProbeResult {
     get async { ProbeResult(failure: await self.notReadyReason()) }
   }
@@ -49,7 +49,7 @@ extension RaftHost {
     }
   }
 
-  /// Passes if the directory and every group keep a majority of current voters without this server.
+  /// Passes if the registry and every group keep a majority of current voters without this server.
   ///
   /// See ``RaftServer/canStop(_:within:)``.
   public func canStop(_ id: NodeID, within limit: Duration = .seconds(10))
@@ -58,7 +58,7 @@ extension RaftHost {
     try await self.registry.canStop(id, within: limit)
   }
 
-  /// How many more servers may fail before the directory or a group stops, of those that this
+  /// How many more servers may fail before the registry or a group stops, of those that this
   /// server leads; `nil` if it leads none.
   public var failuresTolerated: Int? { self.registry.failuresTolerated }
 

@@ -10,7 +10,7 @@ extension RaftHost {
   /// At a shutdown, the leaderships of all groups are transferred first. A group that fails stops
   /// alone.
   ///
-  /// - Throws: `NodeFailure` if the disk or the directory failed; the work's error, unless it was
+  /// - Throws: `NodeFailure` if the disk or the registry failed; the work's error, unless it was
   ///   cancelled.
   public func run(alongside work: (@Sendable () async throws -> Void)? = nil) async throws {
     try await self.run(work) { try await self.registry.run(alongside: $0) }

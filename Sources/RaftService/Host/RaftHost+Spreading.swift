@@ -107,7 +107,7 @@ extension RaftHost {
     return min(3, max(1, peers, Set(joined + registry.candidates).count))
   }
 
-  /// The current registry, as soon as it knows the servers that have just joined.
+  /// The current registry, as soon as it knows the servers that have just joined, and they count as present.
   ///
   /// Otherwise the first groups of a cluster would be placed in the zones that started first.
   func registeredState(until deadline: Deadline) async throws(ClusterError) -> GroupRegistry {
@@ -115,10 +115,12 @@ extension RaftHost {
     var registry = try await self.registry.read(within: limit) { $0 }
     let (now, timeout) = (self.clock.now(), self.options.configuration.electionTimeoutMax)
     // Right after a start, no other server counts as present yet.
-    let isStarting = self.health.state.withLock { $0.firstFollowedAt ?? now } + timeout > now
-    let awaited = isStarting ? self.servers.map(\.id) : self.nodes.present
+    let started = self.health.state.withLock { $0.firstFollowedAt ?? now } + timeout
+    let awaited = started > now ? self.servers.map(\.id) : self.nodes.present
+    let presenceEnd = min(started, now + deadline.remaining / 2)
     while self.clock.now() < min(deadline.end, now + timeout),
       awaited.contains(where: { registry.store(of: $0) == nil })
+        || self.clock.now() < presenceEnd && !awaited.allSatisfy(self.nodes.present.contains)
     {
       try await self.pause(for: .milliseconds(20))
       registry = try await self.registry.read(.local) { $0 }

@@ -15,8 +15,8 @@ import RaftFiles
 /// }
 /// ```
 ///
-/// The servers form a cluster as those of a ``RaftServer`` do. It keeps the *directory*, which says where
-/// the replicas of each group are. See <doc:ManyGroups>.
+/// The servers form a cluster as those of a ``RaftServer`` do. It keeps the *registry*, which says where
+/// the replicas of each group are. See `docs/guide/groups.md`.
 public final class RaftHost<Machine: StateMachine>: Sendable {
   @usableFromInline
   typealias MakeNode =
@@ -26,7 +26,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     throws -> RaftNode<Machine>
 
   let options: RaftHostOptions
-  /// The server of the directory, which also has the port.
+  /// The server of the registry, which also has the port.
   package let registry: RaftServer<GroupRegistry>
   let store: SharedStore
   let nodes: NodeHost
@@ -40,7 +40,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let checks = Guarded(ReplicaChecks())
   /// The restores of replicas that are under way, or whose error nobody has asked for yet.
   let fills = Guarded<[UInt64: Promise<(any Error)?>]>([:])
-  /// Kept, and replaced, when the replicas have followed the next change of the directory.
+  /// Kept, and replaced, when the replicas have followed the next change of the registry.
   let registryChange = Guarded(Promise<Void>())
   /// Kept when the stored replicas run.
   let opened = Promise<Void>()

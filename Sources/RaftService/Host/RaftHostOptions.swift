@@ -18,7 +18,9 @@ public struct RaftHostOptions: Sendable {
   /// `electionTimeoutMin`, 16 entries are kept
   /// before a snapshot, and a group has 1 MiB of recent entries in memory and 4 MiB in flight to a peer.
   /// Another server counts as failed if it does not respond within `electionTimeoutMax`.
-  public var configuration: Configuration
+  public var configuration: Configuration {
+    didSet { self.configuration.adoptServerTimeouts() }
+  }
   /// How many replicas a new group gets.
   ///
   /// Unless you set it, that is 3, or as many as the cluster has peers or servers if that is less.

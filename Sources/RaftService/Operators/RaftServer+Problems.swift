@@ -137,7 +137,8 @@ extension ServerHealth.Problem {
       case .clock: "Synchronize the clocks of the servers."
       case .repaired: "Check the disk, and replace it if this recurs."
       case .application: "Correct the application, or return to its former build."
-      case .notReady: "If this lasts, read the server's log."
+      case .notReady:
+        "Start the servers that are down, and read this one's log. If a majority is lost for good, see 'raftctl recover --help'."
       case .writesFailing: "Mend the other problems first; if there are none, reduce the load."
       case .slowDisk: "Find what else uses the disk, or move the data to a faster one."
       case .slowCommits: "Check the disks of the voters, and the network between them."

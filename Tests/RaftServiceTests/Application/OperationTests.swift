@@ -19,6 +19,18 @@ struct OperationTests {
     }
   }
 
+  @Test("A write under one leadership throws the error of its operation")
+  func underLeadership() async throws {
+    try await TestCluster.run(Alarms(), servers: 1) { cluster in
+      try await cluster[1].write(Alarms.Arm(name: "a", seconds: 5))
+      await #expect(throws: Alarms.Arm.Failure.negative(-1)) {
+        try await cluster[1].node.whileLeading {
+          try await $0.write(Alarms.Arm(name: "b", seconds: -1))
+        }
+      }
+    }
+  }
+
   @Test("An operation that is not listed is rejected; its timer waits for a build that lists it")
   func unlisted() async throws {
     struct Listed: ReplicatedState {

@@ -91,7 +91,7 @@ struct ConfigurationTests {
     let free: Set = [
       "isPreVoteEnabled", "isTickEnabled", "isHeartbeatEnabled", "isElectionEnabled",
       "electionPriority", "isHandoverAtShutdownEnabled", "logReversion", "invariantChecks",
-      "role", "applyMarker",
+      "role", "applyMarker", "choices",
     ]
     let fields = Mirror(reflecting: Configuration()).children.compactMap(\.label)
     #expect(Set(fields) == Set(Self.breaches.map(\.field)).union(free))

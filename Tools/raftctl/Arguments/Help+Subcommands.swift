@@ -83,7 +83,7 @@ extension Help {
     options: [
       Option("cluster", "NAME", "The cluster's name, which all certificates contain. Required."),
       Option("members", "N,N,…", "The node IDs of the servers."),
-      Option("clients", "NAME,NAME,…", "The names of operators and other clients."),
+      Option("clients", "NAME,NAME,…", "The names of operators, and of clients of raft-kv."),
       Option(
         "applications", "NAME,NAME,…",
         "The names of programs that use RaftClient, and get no other rights."),

@@ -11,6 +11,8 @@ struct RecoverSubcommand: Equatable, Sendable {
   /// `nil` to examine the group only.
   private let order: DirectoryRecovery.Confirmation?
   private let options: OperatorOptions
+  /// The option `--tls` as it was given, for the command that is printed.
+  private let credentials: String
 
   init(_ arguments: Arguments) throws(UsageError) {
     guard arguments.operands.count == 2 else { throw arguments.error("ADDR is missing") }
@@ -19,6 +21,7 @@ struct RecoverSubcommand: Equatable, Sendable {
     }
     self.group = arguments.operands[0]
     self.options = try OperatorOptions(arguments)
+    self.credentials = arguments.value("tls").map { "--tls \($0.quotedForShell) " } ?? ""
     for word in arguments.value("lost")?.split(separator: ",") ?? [] {
       guard let id = UInt64(word) else {
         throw arguments.error("--lost: '\(word)' is not a node ID")
@@ -55,7 +58,7 @@ struct RecoverSubcommand: Equatable, Sendable {
           \(recovery)
           Nothing was changed. The command that recovers it:
             raftctl recover \(self.group.quotedForShell) \(recovery.survivor.address) \
-          \(lost.isEmpty ? "" : "--lost \(lost) ")--unsafe --last \(recovery.lastLogID) \
+          \(self.credentials)\(lost.isEmpty ? "" : "--lost \(lost) ")--unsafe --last \(recovery.lastLogID) \
           --reason 'who decided, and why'
 
           """)
