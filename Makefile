@@ -13,7 +13,7 @@ DECODERS ?=
 TRAITS ?=
 VERSION ?=
 JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
-SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzing $(wildcard .ci/*.swift)
+SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Examples Fuzzing $(wildcard .ci/*.swift)
 # The releases before the newest one, which .ci/build-released names.
 OLDER_RELEASES := 9d37ca0 7dc0d24 971217d
 # Options of `make build`; .ci/run sets them.
@@ -59,7 +59,7 @@ help:
 	@echo "  make lint      the layout of the Swift sources"
 	@echo "  make manifest  no pinned dependencies; every test target is in a part"
 	@echo "  make scripts   the syntax of the shell scripts"
-	@echo "  make links     files, headings and paths that the documents name"
+	@echo "  make links     files, headings, paths and symbols that the documents name"
 	@echo "  make build     everything, warnings being errors"
 	@echo "  make test      all tests: swift test"
 	@echo "  make examples  the programs in the documents compile, and the first one runs"
@@ -73,7 +73,7 @@ help:
 	@echo "  make outside   packages outside of this one pass their tests and run clusters"
 	@echo "  make dependency  the last commit as a dependency: by version and from an archive, both build systems"
 	@echo "  make dist-check  a cluster of the programs of make dist, without the toolchain"
-	@echo "  make docs      the documentation, warnings being errors: .build/docs/static/index.html"
+	@echo "  make docs      the API reference, warnings being errors: .build/docs"
 	@echo "  make simulate  fixed seeds of simulated clusters, in a release build"
 	@echo "  make prove     TLC checks the specification and traces of the engine; exhaustive searches; needs a JDK"
 	@echo "  make demos     the demos of the programs, and the example cluster"
@@ -102,8 +102,7 @@ help:
 	@echo "make chaos     100 rounds of real servers under faults, 300 flipped bits, and 40 rounds of an orchestrator"
 	@echo "make clean     remove everything that was built"
 
-# Nothing runs beside the tests, many of which need real time. Nothing builds again: SwiftPM passes the traits
-# in a new order each time, which would repeat a whole-module build.
+# Nothing runs beside the tests, many of which need real time.
 verify: lint manifest scripts links
 	@.ci/timed builds .ci/together "$(MAKE) build" "nice $(MAKE) released mutants-check"
 	@.ci/timed test $(SWIFT) test --skip-build
@@ -157,8 +156,9 @@ links:
 install-packages:
 	@.ci/timed system .ci/install-packages
 
+# With random hashing, SwiftPM passes the traits in a new order each time, and builds whole modules again.
 build:
-	@.ci/timed build $(SWIFT) build --build-tests $(BUILD_FLAGS)
+	@SWIFT_DETERMINISTIC_HASHING=1 .ci/timed build $(SWIFT) build --build-tests $(BUILD_FLAGS)
 
 released:
 	@.ci/timed released .ci/build-released

@@ -19,9 +19,9 @@ struct PagesTests {
     let products = try Self.products()
     #expect(products.contains("Raft") && products.contains("RaftFileStore"))
     let sites = try SourceTree.text(of: ".ci/build-docs").split(separator: "\n")
-      .filter { $0.hasPrefix("site ") }.map { $0.split(separator: " ")[2] }
+      .filter { $0.hasPrefix("site ") }.map { $0.split(separator: " ")[1] }
     let samples = try SourceTree.text(of: ".ci/check-examples")
-    #expect(samples.contains("for catalog in Sources/*/*.docc; do"))
+    #expect(samples.contains("for page in docs/*.md docs/*/*.md Sources/*/*.docc/*.md; do"))
     let index = try SourceTree.text(of: ".spi.yml") + "\n"
     for product in products {
       let page = "Sources/\(product)/\(product).docc/\(product).md"
@@ -31,24 +31,25 @@ struct PagesTests {
       }
       let text = try SourceTree.text(of: page)
       #expect(text.hasPrefix("# ``\(product)``\n"), "\(page)")
-      #expect(text.contains("```swift") || product == "Raft", "\(page) has no example")
+      #expect(
+        text.contains("```swift") || text.contains("`docs/"), "\(page) has no example or guide")
       #expect(text.contains("## Topics"), "\(page) has no topics")
       #expect(sites.contains(product[...]), ".ci/build-docs has no site of \(product)")
       #expect(index.contains("- \(product)\n"), "the index of packages does not build \(product)")
     }
   }
 
-  @Test("The README lists every product")
-  func readme() throws {
-    let readme = try SourceTree.text(of: "README.md")
+  @Test("The manual lists every product")
+  func listedProducts() throws {
+    let page = try Self.text(ofPage: "reference/products")
     for product in try Self.products() {
-      #expect(readme.contains("| `\(product)`"), "README.md does not say what \(product) is for")
+      #expect(page.contains("| `\(product)`"), "the page does not say what \(product) is for")
     }
   }
 
   @Test("The figures of the README are those that were measured")
   func figures() throws {
-    let measured = try Self.text(ofPage: "Performance")
+    let measured = try Self.text(ofPage: "reference/performance")
     let section = try SourceTree.text(of: "README.md").split(separator: "\n")
       .drop { $0 != "## Performance" }.dropFirst().prefix { !$0.hasPrefix("## ") }
     let figures = section.flatMap { line in
@@ -63,31 +64,27 @@ struct PagesTests {
 
   // MARK: The pages of the library
 
-  private static let catalog = "Sources/Raft/Raft.docc"
-
   /// The text of a page with each run of spaces and line ends as one space.
   private static func text(ofPage name: String) throws -> String {
-    try SourceTree.text(of: "\(Self.catalog)/\(name).md")
+    try SourceTree.text(of: "docs/\(name).md")
       .split { $0 == " " || $0 == "\n" }.joined(separator: " ")
   }
 
-  /// The pages that the landing page leads to, in its order.
-  private static func linkedPages() throws -> [String] {
-    try SourceTree.text(of: "\(Self.catalog)/Raft.md").split(separator: "\n")
-      .compactMap { $0.wholeMatch(of: /- \[.+\]\((\w+)\.md\)/).map { String($0.1) } }
-  }
-
-  @Test("Every page of the library is linked from the first one, once")
+  @Test("The index links to every page of the manual, so that each is two links from the README")
   func links() throws {
-    let pages = try SourceTree.names(in: Self.catalog)
-      .filter { $0.hasSuffix(".md") && $0 != "Raft.md" && $0 != "RaftEngine.md" }
-      .map { String($0.dropLast(3)) }
-    #expect(try Self.linkedPages().sorted() == pages.sorted())
+    let index = try Self.text(ofPage: "README")
+    for name in try SourceTree.names(in: "docs") where name != "README.md" && name != "images" {
+      let pages =
+        name.hasSuffix(".md")
+        ? [name] : try SourceTree.names(in: "docs/\(name)").map { "\(name)/\($0)" }
+      for page in pages { #expect(index.contains("](\(page))"), "\(page)") }
+    }
+    #expect(try SourceTree.text(of: "README.md").contains("](docs/README.md)"))
   }
 
-  @Test("Every case of every error of a node is on the page about writing and reading")
+  @Test("Every case of every error of a node is on the page about nodes")
   func errors() throws {
-    let page = try Self.text(ofPage: "WritingAndReading")
+    let page = try Self.text(ofPage: "advanced/node")
     var seen = 0
     for file in try SourceTree.files(in: "Sources/Raft/Errors") {
       var error: String?
@@ -98,7 +95,7 @@ struct PagesTests {
           error = nil
         } else if let error, line.hasPrefix("  case ") {
           let name = line.dropFirst(7).prefix { $0.isLetter }
-          #expect(page.contains("``\(error)/\(name)"), "\(error).\(name)")
+          #expect(page.contains("`\(error).\(name)"), "\(error).\(name)")
           seen += 1
         }
       }
@@ -108,7 +105,7 @@ struct PagesTests {
 
   @Test("Every name that a recorder of measures hears is on the page about diagnosing")
   func measures() throws {
-    let page = try Self.text(ofPage: "Diagnosing")
+    let page = try Self.text(ofPage: "operating/diagnosing")
     let names = try SourceTree.text(of: "Sources/Raft/Statistics/MetricsRecorder.swift")
       .split(separator: "\"").filter { $0.hasPrefix("raft.") }
     #expect(names.count == 22)
