@@ -291,7 +291,10 @@ public struct ServerOptions: Sendable {
 
 extension Configuration {
   mutating func adoptServerTimeouts() {
-    if !self.choices.hasElectionTimeouts { self = self.forServers }
+    guard !self.choices.hasElectionTimeouts else { return }
+    let own = exchange(&self, with: self.forServers)
+    if own.choices.hasReadTimeout { self.readTimeout = own.readTimeout }
+    if own.choices.hasAppendTimeout { self.appendTimeout = own.appendTimeout }
   }
 
   /// The same with the timeouts of a server, unless the application has chosen any for elections.

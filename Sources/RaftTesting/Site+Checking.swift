@@ -57,6 +57,7 @@ extension Site {
     await Task(executorPreference: self.clock) {
       await VirtualClock.owner.withValue(.test) { await self.close() }
     }.value
+    self.clock.cancelBody()
   }
 
   /// Heals the network, restarts the servers, and compares the replicas when they have caught up.

@@ -229,8 +229,10 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
     guard let wait, ContinuousClock.now - wait.real > .seconds(5),
       givesUp?(.nanoseconds(now - wait.start)) == true
     else { return }
-    self.state.withLock { $0.body }?.cancel()
+    self.cancelBody()
   }
+
+  func cancelBody() { self.state.withLock { $0.body }?.cancel() }
 
   /// Waits until nothing has run for so many real seconds; `false` if the task is cancelled first.
   ///

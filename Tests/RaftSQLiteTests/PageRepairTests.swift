@@ -66,9 +66,14 @@ struct PageRepairTests {
       self.connect(log.follower) { request in
         silence.withLock { $0.popLast() } == nil ? await peer.respond(toRepair: request) : nil
       }
-      store.layer.repair.peers.withLock { $0?.areAwaited = { true } }
+      let waits = Guarded<[Bool]>([])
+      store.layer.repair.peers.withLock {
+        $0?.areAwaited = { true }
+        $0?.noteWait = { reason in waits.withLock { $0.append(reason != nil) } }
+      }
       try store.corrupt(page: Self.leaf)
       #expect(try await log.rows(Self.select).count == 10)
+      #expect(waits.withLock { $0 } == [true, true, false])
       #expect(self.repairs.withLock { $0 } == [1])
     }
   }

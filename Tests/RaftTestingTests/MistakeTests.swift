@@ -62,11 +62,14 @@ struct MistakeTests {
 
   @Test func endsAWaitForATask() async {
     let text = await VirtualClock.standstillSeconds.withValue(1) {
-      await failure {
-        try await TestCluster.run(Club(), servers: 1) { cluster in
-          try await Task { for try await _ in try await cluster[1].events() {} }.value
+      await Task {
+        await failure {
+          try await TestCluster.run(Club(), servers: 1) { cluster in
+            try? await Task { for try await _ in try await cluster[1].events() {} }.value
+            for await _ in AsyncStream<Int>({ _ in }) {}
+          }
         }
-      }
+      }.value
     }
     #expect(text.contains("cluster.wait(for:)"), "\(text)")
   }

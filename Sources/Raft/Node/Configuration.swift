@@ -92,7 +92,9 @@ public struct Configuration: Hashable, Sendable {
   /// kept for a peer.
   public var inflightBytesMax = 16 << 20
   /// The timeout of an append or heartbeat; default 500 ms.
-  public var appendTimeout: Duration = .milliseconds(500)
+  public var appendTimeout: Duration = .milliseconds(500) {
+    didSet { self.choices.hasAppendTimeout = true }
+  }
   /// The timeout of a whole snapshot, sent or received; default 5 minutes.
   ///
   /// For a ``DurableStateMachine`` it limits only the restore after the transfer, for each GiB.
@@ -126,7 +128,9 @@ public struct Configuration: Hashable, Sendable {
   /// the disk works again. If no other member could lead, it continues to lead.
   public var diskStallLimit: Duration? = .seconds(3)
   /// How long a linearizable read waits for a quorum; default 300 ms.
-  public var readTimeout: Duration = .milliseconds(300)
+  public var readTimeout: Duration = .milliseconds(300) {
+    didSet { self.choices.hasReadTimeout = true }
+  }
   /// How long a leader without quorum contact keeps writers waiting before they get
   /// ``WriteError/outcomeUnknown``; default 3 s.
   public var abandonWritesAfter: Duration = .seconds(3)
@@ -250,7 +254,7 @@ public struct Configuration: Hashable, Sendable {
 
   /// What the application has set, since a server has other defaults; it does not count for equality.
   package struct Choices: Hashable, Sendable {
-    package var hasElectionTimeouts = false
+    package var (hasElectionTimeouts, hasReadTimeout, hasAppendTimeout) = (false, false, false)
 
     package static func == (_: Self, _: Self) -> Bool { true }
     package func hash(into hasher: inout Hasher) {}

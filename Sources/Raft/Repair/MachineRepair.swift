@@ -19,6 +19,8 @@ package struct RepairPeers: Sendable {
   package var exist: @Sendable () async -> Bool = { true }
   /// Whether to keep waiting although none responds.
   package var areAwaited: @Sendable () async -> Bool = { false }
+  /// Shows in the log and the status what waits for them; `nil` when that has ended.
+  package var noteWait: @Sendable (String?) -> Void = { _ in }
 
   package init(
     ask: @escaping @Sendable ([UInt8]) async -> [(peer: NodeID, response: [UInt8])],
@@ -55,6 +57,10 @@ extension Repairer {
     peers.exist = { [weak self] in
       guard let self else { return true }
       return await !self.peers(in: self.runningMemberships).isEmpty
+    }
+    peers.noteWait = { [weak self] reason in
+      guard let self, self.setObstacle(reason), let reason else { return }
+      self.log(StorageError(.corrupted, reason))
     }
     // The wait blocks a thread. A host shares those and starts its replica again; a virtual clock would stop.
     guard self.core.clock is SystemClock else { return peers }

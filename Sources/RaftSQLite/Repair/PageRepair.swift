@@ -180,6 +180,8 @@ final class PageRepair: Sendable {
     writer.encode(request)
     let (bytes, timeout) = (writer.bytes, self.timeout.withLock { $0 })
     var deadline = ContinuousClock.now + timeout
+    var hasWaited = false
+    defer { if hasWaited { peers.noteWait(nil) } }
     TestThread.time?.willBlock()
     while true {
       let result = Monitor<(Responses, Bool, Bool)?>(nil)
@@ -195,7 +197,9 @@ final class PageRepair: Sendable {
         if let pages = request.pages(in: response) { return (peer, pages) }
       }
       if responses.isEmpty, areAwaited {
-        deadline = .now + timeout
+        (deadline, hasWaited) = (.now + timeout, true)
+        peers.noteWait(
+          "\(self.files.path) has corrupt pages, which only a peer can supply: start one")
       } else if ContinuousClock.now >= deadline {
         throw Obstacle(
           responses.isEmpty

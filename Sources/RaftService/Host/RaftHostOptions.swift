@@ -18,6 +18,7 @@ public struct RaftHostOptions: Sendable {
   /// `electionTimeoutMin`, 16 entries are kept
   /// before a snapshot, and a group has 1 MiB of recent entries in memory and 4 MiB in flight to a peer.
   /// Another server counts as failed if it does not respond within `electionTimeoutMax`.
+  /// Change single fields: a new `Configuration` gets only a server's timeouts, and none of these defaults.
   public var configuration: Configuration {
     didSet { self.configuration.adoptServerTimeouts() }
   }
