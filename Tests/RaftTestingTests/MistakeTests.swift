@@ -66,7 +66,9 @@ struct MistakeTests {
         await failure {
           try await TestCluster.run(Club(), servers: 1) { cluster in
             try? await Task { for try await _ in try await cluster[1].events() {} }.value
-            for await _ in AsyncStream<Int>({ _ in }) {}
+            let (stream, source) = AsyncStream.makeStream(of: Int.self)
+            for await _ in stream {}
+            source.finish()
           }
         }
       }.value
