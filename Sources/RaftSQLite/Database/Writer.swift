@@ -94,10 +94,17 @@ final class Writer {
 
   var isInTransaction: Bool { self.connection.isInTransaction || self.log.isInTransaction }
 
+  private func stateRows() throws(StorageError) -> [[SQLValue]] {
+    do { return try self.connection.runInternal("SELECT * FROM _raft_state") } catch {
+      // Beside a write-ahead log, SQLite reads a truncated page 1, and skips the tables that it lacks.
+      throw self.connection.failure ?? .corruption(self.path, "its table _raft_state is missing")
+    }
+  }
+
   private func load() throws(StorageError) {
     let rows =
       try self.connection.runInternal("PRAGMA application_id").first?[0].bits == Self.applicationID
-      ? self.connection.runInternal("SELECT * FROM _raft_state") : []
+      ? self.stateRows() : []
     guard let state = rows.first?.map(\.bits),
       state[0] == Self.format || state[0] == UInt64(StatePage.format)
     else {
