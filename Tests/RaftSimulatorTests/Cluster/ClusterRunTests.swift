@@ -68,8 +68,8 @@ struct ClusterRunTests {
   @Test("Timers fire, side effects are repeated, and subscribers resume", .exitsProcess)
   func application() async {
     await #expect(processExitsWith: .success) {
-      let effects = Self.run(33, .chaos, steps: 10_000, kind: .effects)
-      #expect(effects == Self.run(33, .chaos, steps: 10_000, kind: .effects))
+      let effects = Self.run(38, .chaos, steps: 10_000, kind: .effects)
+      #expect(effects == Self.run(38, .chaos, steps: 10_000, kind: .effects))
       for met in [effects.coverage, Self.run(28, .chaos, steps: 20_000).coverage] {
         #expect(met.timersFired > 20 && met.timersWithdrawn > 10)
         #expect(met.sideEffectsPerformed > 20 && met.sideEffectsRepeated > 0)
