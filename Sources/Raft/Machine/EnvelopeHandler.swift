@@ -129,19 +129,19 @@ extension MachineBox {
   /// Resumes the writer whose last envelope this is: the next one in `writers`, or an expected one.
   @usableFromInline
   func respondToEnvelope(at logID: LogID, offset: Int, _ writers: [Writer], _ next: inout Int) {
-    let token: ReplyToken
+    let (token, form): (ReplyToken, Writer.Form)
     if next < writers.count {
       guard writers[next].last == offset else { return }
-      token = writers[next].token
+      (token, form) = (writers[next].token, writers[next].form)
       next += 1
     } else {
       guard self.writers.isAwaited(through: logID.index),
         let writer = self.writers.writer(at: logID.index), writer.last == logID.index
       else { return }
-      // Only a durable machine has these, and envelopes have no response for them.
-      guard writer.form != .submission else { return self.reportUnknownOutcome(to: writer.token) }
-      token = writer.token
+      (token, form) = (writer.token, writer.form)
     }
+    // Envelopes have no response for these.
+    guard form != .submission else { return self.reportUnknownOutcome(to: token) }
     token.continuation(for: LogID.self).resume(returning: .success(logID))
   }
 

@@ -59,6 +59,8 @@ struct ClusterRunTests {
         met.add(Self.run(seed, .chaos, steps: 20_000, kind: .effects).coverage)
       }
       #expect(met.effectsComputed > 200 && met.effectsOverlapped > 100 && met.effectsDiscarded > 5)
+      // This one applies the extension of a lease inline.
+      #expect(Self.run(46, .chaos, steps: 10_000, kind: .effects).violation == nil)
       #expect(
         Self.run(5, .chaos, steps: 5000, kind: .effects)
           == Self.run(5, .chaos, steps: 5000, kind: .effects))
