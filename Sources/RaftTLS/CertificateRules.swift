@@ -34,13 +34,18 @@ struct CertificateRules {
       identity.nonMemberReason = "the certificate is for another cluster: it names \(names.owner)"
       return identity
     }
-    if let name = own ?? names.raft.first, name.isApplication {
+    let isApplication =
+      (own ?? names.raft.first)?.isApplication
+      ?? (self.hosts != nil && dialed == nil
+        && names.common.hasPrefix(CertificateNames.applicationPrefix))
+    if isApplication {
       // Without a name, no rule for operators or for other ports can match it.
       var identity = PeerIdentity(name: nil, member: nil)
       if own != nil || self.hosts != nil {
         identity.application = String(
           names.common.trimmingPrefix(CertificateNames.applicationPrefix))
       }
+      let name = (own ?? names.raft.first)?.description ?? "an application"
       identity.nonMemberReason = "the certificate names \(name), which may only be a RaftClient"
       return identity
     }

@@ -85,6 +85,7 @@ struct HostCertificateTests {
       ("localhost", nil, "serverAuth,clientAuth", false),
       ("released", "URI:raft://orders,DNS:localhost", "serverAuth,clientAuth", false),
       ("admin", nil, "clientAuth", false),
+      ("application admin", "DNS:localhost", "serverAuth,clientAuth", false),
     ]
     try await EventLoop.with { loop in
       for (name, names, uses, isMember) in cases {
@@ -92,6 +93,7 @@ struct HostCertificateTests {
         let client = HTTPClient(on: loop, try .tls(certificates: own))
         for (call, isAllowed) in [
           ("write", isMember), ("admin/status", isMember || name == "admin"),
+          (ServiceRequest.clientCall, isMember || name == "application admin"),
         ] {
           let response = try await client.send(
             HTTPRequest(.post, "/service/\(call)"), to: address, within: Self.limit)
