@@ -100,11 +100,14 @@ struct HostRetryTests {
   @Test("Pauses grow to a limit, a longer one for a machine that threw; corruption is not retried")
   func pauses() {
     let now = Instant(nanoseconds: 0)
-    func pauses(_ failure: NodeFailure, hasRun: Bool = true) -> [Duration] {
+    func pauses(_ failure: NodeFailure, hasRun: Bool = true, awaitsPeers: Bool = false)
+      -> [Duration]
+    {
       var retry: ReplicaRetry?
       return (0..<100).compactMap { _ in
         retry = ReplicaRetry(
-          after: failure, hasRun: hasRun, repairs: true, previous: retry, at: now)
+          after: failure, hasRun: hasRun, repairs: true, awaitsPeers: awaitsPeers, previous: retry,
+          at: now)
         return retry.map { $0.due - now }
       }
     }
@@ -117,6 +120,8 @@ struct HostRetryTests {
     for kind in [StorageError.Kind.corrupted, .foreign] {
       #expect(pauses(.storage(StorageError(kind, ""))).isEmpty)
     }
+    let page = NodeFailure.storage(.corruption("state.sqlite", "a page"))
+    #expect(pauses(page, awaitsPeers: true).count == 100 && pauses(page).count < 100)
     #expect(pauses(.shutdown).isEmpty)
   }
 }

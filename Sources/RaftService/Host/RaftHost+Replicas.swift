@@ -47,8 +47,8 @@ struct ReplicaTable<Machine: StateMachine> {
   var unprepared: [ObjectIdentifier: String] = [:]
   /// The versions that the registry demands of groups which may not have them yet.
   var unraised: [UInt64: Int] = [:]
-  /// The groups whose replicas are corrupt.
-  var corrupt: Set<UInt64> = []
+  /// The groups whose replicas may have to be replaced.
+  var suspects: Set<UInt64> = []
   /// The replicas that have failed and are restarted, until they have worked for a while.
   var retries: [UInt64: ReplicaRetry] = [:]
   /// For replicas whose incarnation is destroyed: the assigned one when this process first saw it.
@@ -135,14 +135,17 @@ extension RaftHost {
     // Before the replica counts as ended, since its deletion or restart withdraws this.
     if isFailure { self.heartbeats.note(group, hasFailed: true) }
     let hasRun = replica.server?.node.identity != nil
+    let voters = replica.server?.node.voterIDs ?? []
+    let others = self.nodes.present.filter { $0 != self.member.id }
+    let awaitsPeers = voters.count > 1 && !Redundancy(of: voters, where: others.contains).works()
     let retry = self.replicas.withLock { table in
       if table.running[name] === replica.server { table.running[name] = nil }
       if let server = replica.server { table.unprepared[ObjectIdentifier(server)] = nil }
       replica.ended.fulfill(failure)
       table.retries[group] = ReplicaRetry(
         after: failure, hasRun: hasRun, repairs: self.options.server.repairsCorruption,
-        previous: table.retries[group], at: now)
-      if replica.isCorrupt, table.retries[group] == nil { table.corrupt.insert(group) }
+        awaitsPeers: awaitsPeers, previous: table.retries[group], at: now)
+      if replica.isCorrupt, table.retries[group] == nil { table.suspects.insert(group) }
       return table.retries[group]
     }
     guard isFailure, retry?.count ?? 1 == 1 else { return }
@@ -374,7 +377,7 @@ extension RaftHost {
     self.heartbeats.note(replica.log.group, hasFailed: false)
     self.replicas.withLock { table in
       table.all[replica.log.group] = nil
-      table.corrupt.remove(replica.log.group)
+      table.suspects.remove(replica.log.group)
       table.assumedIncarnations[replica.log.group] = nil
       table.retries[replica.log.group] = nil
     }

@@ -17,13 +17,16 @@ struct ReplicaRetry: Sendable {
   /// The error of a machine does not say whether it will pass. One that threw while it ran is likely to
   /// throw on the same entry again, and each attempt replays the log, so it waits much longer.
   init?(
-    after failure: NodeFailure, hasRun: Bool, repairs: Bool, previous: ReplicaRetry?,
+    after failure: NodeFailure, hasRun: Bool, repairs: Bool, awaitsPeers: Bool = false,
+    previous: ReplicaRetry?,
     at now: Instant
   ) {
     var backoff = Backoff(from: .milliseconds(250), upTo: .seconds(15))
     switch failure {
-    // The start replaces the database, and needs only one intact replica for that.
-    case .storage(let error) where error.isOfDatabase && repairs && previous?.count ?? 0 < 3: break
+    // The start replaces the database, and needs only one intact replica for that. A rebuild needs a
+    // majority of the others, so without them the replica keeps trying.
+    case .storage(let error)
+    where error.isOfDatabase && repairs && (awaitsPeers || previous?.count ?? 0 < 3): break
     case .storage(let error) where error.kind == .corrupted || error.kind == .foreign: return nil
     case .storage(let error) where error.kind != .application: break
     case .storage, .stateMachine:
