@@ -1,5 +1,6 @@
 #if ServiceLifecycle
 public import Raft
+import RaftCluster
 import RaftConcurrency
 public import ServiceLifecycle
 
@@ -19,7 +20,7 @@ public import ServiceLifecycle
 /// | the work | then |
 /// |---|---|
 /// | returns | it rests until the next leadership |
-/// | throws a `WriteError` or `ReadError` that says that the node does not serve now, for instance while it hands over | it begins again when the node serves, unless the leadership ends |
+/// | throws a `ClusterError`, `WriteError` or `ReadError` that says that the node does not serve now, for instance while it hands over | it begins again when the node serves, unless the leadership ends |
 /// | throws another error | ``run()`` throws it, which ends the service group |
 ///
 /// **Fencing.** Another node may already lead, and do the same work, while this one does not know
@@ -111,6 +112,7 @@ public struct LeaderService<Machine: StateMachine>: Service {
         guard isTransient(error) else { throw error }
         // The quorum may never come back, and the server stops only after this service.
         await cancelWhenGracefulShutdown {
+          if error is ClusterError { await self.node.clock.sleep(for: .milliseconds(100)) }
           _ = await self.node.metricsUpdates.first {
             $0.state == .leader && $0.hasQuorumContact && $0.transferTarget == nil
           }
@@ -127,6 +129,7 @@ private func isTransient(_ error: any Error) -> Bool {
     WriteError.outcomeUnknown,
     WriteError.stopped, ReadError.notLeader, ReadError.noQuorum, ReadError.stopped:
     true
+  case let error as ClusterError: error.kind == .unavailable || error.kind == .outcomeUnknown
   default: false
   }
 }

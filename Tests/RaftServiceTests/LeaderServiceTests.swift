@@ -112,6 +112,26 @@ struct LeaderServiceTests {
     }
   }
 
+  @Test("The work begins again after a server's call has timed out")
+  func timeout() async throws {
+    try await Trio.with { trio in
+      let diary = Diary()
+      let work = LeaderService(on: trio.servers[0].node) { _ in
+        diary.note("attempt \(diary.all.count + 1)")
+        if diary.all.count == 1 { throw ClusterError(.unavailable, "no leader") }
+      }
+      try await trio.run(trio.servers[1...]) {
+        let group = ServiceGroup(services: [trio.servers[0], work], logger: trio.loggers[0])
+        async let end: Void = group.run()
+        try await trio.found()
+        await diary.read(through: "attempt 2")
+        await group.triggerGracefulShutdown()
+        try await end
+        #expect(diary.all == ["attempt 1", "attempt 2"])
+      }
+    }
+  }
+
   @Test("In a group that stops the server first, it waits for its turn to end")
   func order() async throws {
     try await Trio.with { trio in
