@@ -111,12 +111,8 @@ extension NodeLogger.Record: CustomStringConvertible {
   }
 
   private var date: String {
-    var (seconds, parts) = (time_t(self.time.nanoseconds / 1_000_000_000), tm())
-    gmtime_r(&seconds, &parts)
-    var text = [UInt8](repeating: 0, count: 32)
-    let count = strftime(&text, 32, "%Y-%m-%dT%H:%M:%S", &parts)
     let milliseconds = String(1000 + self.time.nanoseconds / 1_000_000 % 1000).dropFirst()
-    return "\(String(decoding: text.prefix(count), as: UTF8.self)).\(milliseconds)Z"
+    return "\(self.time.dateText.dropLast()).\(milliseconds)Z"
   }
 
   /// The content of a JSON string, in which all that terminals interpret is escaped too.
@@ -130,5 +126,16 @@ extension NodeLogger.Record: CustomStringConvertible {
       default: result.unicodeScalars.append(scalar)
       }
     }
+  }
+}
+
+extension Timestamp {
+  /// The second in UTC, in the form of RFC 3339.
+  package var dateText: String {
+    var (seconds, parts) = (time_t(self.nanoseconds / 1_000_000_000), tm())
+    gmtime_r(&seconds, &parts)
+    var text = [UInt8](repeating: 0, count: 32)
+    let count = strftime(&text, 32, "%Y-%m-%dT%H:%M:%SZ", &parts)
+    return String(decoding: text.prefix(count), as: UTF8.self)
   }
 }

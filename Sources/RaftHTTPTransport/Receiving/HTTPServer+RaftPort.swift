@@ -40,7 +40,9 @@ extension HTTPServer.Configuration {
       guard let identity = request.identity, !identity.isMember else { return admitted }
       if ServiceRoute.isForApplications(request) {
         guard identity.application == nil else { return admitted }
-        let objection = "this request needs the certificate of an application of this cluster"
+        let objection =
+          "this request needs the certificate of an application of this cluster, "
+          + "as from 'raftctl certificates make --applications'"
         if let peer = request.peer { report?(peer, objection) }
         return .reject(.text("\(objection)\n", .forbidden))
       }

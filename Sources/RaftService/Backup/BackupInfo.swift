@@ -39,7 +39,7 @@ public struct BackupInfo: Hashable, Sendable, Codable, CustomStringConvertible {
     """
     \(self.isLocal ? "local backup" : "backup") of \(self.machine) version \(self.machineVersion) \
     through entry \(self.lastLogID.index) of cluster \(self.cluster?.description ?? "unknown"), \
-    made by node \(self.node) at \(self.createdAt), \(self.byteCount) bytes
+    made by node \(self.node) at \(self.createdAt.dateText), \(self.byteCount) bytes
     """ + (self.shortfall.map { "; \($0)" } ?? "")
   }
 

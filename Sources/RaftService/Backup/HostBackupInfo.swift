@@ -49,7 +49,7 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
     """
     backup of \(self.groups.count) \(self.groups.count == 1 ? "group" : "groups") at version \
     \(self.machineVersion) of cluster \(self.cluster?.description ?? "unknown"), made by node \
-    \(self.node) at \(self.createdAt), \(self.byteCount) bytes
+    \(self.node) at \(self.createdAt.dateText), \(self.byteCount) bytes
     """
   }
 

@@ -79,9 +79,11 @@ extension ClientRouter.Failure {
     var (kind, text) = (failure.mayHaveTakenEffect ? .unavailable : failure.kind, failure.message)
     switch error {
     case .unsupported(let what):
-      text =
-        "\(address) does not accept \(what.prefix { $0 != ";" }) (an older release accepts no "
-        + "clients, and takes their certificates for those of another cluster)"
+      text = "\(address) does not accept \(what.prefix { $0 != ";" })"
+      if !what.contains("certificate of an application") {
+        text +=
+          " (an older release accepts no clients, and takes their certificates for those of another cluster)"
+      }
     case .malformed: kind = .unsupported
     case .unreachable, .connectionLost: if failure.cause == .encryption { kind = .unsupported }
     default: break

@@ -260,8 +260,14 @@ extension RaftServer: ClientService {
     } catch let error as ClusterError where error.kind == .invalid {
       throw error
     } catch {
+      let cause =
+        if case DecodingError.dataCorrupted(let context) = error { context.debugDescription } else {
+          "\(error)"
+        }
       throw ClusterError(
-        .unsupported, "the server cannot decode the request: \("\(error)".prefix(1000))")
+        .unsupported,
+        "the server cannot decode the request with version \(Machine.version) of the application; "
+          + "if the client is newer, upgrade the servers first (\(cause.prefix(1000)))")
     }
   }
 

@@ -57,7 +57,13 @@ extension RaftServer {
       let isPresent = isPresent(cause, failures)
       let text =
         "writes \(isPresent ? "fail" : "have failed")\(location): \(failures.message)"
-      return .init(cause.reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent)
+      guard cause.reason == .unsupported else {
+        return .init(
+          cause.reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent)
+      }
+      return .init(
+        kind: ServerHealth.Kind.writesFailing.rawValue, affectsWrites: isPresent, description: text,
+        remedy: "Finish the upgrade of all servers, or hold back the writes that need it.")
     }
   }
 

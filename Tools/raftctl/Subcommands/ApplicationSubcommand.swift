@@ -79,7 +79,7 @@ struct ApplicationSubcommand: Equatable, Sendable {
 
   private func report(_ list: TimerList) -> Report {
     guard self.options.format == .json else {
-      let rows = list.timers.map { [$0.id, Self.text(of: $0.due), $0.name ?? "-", $0.command] }
+      let rows = list.timers.map { [$0.id, $0.due.dateText, $0.name ?? "-", $0.command] }
       return Self.table(
         ["ID", "DUE", "NAME", "COMMAND"], rows, counted(list.count, "timer"),
         isTruncated: list.count > rows.count)
@@ -103,7 +103,7 @@ struct ApplicationSubcommand: Equatable, Sendable {
   private func report(_ list: EffectList) -> Report {
     guard self.options.format == .json else {
       let rows = list.effects.map { effect in
-        let next = effect.isRunning ? "running" : effect.nextAttempt.map(Self.text) ?? "now"
+        let next = effect.isRunning ? "running" : effect.nextAttempt?.dateText ?? "now"
         return [
           effect.id, "\(effect.failureCount)", next, effect.content, effect.lastFailure ?? "-",
         ]
@@ -191,14 +191,5 @@ struct ApplicationSubcommand: Equatable, Sendable {
     case .text(let text): text
     case .blob(let bytes): "x'\(EntryLine.hexadecimal(bytes.prefix(Self.cellMax)))'"
     }
-  }
-
-  /// The time in UTC, in the form of RFC 3339.
-  private static func text(of time: Timestamp) -> String {
-    var (second, parts) = (time_t(time.nanoseconds / 1_000_000_000), tm())
-    gmtime_r(&second, &parts)
-    func two(_ value: Int32) -> String { value < 10 ? "0\(value)" : "\(value)" }
-    return "\(parts.tm_year + 1900)-\(two(parts.tm_mon + 1))-\(two(parts.tm_mday))"
-      + "T\(two(parts.tm_hour)):\(two(parts.tm_min)):\(two(parts.tm_sec))Z"
   }
 }
