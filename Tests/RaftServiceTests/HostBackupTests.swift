@@ -214,32 +214,6 @@ struct HostBackupTests {
     }
   }
 
-  @Test(
-    "A group is restored without its first replica, which joins later", arguments: [false, true])
-  func absentRestorer(hasBootstrapped: Bool) async throws {
-    try await Self.withBackup(of: ["a"]) { path in
-      try await Hosts.with(3) { hosts in
-        _ = try await hosts[1].respond(to: .locate("a", isReserving: true))
-        let group = try await hosts[1].lookUp("a", within: .seconds(30))
-        let ids = group.servers.map { Int($0.rawValue) }
-        let first = try await hosts[ids[0]].replica(of: "a")
-        let members = try hosts[ids[0]].members(of: group.assignments)
-        for id in ids.dropFirst() { try await hosts.stop(id) }
-        if hasBootstrapped {
-          try await first.readSeed(from: HostBackupInfo.file(of: "a", in: path))?.bootstrap(members)
-        }
-        try await hosts.stop(ids[0])
-        for id in ids.dropFirst() { try await hosts.start(id) }
-        #expect(try await hosts[ids[2]].restore(from: path, retryingFor: Self.limit).isEmpty)
-        try await hosts.write(1, to: "a", at: ids[1])
-        try await hosts.start(ids[0])
-        try await hosts.wait { (try? await hosts.read("a", at: ids[0])) == [0, 1] }
-        let count = hosts.count(ofMessage: "group was restored by another server")
-        #expect(count == (hasBootstrapped ? 1 : 0))
-      }
-    }
-  }
-
   @Test("A first replica that has lost its disk is filled by its group, not from the backup")
   func lostRestorer() async throws {
     try await Self.withBackup(of: ["a"]) { path in

@@ -24,7 +24,7 @@ enum HostBackupCall: Hashable, Sendable, Codable {
     let number: UInt64
     /// The servers of all replicas, the best source of a backup first.
     let servers: [NodeID]
-    /// The first of its servers that is present, which restores it; `nil` if it was created empty.
+    /// The server that restores it; `nil` if it was created empty.
     let restorer: NodeID?
     /// Whether so many replicas were lost that the others may be empty although it had data.
     let hasLostMajority: Bool

@@ -151,7 +151,7 @@ struct HostBackupClient: Sendable {
     if let failure { throw failure }
   }
 
-  /// `nil` only if the responses show that the group has never committed anything.
+  /// `nil` only if the replicas that may have restored the group respond that they are empty.
   private func serverWithData(of name: String, at location: Location) async throws -> NodeID? {
     var failures: [NodeID: ClusterError] = [:]
     for server in location.servers {
@@ -163,13 +163,13 @@ struct HostBackupClient: Sendable {
         continue
       }
       if state == .filled { return server }
-      // The restorer has changed, and two should not bootstrap.
+      // A move has changed the first replica, and two must not bootstrap.
       if state == .filling, server != location.restorer {
         throw ClusterError(.unavailable, "server \(server) is still restoring it")
       }
     }
     guard let failure = failures.min(by: { $0.key < $1.key })?.value else { return nil }
-    // Until a group's replicas change, a commit needs a majority of these, so a minority may be down.
+    // Until a group's replicas change, only the first can restore it, so a minority may be down.
     if location.isSettled == true, let first = location.restorer, failures[first] == nil,
       Redundancy(of: location.servers, where: { failures[$0] == nil }).works(),
       try await self.locate(name) == location

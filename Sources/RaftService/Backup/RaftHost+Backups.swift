@@ -76,7 +76,7 @@ extension RaftHost: BackedUpHost {
     return HostBackupCall.Location(
       number: group.number,
       servers: (assigned + group.leaving.map(\.server)).sorted { rank($0) < rank($1) },
-      restorer: self.restorer(of: group)?.server,
+      restorer: group.founders.isEmpty ? assigned.first : nil,
       hasLostMajority: !Redundancy(of: assigned) { _ in true }.works(margin: group.lost.count))
   }
 

@@ -5,9 +5,7 @@ import RaftFileStore
 import RaftFiles
 
 // A group is restored in two steps. First its name is reserved by a group without founders, which
-// has no leader and takes no writes. Then the first replica that is present bootstraps it from a file.
-// An absent one may have done so too. But each bootstrap has its own cluster ID, and an empty replica
-// joins only one cluster, so at most one gets a majority; the replicas of the other are replaced.
+// has no leader and takes no writes. Then its first replica, and no other, bootstraps it from a file.
 extension RaftHost {
   /// Restores all groups of a host's backup, at any server, and spreads them over the servers.
   ///
@@ -148,13 +146,6 @@ extension RaftHost {
 
   // MARK: At the replica
 
-  /// The replica that may bootstrap a reserved group; `nil` for other groups.
-  func restorer(of group: GroupRegistry.Group) -> GroupRegistry.ReplicaAssignment? {
-    guard group.founders.isEmpty else { return nil }
-    let present = self.nodes.present
-    return group.assignments.first { present.contains($0.server) } ?? group.assignments.first
-  }
-
   /// The directory of uploaded backups, which is removed with the replica at the latest.
   private static func uploads(of log: GroupLog) -> String {
     FilePath.joining(log.directory, "restore")
@@ -164,12 +155,7 @@ extension RaftHost {
     -> HostBackupCall.Response
   {
     if let fill = self.fills.withLock({ $0[log.group] }), fill.current == nil { return .filling }
-    let metrics = try await server.node.withState { $0 }
-    guard metrics.lastLogID != nil else {
-      guard metrics.cluster != nil, metrics.vote.term > 0 else { return .empty }
-      throw ClusterError(
-        .unavailable, "server \(self.member.id) waits for the replica that began to fill it")
-    }
+    guard try await server.node.withState(\.lastLogID) != nil else { return .empty }
     // A crash may have left them.
     try? await Backup.withFiles { try $0.removeAll(Self.uploads(of: log)) }
     return .filled
@@ -231,8 +217,8 @@ extension RaftHost {
     try await Self.requireOrigin(checksum, of: server)
     if try await server.node.withState(\.lastLogID) == nil {
       let group = try await self.lookUp(log.identity?.name ?? "", within: .seconds(10))
-      guard group.number == log.group,
-        let first = self.restorer(of: group), first.server == self.member.id,
+      guard group.number == log.group, group.founders.isEmpty,
+        let first = group.assignments.first, first.server == self.member.id,
         first.incarnation == log.identity?.incarnation
       else { throw ClusterError(.unavailable, "its replicas have changed") }
       try await server.readSeed(from: "\(Self.uploads(of: log))/\(checksum)")?

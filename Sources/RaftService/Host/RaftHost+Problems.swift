@@ -26,16 +26,13 @@ extension RaftHost {
         if case .short? = node?.metrics.storageTrouble, self.store.shortage == nil {
           node?.hosting?.wake()
         }
-        if node?.metrics.mayHaveLostRestore == true {
-          self.replicas.withLock { _ = $0.suspects.insert(group) }
-        }
         let isLacking = await node?.checkFiles(lacking: shared) != nil
         let (since, now) = (lacking[group], self.clock.now())
         lacking[group] = isLacking ? since ?? now : nil
         if isLacking, shared == nil, let since, since + LossWatch.delay <= now,
           self.options.server.repairsCorruption
         {
-          self.replicas.withLock { _ = $0.suspects.insert(group) }
+          self.replicas.withLock { _ = $0.corrupt.insert(group) }
         }
         guard isLacking != (since != nil), let node, node.metrics.failure == nil else { continue }
         // The followers of a quiescent leader would not notice that it has stepped down.

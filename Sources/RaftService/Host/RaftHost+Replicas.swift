@@ -47,8 +47,8 @@ struct ReplicaTable<Machine: StateMachine> {
   var unprepared: [ObjectIdentifier: String] = [:]
   /// The versions that the registry demands of groups which may not have them yet.
   var unraised: [UInt64: Int] = [:]
-  /// The groups whose replicas may have to be replaced.
-  var suspects: Set<UInt64> = []
+  /// The groups whose replicas are corrupt.
+  var corrupt: Set<UInt64> = []
   /// The replicas that have failed and are restarted, until they have worked for a while.
   var retries: [UInt64: ReplicaRetry] = [:]
   /// For replicas whose incarnation is destroyed: the assigned one when this process first saw it.
@@ -145,7 +145,7 @@ extension RaftHost {
       table.retries[group] = ReplicaRetry(
         after: failure, hasRun: hasRun, repairs: self.options.server.repairsCorruption,
         awaitsPeers: awaitsPeers, previous: table.retries[group], at: now)
-      if replica.isCorrupt, table.retries[group] == nil { table.suspects.insert(group) }
+      if replica.isCorrupt, table.retries[group] == nil { table.corrupt.insert(group) }
       return table.retries[group]
     }
     guard isFailure, retry?.count ?? 1 == 1 else { return }
@@ -377,7 +377,7 @@ extension RaftHost {
     self.heartbeats.note(replica.log.group, hasFailed: false)
     self.replicas.withLock { table in
       table.all[replica.log.group] = nil
-      table.suspects.remove(replica.log.group)
+      table.corrupt.remove(replica.log.group)
       table.assumedIncarnations[replica.log.group] = nil
       table.retries[replica.log.group] = nil
     }

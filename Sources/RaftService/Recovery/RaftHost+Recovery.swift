@@ -208,9 +208,9 @@ extension RaftHost {
   // MARK: Corrupt replicas
 
   /// Asks for a successor of each corrupt replica whose group works without it; its leader fills
-  /// that. So it does for a replica whose restore has lost against that of another.
+  /// that.
   func replaceCorruptReplicas() async {
-    let (id, numbers) = (self.member.id, self.replicas.withLock { $0.suspects })
+    let (id, numbers) = (self.member.id, self.replicas.withLock { $0.corrupt })
     guard !numbers.isEmpty,
       let groups = try? await self.registry.read({ registry in
         // A move that is under way must end first.
@@ -222,26 +222,16 @@ extension RaftHost {
     await groups.forEach(atOnce: 64) { name, group in
       guard let assignment = group.assignments.first(where: { $0.server == id }),
         let replica = self.replicas.withLock({ $0.all[group.number] }),
+        replica.isCorrupt || replica.server?.node.problems[.filesMissing] != nil,
         self.replicas.withLock({ $0.incarnation(of: replica, at: assignment) })
           == assignment.incarnation
       else { return }
-      let own = replica.server?.node.metrics
-      let isCorrupt = replica.isCorrupt || replica.server?.node.problems[.filesMissing] != nil
-      if !isCorrupt {
-        self.replicas.withLock {
-          if $0.all[group.number]?.isCorrupt != true { $0.suspects.remove(group.number) }
-        }
-        guard group.founders.isEmpty, own?.mayHaveLostRestore == true else { return }
-      }
       let others = group.assignments.filter {
         $0 != assignment && self.nodes.present.contains($0.server)
       }
-      let reports = await self.reports(of: others, in: group.number).values
-      guard reports.contains(where: { $0.hasMajority && (isCorrupt || $0.cluster != own?.cluster) })
+      guard await self.reports(of: others, in: group.number).values.contains(where: \.hasMajority)
       else {
-        guard isCorrupt,
-          self.replicas.withLock({ $0.waiting.insert(assignment.incarnation).inserted })
-        else {
+        guard self.replicas.withLock({ $0.waiting.insert(assignment.incarnation).inserted }) else {
           return
         }
         let reason =
@@ -251,9 +241,6 @@ extension RaftHost {
       }
       guard (try? await self.registry.write(.renew(name, assignment))) == .done else { return }
       self.replicas.withLock { _ = $0.waiting.remove(assignment.incarnation) }
-      guard isCorrupt else {
-        return self.logger.log(.notice, "group was restored by another server", ["group": name])
-      }
       self.logger.log(.warning, "rebuilding after corruption", ["group": name])
       self.registry.shared.repairs.note("the replica of '\(name)'", by: "by a rebuild")
     }
@@ -303,12 +290,5 @@ extension RaftHost {
       membership?.members ?? [], membership?.configurations ?? []
     )
     return report
-  }
-}
-
-extension Metrics {
-  /// Whether the replica belongs to a cluster in which it has never seen a leader's entry.
-  var mayHaveLostRestore: Bool {
-    self.cluster != nil && self.leader == nil && self.lastLogID?.leader.term ?? 0 == 0
   }
 }
