@@ -34,18 +34,13 @@ struct CertificateRules {
       identity.nonMemberReason = "the certificate is for another cluster: it names \(names.owner)"
       return identity
     }
-    let isApplication =
-      (own ?? names.raft.first)?.isApplication
-      ?? (self.hosts != nil && dialed == nil
-        && names.common.hasPrefix(CertificateNames.applicationPrefix))
-    if isApplication {
+    if let name = own ?? names.raft.first, name.isApplication {
       // Without a name, no rule for operators or for other ports can match it.
       var identity = PeerIdentity(name: nil, member: nil)
       if own != nil || self.hosts != nil {
         identity.application = String(
           names.common.trimmingPrefix(CertificateNames.applicationPrefix))
       }
-      let name = (own ?? names.raft.first)?.description ?? "an application"
       identity.nonMemberReason = "the certificate names \(name), which may only be a RaftClient"
       return identity
     }
@@ -58,6 +53,8 @@ struct CertificateRules {
       Self.mayServe(certificate, names.raft.first)
       && (dialed != nil || (hosts + self.knownHosts).contains { $0.isNamed(in: certificate) })
     if !identity.isMember {
+      let name = names.common.trimmingPrefix(CertificateNames.applicationPrefix)
+      if !name.isEmpty, name != names.common { identity.application = String(name) }
       identity.nonMemberReason =
         "the certificate names \(names.owner), and is no server's for a host that is known here: "
         + "list the hosts of new members in --tls-members, or in ConnectionSecurity.Names.dns"

@@ -85,7 +85,8 @@ struct HostCertificateTests {
       ("localhost", nil, "serverAuth,clientAuth", false),
       ("released", "URI:raft://orders,DNS:localhost", "serverAuth,clientAuth", false),
       ("admin", nil, "clientAuth", false),
-      ("application admin", "DNS:localhost", "serverAuth,clientAuth", false),
+      ("application admin", nil, "clientAuth", false),
+      ("application server", "DNS:localhost", "serverAuth,clientAuth", true),
     ]
     try await EventLoop.with { loop in
       for (name, names, uses, isMember) in cases {

@@ -42,7 +42,8 @@ extension HTTPServer.Configuration {
         guard identity.application == nil else { return admitted }
         let objection =
           "this request needs the certificate of an application of this cluster, "
-          + "as from 'raftctl certificates make --applications'"
+          + "as from 'raftctl certificates make --applications', or under DNS names with the common "
+          + "name 'application NAME'"
         if let peer = request.peer { report?(peer, objection) }
         return .reject(.text("\(objection)\n", .forbidden))
       }
