@@ -123,7 +123,10 @@ extension CoordinationClient {
         }
       }
     } catch {
-      if let claim { await self.release(claim, of: request) }
+      if let claim {
+        await self.release(
+          claim, of: request, waitingAtMost: max(end - self.clock.now(), .milliseconds(500)))
+      }
       guard !Task.isCancelled else { throw CancellationError() }
       throw (error as? SessionError).map { CoordinationError.unanswered($0) } ?? error
     }
@@ -149,12 +152,18 @@ extension CoordinationClient {
   }
 
   /// Ends a claim, also in a cancelled task; but not at any cost, since the lease ends by itself.
-  private func release(_ claim: UInt64, of request: Coordination.Acquisition) async {
+  private func release(
+    _ claim: UInt64, of request: Coordination.Acquisition, waitingAtMost wait: Duration? = nil
+  ) async {
     // It may have to wait behind many other writes of the session.
     let limit = max(.seconds(1), Task.isCancelled ? .zero : min(request.lease / 3, .seconds(5)))
-    _ = await Task(executorPreference: self.clock.taskExecutor) {
-      try? await self.write(.release(name: request.name, claim: claim), limit)
-    }.value
+    let done = Promise<Void>()
+    Task(executorPreference: self.clock.taskExecutor) {
+      _ = try? await self.write(.release(name: request.name, claim: claim), limit)
+      done.fulfill(())
+    }
+    guard let wait, !Task.isCancelled else { return await done.wait() }
+    _ = await done.value(within: wait, on: self.clock)
   }
 
   // MARK: Work

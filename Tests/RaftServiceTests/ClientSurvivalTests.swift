@@ -100,6 +100,61 @@ struct ClientSurvivalTests {
     }
   }
 
+  @Test("Callers that cancel their slow calls leave a server that hangs")
+  func cancelling() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let peers = (1...3).map(cluster.address)
+      let route = Route(in: cluster) { address, _ in address == peers[0] ? nil : address }
+      let client = try RaftClient<Till>(peers, over: route, clock: cluster.clock)
+      var total: Int?
+      for _ in 0..<6 where total == nil {
+        let write = cluster.task { try await client.write(Till.Pay(amount: 1)) }
+        try await cluster.advance(by: .milliseconds(500))
+        write.cancel()
+        total = try? await write.value
+      }
+      #expect(total == 1)
+    }
+  }
+
+  @Test("Concurrent requests share a greeting")
+  func burst() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let greetings = Guarded(0)
+      let route = Route(in: cluster) { address, action in
+        guard action == .greet else { return address }
+        greetings.withLock { $0 += 1 }
+        await cluster.clock.sleep(for: .milliseconds(1))
+        return address
+      }
+      let client = try RaftClient<Till>([cluster.address(1)], over: route, clock: cluster.clock)
+      try await withThrowingTaskGroup(of: String.self) { group in
+        for _ in 0..<50 { group.addTask { try await client.read(Till.Total()) } }
+        for try await total in group { #expect(total == "0") }
+      }
+      #expect(greetings.withLock { $0 } == 1)
+    }
+  }
+
+  @Test("The wait for a lock keeps its limit when the majority is lost")
+  func lockLimit() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let server = try await cluster.leader
+      _ = try await server.withLock("job", lease: .seconds(60)) { _ in
+        let waiter = cluster.task {
+          let start = cluster.clock.now()
+          try? await server.withLock("job", lease: .seconds(60), within: .seconds(1)) { _ in }
+          return cluster.clock.now() - start
+        }
+        try await cluster.advance(by: .milliseconds(200))
+        try await cluster.isolate(server.node.id)
+        try await cluster.advance(by: .seconds(7))
+        #expect(try await waiter.value < .seconds(2))
+        try await cluster.heal()
+      }
+    }
+  }
+
   @Test("A write that was held up is rejected by another server than the greeted one too")
   func heldUp() async throws {
     try await TestCluster.run(Till()) { cluster in
@@ -150,6 +205,21 @@ struct ClientSurvivalTests {
         (1...servers).map(cluster.address), over: route, clock: cluster.clock)
       await expectError(.unavailable) { _ = try await client.read(Till.Total()) }
       #expect(ended.withLock { $0.count } == servers / 2)
+    }
+  }
+
+  @Test("A query that has had a result survives the loss of its server")
+  func knownQuery() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let (peers, isLost) = ((1...3).map(cluster.address), Guarded(false))
+      let route = Route(in: cluster) { address, _ throws(TransportError) in
+        if address == peers[0], isLost.withLock({ $0 }) { throw .connectionLost("reset") }
+        return address
+      }
+      let client = try RaftClient<Till>(peers, over: route, clock: cluster.clock)
+      _ = try await client.read(Till.Total())
+      isLost.withLock { $0 = true }
+      #expect(try await client.read(Till.Total()) == "0")
     }
   }
 

@@ -253,7 +253,7 @@ struct ClientTests {
     }
   }
 
-  @Test("Waiting subscribers are limited, and hold up neither writes nor a shutdown")
+  @Test("Waiting subscribers share a request, and hold up neither writes nor a shutdown")
   func subscribers() async throws {
     try await Self.withServers(1) {
       $0.transport.connectionsMax = 64
@@ -265,9 +265,8 @@ struct ClientTests {
         return try await events.next()?.event
       }
       try await withThrowingTaskGroup(of: String?.self) { group in
-        for _ in 0..<32 { group.addTask { try await next(after: .start) } }
-        try await LoopbackSite.until { lifecycle.clientCalls.withLock { $0[true] } == 32 }
-        await self.expect(.overloaded, "32 subscriptions") { _ = try await next(after: .start) }
+        for _ in 0..<500 { group.addTask { try await next(after: .start) } }
+        try await LoopbackSite.until { lifecycle.clientCalls.withLock { $0[true] } == 1 }
         #expect(try await client.write(Pin(name: "a"), within: Self.limit) == 1)
         for try await event in group { #expect(event == "a") }
       }

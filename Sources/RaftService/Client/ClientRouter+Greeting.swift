@@ -16,7 +16,7 @@ extension ClientRouter {
       ($0.session(with: address, isRecent: isRecent, at: self.clock.now()), $0.isUnproven(address))
     }
     if let session { return session }
-    guard isUnproven else { return try await self.greet(address, within: limit) }
+    guard isUnproven else { return try await self.greetTogether(address, within: limit) }
     let (greets, waits) = self.servers.withLock { $0.plan(for: address, at: self.clock.now()) }
     // The greeting goes on, so that a later round finds a distant server.
     let result = greets ? self.greetAside(address) : nil
@@ -26,6 +26,24 @@ extension ClientRouter {
       self.servers.withLock { $0.noteSlow(address, at: self.clock.now()) }
     }
     throw Failure(cause: .noRoute, error: ClusterError(.unavailable, "\(address) does not respond"))
+  }
+
+  /// Shares a greeting with other requests, since a burst of them would overload the server.
+  private func greetTogether(_ address: String, within limit: Duration) async throws(Failure)
+    -> ServerList.Session
+  {
+    let deadline = self.clock.deadline(in: limit)
+    let result = await self.greetings.value(for: address) {
+      await $0.value(within: deadline.remaining, on: self.clock)
+    } call: {
+      do throws(Failure) {
+        return .success(try await self.greet(address, within: deadline.remaining))
+      } catch {
+        return .failure(error)
+      }
+    }
+    if let result { return try result.get() }
+    throw Failure(cause: .silence, error: ClusterError(.unavailable, "\(address) does not respond"))
   }
 
   private func greetAside(_ address: String) -> Promise<Result<ServerList.Session, Failure>> {
@@ -70,7 +88,7 @@ extension ClientRouter {
   /// Sends a query to a server that has just responded, and waits for as long as that runs.
   ///
   /// If the server then goes silent, the query may have ended it. It goes to another one only if the
-  /// majority would survive that too.
+  /// majority would survive that too, or if the same query has had a result before.
   func query(
     _ action: ClientRequest.Action, _ request: inout Request, at address: String,
     _ session: ServerList.Session, within limit: Duration
@@ -100,7 +118,17 @@ extension ClientRouter {
       defer { group.cancelAll() }
       return await group.next()
     }
-    guard case .failure(let failure)? = result else { return try result?.get() ?? [] }
+    var hasher = Hasher()
+    hasher.combine(action)
+    payload.withUnsafeBytes { hasher.combine(bytes: $0) }
+    let hash = hasher.finalize()
+    guard case .failure(let failure)? = result else {
+      self.harmlessQueries.withLock {
+        if $0.count >= 4096 { $0.removeAll() }
+        $0.insert(hash)
+      }
+      return try result?.get() ?? []
+    }
     guard failure.cause == .silence, !failure.isHarmless, !Task.isCancelled,
       !request.deadline.isOver
     else { throw failure }
@@ -112,7 +140,10 @@ extension ClientRouter {
       throw failure
     }
     request.lostServers += 1
-    guard request.lostServers >= session.greeting.minority ?? 1 else { throw failure }
+    let isKnown = self.harmlessQueries.withLock { $0.contains(hash) }
+    guard request.lostServers >= max(session.greeting.minority ?? 1, isKnown ? 2 : 0) else {
+      throw failure
+    }
     let reason =
       "\(failure.error.message); the query may have ended that server, so it is sent to no other"
     self.servers.withLock { $0.note(failureOf: address, preferring: []) }

@@ -49,6 +49,10 @@ final class ClientRouter: Sendable {
   private let caller: any ServiceCaller
   private let target: ClientRequest.Target
   let servers: Guarded<ServerList>
+  /// The greetings that requests wait for, by their addresses.
+  let greetings = SharedCalls<String, Result<ServerList.Session, Failure>>()
+  /// Hashes of recent queries that have had a result.
+  let harmlessQueries = Guarded<Set<Int>>([])
   private let isClosed = Atomic(false)
   /// The caller, if it has connections with frames.
   let transport: TCPTransport?
@@ -88,11 +92,20 @@ final class ClientRouter: Sendable {
       while let address = self.nextServer(for: job, after: failures) {
         try self.checkCanGoOn(with: request)
         let start = self.clock.now()
-        do throws(Failure) { return try await self.attempt(&request, at: address) } catch {
+        do throws(Failure) {
+          let result = try await self.attempt(&request, at: address)
+          self.servers.withLock { $0.noteResult(of: address) }
+          return result
+        } catch {
           guard error.cause != .final else { throw request.explained(error.error) }
           failures[address] = error.cause
           request.note(error, after: self.clock.now() - start)
-          guard !Task.isCancelled else { continue }
+          if Task.isCancelled {
+            if case .read(.events) = job { continue }
+            let now = self.clock.now()
+            guard self.servers.withLock({ $0.noteCancellation(at: address, from: start, to: now) })
+            else { continue }
+          }
           let others = error.error.servers.map(\.address)
           self.servers.withLock { $0.note(failureOf: address, preferring: others) }
           guard self.servers.withLock({ $0.mayBeBalancer(address) }) else { continue }
@@ -141,7 +154,9 @@ final class ClientRouter: Sendable {
     guard request.deadline.isOver else { return }
     let last = request.lastResponse ?? request.rejection ?? request.lastSilence
     let kind = last?.kind == .misdirected ? .unavailable : last?.kind ?? .unavailable
-    throw request.explained(ClusterError(kind, "timeout: \(last?.message ?? "no time is left")"))
+    throw request.explained(
+      ClusterError(
+        kind, "timeout: \(last?.message.trimmingPrefix("timeout: ") ?? "no time is left")"))
   }
 
   // MARK: One attempt

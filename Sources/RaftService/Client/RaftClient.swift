@@ -15,13 +15,16 @@ import RaftTCPTransport
 /// another when that fails. It sends concurrent writes in batches, and to the leader if it can reach
 /// that. Create one for each cluster or group, and share it between tasks. See `docs/guide/clients.md`.
 public final class RaftClient<Machine: StateMachine>: Sendable {
-  /// Half of the connections to a server, so that the others remain for writes and queries.
-  private static var pollsMax: Int { 32 }
+  /// Subscriptions that have caught up are at one position, and so share a request.
+  private struct Poll: Hashable {
+    let position: EventPosition
+    let limit: Duration
+  }
 
   private let router: ClientRouter
   /// `nil` if the transport is the caller's.
   private let transport: TCPTransport?
-  private let pollCount = Guarded(0)
+  private let polls = SharedCalls<Poll, Result<[UInt8], ClusterError>>()
   private let coder = Forwarding<Machine>.responseCoder
 
   /// Creates a client, which has a thread of its own and connects with its first request.
@@ -181,18 +184,19 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
   fileprivate func poll(after position: EventPosition, within limit: Duration)
     async throws(ClusterError) -> [EncodedEvent]
   {
-    let count = self.pollCount.withLock { count in
-      count += 1
-      return count
-    }
-    defer { self.pollCount.withLock { $0 -= 1 } }
-    guard count <= Self.pollsMax else {
-      throw ClusterError(.overloaded, "\(Self.pollsMax) subscriptions of this client are waiting")
-    }
     while !Task.isCancelled {
       do throws(ClusterError) {
-        let bytes = try await self.router.perform(.read(.events(after: position)), within: limit)
-        guard !bytes.isEmpty else { continue }
+        let result = await self.polls.value(for: Poll(position: position, limit: limit)) {
+          await $0.value()
+        } call: {
+          do throws(ClusterError) {
+            return .success(
+              try await self.router.perform(.read(.events(after: position)), within: limit))
+          } catch {
+            return .failure(error)
+          }
+        }
+        guard let bytes = try result?.get(), !bytes.isEmpty else { continue }
         guard let events = try? EventBatch.events(in: bytes) else { throw .undecodable }
         return events
       } catch {
@@ -206,8 +210,8 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
 extension RaftClient where Machine: RaftApplication {
   /// The events after a position, with no gap and no duplicate.
   ///
-  /// The sequence continues at another server if its own stops, hangs or loses the majority. Up to 32
-  /// subscriptions of one client can wait for events at a time.
+  /// The sequence continues at another server if its own stops, hangs or loses the majority.
+  /// Subscriptions of one client with the same limit share a connection while they wait.
   ///
   /// - Parameters:
   ///   - position: The position of the last event that you have handled.

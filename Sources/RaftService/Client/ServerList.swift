@@ -47,6 +47,9 @@ struct ServerList {
   /// When each server was last greeted because another had named it as the leader.
   private var probes: [String: Instant] = [:]
 
+  /// Since when callers have cancelled all attempts at each server.
+  private var abandoned: [String: Instant] = [:]
+
   init(_ peers: [String]) { (self.peers, self.addresses) = (peers, peers) }
 
   /// - Parameter isRecent: Whether the server must have shown just now that it runs.
@@ -131,6 +134,19 @@ struct ServerList {
   }
 
   mutating func noteReached(leader address: String) { self.leader = address }
+
+  mutating func noteResult(of address: String) {
+    if !self.abandoned.isEmpty { self.abandoned[address] = nil }
+  }
+
+  /// Notes a cancelled attempt, and returns whether it counts as a failure of the server.
+  ///
+  /// Otherwise callers with short timeouts of their own would never leave a server that hangs.
+  mutating func noteCancellation(at address: String, from start: Instant, to now: Instant) -> Bool {
+    let since = self.abandoned[address] ?? start
+    self.abandoned[address] = now < since + ClientRouter.firstLimit ? since : nil
+    return self.abandoned[address] == nil
+  }
 
   /// Moves a server that has failed to the end, and those that it has named to the front.
   mutating func note(failureOf address: String, preferring others: [String]) {
