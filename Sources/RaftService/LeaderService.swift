@@ -112,7 +112,10 @@ public struct LeaderService<Machine: StateMachine>: Service {
         guard isTransient(error) else { throw error }
         // The quorum may never come back, and the server stops only after this service.
         await cancelWhenGracefulShutdown {
-          if error is ClusterError { await self.node.clock.sleep(for: .milliseconds(100)) }
+          if error is ClusterError {
+            self.node.log(.warning, "the leader's work begins again", ["reason": error])
+            await self.node.clock.sleep(for: .seconds(1))
+          }
           _ = await self.node.metricsUpdates.first {
             $0.state == .leader && $0.hasQuorumContact && $0.transferTarget == nil
           }

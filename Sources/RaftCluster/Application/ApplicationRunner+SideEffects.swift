@@ -213,7 +213,8 @@ extension ApplicationRunner {
     of attempt: @escaping @Sendable () async throws -> Void, ifLate: @escaping @Sendable () -> Void
   ) async -> String? {
     let outcome = Promise<String?>()
-    let task = Task(executorPreference: clock.taskExecutor) {
+    let task = Task(executorPreference: clock is SystemClock ? handlerThreads : clock.taskExecutor)
+    {
       do { try await attempt() } catch {
         return outcome.fulfill(String("\(error)".unicodeScalars.prefix(200)))
       }
@@ -264,3 +265,6 @@ extension ApplicationRunner {
     }
   }
 }
+
+/// Handlers that block would otherwise take all threads of the global executor, which the server needs.
+private let handlerThreads = try? ThreadPool(named: "raft-effect", threadsMax: 64, idleMax: 4)

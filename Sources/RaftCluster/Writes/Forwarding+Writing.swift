@@ -25,7 +25,7 @@ extension Forwarding {
     guard self.needsPlainWrite(call, after: outcome) else {
       return try self.coder.response(in: outcome)
     }
-    do { return try await self.node.write(command) } catch { throw ClusterError(error) }
+    return try await self.writePlain([command], within: limit)[0]
   }
 
   package func write(contentsOf commands: [Machine.Command], within limit: Duration)
@@ -47,9 +47,25 @@ extension Forwarding {
     guard self.needsPlainWrite(call, after: outcome) else {
       return try self.coder.responses(in: outcome)
     }
-    do { return try await self.node.write(contentsOf: commands) } catch {
-      throw ClusterError(error)
+    return try await self.writePlain(commands, within: limit)
+  }
+
+  private func writePlain(_ commands: [Machine.Command], within limit: Duration)
+    async throws(ClusterError) -> [Machine.Response]
+  {
+    let clock = self.node.clock
+    let result = await clock.result(before: clock.deadline(in: limit).end) {
+      () -> Result<[Machine.Response], ClusterError> in
+      do throws(WriteError) {
+        return .success(try await self.node.write(contentsOf: commands))
+      } catch {
+        return .failure(ClusterError(error))
+      }
     }
+    guard let result else {
+      throw ClusterError(.outcomeUnknown, "timeout: the write is not committed")
+    }
+    return try result.get()
   }
 
   /// Writes a command of the library.
