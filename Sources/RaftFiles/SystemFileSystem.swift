@@ -104,6 +104,12 @@ public struct SystemFileSystem: FileSystem {
     }
   }
 
+  /// Whether the path itself is a symbolic link.
+  package func isLink(_ path: String) -> Bool {
+    var record = stat()
+    return lstat(path, &record) == 0 && record.st_mode & S_IFMT == S_IFLNK
+  }
+
   /// Locks a file, which is created if it is missing; does not wait.
   public func lock(_ path: String) throws(FileError) -> any FileLock {
     try SystemFileLock.claim(path, self.descriptor(.lock, path, O_RDWR | O_CREAT))

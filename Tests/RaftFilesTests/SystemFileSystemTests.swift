@@ -11,6 +11,19 @@ struct SystemFileSystemTests {
     #expect(throws: FileError(.write, "/dev/full", .noSpace)) { try full.write([1], at: 0) }
   }
 
+  @Test("The removal of a directory follows no symbolic link")
+  func links() throws {
+    try inTemporaryDirectory { root in
+      let files = SystemFileSystem()
+      for name in ["kept", "own"] { try files.createDirectory("\(root)/\(name)") }
+      try files.replaceFile(at: "\(root)/kept/file", with: [1])
+      for name in ["own/link", "link"] { #expect(symlink("\(root)/kept", "\(root)/\(name)") == 0) }
+      for name in ["own", "link"] { try files.removeAll("\(root)/\(name)") }
+      #expect(try files.names(in: root) == ["kept"])
+      #expect(try files.readFile(at: "\(root)/kept/file") == [1])
+    }
+  }
+
   @Test("A lock excludes another process, which learns who holds it", .exitsProcess)
   func locksOutProcesses() async throws {
     let root = makeTemporaryDirectory()

@@ -87,7 +87,8 @@ package enum Backup {
     next: (_ offset: UInt64) async throws -> (bytes: [UInt8], total: UInt64)
   ) async throws -> BackupInfo {
     let volume = volume ?? .of(path)
-    guard !path.isEmpty, try await volume.run({ try $0.status(of: path) })?.kind ?? .file == .file
+    guard !path.isEmpty, try await volume.run({ try $0.status(of: path) })?.kind ?? .file == .file,
+      try await !volume.run({ ($0 as? SystemFileSystem)?.isLink(path) == true })
     else {
       throw StorageError(.io, "cannot write the backup to '\(path)': it is not a regular file")
     }

@@ -66,7 +66,10 @@ extension RaftServer {
     case .begin(let isLocal):
       guard self.host == nil else {
         throw ClusterError(
-          .invalid, "this is a host: back it up with a newer raftctl, without --local")
+          .invalid,
+          isLocal
+            ? "this is a host, whose backup needs a majority: omit --local, or copy its directory while it is stopped"
+            : "this is a host: back it up with a newer raftctl")
       }
       let id = try self.transfers.begin(until: self.replica.stopped) { () throws(ClusterError) in
         try await self.backupSource(isLocal ? .local : .linearizable)
