@@ -45,7 +45,7 @@ struct InvocationTests {
       (["log", "inspect", "n1", "--format", "text"], "must be table or json"),
       (["remove", "127.0.0.1:1", "2"], "is not a node ID"),
       (["backup", "file"], "ADDR is missing"),
-      (["transfer", "127.0.0.1:1,127.0.0.1:2"], "one server"),
+      (["backup", "file", "127.0.0.1:1,127.0.0.1:2", "--local"], "one server"),
       (["status", ","], "names no server"),
       (["timers", "cancel", "127.0.0.1:1"], "ADDR is missing"),
       (["effects", "127.0.0.1:1", "--limit", "1001"], "--limit must be"),

@@ -52,6 +52,15 @@ struct OperatorTests {
     }
   }
 
+  @Test("A command with several addresses passes over a server that is down")
+  func severalAddresses() async throws {
+    try await Self.with(servers: 3) { servers, addresses, directory in
+      await servers[0].shutdown()
+      let report = try await Self.run("backup", "\(directory)/b", addresses.joined(separator: ","))
+      #expect(report.code == .done, "\(report)")
+    }
+  }
+
   @Test("Groups with problems come first, and a host rejects what would harm its groups")
   func groups() async throws {
     try await Self.with(servers: 1) { _, addresses, _ in

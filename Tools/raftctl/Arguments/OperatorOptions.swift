@@ -22,14 +22,42 @@ struct OperatorOptions: Equatable, Sendable {
       if !servers.contains(address) { servers.append(address) }
     }
     guard !servers.isEmpty else { throw arguments.error("\(name) names no server") }
-    guard takesList || servers.count == 1 else {
-      throw arguments.error("ADDR is the address of one server")
+    guard !arguments.has("local") || servers.count == 1 else {
+      throw arguments.error("with --local, ADDR is the address of one server")
     }
     self.servers = servers
     self.format = try arguments.choice("format") ?? .table
     self.timeout = .seconds(try arguments.number("timeout", in: 1...240) ?? 10)
     self.certificates = arguments.value("tls")
     self.tokenFile = arguments.value("token-file")
+  }
+
+  /// Calls the body with the client of a server that is ready, or else of one that responds.
+  func connectToAny(_ body: (OperatorClient) async throws -> Report) async throws(Failure) -> Report
+  {
+    try await self.connect { client in
+      try await body(client(self.chooseServer(client)))
+    }
+  }
+
+  /// The address of that server.
+  func chooseServer(_ client: @escaping @Sendable (String) -> OperatorClient) async -> String {
+    guard self.servers.count > 1 else { return self.servers[0] }
+    return await withTaskGroup(of: (String, ServerStatus?).self) { group in
+      for address in self.servers {
+        group.addTask {
+          let status = try? await client(address).status()
+          return (address, status)
+        }
+      }
+      defer { group.cancelAll() }
+      var responding: String?
+      for await case (let address, let status?) in group {
+        if status.readiness.passes { return address }
+        responding = responding ?? address
+      }
+      return responding ?? self.servers[0]
+    }
   }
 
   /// Calls the body with a function that makes the client of a server.

@@ -34,7 +34,7 @@ struct ApplicationSubcommand: Equatable, Sendable {
     try await self.options.connect { client in
       do throws(ClusterError) {
         do throws(ClusterError) {
-          return try await self.perform(at: client(self.options.servers[0]))
+          return try await self.perform(at: client(self.options.chooseServer(client)))
         } catch {
           // A host without a replica of the group names those that have one.
           guard !self.isLocal, let server = error.servers.first else { throw error }

@@ -20,8 +20,8 @@ struct BackupSubcommand: Equatable, Sendable {
   func take(_ options: OperatorOptions, until stop: Promise<ExitCode>) async throws(Failure)
     -> Report
   {
-    try await options.connect { client in
-      let (shown, client) = (Guarded(ContinuousClock.now), client(options.servers[0]))
+    try await options.connectToAny { client in
+      let shown = Guarded(ContinuousClock.now)
       let result = await stop.race {
         await outcome {
           var mayBeHost = true
@@ -64,10 +64,10 @@ struct BackupSubcommand: Equatable, Sendable {
   }
 
   func restore(_ options: OperatorOptions) async throws(Failure) -> Report {
-    try await options.connect { client in
+    try await options.connectToAny { client in
       let (kept, count): ([String], Int)
       do {
-        kept = try await client(options.servers[0]).restoreHost(from: self.path)
+        kept = try await client.restoreHost(from: self.path)
         count = kept.isEmpty ? 0 : try await HostBackupInfo.read(self.path).groups.count
       } catch let error as StorageError {
         throw Self.failure(error)

@@ -7,15 +7,15 @@ struct MemberSubcommands {
   let options: OperatorOptions
 
   func transfer(to target: NodeID?) async throws(Failure) -> Report {
-    try await self.options.connect { client in
-      let leader = try await client(self.options.servers[0]).transferLeadership(to: target)
+    try await self.options.connectToAny { client in
+      let leader = try await client.transferLeadership(to: target)
       return self.report("server \(leader) leads", json: "{\"leader\":\(leader)}")
     }
   }
 
   func remove(_ id: NodeID) async throws(Failure) -> Report {
-    try await self.options.connect { client in
-      guard try await client(self.options.servers[0]).removeMember(id) else {
+    try await self.options.connectToAny { client in
+      guard try await client.removeMember(id) else {
         throw Failure(.noMatch, "server \(id) is not a member; nothing was changed")
       }
       return self.report("server \(id) is removed", json: "{\"removed\":\(id)}")
@@ -23,9 +23,9 @@ struct MemberSubcommands {
   }
 
   func changeRole(of id: NodeID, toVoter: Bool) async throws(Failure) -> Report {
-    try await self.options.connect { client in
+    try await self.options.connectToAny { client in
       do throws(ClusterError) {
-        try await client(self.options.servers[0]).changeRole(of: id, toVoter: toVoter)
+        try await client.changeRole(of: id, toVoter: toVoter)
       } catch {
         guard error.kind == .notFound else { throw error }
         throw Failure(.noMatch, error.message)
@@ -39,10 +39,11 @@ struct MemberSubcommands {
   func rebalance(_ atOnce: Int?, _ perSecond: Int?, until stop: Promise<ExitCode>)
     async throws(Failure) -> Report
   {
-    try await self.options.connect { client in
+    try await self.options.connectToAny { client in
       var count = 0
       while stop.current == nil {
-        let (moves, isDone) = try await client(self.options.servers[0])
+        let (moves, isDone) =
+          try await client
           .rebalance(movesAtOnce: atOnce, movesPerSecond: perSecond)
         count += moves
         guard !isDone else {
@@ -56,9 +57,9 @@ struct MemberSubcommands {
   }
 
   func skip(_ item: String, in group: String?) async throws(Failure) -> Report {
-    try await self.options.connect { client in
+    try await self.options.connectToAny { client in
       do throws(ClusterError) {
-        try await client(self.options.servers[0]).skip(item, in: group)
+        try await client.skip(item, in: group)
       } catch {
         guard error.kind == .notFound else { throw error }
         throw Failure(.noMatch, error.message)
@@ -68,10 +69,10 @@ struct MemberSubcommands {
   }
 
   func canStop(_ id: NodeID) async throws(Failure) -> Report {
-    try await self.options.connect { client in
+    try await self.options.connectToAny { client in
       let result: ProbeResult
       do throws(ClusterError) {
-        result = try await client(self.options.servers[0]).canStop(id)
+        result = try await client.canStop(id)
       } catch {
         guard error.kind == .notFound else { throw error }
         throw Failure(.noMatch, error.message)

@@ -36,8 +36,7 @@ struct RecoverSubcommand: Equatable, Sendable {
   }
 
   func perform() async throws(Failure) -> Report {
-    try await self.options.connect { client in
-      let client = client(self.options.servers[0])
+    try await self.options.connectToAny { client in
       var request = GroupRecovery.Request(group: self.group, lost: self.lost)
       let found = try await client.recover(request)
       guard let order = self.order else { return self.report(found) }

@@ -32,12 +32,12 @@ struct StateSubcommand: Equatable, Sendable {
         try await StoredState.read(self.source, group: self.group)
       }
     }
-    return try await server.connect { client in
+    return try await server.connectToAny { client in
       try await self.show(until: stop, output) {
         let directory = try TemporaryDirectory(prefix: "raftctl-state-")
         defer { directory.remove() }
         return try await StoredState.download(
-          from: client(server.servers[0]), group: self.group,
+          from: client, group: self.group,
           consistency: self.isLocal ? .local : .linearizable, to: directory.path + "/backup")
       }
     }
