@@ -50,6 +50,20 @@ struct LogIndexTests {
     #expect(failures >= 4)
   }
 
+  @Test("No page is read with a wrong count of frames")
+  func wrongCount() async throws {
+    let (log, _) = try await self.log(inFormat: 2)
+    try log.leader.machine.store.sync(discardingNotesThrough: nil)
+    try SystemFileSystem().open(log.leader.machine.store.path + "-shm", .readWrite).write(
+      [1], at: 16)
+    let error = #expect(throws: StorageError.self) {
+      try log.leader.machine.store.use { try $0.log.read(5, into: Page()) }
+    }
+    #expect(error?.message.contains("-shm") == true)
+    try log.leader.reopen()
+    #expect(try await log.leader.query(Self.select, as: Int.self) == [16])
+  }
+
   @Test("A read on the writing connection is checked too")
   func writer() async throws {
     let (log, former) = try await self.log(inFormat: 1)

@@ -104,6 +104,18 @@ struct TenantTests {
     }
   }
 
+  @Test("The removed file of a sleeping database is replaced without a request")
+  func removedInSleep() async throws {
+    try await Hosts.run(addresses: 3) { site in
+      let hosts = try await site.startHosts { Self.machine(for: $0) }
+      let (store, files) = (try await Self.create("acme", on: hosts[0]), SystemFileSystem())
+      try await Hosts.until { store.file == nil }
+      try files.remove(store.path)
+      try await Hosts.until { !files.lacks(store.path) }
+      try await Hosts.until { (try? await Self.rows(of: "acme", on: hosts[0])) == ["acmeacme"] }
+    }
+  }
+
   @Test("Idle replicas sleep, and wake for a backup, a write at a follower, and a query")
   func idle() async throws {
     try await TestCluster.runHosts(machine: Self.machine) { cluster in

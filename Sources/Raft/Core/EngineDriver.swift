@@ -33,6 +33,8 @@ struct EngineDriver {
   var unflushed = UnflushedWrites()
   /// The store's error while its disk is nearly full.
   var shortage: StorageError?
+  /// Whether the machine waits for space on its disk.
+  var isMachineFull = false
   /// The state digests of this node and, on a leader, of its peers.
   var states: DigestTracker
   /// The vote of the newest write that is known to be durable.
@@ -232,26 +234,6 @@ struct EngineDriver {
       self.storeCurrentRequest()
     }
     if !self.batch.writes.ends.isEmpty, self.failure == nil { self.proposeWrites(of: core) }
-  }
-
-  /// Reads whether the log store's disk is nearly full; returns whether the engine was told of a change.
-  ///
-  /// The engine's only response is to avoid leading, so other problems count as a shortage there.
-  mutating func notesShortage(of core: RaftCore) -> Bool {
-    let shortage = core.logStore.shortage
-    if (shortage == nil) != (self.shortage == nil) { self.shortage = shortage }
-    let isShort = shortage != nil || self.problems.withheld.contains(.leading)
-    guard isShort != self.engine.isLowOnDiskSpace else { return false }
-    self.step(.shortageChanged(isShort: isShort))
-    return true
-  }
-
-  /// The fault of the storage: a stalled or nearly full disk; `nil` if it is healthy.
-  mutating func presentStorageFault() -> StorageTrouble? {
-    if let since = self.engine.stalledSinceNow() {
-      return .stalled(since: self.core.timestamp(of: since))
-    }
-    return self.shortage.map { .short($0) }
   }
 
   private mutating func sendResponses() {

@@ -5,8 +5,17 @@ package protocol RepairableState: Sendable {
   /// Called before the machine is opened, unless repairs are off.
   func allowRepairs(with peers: RepairPeers)
 
+  /// Takes the function that learns whether a write lacks space, and says whether it should wait.
+  func observeFullDisk(_ handler: @escaping @Sendable (_ isFull: Bool) -> Bool)
+
   /// Responds to the request of another replica; `nil` if this one cannot help.
   func respond(toRepair request: [UInt8]) async -> [UInt8]?
+}
+
+/// A log store that keeps some space for a full disk.
+package protocol ReservingStore: Sendable {
+  /// Frees that space soon, and reports a shortage until it can be reserved again.
+  func releaseReserve()
 }
 
 /// The other replicas of a ``RepairableState``.
@@ -48,6 +57,19 @@ extension Repairer {
     }
   }
 
+  /// Rejects commands while the machine lacks space for committed ones; returns whether it should wait.
+  func noteMachine(isFull: Bool) -> Bool {
+    if isFull { (self.core.logStore as? any ReservingStore)?.releaseReserve() }
+    self.core.send(DriverRequest { $0.isMachineFull = isFull })
+    return self.mayBlockMachine
+  }
+
+  /// A host shares its threads and starts its replica again instead; a virtual clock would stop.
+  private var mayBlockMachine: Bool {
+    self.core.clock is SystemClock && self.core.hosting == nil
+      && self.state.withLock { $0.isRunning } && self.stopping.current == nil
+  }
+
   var machinePeers: RepairPeers {
     var peers = RepairPeers { [weak self] request in
       await self?.askAll(request) ?? []
@@ -62,12 +84,8 @@ extension Repairer {
       guard let self, self.setObstacle(reason), let reason else { return }
       self.log(StorageError(.corrupted, reason))
     }
-    // The wait blocks a thread. A host shares those and starts its replica again; a virtual clock would stop.
-    guard self.core.clock is SystemClock else { return peers }
     peers.areAwaited = { [weak self] in
-      guard let self, self.core.hosting == nil, self.state.withLock({ $0.isRunning }),
-        self.stopping.current == nil
-      else { return false }
+      guard let self, self.mayBlockMachine else { return false }
       return await !self.core.hasLeaderContact
     }
     return peers

@@ -44,8 +44,14 @@ struct DirectoryOpening: Sendable {
   /// Restores the identity file by its checksum, or else from the header of the newest segment.
   private func correctIdentity() throws(StorageError) -> Bool {
     guard self.corrects else { return false }
-    func read() -> [UInt8]? { try? self.fileSystem.readFile(at: self.layout.identity) }
-    let found = read() ?? read() ?? []
+    func read() throws(StorageError) -> [UInt8]? {
+      do { return try self.fileSystem.readFile(at: self.layout.identity) } catch {
+        guard error.code == .notFound || error.code == .ioError else { throw StorageError(error) }
+        return nil
+      }
+    }
+    var found = try read() ?? []
+    if found.isEmpty { found = try read() ?? [] }
     do {
       _ = try DirectoryIdentity(decoding: found)
       return false

@@ -29,7 +29,7 @@ struct DiskReserve: Sendable {
   /// Allocates the file if at least twice its size is free; returns whether the reserve is
   /// complete, or none is wanted.
   mutating func take() throws(FileError) -> Bool {
-    guard !self.isHeld else { return true }
+    self.isHeld = false
     let status = try self.fileSystem.status(of: self.layout.reserve)
     if let status, self.size > 0, status.size == self.size {
       self.isHeld = true

@@ -1,6 +1,7 @@
 public import Raft
 internal import RaftCodec
 internal import RaftConcurrency
+internal import RaftFiles
 
 /// The write-ahead log of a ``FileStore``: votes and entries in one order, in checksummed segments.
 ///
@@ -310,5 +311,14 @@ public final class FileLogStore: LogStore {
     await self.reading.stop()
     await self.directory.close()
     self.shared.withLock { $0.repairs.report = nil }
+  }
+}
+
+extension FileLogStore: ReservingStore {
+  package func releaseReserve() {
+    _ = self.writing.submit { [directory, freeSpace] in
+      guard (try? directory.fileSystem.remove(directory.layout.reserve)) != nil else { return }
+      freeSpace.isLow = true
+    }
   }
 }

@@ -52,6 +52,10 @@ struct SyncedEnd: Sendable {
   mutating func write(_ offset: Int, salt: UInt64, isGuarded: Bool) throws(StorageError) {
     try Self.unlessFull { () throws(FileError) in
       if self.file == nil {
+        // A device rejects a short write to a bad block, and a new file gets another one.
+        do throws(FileError) { _ = try self.fileSystem.readFile(at: self.path) } catch {
+          if error.code == .ioError { try self.fileSystem.remove(self.path) }
+        }
         self.file = try self.fileSystem.open(self.path, .createIfMissing)
         try self.fileSystem.syncDirectory(FilePath.parent(of: self.path))
       }

@@ -28,17 +28,26 @@ struct ParityFile: Sendable {
     }
   }
 
-  /// The stripes up to the first one that cannot be read or that ends after the limit.
+  /// The readable stripes, up to the first one that ends after the limit.
   ///
   /// Writing continues after them.
   mutating func read(through limit: Int = .max) -> [Stripe] {
     let bytes = (try? self.fileSystem.readFile(at: self.path)) ?? []
     var stripes: [Stripe] = []
-    while let length = Stripe.length(at: self.size, of: bytes),
-      let stripe = try? Stripe(at: self.size, of: bytes, salt: 0), stripe.range.upperBound <= limit
-    {
+    var index = self.size
+    while index < bytes.count {
+      guard let length = Stripe.length(at: index, of: bytes),
+        let stripe = try? Stripe(at: index, of: bytes, salt: 0)
+      else {
+        // A writer computes the stripes again from the first corrupt one on.
+        guard limit == .max else { break }
+        index += 1
+        continue
+      }
+      guard stripe.range.upperBound <= limit else { break }
       stripes.append(stripe)
-      self.size += length
+      index += length
+      self.size = index
     }
     let end = stripes.last?.range.upperBound ?? 0
     self.stripe = StripeEncoder(start: end - end % Stripe.blockSize)

@@ -36,6 +36,7 @@ final class ChecksumVFS: @unchecked Sendable {
   /// Is called before each write to the write-ahead log; set while nothing is written.
   var willWriteLog: (() -> Void)?
   let temporaryFiles = TemporaryFiles()
+  let space: DiskSpace
   let repair: PageRepair
   let index: LogIndexCopy
   /// The hashes, as page 0, of the pages that this process has written to the write-ahead log or
@@ -51,6 +52,7 @@ final class ChecksumVFS: @unchecked Sendable {
   private let observers = Monitor<[Observer]>([])
 
   init(for path: String) {
+    self.space = DiskSpace(of: path)
     (self.repair, self.index) = (PageRepair(of: path), LogIndexCopy(of: path))
     self.repair.prepare.withLock { $0 = { [weak self] in self?.findCopies() } }
     // This must precede the first use of SQLite.
@@ -174,6 +176,11 @@ final class ChecksumVFS: @unchecked Sendable {
         methods.pointee.base.xRead = { ChecksumVFS.read($0, $1, $2, $3) }
         methods.pointee.base.xWrite = { ChecksumVFS.write($0, $1, $2, $3) }
         methods.pointee.base.xTruncate = { ChecksumVFS.truncate($0, $1) }
+        if system.pointee.iVersion > 1, system.pointee.xShmMap != nil {
+          methods.pointee.base.xShmMap = { file, region, size, extends, start in
+            ChecksumVFS.waitingForSpace(file) { $0.xShmMap(file, region, size, extends, start) }
+          }
+        }
       case .log:
         methods.pointee.base.xRead = { ChecksumVFS.readLog($0, $1, $2, $3) }
         methods.pointee.base.xWrite = { ChecksumVFS.writeLog($0, $1, $2, $3) }
@@ -246,7 +253,7 @@ final class ChecksumVFS: @unchecked Sendable {
     UnsafeMutableRawBufferPointer(start: page.start, count: Self.pageSize)
       .copyMemory(from: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
     Self.addTrailer(to: page.start, at: Int(offset))
-    let code = methods.system.pointee.xWrite(file, page.start, count, offset)
+    let code = Self.waitingForSpace(file) { $0.xWrite(file, page.start, count, offset) }
     if code == SQLITE_OK { layer.repair.hashes.note(page.bytes, as: Int(offset) / Page.size + 1) }
     return code
   }
@@ -312,9 +319,20 @@ final class ChecksumVFS: @unchecked Sendable {
     _ file: File, _ bytes: UnsafeRawPointer?, _ count: Int32, _ offset: Int64
   ) -> Int32 {
     let methods = Self.extended(file)
-    let code = methods.system.pointee.xWrite(file, bytes, count, offset)
+    let code = Self.waitingForSpace(file) { $0.xWrite(file, bytes, count, offset) }
     if code == SQLITE_FULL { (unretained(methods.owner) as ChecksumVFS).wasDiskFull = true }
     return code
+  }
+
+  private static func waitingForSpace(_ file: File, _ call: (sqlite3_io_methods) -> Int32) -> Int32
+  {
+    let methods = Self.extended(file)
+    return (unretained(methods.owner) as ChecksumVFS).space.retrying {
+      $0 == SQLITE_FULL || $0 & 0xFF == SQLITE_IOERR && (errno == ENOSPC || errno == EDQUOT)
+    } _: {
+      errno = 0
+      return call(methods.system.pointee)
+    }
   }
 
   private static func writeForQuery(

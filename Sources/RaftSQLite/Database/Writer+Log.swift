@@ -97,6 +97,11 @@ extension Writer {
 
   /// Returns whether all of the log is in the file; with `TRUNCATE`, it is then empty.
   func copyLog(_ mode: Int32 = SQLITE_CHECKPOINT_PASSIVE) throws(StorageError) -> Bool {
+    // The pages can stay in the log, which grows slowly enough for the node to reject writes in time.
+    guard self.layer.space.admits(growth: try self.log.fileGrowth()) else {
+      try self.log.sync()
+      return false
+    }
     var (pages, copied) = (Int32(0), Int32(0))
     let code = try self.layer.repair.excluded { () throws(StorageError) in
       try self.layer.index.check()

@@ -95,8 +95,7 @@ final class LogIndexCopy: Sendable {
 
   /// Throws if the index lacks a commit or, unless only the header is compared, a committed frame.
   ///
-  /// It then clears the header, so that the next connection builds the index from the log again. A commit
-  /// that this process has not made is corruption of the database.
+  /// A commit that this process has not made is corruption of the database.
   func check(onlyHeader: Bool = false) throws(StorageError) {
     try self.state.withLock { (state) throws(StorageError) in
       guard let (header, changeCount) = state.header else { return }
@@ -111,9 +110,14 @@ final class LogIndexCopy: Sendable {
               raft_sqlite_includes($0.shared, $0.words, $0.words.count)
             })
       else { return }
-      header.update(repeating: 0, count: 24)
-      throw StorageError(.io, "\(self.path)-shm has lost content: check the disk, and restart")
+      throw self.discard(header: header)
     }
+  }
+
+  /// Clears the header, so that the next connection builds the index from the log again.
+  func discard(header: UnsafeMutablePointer<UInt32>) -> StorageError {
+    header.update(repeating: 0, count: 24)
+    return StorageError(.io, "\(self.path)-shm has lost content: check the disk, and restart")
   }
 }
 

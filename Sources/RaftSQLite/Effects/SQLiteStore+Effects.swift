@@ -230,7 +230,9 @@ extension SQLiteStore {
         throw StorageError.corruption(self.path, "earlier parts of a large change are missing")
       }
       guard let end = part.end else {
-        try parts.append(bytes.bytes, flags: part.flags, at: logID)
+        try self.layer.space.retrying {
+          try parts.append(bytes.bytes, flags: part.flags, at: logID)
+        }
         if part.flags.contains(.base) {
           _ = try self.updateImage(parts)
         } else {

@@ -112,6 +112,14 @@ final class WriteAheadLog: PageTarget {
     return min(Int(try self.region(0)[Self.copiedWord]), last) + 1..<last + 1
   }
 
+  /// How many bytes a complete checkpoint would add to the database file.
+  func fileGrowth() throws(StorageError) -> Int {
+    var size: Int64 = 0
+    try self.connection.check(
+      self.database.pointee.pMethods.pointee.xFileSize(self.database, &size))
+    return Int(try self.readHeader().pageCount) * Page.size - Int(size)
+  }
+
   /// The pages whose committed content is not in the database file yet.
   func uncopiedPages() throws(StorageError) -> Set<Int> {
     try self.layer.index.check()
@@ -330,20 +338,33 @@ final class WriteAheadLog: PageTarget {
     return self.regions[number]
   }
 
-  /// No other connection writes the header, so one copy suffices.
+  /// A wrong count of frames would let a leader replicate changes to outdated pages.
   private func readHeader() throws(StorageError) -> Header {
     try self.layer.index.check(onlyHeader: true)
-    let header = UnsafeRawPointer(try self.region(0)).load(as: Header.self)
+    let words = try self.region(0)
+    var (header, attempts) = (UnsafeRawPointer(words).load(as: Header.self), 0)
+    while Self.checksum(of: header) != header.checksum {
+      attempts += 1
+      guard attempts < 100 else { throw self.layer.index.discard(header: words) }
+      // The checkpoint of another program may be writing it.
+      sqlite3_sleep(10)
+      try self.layer.index.check(onlyHeader: true)
+      header = UnsafeRawPointer(words).load(as: Header.self)
+    }
     guard header.version == Self.indexVersion, header.isInitialized == 1 else {
       throw StorageError(.foreign, "the index of SQLite's log is corrupt, or of an unknown version")
     }
     return header
   }
 
-  private func publish(_ header: inout Header) throws(StorageError) {
+  private static func checksum(of header: Header) -> Checksum {
     var (copy, sum): (Header, Checksum) = (header, (0, 0))
     Self.add(&copy, count: MemoryLayout<Header>.size - 8, to: &sum)
-    header.checksum = sum
+    return sum
+  }
+
+  private func publish(_ header: inout Header) throws(StorageError) {
+    header.checksum = Self.checksum(of: header)
     let start = UnsafeMutableRawPointer(try self.region(0))
     // Readers read the copies in the other order, and accept them only if they are equal.
     for offset in [MemoryLayout<Header>.size, 0] {

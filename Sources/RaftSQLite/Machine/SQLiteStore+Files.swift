@@ -42,6 +42,12 @@ extension SQLiteStore: FileBackedStore {
     }
   }
 
-  package func missingFile() async -> String? { self.lostPath }
+  package func missingFile() async -> String? {
+    if let account, self.file == nil, self.files.lacks(self.path) {
+      // Waking fails, and the host then refills the replica.
+      account.withMachine(needsSlot: true) { [weak self] in try? self?.wakeUp() }
+    }
+    return self.lostPath
+  }
 }
 #endif

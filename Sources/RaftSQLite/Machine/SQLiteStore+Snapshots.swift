@@ -79,7 +79,7 @@ extension SQLiteStore {
       pending.removeLast(rest.count)
       try ChecksumVFS.verify(pending, at: offset, of: name)
       try onDisk {
-        try file.write(pending, at: offset)
+        try self.layer.space.retrying { try file.write(pending, at: offset) }
         // A sync of the log may have to wait for what is written here.
         if (offset + count) >> 24 != offset >> 24 { try file.sync() }
       }

@@ -368,7 +368,9 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     // The node would purge the entries from which a start could rebuild it.
     if let path = self.lostPath { throw .lostFile(path) }
     // A host marks idle groups to compact its log, which need not wake them.
-    if let asleep, asleep.isSynced, asleep.takesEffects, asleep.postponed == nil {
+    if let asleep, asleep.isSynced, asleep.takesEffects, asleep.postponed == nil,
+      !self.files.lacks(self.path)
+    {
       return try self.guarded { if let index { try self.discardFormerNotes(through: index) } }
     }
     try self.use { writer in

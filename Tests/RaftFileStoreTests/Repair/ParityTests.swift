@@ -87,6 +87,19 @@ struct ParityTests {
     try await RepairRun.expectIntact(disk, model, isShared: isShared)
   }
 
+  @Test("A corrupt stripe does not hide the later ones")
+  func corruptStripe() async throws {
+    let disk = SimulatedFileSystem(journal: .nothing)
+    let run = try await RepairRun(disk, segmentSize: 1 << 20)
+    let model = try await run.take(
+      [.vote(1)] + Array(repeating: .append(term: 1, sizes: [70_000]), count: 9),
+      after: StoreModel())
+    try Loss.garbage.apply(toBlock: 0, of: disk.segments()[0] + ".parity", on: disk)
+    try Loss.garbage.apply(toBlock: 100, of: disk.segments()[0], on: disk)
+    #expect(try await run.check(model) == [] && !run.findings.contains("gap"))
+    await run.close()
+  }
+
   @Test("After a power cut, unreadable records without their stripe are no torn write")
   func recordsAndStripe() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)

@@ -1,0 +1,59 @@
+#if SQLite
+import RaftConcurrency
+import RaftFiles
+import TestPace
+import TestServers
+import Testing
+
+@testable import RaftSQLite
+
+@Suite("A database on a full disk", .realTime, .timeLimit(.minutes(5)))
+struct FullDiskTests {
+  private typealias Servers = LoopbackCluster<RaftServer<SQLMachine>>
+
+  @Test("A checkpoint that does not fit is put off")
+  func checkpoint() async throws {
+    let log = try EffectLog()
+    let store = log.follower.machine.store
+    try log.execute("CREATE TABLE t AS SELECT randomblob(100000) AS x")
+    let size = store.byteCount
+    store.layer.space.available.withLock { $0 = { 50_000 } }
+    #expect(try !store.use { try $0.checkpoint(isUrgent: false) } && store.byteCount == size)
+    #expect(try await log.rows("SELECT length(x) FROM t").count == 1)
+    store.layer.space.available.withLock { $0 = { 1 << 30 } }
+    #expect(try store.use { try $0.checkpoint(isUrgent: false) } && store.byteCount > size)
+  }
+
+  @Test(
+    "A write waits for space or for the end, and commands are rejected", arguments: [false, true])
+  func waiting(isStopped: Bool) async throws {
+    try await Servers.run(addresses: 1) { site in
+      let server = try await site.startAll { address, directory in
+        try await RaftServer(
+          SQLMachine(in: directory), at: address, in: directory, peers: site.addresses
+        ) {
+          $0.logger = site.logger
+        }
+      }[0]
+      try await server.execute("CREATE TABLE t (x)", within: Servers.limit)
+      let (space, isFull) = (try await server.read { $0.store.layer.space }, Guarded(true))
+      async let written = PageRepair.onThread {
+        try space.retrying { if isFull.withLock({ $0 }) { throw FileError(.write, "", .noSpace) } }
+        return true
+      }
+      defer { isFull.withLock { $0 = false } }
+      try await Servers.until { server.node.metrics.storageTrouble != nil }
+      let error = await #expect(throws: ClusterError.self) {
+        try await server.execute("INSERT INTO t VALUES (1)", within: .seconds(1).scaled)
+      }
+      #expect(error?.kind == .storageFull)
+      if isStopped { await site.stopAll() } else { isFull.withLock { $0 = false } }
+      #expect(await written == (isStopped ? nil : true))
+      guard !isStopped else { return }
+      try await Servers.until { server.node.metrics.storageTrouble == nil }
+      try await server.execute("INSERT INTO t VALUES (2)", within: Servers.limit)
+      #expect(try await server.query("SELECT x FROM t") == [2])
+    }
+  }
+}
+#endif
