@@ -101,10 +101,14 @@ extension CoordinationClient {
         try Task.checkCancellation()
         let sent = self.clock.now()
         guard sent < end else { throw CoordinationError.notHeld }
-        let command =
-          claim.map { .renew(name: request.name, claim: $0, lease: request.lease) }
-          ?? Coordination.Command.acquire(request)
-        switch try await self.write(command, end - sent) {
+        let response =
+          if let claim {
+            try await self.write(
+              .renew(name: request.name, claim: claim, lease: request.lease), end - sent)
+          } else {
+            try await self.claim(request, within: end - sent)
+          }
+        switch response {
         case .holds(let number, let token):
           claim = number
           let hold = Hold(
@@ -130,6 +134,31 @@ extension CoordinationClient {
       guard !Task.isCancelled else { throw CancellationError() }
       throw (error as? SessionError).map { CoordinationError.unanswered($0) } ?? error
     }
+  }
+
+  /// Asks for a claim; at a replica, one that comes shortly after the caller has left is released.
+  private func claim(_ request: Coordination.Acquisition, within limit: Duration) async throws
+    -> Coordination.Response
+  {
+    guard self.replica != nil else { return try await self.write(.acquire(request), limit) }
+    let outcome = Promise<Result<Coordination.Response, any Error>>()
+    Task(executorPreference: self.clock.taskExecutor) {
+      do {
+        let response = try await self.write(.acquire(request), max(limit, .seconds(5)))
+        outcome.fulfill(.success(response))
+        guard case .failure? = outcome.current else { return }
+        switch response {
+        case .holds(let claim, _), .waits(let claim): await self.release(claim, of: request)
+        default: break
+        }
+      } catch {
+        outcome.fulfill(.failure(error))
+      }
+    }
+    _ = await limit < .seconds(5) ? outcome.value(within: limit, on: self.clock) : outcome.value()
+    outcome.fulfill(
+      .failure(SessionError.outcomeUnknown("timeout: no leader has granted the claim")))
+    return try await outcome.wait().get()
   }
 
   /// Waits until a server says that the claim holds, or until it is time to renew it.

@@ -1,4 +1,5 @@
 import RaftConcurrency
+import TestPace
 import Testing
 
 @testable import RaftService
@@ -80,7 +81,7 @@ extension ClientGreeting {
   }
 }
 
-@Suite("The retries of a client", .timeLimit(.minutes(1)))
+@Suite("The retries of a client", .realTime, .timeLimit(.minutes(1)))
 struct ClientRetryTests {
   @Test("After a server has run out of time for a query, the next one gets all that is left")
   func slowQuery() async throws {

@@ -155,6 +155,20 @@ struct ClientSurvivalTests {
     }
   }
 
+  @Test("A lock that is granted after its caller has given up is released")
+  func lateGrant() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let server = try await cluster.leader
+      try await server.withLock("job") { _ in }
+      try await cluster.isolate(server.node.id)
+      await #expect(throws: (any Error).self) {
+        try await server.withLock("job", lease: .seconds(60), within: .milliseconds(50)) { _ in }
+      }
+      try await cluster.heal()
+      #expect(try await server.withLock("job", within: .seconds(10)) { _ in true })
+    }
+  }
+
   @Test("A write that was held up is rejected by another server than the greeted one too")
   func heldUp() async throws {
     try await TestCluster.run(Till()) { cluster in
@@ -208,18 +222,30 @@ struct ClientSurvivalTests {
     }
   }
 
-  @Test("A query that has had a result survives the loss of its server")
-  func knownQuery() async throws {
+  @Test("Subscriptions with different limits share a request, and each keeps its own limit")
+  func subscriptionLimits() async throws {
     try await TestCluster.run(Till()) { cluster in
-      let (peers, isLost) = ((1...3).map(cluster.address), Guarded(false))
-      let route = Route(in: cluster) { address, _ throws(TransportError) in
-        if address == peers[0], isLost.withLock({ $0 }) { throw .connectionLost("reset") }
-        return address
+      let count = Guarded(0)
+      let route = Route(in: cluster) { address, action in
+        guard case .events? = action else { return address }
+        count.withLock { $0 += 1 }
+        return nil
       }
-      let client = try RaftClient<Till>(peers, over: route, clock: cluster.clock)
-      _ = try await client.read(Till.Total())
-      isLost.withLock { $0 = true }
-      #expect(try await client.read(Till.Total()) == "0")
+      let client = try RaftClient<Till>([cluster.address(1)], over: route, clock: cluster.clock)
+      let tasks = (0..<50).map { number in
+        cluster.task {
+          await cluster.clock.sleep(for: .milliseconds(50 * number))
+          let (start, limit) = (cluster.clock.now(), Duration.milliseconds(4000 + number))
+          await expectError(.unavailable) {
+            for try await _ in client.events(after: .start, within: limit) {}
+          }
+          return cluster.clock.now() - start - limit
+        }
+      }
+      await cluster.clock.attending {
+        for task in tasks { #expect((try? await task.value) == .zero) }
+      }
+      #expect(count.withLock { $0 } <= 3)
     }
   }
 

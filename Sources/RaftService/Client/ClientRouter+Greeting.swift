@@ -32,18 +32,15 @@ extension ClientRouter {
   private func greetTogether(_ address: String, within limit: Duration) async throws(Failure)
     -> ServerList.Session
   {
-    let deadline = self.clock.deadline(in: limit)
-    let result = await self.greetings.value(for: address) {
-      await $0.value(within: deadline.remaining, on: self.clock)
-    } call: {
-      do throws(Failure) {
-        return .success(try await self.greet(address, within: deadline.remaining))
-      } catch {
+    // Each request that waits has at least the time of the greeting, and none can shorten that.
+    guard limit == Self.firstLimit else { return try await self.greet(address, within: limit) }
+    let result = await self.greetings.join(address, on: self.clock) {
+      do throws(Failure) { return .success(try await self.greet(address, within: limit)) } catch {
         return .failure(error)
       }
-    }
+    }.value()
     if let result { return try result.get() }
-    throw Failure(cause: .silence, error: ClusterError(.unavailable, "\(address) does not respond"))
+    throw Failure(cause: .silence, error: ClusterError(.unavailable, "the task was cancelled"))
   }
 
   private func greetAside(_ address: String) -> Promise<Result<ServerList.Session, Failure>> {
@@ -88,7 +85,7 @@ extension ClientRouter {
   /// Sends a query to a server that has just responded, and waits for as long as that runs.
   ///
   /// If the server then goes silent, the query may have ended it. It goes to another one only if the
-  /// majority would survive that too, or if the same query has had a result before.
+  /// majority would survive that too.
   func query(
     _ action: ClientRequest.Action, _ request: inout Request, at address: String,
     _ session: ServerList.Session, within limit: Duration
@@ -118,17 +115,7 @@ extension ClientRouter {
       defer { group.cancelAll() }
       return await group.next()
     }
-    var hasher = Hasher()
-    hasher.combine(action)
-    payload.withUnsafeBytes { hasher.combine(bytes: $0) }
-    let hash = hasher.finalize()
-    guard case .failure(let failure)? = result else {
-      self.harmlessQueries.withLock {
-        if $0.count >= 4096 { $0.removeAll() }
-        $0.insert(hash)
-      }
-      return try result?.get() ?? []
-    }
+    guard case .failure(let failure)? = result else { return try result?.get() ?? [] }
     guard failure.cause == .silence, !failure.isHarmless, !Task.isCancelled,
       !request.deadline.isOver
     else { throw failure }
@@ -140,10 +127,7 @@ extension ClientRouter {
       throw failure
     }
     request.lostServers += 1
-    let isKnown = self.harmlessQueries.withLock { $0.contains(hash) }
-    guard request.lostServers >= max(session.greeting.minority ?? 1, isKnown ? 2 : 0) else {
-      throw failure
-    }
+    guard request.lostServers >= session.greeting.minority ?? 1 else { throw failure }
     let reason =
       "\(failure.error.message); the query may have ended that server, so it is sent to no other"
     self.servers.withLock { $0.note(failureOf: address, preferring: []) }

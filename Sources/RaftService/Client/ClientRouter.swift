@@ -51,9 +51,8 @@ final class ClientRouter: Sendable {
   let servers: Guarded<ServerList>
   /// The greetings that requests wait for, by their addresses.
   let greetings = SharedCalls<String, Result<ServerList.Session, Failure>>()
-  /// Hashes of recent queries that have had a result.
-  let harmlessQueries = Guarded<Set<Int>>([])
-  private let isClosed = Atomic(false)
+  let polls = SharedCalls<Poll, Result<[UInt8], ClusterError>>()
+  let isClosed = Atomic(false)
   /// The caller, if it has connections with frames.
   let transport: TCPTransport?
   private let outbox: ClientOutbox
@@ -101,7 +100,6 @@ final class ClientRouter: Sendable {
           failures[address] = error.cause
           request.note(error, after: self.clock.now() - start)
           if Task.isCancelled {
-            if case .read(.events) = job { continue }
             let now = self.clock.now()
             guard self.servers.withLock({ $0.noteCancellation(at: address, from: start, to: now) })
             else { continue }

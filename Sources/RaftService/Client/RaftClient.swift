@@ -15,16 +15,9 @@ import RaftTCPTransport
 /// another when that fails. It sends concurrent writes in batches, and to the leader if it can reach
 /// that. Create one for each cluster or group, and share it between tasks. See `docs/guide/clients.md`.
 public final class RaftClient<Machine: StateMachine>: Sendable {
-  /// Subscriptions that have caught up are at one position, and so share a request.
-  private struct Poll: Hashable {
-    let position: EventPosition
-    let limit: Duration
-  }
-
   private let router: ClientRouter
   /// `nil` if the transport is the caller's.
   private let transport: TCPTransport?
-  private let polls = SharedCalls<Poll, Result<[UInt8], ClusterError>>()
   private let coder = Forwarding<Machine>.responseCoder
 
   /// Creates a client, which has a thread of its own and connects with its first request.
@@ -79,6 +72,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
   }
 
   deinit {
+    self.router.close()
     if let transport { Task { await transport.close() } }
   }
 
@@ -181,27 +175,14 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
   // MARK: Events
 
   /// Waits for the events after a position, and returns at least one; none only if it is cancelled.
-  fileprivate func poll(after position: EventPosition, within limit: Duration)
+  fileprivate func poll(after position: EventPosition, within limit: Duration?)
     async throws(ClusterError) -> [EncodedEvent]
   {
     while !Task.isCancelled {
-      do throws(ClusterError) {
-        let result = await self.polls.value(for: Poll(position: position, limit: limit)) {
-          await $0.value()
-        } call: {
-          do throws(ClusterError) {
-            return .success(
-              try await self.router.perform(.read(.events(after: position)), within: limit))
-          } catch {
-            return .failure(error)
-          }
-        }
-        guard let bytes = try result?.get(), !bytes.isEmpty else { continue }
-        guard let events = try? EventBatch.events(in: bytes) else { throw .undecodable }
-        return events
-      } catch {
-        if !Task.isCancelled { throw error }
-      }
+      let bytes = try await self.router.poll(after: position, within: limit)
+      guard !bytes.isEmpty else { continue }
+      guard let events = try? EventBatch.events(in: bytes) else { throw .undecodable }
+      return events
     }
     return []
   }
@@ -211,7 +192,7 @@ extension RaftClient where Machine: RaftApplication {
   /// The events after a position, with no gap and no duplicate.
   ///
   /// The sequence continues at another server if its own stops, hangs or loses the majority.
-  /// Subscriptions of one client with the same limit share a connection while they wait.
+  /// Subscriptions of one client share their connections while they wait.
   ///
   /// - Parameters:
   ///   - position: The position of the last event that you have handled.
@@ -220,7 +201,7 @@ extension RaftClient where Machine: RaftApplication {
     -> EventSequence<Machine.Event>
   {
     EventSequence(after: position) { position throws(ClusterError) in
-      try await self.poll(after: position, within: limit ?? .nanoseconds(Int64.max))
+      try await self.poll(after: position, within: limit)
     }
   }
 
