@@ -154,17 +154,24 @@ extension ApplicationRunner {
     }
     guard application.isConfirming.load(ordering: .relaxed) else { return }
     let isPlanned = isTransferring.withLock { $0 } || self.node.metrics.leadership == leadership
-    self.handOver(attempts.withLock { $0.lastReports(isPlanned: isPlanned) })
+    let handover = self.handOver(
+      attempts.withLock { $0.lastReports(isPlanned: isPlanned) },
+      isStopping: draining.current != nil)
+    // The server takes no more writes once its work has ended.
+    if draining.current != nil { await handover?.value }
   }
 
-  /// Sends reports through the next leader.
-  private func handOver(_ reports: [EffectReport]) {
-    guard !reports.isEmpty else { return }
-    Task(executorPreference: self.node.clock.taskExecutor) {
-      for report in reports {
-        let wasPending: Bool? = try? await self.forwarding.write(
-          WriteEnvelope(report: report), within: .seconds(5))
-        if wasPending == nil { return }
+  /// Sends reports through whichever server leads.
+  private func handOver(_ reports: [EffectReport], isStopping: Bool) -> Task<Void, Never>? {
+    guard !reports.isEmpty else { return nil }
+    return Task(executorPreference: self.node.clock.taskExecutor) {
+      await withDiscardingTaskGroup { group in
+        for report in reports {
+          group.addTask {
+            let _: Bool? = try? await self.forwarding.write(
+              WriteEnvelope(report: report), within: .seconds(isStopping ? 1 : 5))
+          }
+        }
       }
     }
   }
@@ -215,6 +222,8 @@ extension ApplicationRunner {
     let outcome = Promise<String?>()
     let task = Task(executorPreference: clock is SystemClock ? handlerThreads : clock.taskExecutor)
     {
+      // It may have waited for a thread beyond its time.
+      guard outcome.current == nil else { return }
       do { try await attempt() } catch {
         return outcome.fulfill(String("\(error)".unicodeScalars.prefix(200)))
       }

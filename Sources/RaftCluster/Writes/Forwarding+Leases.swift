@@ -1,6 +1,7 @@
 import Raft
 import RaftConcurrency
 import RaftCoordination
+import Synchronization
 
 /// Asks the leader to extend the lease of a lock ahead of the writes that wait.
 struct LeaseExtension: Sendable, Codable {
@@ -39,9 +40,14 @@ extension Forwarding {
     let metrics = self.node.metrics
     guard let leadership = metrics.leadership, metrics.cluster == request.cluster, let pipeline,
       request.isBusy || pipeline.isOccupied || self.isApplyingLargeEffect,
-      self.node.allowsEnvelopes,
-      await self.versions.members(unconfirmedFor: .leaseExtensions) == []
+      self.node.allowsEnvelopes
     else { return false }
+    // A log with confirmations needs this version anyway, also at a member that is down.
+    if self.application?.isConfirming.load(ordering: .relaxed) != true {
+      guard await self.versions.members(unconfirmedFor: .leaseExtensions) == [] else {
+        return false
+      }
+    }
     let renewal = Coordination.Command.renew(
       name: request.name, claim: request.claim, lease: request.lease)
     let envelope = WriteEnvelope(coordination: renewal, isExtension: true)

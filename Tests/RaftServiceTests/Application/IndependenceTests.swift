@@ -64,6 +64,23 @@ struct IndependenceTests {
     }
   }
 
+  @Test("Effects that outlast an orderly stop do not count as crashes")
+  func longEffects() async throws {
+    let receiver = Receiver()
+    let work: Work = receiver.work { _, clock in
+      await clock.sleep(for: .seconds(25))
+      try Task.checkCancellation()
+    }
+    try await TestCluster.run(Store(), alongside: work) { cluster in
+      for number in 0..<8 { try await cluster.leader.write(Store.Order(name: "\(number)")) }
+      try await cluster.wait { receiver.effects.count == 8 }
+      try await cluster.stop(.leader)
+      try await cluster.wait { receiver.effects.count > 8 }
+      let failures = try await cluster.leader.pendingEffects().map { $0.lastFailure ?? "" }
+      #expect(failures.count == 8 && !failures.contains { $0.contains("crashed") })
+    }
+  }
+
   @Test("An orderly stop lets running effects finish", arguments: [true, false])
   func orderlyStop(isHost: Bool) async throws {
     let receiver = Receiver()
