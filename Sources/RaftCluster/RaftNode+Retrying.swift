@@ -63,7 +63,7 @@ extension RaftNode {
       let isWaiting = consistency == .local && !self.hasClusterState && self.canReceiveState
       do throws(ReadError) {
         guard !isWaiting, await !self.mustRepairFirst else { throw .notLeader(nil) }
-        try await self.reach(consistency)
+        try await self.reach(consistency, until: deadline.end)
         return try await body()
       } catch {
         switch error {
@@ -77,7 +77,9 @@ extension RaftNode {
         let reason =
           isWaiting
           ? "this server does not have the state of its cluster yet"
-          : "no leader confirmed that this server is current"
+          : self.isLeader && self.metrics.hasQuorumContact
+            ? "the leader has not applied the earlier writes yet"
+            : "no leader confirmed that this server is current"
         throw ClusterError(.unavailable, "timeout: \(reason)", cause: isWaiting ? nil : .noLeader)
       }
     }

@@ -127,7 +127,7 @@ struct WaitingReads {
 
   /// Removes the reads that have timed out.
   ///
-  /// - Parameter next: On a leader, confirmed reads wait for the machine without a timeout. They
+  /// - Parameter next: On a leader, confirmed reads wait for the machine until their own end. They
   ///   are checked again at this time, in case the node has stepped down.
   mutating func takeExpired(at now: Instant, lookingAgain next: Instant?) -> [LinearizableRead] {
     if let pause = self.pause, pause.end <= now { self.pause = nil }
@@ -137,12 +137,12 @@ struct WaitingReads {
     for index in self.batches.indices {
       expired += self.batches[index].reads.take { $0.deadline <= now }
     }
-    if next == nil {
-      for index in self.granted.indices {
-        expired += self.granted[index].reads.take { $0.deadline <= now }
+    for index in self.granted.indices {
+      expired += self.granted[index].reads.take {
+        $0.deadline <= now && (next == nil || $0.end <= now)
       }
-      self.granted.removeAll { $0.reads.isEmpty }
     }
+    self.granted.removeAll { $0.reads.isEmpty }
     let ends = [self.unasked] + self.batches.map(\.reads) + self.granted.map(\.reads)
     self.firstEnd = ends.joined().map(\.deadline).min() ?? .distantFuture
     if let next { self.firstEnd = max(self.firstEnd, next) }

@@ -23,34 +23,39 @@ extension RaftNode {
     return try await self.read(body)
   }
 
-  /// Returns when the machine is as current as wanted.
-  package func reach(_ consistency: ReadConsistency) async throws(ReadError) {
+  /// Returns when the machine is as current as wanted; a leader waits for it until `end`.
+  package func reach(_ consistency: ReadConsistency, until end: Instant = .distantFuture)
+    async throws(ReadError)
+  {
     guard self.configuration.role == .replica else { throw .witness }
     if let policy = consistency.policy {
       try self.require(.requests)
-      try await self.becomeCurrent(policy)
+      try await self.becomeCurrent(policy, until: end)
     }
     try self.require(.state)
   }
 
-  private func becomeCurrent(_ policy: ReadPolicy) async throws(ReadError) {
+  private func becomeCurrent(_ policy: ReadPolicy, until end: Instant = .distantFuture)
+    async throws(ReadError)
+  {
     let options = policy.options(within: self.configuration.readTimeout)
     let deadline = self.core.clock.now().advanced(byNanoseconds: options.timeout)
-    let permit = try await self.permit(options, until: deadline)
+    let permit = try await self.permit(options, until: deadline, end)
     // The lease may have ended while the machine applied entries or this process was suspended.
     guard !permit.holds(at: self.core.clock.now()) else { return }
     var strict = options
     strict.ageMax = nil
-    _ = try await self.permit(strict, until: deadline)
+    _ = try await self.permit(strict, until: deadline, end)
   }
 
   /// Gets a read permit, and waits until the machine has applied its barrier.
   private func permit(
-    _ options: ReadOptions, until deadline: Instant
+    _ options: ReadOptions, until deadline: Instant, _ end: Instant
   ) async throws(ReadError) -> ReadPermit {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
-      self.core.send(LinearizableRead(options: options, deadline: deadline, reply: continuation))
+      self.core.send(
+        LinearizableRead(options: options, deadline: deadline, end: end, reply: continuation))
     }
     return try result.get()
   }

@@ -6,6 +6,8 @@ struct LinearizableRead: Request {
   /// How the leader may confirm that it leads.
   let options: ReadOptions
   let deadline: Instant
+  /// Until when it waits for the machine of a leader, if that is later.
+  var end = Instant.distantFuture
   let reply: Reply<ReadPermit, ReadError>
 
   func begin(in driver: inout EngineDriver) {
