@@ -54,7 +54,10 @@ struct CertificateRules {
       && (dialed != nil || (hosts + self.knownHosts).contains { $0.isNamed(in: certificate) })
     if !identity.isMember {
       let name = names.common.trimmingPrefix(CertificateNames.applicationPrefix)
-      if !name.isEmpty, name != names.common { identity.application = String(name) }
+      if !name.isEmpty, name != names.common {
+        identity = PeerIdentity(name: nil, member: nil)
+        identity.application = String(name)
+      }
       identity.nonMemberReason =
         "the certificate names \(names.owner), and is no server's for a host that is known here: "
         + "list the hosts of new members in --tls-members, or in ConnectionSecurity.Names.dns"
