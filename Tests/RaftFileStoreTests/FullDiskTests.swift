@@ -83,6 +83,24 @@ struct FullDiskTests {
     await again.store.close()
   }
 
+  @Test("A machine on the same disk begins a shortage, and gets the reserve")
+  func besideMachine() async throws {
+    let disk = SimulatedFileSystem(capacity: 300_000, journal: .nothing)
+    let open = try await Self.open(disk, .prewritten)
+    open.store.log.checkSpace(isFull: false)
+    #expect(open.store.log.shortage == nil)
+    let filler = try disk.open("/filler", .createIfMissing)
+    try filler.preallocate(to: try disk.availableBytes(at: "/") - 1000, .reserved)
+    open.store.log.checkSpace(isFull: false)
+    #expect(open.store.log.shortage != nil && !disk.lacks(Self.reserve))
+    open.store.log.checkSpace(isFull: true)
+    #expect(disk.lacks(Self.reserve))
+    try filler.truncate(to: 0)
+    try await Self.awaitRoom(open)
+    #expect(!disk.lacks(Self.reserve))
+    await open.store.close()
+  }
+
   @Test("A node starts on a full disk, by the space that it had set aside")
   func startsOnFullDisk() async throws {
     let disk = SimulatedFileSystem(capacity: 240_000, journal: .nothing)

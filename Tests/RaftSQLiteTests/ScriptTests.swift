@@ -30,6 +30,16 @@ struct ScriptTests {
     return nil
   }
 
+  @Test("The COMMIT of a script checks deferred foreign keys")
+  func deferredKeys() throws {
+    let script: SQL = """
+      BEGIN; PRAGMA defer_foreign_keys = ON; INSERT INTO orders VALUES (9, 'open'); COMMIT;
+      PRAGMA defer_foreign_keys = OFF
+      """
+    let response = try Self.log().run(SQLCommand([script]))
+    #expect(#expect(throws: SQLiteError.self) { try response.get() }?.kind == .constraint)
+  }
+
   /// Statements, among them settings that the script takes back.
   private static func script(_ random: inout SeededGenerator) -> [String] {
     let rebuild = """

@@ -5,17 +5,27 @@ package protocol RepairableState: Sendable {
   /// Called before the machine is opened, unless repairs are off.
   func allowRepairs(with peers: RepairPeers)
 
-  /// Takes the function that learns whether a write lacks space, and says whether it should wait.
-  func observeFullDisk(_ handler: @escaping @Sendable (_ isFull: Bool) -> Bool)
+  /// Takes the function that learns how it uses the disk, and says whether a write should wait for space.
+  func observeDisk(_ handler: @escaping @Sendable (DiskEvent) -> Bool)
 
   /// Responds to the request of another replica; `nil` if this one cannot help.
   func respond(toRepair request: [UInt8]) async -> [UInt8]?
 }
 
+/// What a machine tells the log, with which it may share a disk.
+package enum DiskEvent: Sendable {
+  /// It has written some more.
+  case written
+  /// A write lacks space.
+  case full
+  /// That write has ended.
+  case resumed
+}
+
 /// A log store that keeps some space for a full disk.
 package protocol ReservingStore: Sendable {
-  /// Frees that space soon, and reports a shortage until it can be reserved again.
-  func releaseReserve()
+  /// Begins a shortage if other files have nearly filled the disk; if it is full, frees that space.
+  func checkSpace(isFull: Bool)
 }
 
 /// The other replicas of a ``RepairableState``.
@@ -58,9 +68,10 @@ extension Repairer {
   }
 
   /// Rejects commands while the machine lacks space for committed ones; returns whether it should wait.
-  func noteMachine(isFull: Bool) -> Bool {
-    if isFull { (self.core.logStore as? any ReservingStore)?.releaseReserve() }
-    self.core.send(DriverRequest { $0.isMachineFull = isFull })
+  func note(_ event: DiskEvent) -> Bool {
+    guard self.core.clock is SystemClock else { return false }
+    (self.core.logStore as? any ReservingStore)?.checkSpace(isFull: event == .full)
+    if event != .written { self.core.send(DriverRequest { $0.isMachineFull = event == .full }) }
     return self.mayBlockMachine
   }
 

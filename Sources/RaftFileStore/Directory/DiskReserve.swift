@@ -35,7 +35,7 @@ struct DiskReserve: Sendable {
       self.isHeld = true
       return true
     }
-    if status != nil { try self.fileSystem.remove(self.layout.reserve) }
+    if status != nil { try self.remove() }
     guard self.size > 0 else { return true }
     guard try self.available >= 2 * self.size else { return false }
     do throws(FileError) {
@@ -55,8 +55,15 @@ struct DiskReserve: Sendable {
   mutating func release() throws(FileError) -> Bool {
     self.isHeld = false
     guard try self.fileSystem.status(of: self.layout.reserve) != nil else { return false }
-    try self.fileSystem.remove(self.layout.reserve)
+    try self.remove()
     return true
+  }
+
+  /// The machine's thread may do so first.
+  private func remove() throws(FileError) {
+    do { try self.fileSystem.remove(self.layout.reserve) } catch {
+      guard error.code == .notFound else { throw error }
+    }
   }
 
   /// Runs the body; if the disk is full, removes the reserve and runs the body once more.

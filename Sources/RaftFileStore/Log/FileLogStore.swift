@@ -1,7 +1,6 @@
 public import Raft
 internal import RaftCodec
 internal import RaftConcurrency
-internal import RaftFiles
 
 /// The write-ahead log of a ``FileStore``: votes and entries in one order, in checksummed segments.
 ///
@@ -315,10 +314,5 @@ public final class FileLogStore: LogStore {
 }
 
 extension FileLogStore: ReservingStore {
-  package func releaseReserve() {
-    _ = self.writing.submit { [directory, freeSpace] in
-      guard (try? directory.fileSystem.remove(directory.layout.reserve)) != nil else { return }
-      freeSpace.isLow = true
-    }
-  }
+  package func checkSpace(isFull: Bool) { self.freeSpace.check(in: self.directory, isFull: isFull) }
 }

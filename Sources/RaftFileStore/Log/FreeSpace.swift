@@ -1,7 +1,8 @@
 internal import Raft
+internal import RaftFiles
 internal import Synchronization
 
-/// Whether the disk has room for more entries; written by the log's thread, read by any thread.
+/// Whether the disk has room for more entries; only the log's thread ends a shortage.
 final class FreeSpace: Sendable {
   private let short = Atomic<Bool>(false)
   private let checking = Atomic<Bool>(false)
@@ -16,6 +17,16 @@ final class FreeSpace: Sendable {
   /// waiting.
   func beginCheck() -> Bool {
     !self.checking.exchange(true, ordering: .relaxed)
+  }
+
+  /// Begins a shortage if less than the reserve is free, and removes the reserve if the disk is full.
+  func check(in directory: LockedDirectory, isFull: Bool) {
+    let (files, layout) = (directory.fileSystem, directory.layout)
+    guard let size = try? files.status(of: layout.reserve)?.size,
+      isFull || (try? files.availableBytes(at: layout.root)) ?? .max < size
+    else { return }
+    if isFull { try? files.remove(layout.reserve) }
+    self.isLow = true
   }
 
   /// Ends a check of the disk.

@@ -208,3 +208,9 @@ package final class GroupLog: RepairableLogStore, @unchecked Sendable {
     try? await self.log.perform(.flush(self))
   }
 }
+
+extension GroupLog: ReservingStore {
+  package func checkSpace(isFull: Bool) {
+    self.log.freeSpace.check(in: self.log.directory, isFull: isFull)
+  }
+}

@@ -286,6 +286,7 @@ final class ChecksumVFS: @unchecked Sendable {
   ) -> Int32 {
     let layer: ChecksumVFS = unretained(Self.extended(file).owner)
     layer.willWriteLog?()
+    layer.space.noteWritten(Int(count))
     if offset == 0 {
       if !layer.index.uncopied.isEmpty {
         try? layer.repair.excluded { layer.noteCopies(ofAll: true) }

@@ -18,8 +18,9 @@ extension Writer {
     var phase = Phase.idle
     /// Whether the files have space or deleted rows that the next checkpoint must remove.
     var needsEmptyLog = false
+    var isDiskTight = false
 
-    var nextLength: Int { self.logPagesLeft + self.interval }
+    var nextLength: Int { self.logPagesLeft + min(self.interval, self.isDiskTight ? 512 : .max) }
     var isDue: Bool { self.logPages >= self.nextLength }
     var isUnfinished: Bool { self.needsEmptyLog || self.phase != .idle }
     /// Whether queries that prevent a checkpoint are interrupted; never for a single large effect.
@@ -97,7 +98,7 @@ extension Writer {
 
   /// Returns whether all of the log is in the file; with `TRUNCATE`, it is then empty.
   func copyLog(_ mode: Int32 = SQLITE_CHECKPOINT_PASSIVE) throws(StorageError) -> Bool {
-    // The pages can stay in the log, which grows slowly enough for the node to reject writes in time.
+    // The pages can stay in the log, and the node rejects writes before that fills the disk.
     guard self.layer.space.admits(growth: try self.log.fileGrowth()) else {
       try self.log.sync()
       return false

@@ -2,6 +2,7 @@
 import CSQLite
 import Raft
 import RaftConcurrency
+import Synchronization
 
 /// The open database file with its only writing connection, and a transaction for each batch.
 ///
@@ -260,10 +261,8 @@ final class Writer {
 
   /// What a command must not leave behind.
   private func violation(_ rules: CommandRules) throws(StorageError) -> SQLiteError? {
-    var (violations, unused) = (Int32(0), Int32(0))
-    sqlite3_db_status(self.connection.handle, SQLITE_DBSTATUS_DEFERRED_FKS, &violations, &unused, 0)
     // SQLite would find it only at the end of the batch.
-    guard violations == 0 else { return .foreignKey() }
+    guard !self.connection.hasDeferredViolations else { return .foreignKey() }
     // A later command that ends such a violation would make SQLite's count negative for the batch.
     return try self.connection.violation(after: rules)
   }
@@ -300,6 +299,7 @@ final class Writer {
       try self.commitCommands(notes: notes)
       self.readers.noteCommit()
     }
+    self.checkpoints.isDiskTight = self.layer.space.isTight.load(ordering: .relaxed)
     if self.checkpoints.isDue { try self.continueCheckpoint() }
   }
 

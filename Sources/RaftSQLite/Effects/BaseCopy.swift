@@ -92,8 +92,10 @@ final class BaseImage {
   /// The hash of each page, by its number.
   private var hashes: [UInt64] = []
   private var (reserved, unsyncedPages) = (0, 0)
+  private let space: DiskSpace
 
-  init(beside database: String) throws {
+  init(beside database: String, _ space: DiskSpace) throws {
+    self.space = space
     self.file = try SystemFileSystem().open(database + Self.suffix, .createIfMissing)
     try self.file.truncate(to: 0)
   }
@@ -116,7 +118,7 @@ final class BaseImage {
   private func write(_ number: Int) throws {
     let offset = (number - 1) * Page.size
     ChecksumVFS.addTrailer(to: self.page.start, at: offset)
-    try self.file.write(self.page.bytes, at: offset)
+    try self.space.retrying { try self.file.write(self.page.bytes, at: offset) }
     self.unsyncedPages += 1
   }
 

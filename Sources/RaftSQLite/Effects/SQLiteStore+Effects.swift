@@ -278,7 +278,7 @@ extension SQLiteStore {
   }
 
   private func updateImage(_ parts: PartsFile) throws -> BaseImage {
-    let image = try self.effects.image ?? BaseImage(beside: self.path)
+    let image = try self.effects.image ?? BaseImage(beside: self.path, self.layer.space)
     self.effects.image = image
     var offset = image.offset
     try parts.forEachPart(from: &offset, image.add)

@@ -113,6 +113,13 @@ extension Connection {
     try self.runInternal(SQL(text: "PRAGMA \(name)")).first?[0].bits
   }
 
+  /// Whether foreign keys would keep the open transaction from committing.
+  var hasDeferredViolations: Bool {
+    var (violations, unused) = (Int32(0), Int32(0))
+    sqlite3_db_status(self.handle, SQLITE_DBSTATUS_DEFERRED_FKS, &violations, &unused, 0)
+    return violations != 0
+  }
+
   /// What a value means for a setting that SQLite would not change within a transaction.
   static func meaning(of value: String, for name: String) -> UInt64? {
     let text = "PRAGMA \(name) = \(Sandbox.quoted(value)); PRAGMA \(name)"

@@ -192,6 +192,10 @@ final class EvaluationRules: WritingRules, LocalLimits {
       control = nil
     }
     if sqlite3_stmt_isexplain(statement) == 0 {
+      // A later statement could make SQLite forget them before the real commit.
+      if case .commit = control, self.connection.hasDeferredViolations {
+        throw SQLiteError.foreignKey()
+      }
       // A definition that finds nothing to do counts as read-only too, but has no columns.
       let isRead = sqlite3_stmt_readonly(statement) != 0 && sqlite3_column_count(statement) > 0
       try self.script.note(control, isWrite: !isRead && !traits.isPragma)

@@ -112,7 +112,7 @@ extension SQLiteStore: DeferredStore {
     if part.flags.contains(.seal), part.number > 0 { return try self.dropConvertedCopy() }
     try self.guarded {
       if part.flags.contains(.seal) {
-        conversion.copy = (try BaseImage(beside: self.path), context)
+        conversion.copy = (try BaseImage(beside: self.path, self.layer.space), context)
       }
       guard let image = conversion.copy?.image else { return }
       try image.add(part)

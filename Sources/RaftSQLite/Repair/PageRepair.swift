@@ -225,7 +225,7 @@ extension SQLiteStore: RepairableState {
     self.layer.repair.peers.withLock { $0 = peers }
   }
 
-  package func observeFullDisk(_ handler: @escaping @Sendable (Bool) -> Bool) {
+  package func observeDisk(_ handler: @escaping @Sendable (DiskEvent) -> Bool) {
     self.layer.space.handler.withLock { $0 = handler }
   }
 

@@ -15,7 +15,10 @@ extension RaftServer {
     if let failure = backup?.failure {
       problems.append(.init(.backupFailing, "the last scheduled backup failed: \(failure)"))
     }
-    if !readiness.passes, !problems.contains(where: { $0.description == readiness.description }) {
+    let isFull = self.node.problems[.diskFull] != nil && self.node.leader != nil
+    if !readiness.passes, !isFull,
+      !problems.contains(where: { $0.description == readiness.description })
+    {
       problems.append(.init(.notReady, readiness.description))
     }
     var seen: Set<String> = []
