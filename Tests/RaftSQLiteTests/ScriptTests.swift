@@ -40,6 +40,32 @@ struct ScriptTests {
     #expect(#expect(throws: SQLiteError.self) { try response.get() }?.kind == .constraint)
   }
 
+  @Test("An import rejects a cut page, a wrong index and a dump without statements")
+  func corruptImports() throws {
+    let (log, files) = (try Self.log(), SystemFileSystem())
+    let path = log.leader.directory.path + "/source"
+    func expectError(_ reason: String, after sql: String, cutting count: Int = 0) throws {
+      var handle: OpaquePointer?
+      sqlite3_open(path, &handle)
+      #expect(sqlite3_exec(handle, sql, nil, nil, nil) == SQLITE_OK)
+      sqlite3_close(handle)
+      try files.replaceFile(at: path, with: files.readFile(at: path).dropLast(count))
+      let error = #expect(throws: SQLiteError.self) {
+        try DatabaseImport(of: path, beside: path, SQLExtensions()) { _ in }
+      }
+      #expect(error?.description.contains(reason) == true)
+      try files.remove(path)
+    }
+    try expectError("cut off", after: "CREATE TABLE t AS SELECT randomblob(20000)", cutting: 2000)
+    try expectError(
+      "REINDEX",
+      after: """
+        CREATE TABLE t AS SELECT 1 AS a, 2 AS b; CREATE INDEX i ON t (a); PRAGMA writable_schema = ON;
+        UPDATE sqlite_master SET sql = 'CREATE INDEX i ON t (b)' WHERE name = 'i'
+        """)
+    #expect(throws: SQLiteError.self) { try log.importDump("\n-- nothing\n") }
+  }
+
   /// Statements, among them settings that the script takes back.
   private static func script(_ random: inout SeededGenerator) -> [String] {
     let rebuild = """

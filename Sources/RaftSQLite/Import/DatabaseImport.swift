@@ -2,6 +2,7 @@
 import CSQLite
 import Raft
 import RaftFiles
+import RaftPlatform
 
 /// Turns a database file or a dump into a file with the library's pages and tables, beside the database.
 final class DatabaseImport: PageSource, @unchecked Sendable {
@@ -33,11 +34,14 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     guard !head.prefix(2).contains(0xFE), !head.prefix(2).contains(0) else {
       throw self.error("it is neither a database nor text in UTF-8; convert a dump from UTF-16")
     }
-    if head.starts(with: SQLiteStore.magic) { try self.copyDatabase() }
+    if head.starts(with: SQLiteStore.magic) {
+      try self.checkLength(size, against: head)
+      try self.copyDatabase()
+    }
     var settings = settings
     try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) { handle in
       try self.run(
-        "PRAGMA journal_mode = TRUNCATE; PRAGMA synchronous = OFF; PRAGMA secure_delete = 0",
+        "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = PERSIST; PRAGMA synchronous = OFF; PRAGMA secure_delete = 0",
         on: handle)
       guard !head.starts(with: SQLiteStore.magic) else { return }
       func values() throws -> [[String]] {
@@ -75,9 +79,10 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   ///
   /// Only SQLite may open a database: closing another descriptor would release the locks of the process.
   private func readHead() throws -> (bytes: [UInt8], size: Int) {
-    guard try self.reading({ try self.files.status(of: self.source) }) != nil else {
+    guard let status = try self.reading({ try self.files.status(of: self.source) }) else {
       throw self.error("there is no such file")
     }
+    guard status.kind == .file else { throw self.error("it is not a regular file") }
     let handle = try self.open(self.source, SQLITE_OPEN_READONLY)
     defer { sqlite3_close(handle) }
     var (file, size) = (UnsafeMutablePointer<sqlite3_file>?.none, Int64(0))
@@ -91,12 +96,32 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     return (bytes, Int(size))
   }
 
+  /// SQLite would fill a last page that is cut off with zeros.
+  private func checkLength(_ size: Int, against head: [UInt8]) throws {
+    guard head.count == 100, self.lacksSideFile("-wal"), self.lacksSideFile("-journal") else {
+      return
+    }
+    // The size 1 stands for 65,536.
+    let pageSize = max(512, Int(head[16]) << 8 | Int(head[17]) << 16)
+    let count = head[28..<32].reduce(0) { $0 << 8 | Int($1) }
+    if size % pageSize != 0, size < count * pageSize {
+      throw self.error("it is corrupt: its end is cut off")
+    }
+  }
+
+  /// SQLite keeps these files beside the target of a link.
+  private func lacksSideFile(_ suffix: String) -> Bool {
+    let target = realpath(self.source, nil)
+    defer { free(target) }
+    return self.files.lacks((target.map { String(cString: $0) } ?? self.source) + suffix)
+  }
+
   /// Copies the source with what is in its write-ahead log, and with all its rowids.
   private func copyDatabase() throws {
     let plainCopy = self.path + "-source"
     defer { for suffix in Self.sideFiles { try? self.files.remove(plainCopy + suffix) } }
     // Only a connection that may write rolls back a hot journal, and removes a log that it has created.
-    let mode = self.files.lacks(self.source + "-wal") ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY
+    let mode = self.lacksSideFile("-wal") ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY
     // Without this copy, some versions of SQLite renumber the rows of a table with a CHECK.
     try self.withConnection(to: self.source, mode) { source in
       guard try self.run("PRAGMA encoding", on: source) == ["UTF-8"] else {
@@ -176,7 +201,12 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       offset += piece.count
       try proceed(Double(offset) / Double(max(offset, size)))
     }
+    let hasStatement = lines.first > 1 || Self.isComplete(text)
     try runText()
+    guard try hasStatement || !self.run("SELECT 1 FROM sqlite_master LIMIT 1", on: handle).isEmpty
+    else {
+      throw self.error("it is empty")
+    }
     guard sqlite3_get_autocommit(handle) != 0 else { throw self.error("it ends before its COMMIT") }
   }
 
@@ -202,6 +232,11 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       finding.hasPrefix("***")
     {
       throw self.error("it is corrupt: \(finding)")
+    }
+    // This also compares the indexes with their tables, but needs all their functions and collations.
+    let findings = (try? self.run("PRAGMA integrity_check(1000)", on: handle)) ?? []
+    if let finding = findings.first(where: { $0.contains(" index ") }) {
+      throw self.error("it is corrupt: \(finding); run REINDEX on it")
     }
     let texts: Sandbox.Texts = { try self.run($0, on: handle, column: $1) }
     if let name = try Sandbox.reservedName(texts) {

@@ -11,7 +11,8 @@ extension RaftServer {
   ///
   /// Call it on one voter that has the file. That server takes over the leadership, and sends the pages through
   /// the log in bounded memory. Writes wait meanwhile, and queries see the former state until the import takes
-  /// effect as a whole. Each server needs three times the size of the database as free space.
+  /// effect as a whole. Each server needs three times the size of the database as free space, and this one
+  /// four times.
   ///
   /// - Parameters:
   ///   - path: The file. Its content is not changed, and the application may have it open.
