@@ -142,7 +142,9 @@ extension CoordinationClient {
   {
     guard self.replica != nil else { return try await self.write(.acquire(request), limit) }
     let outcome = Promise<Result<Coordination.Response, any Error>>()
-    Task(executorPreference: self.clock.taskExecutor) {
+    let done = Promise<Void>()
+    let task = Task(executorPreference: self.clock.taskExecutor) {
+      defer { done.fulfill(()) }
       do {
         let response = try await self.write(.acquire(request), max(limit, .seconds(5)))
         outcome.fulfill(.success(response))
@@ -158,7 +160,19 @@ extension CoordinationClient {
     _ = await limit < .seconds(5) ? outcome.value(within: limit, on: self.clock) : outcome.value()
     outcome.fulfill(
       .failure(SessionError.outcomeUnknown("timeout: no leader has granted the claim")))
+    if Task.isCancelled {
+      // A server that stops takes the release only while its callers are here.
+      await self.wait(for: done, within: .seconds(1))
+      task.cancel()
+    }
     return try await outcome.wait().get()
+  }
+
+  /// Waits also in a cancelled task.
+  private func wait(for done: Promise<Void>, within limit: Duration) async {
+    await Task(executorPreference: self.clock.taskExecutor) {
+      _ = await done.value(within: limit, on: self.clock)
+    }.value
   }
 
   /// Waits until a server says that the claim holds, or until it is time to renew it.
@@ -185,14 +199,17 @@ extension CoordinationClient {
     _ claim: UInt64, of request: Coordination.Acquisition, waitingAtMost wait: Duration? = nil
   ) async {
     // It may have to wait behind many other writes of the session.
-    let limit = max(.seconds(1), Task.isCancelled ? .zero : min(request.lease / 3, .seconds(5)))
+    let isBrief = Task.isCancelled && self.replica == nil
+    let limit = max(.seconds(1), isBrief ? .zero : min(request.lease / 3, .seconds(5)))
     let done = Promise<Void>()
     Task(executorPreference: self.clock.taskExecutor) {
       _ = try? await self.write(.release(name: request.name, claim: claim), limit)
       done.fulfill(())
     }
-    guard let wait, !Task.isCancelled else { return await done.wait() }
-    _ = await done.value(within: wait, on: self.clock)
+    guard !isBrief, let wait = Task.isCancelled ? .seconds(1) : wait else {
+      return await done.wait()
+    }
+    await self.wait(for: done, within: wait)
   }
 
   // MARK: Work

@@ -243,9 +243,27 @@ struct ClientSurvivalTests {
         }
       }
       await cluster.clock.attending {
+        await cluster.clock.sleep(for: .seconds(3))
+        #expect(count.withLock { $0 } == 1)
         for task in tasks { #expect((try? await task.value) == .zero) }
       }
-      #expect(count.withLock { $0 } <= 3)
+    }
+  }
+
+  @Test("An idle subscription with a limit outlasts a server that hangs")
+  func idleSubscription() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let peers = (1...3).map(cluster.address)
+      let route = Route(in: cluster) { address, action in
+        address == peers[0] && action != .greet ? nil : address
+      }
+      let client = try RaftClient<Till>(peers, over: route, clock: cluster.clock)
+      let next = cluster.task {
+        try await client.events(after: .start, within: .seconds(6)).first { _ in true }
+      }
+      await cluster.clock.attending { await cluster.clock.sleep(for: .seconds(10)) }
+      try await cluster.leader.write(Till.Pay(amount: 1))
+      #expect(try await cluster.clock.attending { try await next.value }?.event == .sale)
     }
   }
 

@@ -23,11 +23,11 @@ extension ClientRouter {
   func poll(after position: EventPosition, within limit: Duration?) async throws(ClusterError)
     -> [UInt8]
   {
-    let poll = Poll(after: position, within: limit)
+    var poll = Poll(after: position, within: limit)
     let deadline = limit.map { self.clock.deadline(in: $0) }
     var failure = ClusterError(.unavailable, "timeout: no server responds")
     while deadline?.isOver != true {
-      let call = self.polls.join(poll, on: self.clock) {
+      let call = self.polls.join(poll, on: self.clock) { [poll] in
         do throws(ClusterError) {
           return .success(
             try await self.perform(.read(.events(after: position)), within: poll.limit))
@@ -42,7 +42,8 @@ extension ClientRouter {
       guard !Task.isCancelled else { return [] }
       do { if let result { return try result.get() } } catch {
         guard error.isTransient, !self.isClosed.load(ordering: .acquiring) else { throw error }
-        failure = error
+        // A server that works must respond within the rest of the time.
+        (failure, poll) = (error, Poll(after: position, within: deadline?.remaining))
       }
     }
     throw failure

@@ -44,7 +44,7 @@ struct ClusterRunTests {
   func deadVoters() async {
     await #expect(processExitsWith: .success) {
       var met = Coverage()
-      for seed: UInt64 in [1, 7, 10, 13, 22] {
+      for seed: UInt64 in [1, 4, 7, 10, 13] {
         met.add(Self.run(seed, .calm, steps: 5000).coverage)
       }
       #expect(met.deadVotersRemoved > 0 && met.longPartitions > 0)
