@@ -375,7 +375,7 @@ struct LogRepairTests {
     let (disk, model) = try await RepairRun.disk(after: Self.steps(3), isShared: true)
     let (shared, copies) = (try await SharedRun(on: disk, sizeMax: 2048), Copies())
     try await shared.create(2)
-    try disk.change(ofEntry: 2)
+    try disk.change(ofEntry: 2, keepingParityAway: true)
     disk.observeOperations(copies.take)
     // Until the segment that the gap has moved to is gone too.
     func isCompacted() throws -> Bool { try disk.segments()[0].suffix(6) > "04.log" }

@@ -214,11 +214,16 @@ extension SimulatedFileSystem {
   }
 
   /// Changes bytes of the last record that begins with this entry; by default one of its payloads.
-  func change(_ range: Range<Int> = 125..<126, ofEntry index: LogIndex) throws {
+  ///
+  /// - Parameter keepingParityAway: Whether a running log fails to write the stripe that it has in memory.
+  func change(
+    _ range: Range<Int> = 125..<126, ofEntry index: LogIndex, keepingParityAway: Bool = false
+  ) throws {
     let (path, record) = try #require(
       try self.records().last { (try? $1.entryRun().first) == index })
     let start = record.header.offset + range.lowerBound
     try self.change(start..<(start + range.count), in: path)
+    if keepingParityAway { self.failNext(.truncate, on: path + ".parity", with: .noSpace) }
   }
 
   /// Changes bytes of a file that, like one of release 0.4.0, has no parity to restore them from.
