@@ -106,7 +106,7 @@ extension RaftHost {
           self.heartbeats.watch(logged.membership?.members ?? [])
         }
       }
-      var known = self.nodes.present
+      var (known, wasShort) = (self.nodes.present, false)
       var deadlines: [NodeID: Instant] = [:]
       while !Task.isCancelled {
         await self.clock.sleep(for: self.heartbeats.interval * 2)
@@ -122,6 +122,13 @@ extension RaftHost {
           self.logger.log(.info, "server is present", ["server": id])
         }
         known = present
+        let shortage = self.store.shortage
+        guard exchange(&wasShort, with: shortage != nil) != wasShort else { continue }
+        if let shortage {
+          self.logger.log(.warning, "storage is unhealthy", ["reason": shortage])
+        } else {
+          self.logger.log(.notice, "storage is healthy again")
+        }
       }
     }
     self.heartbeats.watch([])
@@ -148,12 +155,16 @@ extension RaftHost {
     let replicas = self.replicas.withLock { Array($0.all.values) }
     let services = replicas.compactMap { $0.server?.replica }
     let deadline = self.clock.deadline(in: self.options.server.drainTimeout)
-    await ReplicaService.drain(services) {
-      !deadline.isOver && self.failure.current == nil
+    // Hooks end first, since they still write, for example the outcomes of effects.
+    for service in services {
+      service.stopping.fulfill(())
+      service.releasing.fulfill(())
     }
     while self.hooks.withLock({ $0.runningCount > 0 }), !deadline.isOver {
       await self.clock.sleep(for: .milliseconds(5))
     }
+    let rest = deadline.allowing(.seconds(1))
+    await ReplicaService.drain(services) { !rest.isOver && self.failure.current == nil }
     // A hook that ignores its cancellation must not cost the groups their handover.
     let handover = deadline.allowing(self.options.configuration.electionTimeoutMax)
     let leaders = services.filter { $0.node.hosting?.isLeader == true }

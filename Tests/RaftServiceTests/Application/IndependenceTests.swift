@@ -64,20 +64,36 @@ struct IndependenceTests {
     }
   }
 
-  @Test("Effects that outlast an orderly stop do not count as crashes")
-  func longEffects() async throws {
+  @Test("Effects that outlast an orderly stop do not count as crashes", arguments: [true, false])
+  func longEffects(isHost: Bool) async throws {
     let receiver = Receiver()
     let work: Work = receiver.work { _, clock in
       await clock.sleep(for: .seconds(25))
       try Task.checkCancellation()
     }
-    try await TestCluster.run(Store(), alongside: work) { cluster in
-      for number in 0..<8 { try await cluster.leader.write(Store.Order(name: "\(number)")) }
+    @Sendable func stop<Server>(_ cluster: TestCluster<Server>, watchedBy server: RaftServer<Store>)
+      async throws
+    {
+      try await server.transferLeadership(to: 1)
+      for number in 0..<8 { try await server.write(Store.Order(name: "\(number)")) }
       try await cluster.wait { receiver.effects.count == 8 }
-      try await cluster.stop(.leader)
+      try await cluster.stop(NodeID(1))
       try await cluster.wait { receiver.effects.count > 8 }
-      let failures = try await cluster.leader.pendingEffects().map { $0.lastFailure ?? "" }
+      let failures = try await server.pendingEffects().map { $0.lastFailure ?? "" }
       #expect(failures.count == 8 && !failures.contains { $0.contains("crashed") })
+    }
+    guard isHost else {
+      return try await TestCluster.run(Store(), alongside: work) {
+        try await stop($0, watchedBy: $0[2])
+      }
+    }
+    try await TestCluster.runHosts { _ in
+      Store()
+    } prepare: {
+      $0.runOnEachReplica { try await work($1) }
+    } body: { hosts in
+      try await hosts[1].createGroup("a")
+      try await stop(hosts, watchedBy: hosts[2].group("a"))
     }
   }
 
