@@ -18,7 +18,7 @@ extension RaftNode {
     let task = Task(executorPreference: self.clock.taskExecutor) {
       var messages = EventMessages(of: id, to: logger)
       var events = first
-      while let event = await events.next() { messages.take(event.change) }
+      while let event = await events.next() { messages.take(event.change, at: event.at) }
     }
     self.extensions[RunningLogs.self, default: RunningLogs()].add(task)
     return task

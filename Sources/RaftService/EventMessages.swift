@@ -11,13 +11,15 @@ struct EventMessages {
   private var membership = LoggedMembership.none
   /// The peers that this leader fails to reach.
   private var failing: Set<NodeID> = []
+  /// The warnings about each peer in its present minute; one with a full disk fails after each heartbeat.
+  private var warnings: [NodeID: (since: Timestamp, count: Int)] = [:]
 
   init(of node: NodeID, to logger: NodeLogger) {
     self.node = node
     self.logger = logger.of(node)
   }
 
-  mutating func take(_ change: NodeEvent.Change) {
+  mutating func take(_ change: NodeEvent.Change, at time: Timestamp) {
     guard var message = Self.message(for: change) else { return }
     switch change {
     case .began(let now), .missed(_, let now):
@@ -35,8 +37,13 @@ struct EventMessages {
       self.leader = next?.node
     case .trouble(let peer, .failing):
       // One warning for each server that is gone, although the way in which it fails may change.
-      if !self.failing.insert(peer).inserted { message.level = .debug }
-    case .trouble(let peer, nil): self.failing.remove(peer)
+      self.warnings = self.warnings.filter { time < $1.since + .seconds(60) }
+      let isNew = self.failing.insert(peer).inserted
+      if isNew { self.warnings[peer, default: (time, 0)].count += 1 }
+      if !isNew || self.warnings[peer]?.count ?? 0 > 5 { message.level = .debug }
+    case .trouble(let peer, nil):
+      self.failing.remove(peer)
+      if self.warnings[peer]?.count ?? 0 > 5 { message.level = .debug }
     case .state: self.failing = []
     case .membershipCommitted(let next):
       // Otherwise only details have changed, such as the incarnation of a member.

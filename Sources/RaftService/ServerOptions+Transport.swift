@@ -1,5 +1,6 @@
 import Raft
 import RaftCluster
+import RaftConcurrency
 import RaftSockets
 import RaftTCPTransport
 
@@ -11,7 +12,18 @@ extension ServerOptions {
     var settings = self.transport
     guard let makeTransport else {
       if settings.log == nil, let logger {
-        settings.log = { logger.log(.info, "connection failed", ["reason": $0]) }
+        // A certificate does not mend itself, as a peer that is down may.
+        let nextWarning = Guarded(ContinuousClock.now)
+        settings.log = { reason in
+          let warns =
+            reason.contains("certificate")
+            && nextWarning.withLock { next in
+              guard next <= .now else { return false }
+              next = .now + .seconds(10)
+              return true
+            }
+          logger.log(warns ? .warning : .info, "connection failed", ["reason": reason])
+        }
       }
       return try TCPTransport(for: machine, settings)
     }

@@ -1,6 +1,8 @@
 import Raft
 import RaftCluster
 import RaftConcurrency
+import RaftSockets
+import RaftTCPTransport
 
 // Decides what is wrong with a server, for its status and its gauges alike.
 extension RaftServer {
@@ -14,6 +16,9 @@ extension RaftServer {
     problems += [self.forwarding.application].compactMap(\.self).problems
     if let failure = backup?.failure {
       problems.append(.init(.backupFailing, "the last scheduled backup failed: \(failure)"))
+    }
+    if self.options.transport.security?.provider.hasFault == true {
+      problems.append(.init(.certificate, "its certificate is unusable, or a new one was rejected"))
     }
     let isFull = self.node.problems[.diskFull] != nil && self.node.leader != nil
     if !readiness.passes, !isFull,
@@ -123,7 +128,7 @@ extension [ApplicationService] {
 extension ServerHealth {
   /// The problems besides those of a replica; their names label a gauge.
   enum Kind: String {
-    case quota, placement, clock, repaired, application
+    case quota, placement, clock, repaired, application, certificate
     case notReady = "not_ready"
     case writesFailing = "writes_failing"
     case slowDisk = "slow_disk"
@@ -144,6 +149,7 @@ extension ServerHealth.Problem {
       case .quota: "Delete data, or raise the quota."
       case .placement: "Correct the zones, or spread the servers and replicas over three zones."
       case .clock: "Synchronize the clocks of the servers."
+      case .certificate: "Replace its files; the server's log has the reason."
       case .repaired: "Check the disk, and replace it if this recurs."
       case .application: "Correct the application, or return to its former build."
       case .notReady:

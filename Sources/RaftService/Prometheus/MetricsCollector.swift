@@ -60,7 +60,9 @@ final class MetricsCollector: MetricsRecorder {
       page.counter(Self.name(counter.rawValue), value, counter.help)
     }
     for (gauge, value) in zip(Measure.Gauge.allCases, state.gauges) {
-      page.gauge(Self.name(gauge.rawValue), value, gauge.help)
+      // An alert must also notice that there has never been a snapshot.
+      page.gauge(
+        Self.name(gauge.rawValue), gauge == .snapshotIndex ? value ?? 0 : value, gauge.help)
     }
     for (index, histogram) in Measure.Histogram.allCases.enumerated() {
       let start = index * Self.width
