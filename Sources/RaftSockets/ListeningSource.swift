@@ -114,6 +114,8 @@ final class ListeningSource: EventSource {
     if let token = self.token { self.loop.core.remove(token, self.descriptor) }
     if let retry = self.retry { self.loop.cancel(retry) }
     self.token = nil
+    // A child process that is being spawned shares the socket, and would keep the port in use.
+    RaftPlatform.shutdown(self.descriptor, Int32(SHUT_RDWR))
     RaftPlatform.close(self.descriptor)
   }
 
