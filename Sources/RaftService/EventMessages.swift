@@ -43,7 +43,8 @@ struct EventMessages {
       if !isNew || self.warnings[peer]?.count ?? 0 > 5 { message.level = .debug }
     case .trouble(let peer, nil):
       self.failing.remove(peer)
-      if self.warnings[peer]?.count ?? 0 > 5 { message.level = .debug }
+      // The last visible message is a warning, since the next failure would be hidden.
+      if self.warnings[peer]?.count ?? 0 >= 5 { message.level = .debug }
     case .state: self.failing = []
     case .membershipCommitted(let next):
       // Otherwise only details have changed, such as the incarnation of a member.

@@ -7,8 +7,9 @@ import Testing
 struct EventMessageTests {
   @Test("A peer that fails again and again causes a few warnings a minute")
   func flapping() {
-    let warnings = Guarded(0)
-    let logger = NodeLogger { record in warnings.withLock { $0 += record.level == .warning ? 1 : 0 }
+    let levels = Guarded<[NodeLogger.Level]>([])
+    let logger = NodeLogger { record in
+      if record.level != .debug { levels.withLock { $0.append(record.level) } }
     }
     var messages = EventMessages(of: 1, to: logger)
     for second in 0..<120 {
@@ -16,6 +17,6 @@ struct EventMessageTests {
         messages.take(.trouble(of: 2, trouble), at: .epoch + .seconds(second))
       }
     }
-    #expect(warnings.withLock { $0 } == 10)
+    #expect(levels.withLock { $0.count { $0 == .warning } == 10 && $0.last == .warning })
   }
 }
