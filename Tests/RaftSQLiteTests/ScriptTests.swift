@@ -56,7 +56,10 @@ struct ScriptTests {
       #expect(error?.description.contains(reason) == true)
       try files.remove(path)
     }
-    try expectError("cut off", after: "CREATE TABLE t AS SELECT randomblob(20000)", cutting: 2000)
+    try expectError(
+      "cut off",
+      after: "PRAGMA journal_mode = TRUNCATE; CREATE TABLE t AS SELECT randomblob(20000)",
+      cutting: 2000)
     try expectError(
       "REINDEX",
       after: """

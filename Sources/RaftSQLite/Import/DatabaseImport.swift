@@ -35,8 +35,8 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       throw self.error("it is neither a database nor text in UTF-8; convert a dump from UTF-16")
     }
     if head.starts(with: SQLiteStore.magic) {
-      try self.checkLength(size, against: head)
       try self.copyDatabase()
+      try self.checkLength()
     }
     var settings = settings
     try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) { handle in
@@ -96,9 +96,10 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     return (bytes, Int(size))
   }
 
-  /// SQLite would fill a last page that is cut off with zeros.
-  private func checkLength(_ size: Int, against head: [UInt8]) throws {
-    guard head.count == 100, self.lacksSideFile("-wal"), self.lacksSideFile("-journal") else {
+  /// SQLite would fill a last page that is cut off with zeros; call it after the copy has rolled back a journal.
+  private func checkLength() throws {
+    let (head, size) = try self.readHead()
+    guard head.count == 100, self.lacksSideFile("-wal") else {
       return
     }
     // The size 1 stands for 65,536.
@@ -235,7 +236,9 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     }
     // This also compares the indexes with their tables, but needs all their functions and collations.
     let findings = (try? self.run("PRAGMA integrity_check(1000)", on: handle)) ?? []
-    if let finding = findings.first(where: { $0.contains(" index ") }) {
+    if let finding = findings.first(where: {
+      $0.contains(" from index ") || $0.contains(" in index ")
+    }) {
       throw self.error("it is corrupt: \(finding); run REINDEX on it")
     }
     let texts: Sandbox.Texts = { try self.run($0, on: handle, column: $1) }
