@@ -96,7 +96,7 @@ package struct DirectoryRecovery: Equatable, Sendable {
 
   /// Restores lost blocks, and examines the directory; it changes more only if `--unsafe` is given.
   package func perform() async throws(Failure) -> Report {
-    try Self.checkOwner(of: self.data)
+    try checkOwner(of: self.data)
     var step = self
     // What prevents this is reported by the examination.
     step.restored = self.isRocksDB ? [] : (try? await FileStore.restoreBlocks(in: self.data)) ?? []
@@ -108,17 +108,6 @@ package struct DirectoryRecovery: Equatable, Sendable {
     } catch {
       throw Failure(error.code, list + error.message)
     }
-  }
-
-  /// Throws for root in the directory of another user, who could not open the files that root writes.
-  static func checkOwner(of data: String) throws(Failure) {
-    var record = stat()
-    guard geteuid() == 0, stat("\(data)/IDENTITY", &record) == 0 || stat(data, &record) == 0,
-      record.st_uid != 0
-    else { return }
-    throw Failure(
-      .unusable,
-      "the files in \(data) belong to user \(record.st_uid): run the command as that user")
   }
 
   var nothingChanged: String { "Nothing \(self.restored.isEmpty ? "" : "else ")was changed." }

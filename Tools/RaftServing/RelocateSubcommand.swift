@@ -61,7 +61,7 @@ package struct RelocateSubcommand: Sendable {
     guard (try? SystemFileSystem().status(of: "\(self.data)/IDENTITY")) != nil else {
       throw Failure(.unusable, "there is no server's data in \(self.data): correct --data")
     }
-    try DirectoryRecovery.checkOwner(of: self.data)
+    try checkOwner(of: self.data)
     let stores: Stores
     do throws(StorageError) {
       stores = try await open(self.data, self.id)
