@@ -6,7 +6,8 @@ public import Testing
 ///
 /// Swift's own pool has a thread a core, and takes turns: while hundreds of tests want it, a
 /// response that needs ten turns may take a minute. Such suites also crowd each other, most of all
-/// those that start processes.
+/// those that start processes. Each has its own threads, so that tests which calculate or block leave that
+/// pool to the servers of the other suites.
 public struct RealTime: SuiteTrait, TestScoping {
   /// How long a turn takes at most where there is room.
   private static let turnMax: Duration = .milliseconds(20)
@@ -21,7 +22,8 @@ public struct RealTime: SuiteTrait, TestScoping {
     await Self.slots.take()
     defer { Self.slots.leave() }
     await Self.room(before: ContinuousClock.now.advanced(by: Self.waitMax))
-    try await function()
+    let threads = try ThreadPool(named: "real time", threadsMax: 2)
+    try await withTaskExecutorPreference(threads) { try await function() }
   }
 
   /// A number of suites that may run at once.
