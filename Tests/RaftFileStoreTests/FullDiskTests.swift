@@ -83,6 +83,19 @@ struct FullDiskTests {
     await again.store.close()
   }
 
+  @Test("A write whose space another program has just taken gets the reserve")
+  func spaceTaken() async throws {
+    let disk = SimulatedFileSystem(capacity: 300_000, journal: .nothing)
+    let open = try await Self.open(disk, .asWritten)
+    var model = StoreModel()
+    try await open.take(.append(term: 1, sizes: [40]), updating: &model)
+    disk.failNext(.write, with: .noSpace)
+    try await open.take(.append(term: 1, sizes: [40]), updating: &model)
+    #expect(disk.lacks(Self.reserve) && open.store.log.shortage != nil)
+    try await Self.awaitRoom(open)
+    await open.store.close()
+  }
+
   @Test("A machine on the same disk begins a shortage, and gets the reserve")
   func besideMachine() async throws {
     let disk = SimulatedFileSystem(capacity: 300_000, journal: .nothing)

@@ -82,8 +82,6 @@ struct AutopilotSpareTests {
       case .paused: Self.pause(try cluster[3])
       case .stalledDisk: cluster.hangDisk(of: 3)
       case .fullDisk:
-        // A write that has already found room would fail, and stop the server.
-        try await Self.pass(seconds: 1, in: cluster)
         disk.capacity = 1 << 40
         disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + 1000
       }

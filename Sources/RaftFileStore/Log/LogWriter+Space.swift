@@ -94,6 +94,17 @@ extension LogWriter {
     }
   }
 
+  /// Writes bytes whose space was free when it was checked, but may have been taken since.
+  mutating func writeToSegment(_ bytes: [UInt8], at offset: Int) throws(StorageError) {
+    let (segment, wasHeld) = (self.current, self.reserve.isHeld)
+    defer { if wasHeld, !self.reserve.isHeld { self.freeSpace.isLow = true } }
+    try onDisk { () throws(FileError) in
+      try self.reserve.retryingIfFull { () throws(FileError) in
+        try segment.file().write(bytes, at: offset)
+      }
+    }
+  }
+
   /// Before a file grows by `byteCount`: notes a nearly full disk, and removes surplus files and
   /// the reserve if their space is needed.
   mutating func prepareToGrow(for byteCount: Int) throws(StorageError) {

@@ -338,11 +338,9 @@ struct LogWriter: Sendable {
     let end = self.encoder.position.offset
     try self.clearWay(through: end)
     self.parity.stripe.append(self.buffer.bytes)
-    try onDisk { () throws(FileError) in
-      let file = try self.current.file()
-      try file.write(self.buffer.bytes, at: end - self.buffer.count)
-      if flushing == .ahead, end - self.aheadEnd >= Self.aheadSize {
-        try file.beginWriting(self.aheadEnd..<end)
+    try self.writeToSegment(self.buffer.bytes, at: end - self.buffer.count)
+    if flushing == .ahead, end - self.aheadEnd >= Self.aheadSize {
+      try onDisk { () throws(FileError) in try self.current.file().beginWriting(self.aheadEnd..<end)
       }
     }
     if end - self.aheadEnd >= Self.aheadSize { self.aheadEnd = end }

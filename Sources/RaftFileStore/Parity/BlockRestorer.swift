@@ -30,9 +30,10 @@ struct BlockRestorer: Sendable {
           let kept = max(0, range.lowerBound - offset)
           guard kept < bytes.count, found.prefix(kept) == bytes.prefix(kept) else { continue }
         } else {
-          // A device replaces a bad block only when all of it is written.
+          // A device replaces a bad block only when all of it is written, so a partial one is freed first.
           let count = min(Stripe.blockSize, try file.size() - offset)
           bytes += repeatElement(0, count: max(0, count - bytes.count))
+          if count < Stripe.blockSize { try file.truncate(to: offset) }
         }
         try file.write(bytes, at: offset)
         try file.sync()

@@ -73,11 +73,8 @@ extension LogWriter {
     self.parity.stripe.encode(
       syncedEnd: self.encoder.synced.offset, salt: self.encoder.salt, into: &self.tail.buffer)
     let range = self.tail.range(after: end)
-    try onDisk { () throws(FileError) in
-      let file = try self.current.file()
-      try file.write(self.tail.buffer.bytes, at: range.lowerBound)
-      try file.sync()
-    }
+    try self.writeToSegment(self.tail.buffer.bytes, at: range.lowerBound)
+    try onDisk { () throws(FileError) in try self.current.file().sync() }
     self.tail.synced = range
     self.preparedEnd = max(self.preparedEnd, range.upperBound)
   }

@@ -28,8 +28,7 @@ extension SimulatedDisk {
     let count = min(bytes.count, room, fault == nil ? bytes.count : bytes.count / 2)
     if let bad = self.files[handle.node]!.badBlock, bad.overlaps(offset..<offset + count) {
       // The system must read a block in order to change a part of it.
-      let end = min(bad.upperBound, self.files[handle.node]!.cached.count)
-      guard offset <= bad.lowerBound, offset + count >= end else {
+      guard offset <= bad.lowerBound, offset + count >= bad.upperBound else {
         throw self.rejection(.write, handle.path, .ioError, file: handle.node)
       }
       self.files[handle.node]!.badBlock = nil
