@@ -12,14 +12,18 @@ package final class Permits: Sendable {
   }
 
   /// Waits for a permit; the caller must call ``release()`` on the result.
-  package func acquire() async throws(CancellationError) -> Permits {
+  ///
+  /// - Parameter wait: Waits for the turn, and returns `nil` if it gives up.
+  package func acquire(wait: (Promise<Void>) async -> Void? = { await $0.value() })
+    async throws(CancellationError) -> Permits
+  {
     let turn = Promise<Void>()
     self.state.withLock { state in
       guard state.free > 0 else { return state.waiting.append(turn) }
       state.free -= 1
       turn.fulfill(())
     }
-    if await turn.value() != nil { return self }
+    if await wait(turn) != nil { return self }
     let index = self.state.withLock { state in
       state.waiting.firstIndex { $0 === turn }.map { state.waiting.remove(at: $0) }
     }

@@ -189,16 +189,19 @@ struct TenantTests {
     }
   }
 
-  @Test("Slow queries of one tenant take three threads, keep their state, and delay no other")
-  func slowQueries() async throws {
+  @Test(
+    "Slow queries take three threads for each tenant, keep their state, and delay no other",
+    arguments: [1, 9])
+  func slowQueries(tenants: Int) async throws {
     try await Hosts.run(addresses: 1) { site in
       let host = try await site.startHosts(Self.machine) {
         $0.openDatabasesMax = DatabaseBudget.defaultSlotCount
       }[0]
-      let store = try await Self.create("slow", on: host)
+      var stores: [SQLiteStore] = []
+      for number in 0..<tenants { stores.append(try await Self.create("slow\(number)", on: host)) }
       let gate = Monitor((running: 0, isOpen: false))
-      let queries = (0..<2 * DatabaseBudget.queriesMax.host).map { _ in
-        Task {
+      let queries = (0..<20 * tenants).map { number in
+        Task { [store = stores[number / 20]] in
           try await store.query(within: Self.limit * 4) {
             gate.withLock { $0.running += 1 }
             _ = gate.wait { $0.isOpen ? true : nil }
@@ -211,14 +214,16 @@ struct TenantTests {
         gate.wake()
       }
       defer { open() }
-      try await Hosts.until { gate.withLock { $0.running } >= 3 }
+      try await Hosts.until { gate.withLock { $0.running } >= 3 * tenants }
       try await Self.forEachName { name in
         try await Self.create(name, on: host)
         #expect(try await Self.rows(of: name, on: host) == [name + name])
       }
-      #expect(gate.withLock { $0.running } == 3)
+      #expect(gate.withLock { $0.running } == 3 * tenants)
       open()
-      for query in queries { #expect(try await query.value == ["slow"]) }
+      for (number, query) in queries.enumerated() {
+        #expect(try await query.value == ["slow\(number / 20)"])
+      }
     }
   }
 

@@ -117,6 +117,27 @@ struct ClientSurvivalTests {
     }
   }
 
+  @Test("Queries leave connections to subscriptions, and keep their limits while they wait")
+  func manyQueries() async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let count = Guarded(0)
+      let route = Route(in: cluster) { address, action in
+        guard case .query? = action else { return address }
+        count.withLock { $0 += 1 }
+        await cluster.clock.sleep(for: .seconds(3))
+        return address
+      }
+      let client = try RaftClient<Till>([cluster.address(1)], over: route, clock: cluster.clock)
+      let tasks = (0..<100).map { _ in cluster.task { try await client.read(Till.Total()) } }
+      try await cluster.advance(by: .seconds(1))
+      await expectError(.unavailable) {
+        _ = try await client.read(Till.Total(), within: .seconds(1))
+      }
+      #expect(count.withLock { $0 } == 56)
+      for task in tasks { #expect(try await task.value == "0") }
+    }
+  }
+
   @Test("Concurrent requests share a greeting")
   func burst() async throws {
     try await TestCluster.run(Till()) { cluster in

@@ -42,7 +42,7 @@ package final class DatabaseBudget: Sendable {
 
   /// So many databases may be open even with 1,024 descriptors.
   package static let defaultSlotCount = 32
-  /// The queries that run at once on a host, and in one of its databases.
+  /// The databases of a host that run queries at once, and the queries of each.
   package static let queriesMax = (host: 10, database: 3)
   /// The pause between sweeps; a database sleeps if it was not used between two of them.
   static let sweepNanoseconds: Int64 = 3_000_000_000

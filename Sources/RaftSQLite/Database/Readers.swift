@@ -129,6 +129,13 @@ final class Readers: Sendable {
     /// Whether a turn has asked for the sleeping database, and has not got it yet.
     var isWanted = false
     var failure: StorageError?
+
+    /// Only one query of each database counts towards a host's limit.
+    func changeThreadLimit(by count: Int) {
+      if !self.running.isEmpty {
+        try? self.host?.account.budget.queryThreads().changeLimit(by: count)
+      }
+    }
   }
 
   /// The pragmas that take an argument and only read.
@@ -218,6 +225,7 @@ final class Readers: Sendable {
         state.turnCount -= 1
         return .some(nil)
       }
+      state.changeThreadLimit(by: 1)
       state.running.append((job, state.idle.popLast() ?? Reader()))
       return .some(state.running.last)
     }
@@ -241,6 +249,7 @@ final class Readers: Sendable {
     }
     self.state.withLock { state in
       state.running.removeAll { $0.job === job }
+      state.changeThreadLimit(by: -1)
       state.idle.append(reader)
       state.turnCount -= 1
       if let failure = state.failure {

@@ -56,6 +56,8 @@ final class ClientRouter: Sendable {
   /// The caller, if it has connections with frames.
   let transport: TCPTransport?
   private let outbox: ClientOutbox
+  /// Queries leave some of the connections to subscriptions and large writes.
+  private let queries = Permits(56)
 
   init(
     _ peers: [String], _ target: ClientRequest.Target, caller: any ServiceCaller,
@@ -85,6 +87,14 @@ final class ClientRouter: Sendable {
     async throws(ClusterError) -> [UInt8]
   {
     var request = Request(job, payload, until: self.clock.deadline(in: limit))
+    var permit: Permits?
+    if case .read(.query) = job {
+      permit = try? await self.queries.acquire { await $0.value(within: limit, on: self.clock) }
+      guard permit != nil || Task.isCancelled else {
+        throw ClusterError(.unavailable, "timeout: the client's earlier queries have not ended")
+      }
+    }
+    defer { permit?.release() }
     var backoff = Backoff(upTo: .milliseconds(500))
     while true {
       var failures: [String: Failure.Cause] = [:]
