@@ -56,6 +56,10 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     table.handle(Calls.repair) { try await replica($0.group).node.respond(toRepair: $0.body) }
     table.handle(Calls.digests) { try await replica($0.group).node.respond(toAudit: $0.body) }
     table.handle(Calls.skip) { try replica($1.group).administration.respond(to: $0) }
+    table.handle(Calls.space) { id, request in
+      let node = try replica(request.group).node
+      return node.id == id ? node.availableMachineBytes : nil
+    }
     for call in [Calls.manage, Calls.manageMember] {
       table.handle(call) { try await replica($1.group).administration.respond(to: $0) }
     }

@@ -1,6 +1,7 @@
 #if SQLite
 import RaftConcurrency
 import RaftFiles
+import RaftTesting
 import TestPace
 import TestServers
 import Testing
@@ -22,6 +23,26 @@ struct FullDiskTests {
     #expect(try await log.rows("SELECT length(x) FROM t").count == 1)
     store.layer.space.available.withLock { $0 = { 1 << 30 } }
     #expect(try store.use { try $0.checkpoint(isUrgent: false) } && store.byteCount > size)
+  }
+
+  @Test("An import that a follower has no room for is rejected")
+  func importing() async throws {
+    try await TestCluster.runHosts {
+      SQLMachine(in: $0.directory)
+    } body: { cluster in
+      try await cluster[1].createGroup("a")
+      let (server, path) = (try await cluster[1].group("a"), try cluster.directory + "/dump")
+      try SystemFileSystem().replaceFile(
+        at: path, with: Array("CREATE TABLE t AS SELECT zeroblob(400000) AS x;".utf8))
+      let space = try await cluster[2].group("a").read { $0.store.layer.space }
+      space.available.withLock { $0 = { 1 << 20 } }
+      let error = await #expect(throws: ClusterError.self) {
+        try await server.importDatabase(from: path)
+      }
+      #expect(error?.kind == .storageFull && error?.message.hasPrefix("server 2") == true)
+      space.available.withLock { $0 = { 1 << 30 } }
+      #expect(try await server.importDatabase(from: path))
+    }
   }
 
   @Test(

@@ -30,28 +30,34 @@ struct ScriptTests {
     return nil
   }
 
-  @Test("The COMMIT of a script checks deferred foreign keys")
-  func deferredKeys() throws {
-    let script: SQL = """
-      BEGIN; PRAGMA defer_foreign_keys = ON; INSERT INTO orders VALUES (9, 'open'); COMMIT;
+  @Test(
+    "The end of a transaction checks deferred foreign keys",
+    arguments: [("BEGIN", "COMMIT"), ("SAVEPOINT a", "RELEASE a")])
+  func deferredKeys(begin: String, end: String) throws {
+    let script = """
+      \(begin); PRAGMA defer_foreign_keys = ON; INSERT INTO orders VALUES (9, 'open'); \(end);
       PRAGMA defer_foreign_keys = OFF
       """
-    let response = try Self.log().run(SQLCommand([script]))
+    let response = try Self.log().run(SQLCommand([SQL(text: script)]))
     #expect(#expect(throws: SQLiteError.self) { try response.get() }?.kind == .constraint)
   }
 
-  @Test("An import rejects a cut page, a wrong index and a dump without statements")
+  @Test("An import rejects a cut page, a wrong index, an empty dump and what exceeds a limit")
   func corruptImports() throws {
     let (log, files) = (try Self.log(), SystemFileSystem())
     let path = log.leader.directory.path + "/source"
-    func expectError(_ reason: String, after sql: String, cutting count: Int = 0) throws {
+    func expectError(
+      _ reason: String, after sql: String, cutting count: Int = 0, quota: UInt64 = 1 << 30
+    ) throws {
       var handle: OpaquePointer?
       sqlite3_open(path, &handle)
       #expect(sqlite3_exec(handle, sql, nil, nil, nil) == SQLITE_OK)
       sqlite3_close(handle)
       try files.replaceFile(at: path, with: files.readFile(at: path).dropLast(count))
       let error = #expect(throws: SQLiteError.self) {
-        try DatabaseImport(of: path, beside: path, SQLExtensions()) { _ in }
+        try DatabaseImport(
+          of: path, beside: path, SQLExtensions(), settings: ["max_page_count": quota]
+        ) { _ in }
       }
       #expect(error?.description.contains(reason) == true)
       try files.remove(path)
@@ -66,7 +72,23 @@ struct ScriptTests {
         CREATE TABLE t AS SELECT 1 AS a, 2 AS b; CREATE INDEX i ON t (a); PRAGMA writable_schema = ON;
         UPDATE sqlite_master SET sql = 'CREATE INDEX i ON t (b)' WHERE name = 'i'
         """)
+    try expectError("64 MiB", after: "CREATE TABLE t AS SELECT zeroblob(68000000)")
+    try expectError("max_page_count", after: "CREATE TABLE t AS SELECT zeroblob(90000)", quota: 20)
     #expect(throws: SQLiteError.self) { try log.importDump("\n-- nothing\n") }
+  }
+
+  @Test("A dump may fill tables of SQLite that do not exist here")
+  func absentTables() async throws {
+    let log = try Self.log(
+      """
+      DELETE FROM sqlite_sequence;
+      INSERT INTO sqlite_stat4 VALUES('t','i','1 1','0 0','0 0',X'030909');
+      CREATE TABLE t AS SELECT 1;
+      """)
+    #expect(try await log.rows("SELECT * FROM t").count == 1)
+    #expect(throws: SQLiteError.self) {
+      try log.importDump("DELETE FROM sqlite_sequence; CREATE TABLE t (x);")
+    }
   }
 
   /// Statements, among them settings that the script takes back.

@@ -8,6 +8,9 @@ package protocol RepairableState: Sendable {
   /// Takes the function that learns how it uses the disk, and says whether a write should wait for space.
   func observeDisk(_ handler: @escaping @Sendable (DiskEvent) -> Bool)
 
+  /// The free bytes of its disk, if they are known.
+  var availableBytes: Int? { get }
+
   /// Responds to the request of another replica; `nil` if this one cannot help.
   func respond(toRepair request: [UInt8]) async -> [UInt8]?
 }
@@ -46,6 +49,13 @@ package struct RepairPeers: Sendable {
     didRepair: @escaping @Sendable (String, NodeID, Int) -> Void
   ) {
     (self.ask, self.didRepair) = (ask, didRepair)
+  }
+}
+
+extension RaftNode {
+  /// The free bytes on the disk of the machine's database, if they are known.
+  package var availableMachineBytes: Int? {
+    (self.core.worker.durability?.store as? any RepairableState)?.availableBytes
   }
 }
 

@@ -21,6 +21,7 @@ package enum Calls {
   static let manage = ServiceCall<AdministrationCall, ClusterError?>("manage")
   static let manageMember = ServiceCall<AdministrationCall, ClusterError?>("manage-member")
   static let skip = ServiceCall<SkipQuery, SkipStanding>("skip")
+  static let space = ServiceCall<NodeID, Int?>("space")
   static let hello = ServiceCall<DiscoveryMessage, DiscoveryMessage?>("hello")
   static let join = ServiceCall<Member, ClusterError?>("join")
   static let joinLearner = ServiceCall<Member, ClusterError?>("join-learner")

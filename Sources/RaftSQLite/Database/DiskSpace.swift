@@ -18,7 +18,9 @@ final class DiskSpace: Sendable {
   let available: Guarded<@Sendable () -> Int?>
 
   init(of path: String) {
-    self.available = Guarded { try? SystemFileSystem().availableBytes(at: path) }
+    self.available = Guarded {
+      try? SystemFileSystem().availableBytes(at: FilePath.parent(of: path))
+    }
   }
 
   /// Whether the database file can grow by so much, and leave room for writes in flight.

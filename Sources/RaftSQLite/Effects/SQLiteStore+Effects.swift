@@ -183,11 +183,11 @@ extension SQLiteStore {
   }
 
   /// A replica has the parts of a base, and the file that they make up, beside its database.
+  static func room(forBaseOf byteCount: Int) -> Int { 3 * byteCount }
+
   func checkRoom(forBaseOf byteCount: Int) throws(StorageError) {
-    let needed = 3 * byteCount
-    guard let available = try? self.files.availableBytes(at: FilePath.parent(of: self.path)),
-      available < needed
-    else { return }
+    let needed = Self.room(forBaseOf: byteCount)
+    guard let available = self.availableBytes, available < needed else { return }
     self.logger.log(
       .warning, "a database cannot be copied to the replicas",
       [

@@ -12,6 +12,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   private static let statementBytesMax = 2 * Int(Connection.lengthMax) + (1 << 20)
 
   private(set) var statePage = 0
+  private(set) var pageCount = 0
   private let files = SystemFileSystem()
   private let source: String
   private let path: String
@@ -56,6 +57,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE) { handle in
       if !settings.isEmpty { try self.run(CommandScript.text(storing: settings), on: handle) }
       try self.finish(handle)
+      try self.checkLimits(of: handle, quota: settings["max_page_count"])
     }
     self.file = try self.reading { try self.files.open(self.path, .readOnly) }
   }
@@ -178,7 +180,11 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
         let reason = "the dump has a ROLLBACK, an attached database, or a pragma for the process"
         throw self.error("line \(lines.first): \(reason)")
       }
-      try self.check(code, of: handle, "line \(lines.first): ")
+      // A dump fills tables of SQLite that only another build, or a table that was dropped, has created.
+      let isForAbsentTable =
+        code == SQLITE_ERROR && text.count { $0 == UInt8(ascii: ";") } == 1
+        && String(cString: sqlite3_errmsg(handle)).hasPrefix("no such table: sqlite_s")
+      if !isForAbsentTable { try self.check(code, of: handle, "line \(lines.first): ") }
       text.removeAll(keepingCapacity: true)
       lines.first = lines.last
     }
@@ -251,6 +257,23 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     }
     self.statePage =
       try self.run(Connection.statePageQuery, on: handle).first.flatMap { Int($0) } ?? 0
+  }
+
+  private func checkLimits(of handle: OpaquePointer, quota: UInt64?) throws {
+    let count = try self.run("PRAGMA page_count", on: handle).first.flatMap { Int($0) } ?? 0
+    self.pageCount = count
+    if let quota, count > quota {
+      throw self.error("it needs \(count) pages, and max_page_count is \(quota): raise that first")
+    }
+    guard count * Page.size > Connection.lengthMax else { return }
+    sqlite3_limit(handle, SQLITE_LIMIT_LENGTH, Connection.lengthMax)
+    let tables = "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0"
+    for table in try self.run(tables, on: handle)
+    where sqlite3_exec(handle, "SELECT * FROM \(Sandbox.quoted(table))", nil, nil, nil)
+      == SQLITE_TOOBIG
+    {
+      throw self.error("the table \(table) has a value of more than 64 MiB")
+    }
   }
 
   // MARK: SQLite

@@ -31,6 +31,9 @@ extension RaftServer {
     let copy = try await onExecutor(thread) {
       try await DatabaseImport.make(of: path, for: store) { progress($0 / 2) }
     }
+    // Entries that a majority cannot store would hold up all later writes.
+    try await self.forwarding.checkSpaceOfPeers(
+      for: SQLiteStore.room(forBaseOf: copy.pageCount * Page.size))
     let isKept = Guarded(false)
     let deadline = self.node.clock.deadline(in: .seconds(60))
     while true {
@@ -72,9 +75,7 @@ extension SQLiteStore {
     by copy: DatabaseImport, onlyIfEmpty: Bool, progress: @escaping (Double) -> Void
   ) throws(StorageError) -> (any Effect)? {
     if onlyIfEmpty, try self.use({ try $0.connection.hasTables() }) { return nil }
-    let page = Page()
-    try copy.read(1, into: page)
-    try self.checkRoom(forBaseOf: page[header: .pageCount] * Page.size)
+    try self.checkRoom(forBaseOf: copy.pageCount * Page.size)
     return try BaseCopy(of: copy, progress: progress) { copy.statePage }
   }
 }

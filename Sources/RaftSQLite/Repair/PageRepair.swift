@@ -225,6 +225,8 @@ extension SQLiteStore: RepairableState {
     self.layer.repair.peers.withLock { $0 = peers }
   }
 
+  package var availableBytes: Int? { self.layer.space.available.withLock { $0 }() }
+
   package func observeDisk(_ handler: @escaping @Sendable (DiskEvent) -> Bool) {
     self.layer.space.handler.withLock { $0 = handler }
   }
