@@ -1,4 +1,5 @@
 import RaftFileStore
+import RaftFiles
 import RaftStoreTesting
 import RaftTesting
 import Testing
@@ -37,6 +38,20 @@ struct HealthTests {
       #expect(await leader.prometheusText.contains("raft_commit_seconds_bucket{le=\"+Inf\"} 6\n"))
       try await cluster.advance(by: .seconds(45))
       #expect(await leader.status.health?.commit.median == nil)
+    }
+  }
+
+  @Test("A failed snapshot is named until another succeeds")
+  func failedSnapshot() async throws {
+    try await TestCluster.run(Tally()) { cluster in
+      let server = try cluster[1]
+      try await server.write(1)
+      try cluster.disk(1).failNext(.rename, with: .noSpace)
+      for problems in [["snapshot_failing": false], [:]] {
+        server.node.triggers.buildSnapshot()
+        try await cluster.advance(by: .seconds(1))
+        #expect(await Self.problems(of: server) == problems)
+      }
     }
   }
 

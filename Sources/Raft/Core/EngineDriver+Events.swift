@@ -60,7 +60,7 @@ extension EngineDriver {
     case .versionAssumed(let version, let peer):
       self.assume(version, of: peer)
     case .snapshotFailed(let error):
-      self.core.logSnapshotFailure(error)
+      self.core.logSnapshotFailure(error, after: self.engine.snapshot)
       self.step(.snapshotBuildFailed)
     case .marked(let size, let stateSize):
       self.engine.noteMark(size: size, stateSize: stateSize)

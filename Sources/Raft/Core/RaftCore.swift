@@ -28,8 +28,9 @@ final class RaftCore: Sendable {
   let withheld = Atomic<UInt8>(0)
   /// While the newest snapshot is missing: how many builds had failed before.
   let failuresBeforeLostSnapshot = Guarded<Int?>(nil)
-  /// How many snapshots could not be built, how many of them for lack of space, and the last error.
-  let snapshotFailures = Guarded((count: 0, fullCount: 0, reason: ""))
+  /// How many snapshots could not be built, how many of them for lack of space, and the last error
+  /// with the snapshot that was the newest then.
+  let snapshotFailures = Guarded((count: 0, fullCount: 0, reason: "", snapshot: LogID?.none))
   let machine: any UntypedMachine
   let worker: MachineWorker
   let notices: CallbackQueue
@@ -152,10 +153,12 @@ final class RaftCore: Sendable {
 
   /// Counts and logs a failed snapshot; without a logger only encoding errors are printed, since a
   /// machine may throw to postpone a snapshot.
-  func logSnapshotFailure(_ error: any Error) {
+  func logSnapshotFailure(_ error: any Error, after snapshot: LogID?) {
     let reason = "\(error)"
     let isFull = (error as? StorageError)?.kind == .full
-    self.snapshotFailures.withLock { $0 = ($0.count + 1, $0.fullCount + (isFull ? 1 : 0), reason) }
+    self.snapshotFailures.withLock {
+      $0 = ($0.count + 1, $0.fullCount + (isFull ? 1 : 0), reason, snapshot)
+    }
     if case EncodingError.invalidValue(_, let context) = error {
       self.log(.error, "snapshot failed", ["reason": context.debugDescription])
     } else if self.setup.withLock({ $0.warnings != nil }) {

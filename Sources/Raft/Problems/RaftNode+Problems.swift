@@ -32,6 +32,12 @@ extension RaftNode {
       ?? problems
   }
 
+  /// Why the last snapshot has failed; `nil` if a newer one exists.
+  package var snapshotFailure: String? {
+    let failures = self.core.snapshotFailures.withLock { $0 }
+    return failures.count > 0 && failures.snapshot == self.metrics.snapshot ? failures.reason : nil
+  }
+
   /// The reported problem that keeps the replica from this duty; cheap enough for each request.
   ///
   /// A node that has failed or paused rejects requests with errors of its own.

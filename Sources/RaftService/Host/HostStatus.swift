@@ -186,6 +186,12 @@ extension RaftHost {
           isUnavailable ? .groupsUnavailable : .groupsTroubled, summary(all.count, first.name, text)
         ))
     }
+    let failing = replicas.filter { $0.server?.node.snapshotFailure != nil }
+    if let first = failing.first, let failure = first.server?.node.snapshotFailure {
+      let text = "the last snapshot failed: \(failure)"
+      problems.append(
+        .init(.snapshotFailing, summary(failing.count, first.log.identity?.name, text)))
+    }
     if misplacedCount > 0, self.registry.node.isLeader {
       let text = "groups that 'raftctl rebalance' would give more replicas or zones"
       problems.append(.init(.placement, "\(text): \(misplacedCount)"))

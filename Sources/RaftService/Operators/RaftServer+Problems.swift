@@ -14,6 +14,9 @@ extension RaftServer {
     var problems = self.replicaProblems() + groups + self.failedWrites(at: now)
     problems += self.slowStages(times) + self.placementRisks
     problems += [self.forwarding.application].compactMap(\.self).problems
+    if let failure = self.node.snapshotFailure {
+      problems.append(.init(.snapshotFailing, "the last snapshot failed: \(failure)"))
+    }
     if let failure = backup?.failure {
       problems.append(.init(.backupFailing, "the last scheduled backup failed: \(failure)"))
     }
@@ -136,6 +139,7 @@ extension ServerHealth {
     case slowMachine = "slow_machine"
     case statesDiffer = "states_differ"
     case effectsFailing = "effects_failing"
+    case snapshotFailing = "snapshot_failing"
     case backupFailing = "backup_failing"
     case groupsUnavailable = "groups_unavailable"
     case groupsTroubled = "groups_troubled"
@@ -160,6 +164,7 @@ extension ServerHealth.Problem {
       case .slowMachine: "Make the commands shorter, or give the server more processor time."
       case .statesDiffer: "Make the state machine deterministic, and rebuild the replica."
       case .effectsFailing: "Run 'raftctl effects' for their errors, and check their receivers."
+      case .snapshotFailing: "Remove the cause; the log grows until a later snapshot succeeds."
       case .backupFailing: "Check the volume of the backups."
       case .groupsUnavailable, .groupsTroubled: "Run 'raftctl groups' for the details."
       }

@@ -38,14 +38,19 @@ struct GroupsSubcommand: Equatable, Sendable {
   }
 
   /// For each group the worst report; among equal ones that of its leader, or of another replica.
-  private static func merge(_ hosts: [HostStatus]) -> [HostStatus.Group] {
+  ///
+  /// A host that is cut off takes a group for unavailable; a leader that only misses that host knows better.
+  static func merge(_ hosts: [HostStatus]) -> [HostStatus.Group] {
     let reports = hosts.flatMap { host in
       host.groups.map {
         (group: $0, distance: $0.leader == host.id ? 0 : $0.applied != nil ? 1 : 2)
       }
     }
+    let degraded = Set(
+      reports.filter { $0.distance == 0 && !$0.group.isUnavailable && $0.group.problem != nil }.map(
+        \.group.name))
     var seen: Set<String> = []
-    return reports.sorted {
+    return reports.filter { !$0.group.isUnavailable || !degraded.contains($0.group.name) }.sorted {
       ($0.group.rank.0, $0.group.name, $0.distance) < ($1.group.rank.0, $1.group.name, $1.distance)
     }
     .map(\.group).filter { seen.insert($0.name).inserted }
