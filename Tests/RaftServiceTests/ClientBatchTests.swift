@@ -100,7 +100,7 @@ struct ClientBatchTests {
 
   @Test("Replies have all results in their order, and abandoned rests give way to new ones")
   func heldResponses() throws {
-    let (held, clock) = (HeldResponses(bytesMax: 2 << 20), ManualClock())
+    let (held, clock) = (HeldResponses(bytesMax: 2 << 20), ManualClock(ending: .whenDue))
     let lengths = [300, 200, 600, 0, 400, 400].map { $0 << 10 }
     let results = HeldResponses.Results(lengths.map { .success(Array(repeating: 1, count: $0)) })
     let (fetched, oldest) = (
