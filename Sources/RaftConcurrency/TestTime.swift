@@ -49,6 +49,14 @@ package enum TestThread {
     binding.release()
   }
 
+  /// Runs the body as work for no test, so that a thread which several tests share inherits no time.
+  package static func detached(_ body: () -> Void) {
+    let binding = pthread_getspecific(Self.key)
+    pthread_setspecific(Self.key, nil)
+    body()
+    pthread_setspecific(Self.key, binding)
+  }
+
   /// Returns the time on which to call ``TestTime/endWait()`` after a wait, if there is one.
   package static func beginWait() -> (any TestTime)? {
     Self.time.flatMap { $0.beginWait() ? $0 : nil }

@@ -34,7 +34,7 @@ public struct LongRun: SuiteTrait, TestScoping {
       let job = UnownedJob(job)
       self.jobs.withLock { $0.append(job) }
       // The thread that is free first takes it; the other finds nothing.
-      for thread in self.threads { _ = thread.submit(self.runNext) }
+      TestThread.detached { for thread in self.threads { _ = thread.submit(self.runNext) } }
     }
 
     @Sendable private func runNext() {

@@ -22,8 +22,21 @@ public struct RealTime: SuiteTrait, TestScoping {
     await Self.slots.take()
     defer { Self.slots.leave() }
     await Self.room(before: ContinuousClock.now.advanced(by: Self.waitMax))
-    let threads = try ThreadPool(named: "real time", threadsMax: 2)
+    let threads = try Threads()
     try await withTaskExecutorPreference(threads) { try await function() }
+  }
+
+  private final class Threads: TaskExecutor {
+    private let pool: ThreadPool
+
+    init() throws { self.pool = try ThreadPool(named: "real time", threadsMax: 2) }
+
+    func enqueue(_ job: consuming ExecutorJob) {
+      let job = UnownedJob(job)
+      TestThread.detached {
+        self.pool.submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+      }
+    }
   }
 
   /// A number of suites that may run at once.
