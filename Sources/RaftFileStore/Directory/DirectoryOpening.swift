@@ -35,6 +35,12 @@ struct DirectoryOpening: Sendable {
     // An earlier process may have failed to sync this file. All later writes rely on it, so write
     // it again.
     try self.write(found)
+    // Some programs copy no empty directories.
+    if self.fileSystem.lacks(self.layout.snapshots) {
+      try onDisk { () throws(FileError) in
+        try self.fileSystem.createDirectoryDurably(self.layout.snapshots)
+      }
+    }
     return Opened(lock: lock, identity: found, isCorrected: isCorrected)
   }
 

@@ -75,7 +75,9 @@ struct DiskReserve: Sendable {
     do throws(FileError) {
       return try body()
     } catch {
-      guard error.isLackOfSpace, try self.release() else { throw error }
+      // The machine's thread may just have removed it.
+      let wasHeld = self.isHeld
+      guard error.isLackOfSpace, try self.release() || wasHeld else { throw error }
       return try body()
     }
   }

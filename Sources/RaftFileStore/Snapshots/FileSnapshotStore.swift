@@ -67,7 +67,11 @@ public final class FileSnapshotStore: SnapshotStore {
     let directory = self.directory
     let draft = try await directory.thread.run { () throws(StorageError) in
       guard !self.catalog.withLock({ $0.isRemoved }) else { throw .storeClosed }
-      if self.replica != nil, (try? self.newest()) == nil {
+      // A new store would adopt snapshots that lie in a directory alone.
+      let isLost =
+        directory.fileSystem.lacks(self.layout.snapshots)
+        && !directory.fileSystem.lacks(self.layout.identity)
+      if isLost || self.replica != nil && (try? self.newest()) == nil {
         try onDisk { () throws(FileError) in
           try directory.fileSystem.createDirectoryDurably(self.layout.snapshots)
         }
@@ -127,13 +131,7 @@ extension FileSnapshotStore: FileBackedStore {
     guard (try? self.newest()) != nil else { return nil }
     // Only this thread removes snapshots.
     return try? await self.directory.thread.run { () throws(StorageError) -> String? in
-      let (files, layout) = (self.directory.fileSystem, self.layout)
-      guard let path = try self.newest()?.path, files.lacks(path) else { return nil }
-      // For its replacement. A new store would adopt snapshots that lie in a directory alone.
-      if !files.lacks(layout.identity), !self.catalog.withLock({ $0.isRemoved }) {
-        try? files.createDirectoryDurably(layout.snapshots)
-      }
-      return path
+      try (self.newest()?.path).flatMap { self.directory.fileSystem.lacks($0) ? $0 : nil }
     }
   }
 }

@@ -116,6 +116,22 @@ struct ParityTests {
   }
 
   // nats-io/nats-server#7556
+  @Test("A missing directory of snapshots is made again", arguments: [false, true], [false, true])
+  func missingDirectory(isShared: Bool, restarts: Bool) async throws {
+    let disk = SimulatedFileSystem(journal: .nothing)
+    var run = try await RepairRun(disk, isShared: isShared)
+    let model = try await run.take([.vote(1), .append(term: 1, sizes: [1])], after: StoreModel())
+    try disk.removeDirectory("/data/node/snapshots")
+    if restarts {
+      await run.close()
+      run = try await RepairRun(disk, isShared: isShared)
+    }
+    let meta = SnapshotMeta(lastLogID: try #require(model.last), membership: .none)
+    _ = try await run.snapshots.begin(meta).commit()
+    #expect(try await run.snapshots.latest()?.meta.lastLogID == model.last)
+    await run.close()
+  }
+
   @Test("Any block of a snapshot is restored when it is read", arguments: Loss.allCases)
   func snapshots(loss: Loss) async throws {
     let (disk, model) = try await RepairRun.disk(after: [.vote(1), .append(term: 1, sizes: [1])])
