@@ -177,7 +177,8 @@ public struct Configuration: Hashable, Sendable {
   /// 10,000.
   ///
   /// Without them, such a peer could need one snapshot after the other. Unless this is 0, a
-  /// ``DurableStateMachine`` keeps up to 256 MiB and twice its size for them.
+  /// ``DurableStateMachine`` keeps up to 256 MiB and twice its size for them. Unless it is lowered,
+  /// another machine keeps up to 64 MiB, or twice its snapshot if that is more.
   public var entriesKeptForPeers = 10_000
   /// How many snapshots a leader sends at the same time; default 2.
   ///

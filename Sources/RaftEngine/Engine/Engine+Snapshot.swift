@@ -100,7 +100,9 @@ extension Engine {
     if let needed = self.firstNeeded, needed <= through {
       self.isPurgeHeld = true
       let count = self.configuration.entriesKeptForPeers
-      let extra = UInt64(count > 0 ? max(count, self.growth.entryCount(of: bytes?.forPeers)) : 0)
+      let isLowered = count < EngineConfiguration.defaultEntriesKeptForPeers
+      let size = bytes?.forPeers ?? (isLowered ? nil : self.growth.bytesForPeers)
+      let extra = UInt64(count > 0 ? max(count, self.growth.entryCount(of: size)) : 0)
       let limit = through.rawValue >= extra ? LogIndex(through.rawValue - extra) : nil
       guard let last = [needed.previous, limit].compactMap(\.self).max() else { return }
       through = last

@@ -73,7 +73,8 @@ package struct EngineConfiguration: Hashable, Sendable {
   /// How many entries a purge keeps although a snapshot contains them.
   package var entriesKept = 1000
   /// How many more entries a leader keeps while responsive peers need them.
-  package var entriesKeptForPeers = 10_000
+  package var entriesKeptForPeers = Self.defaultEntriesKeptForPeers
+  static let defaultEntriesKeptForPeers = 10_000
   /// The approximate byte limit of the kept entries, raised to twice the snapshot's size if that is
   /// more; `nil` for no limit.
   package var keptBytesMax: Int?

@@ -38,6 +38,8 @@ struct LogGrowth: Hashable {
   private(set) var stateSize: Int?
   /// The mean size of the entries before the last snapshot that was built.
   private var entrySize = 1
+  /// How many bytes of log are cheaper to keep for a lagging peer than another snapshot is to send.
+  private(set) var bytesForPeers = 0
 
   /// Starts to count after a snapshot of this size.
   init(_ rule: SnapshotGrowth?, snapshotSize: UInt64) {
@@ -66,6 +68,7 @@ struct LogGrowth: Hashable {
 
   /// Notes that the snapshot of the last attempt is complete.
   mutating func succeed(snapshotSize: UInt64) {
+    self.bytesForPeers = SnapshotGrowth(byteCountMin: 64 << 20).limit(after: snapshotSize)
     self.byteCount -= self.tried
     self.tried = 0
     if let rule = self.rule { self.limit = rule.limit(after: snapshotSize) }

@@ -50,6 +50,16 @@ struct PurgeTests {
     #expect(kept == [.purge(through: Self.own.at(7))])
   }
 
+  @Test("By default it keeps short entries by their size", arguments: [(64, 1), (4096, 13_617)])
+  func shortEntries(size: Int, purged: UInt64) {
+    var leader = Fixture.leader(configuration: Self.configuration(extra: 10_000))
+    _ = leader.propose(30_000)
+    for _ in 0..<1000 where leader.engine.committed?.index != 30_001 { leader.replicate(to: 3) }
+    _ = leader.step(.applied(through: Self.own.at(30_001), byteCount: 30_002 * size))
+    _ = leader.step(.snapshotRequested)
+    #expect(self.built(&leader, at: 30_001) == [.purge(through: Self.own.at(LogIndex(purged)))])
+  }
+
   @Test("It keeps nothing for a peer that does not respond")
   func silent() {
     var leader = Self.behind(extra: 100)
