@@ -106,11 +106,28 @@ package struct Administration<Machine: StateMachine>: Sendable {
     case .transfer(let target, let former):
       let id = self.node.id
       guard target.map({ $0 != id }) ?? (former ?? id == id) else { return nil }
-      do { try await self.node.transferLeadership(to: target, within: limit) } catch {
+      let deadline = self.node.clock.deadline(in: limit)
+      if let target, await !self.keepsUp(target, within: limit / 2) {
+        return ClusterError(.unavailable, "node \(target) does not respond, or lags behind")
+      }
+      do {
+        try await self.node.transferLeadership(
+          to: target, within: max(limit / 2, deadline.remaining))
+      } catch {
         return ClusterError(error)
       }
     }
     return nil
+  }
+
+  /// Whether a voter gets the present log in time; a transfer holds up all writes for about as long.
+  private func keepsUp(_ id: NodeID, within limit: Duration) async -> Bool {
+    // The node itself rejects other targets.
+    guard self.node.voterIDs.contains(id), self.node.member(id)?.role == .replica else {
+      return true
+    }
+    let end = self.node.metrics.lastLogID.nextIndex
+    return await self.mostRespond(of: [id], within: limit) { $1.matched.nextIndex >= end }
   }
 
   /// Marks a learner, which the leader then promotes when it has caught up, or demotes a voter.
@@ -184,7 +201,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
   ///
   /// An earlier response may be the last one of a server that has just failed.
   func mostRespond(
-    of ids: [NodeID],
+    of ids: [NodeID], within limit: Duration = .milliseconds(300),
     where isWanted: @escaping @Sendable (Metrics, Metrics.Replication) -> Bool = { _, _ in true }
   ) async -> Bool {
     // With a coarse clock, an earlier response could otherwise have the present time.
@@ -197,7 +214,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
       return Redundancy(of: ids) { $0 == own || received.map(\.id).contains($0) }.works()
     }
     self.node.triggers.heartbeat()
-    let limit = max(.milliseconds(300), self.node.configuration.heartbeatInterval * 3)
+    let limit = max(limit, self.node.configuration.heartbeatInterval * 3)
     return (try? await self.node.wait(for: responded, within: limit)) != nil
   }
 }

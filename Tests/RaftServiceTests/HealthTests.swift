@@ -41,6 +41,27 @@ struct HealthTests {
     }
   }
 
+  @Test("A transfer to a dead or stalled voter holds up no write", arguments: [false, true])
+  func failingTransfer(isDead: Bool) async throws {
+    try await TestCluster.run(Tally()) { cluster in
+      let server = try cluster[1]
+      try await server.transferLeadership(to: 1)
+      if isDead { try await cluster.crash(2) } else { cluster.hangDisk(of: 2) }
+      try await server.write(1)
+      let transfer = cluster.task {
+        try await server.transferLeadership(to: 2, within: .seconds(3))
+      }
+      for _ in 0..<10 {
+        try await cluster.advance(by: .milliseconds(200))
+        try await server.write(1, within: .milliseconds(100))
+      }
+      await #expect(throws: ClusterError.self) {
+        try await cluster.clock.attending { try await transfer.value }
+      }
+      cluster.hangDisk(of: nil)
+    }
+  }
+
   @Test("A failed snapshot is named until another succeeds")
   func failedSnapshot() async throws {
     try await TestCluster.run(Tally()) { cluster in
