@@ -2,6 +2,7 @@ import RaftConcurrency
 import RaftMemoryStore
 import RaftTCPTransport
 import RaftTesting
+import TestNodes
 import TestServers
 import Testing
 
@@ -122,7 +123,7 @@ struct ClientSurvivalTests {
     try await TestCluster.run(Till()) { cluster in
       let count = Guarded(0)
       let route = Route(in: cluster) { address, action in
-        guard case .query? = action else { return address }
+        guard case .query(_, isLocal: false)? = action else { return address }
         count.withLock { $0 += 1 }
         await cluster.clock.sleep(for: .seconds(3))
         return address
@@ -133,9 +134,40 @@ struct ClientSurvivalTests {
       await expectError(.unavailable) {
         _ = try await client.read(Till.Total(), within: .seconds(1))
       }
-      #expect(count.withLock { $0 } == 56)
+      #expect(count.withLock { $0 } == 48)
+      #expect(
+        try await client.read(Till.Total(), consistency: .local, within: .milliseconds(100)) == "0")
       for task in tasks { #expect(try await task.value == "0") }
     }
+  }
+
+  @Test("A busy reader learns of a new server within seconds")
+  func newServer() async throws {
+    try await TestCluster.stage(Till(), peers: 1) { cluster in
+      try await cluster.start(1)
+      let isGone = Guarded(false)
+      let route = Route(in: cluster) { address, _ in
+        isGone.withLock { $0 } && address == cluster.address(1) ? nil : address
+      }
+      let client = try RaftClient<Till>([cluster.address(1)], over: route, clock: cluster.clock)
+      for count in 0..<80 {
+        _ = try await client.read(Till.Total())
+        if count == 0 { try await cluster.start(2) }
+        await cluster.clock.attending { await cluster.clock.sleep(for: .milliseconds(100)) }
+      }
+      isGone.withLock { $0 = true }
+      try await cluster.advance(by: .seconds(1))
+      #expect(try await client.read(Till.Total()) == "0")
+    }
+  }
+
+  @Test("A long request gets time to travel", arguments: [(100, 2), (200_000, 4), (1 << 24, 6)])
+  func longRequest(byteCount: Int, seconds: Int) {
+    let clock = ManualClock()
+    let request = ClientRouter.Request(
+      .write(key: nil), Array(repeating: 0, count: byteCount),
+      until: clock.deadline(in: .seconds(10)))
+    #expect(request.limit(at: clock.now()).components.seconds == seconds)
   }
 
   @Test("Concurrent requests share a greeting")

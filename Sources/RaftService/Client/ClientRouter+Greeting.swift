@@ -107,9 +107,11 @@ extension ClientRouter {
         }
       }
       group.addTask {
+        // On one connection, a greeting waits behind a long result.
+        let greetingLimit = isPinned ? max(Self.firstLimit, limit * 2) : Self.firstLimit
         repeat {
           await self.clock.sleep(for: Self.firstLimit)
-        } while await self.responds(address, as: run)
+        } while await self.responds(address, as: run, within: greetingLimit)
         return .failure(Failure(.timedOut, at: address))
       }
       defer { group.cancelAll() }
@@ -134,10 +136,10 @@ extension ClientRouter {
     throw Failure(cause: .final, error: ClusterError(.unavailable, reason))
   }
 
-  private func responds(_ address: String, as run: UInt64?) async -> Bool {
+  private func responds(_ address: String, as run: UInt64?, within limit: Duration) async -> Bool {
     guard !Task.isCancelled else { return false }
     do {
-      let session = try await self.greet(address, within: Self.firstLimit)
+      let session = try await self.greet(address, within: limit)
       return run == nil || session.greeting.run == run
     } catch {
       return error.cause != .silence

@@ -24,6 +24,10 @@ extension ClientRouter {
     init(_ job: Job, _ payload: [UInt8], until deadline: Deadline) {
       (self.job, self.payload, self.deadline) = (job, payload, deadline)
       if case .read(.events) = job { self.attemptLimit = ClientRouter.firstPollLimit }
+      guard case let seconds = payload.count >> 17, seconds > 0 else { return }
+      // It has time to travel at 1 Mbit/s, but must leave some for another server.
+      let travel = min(.seconds(min(seconds + 1, 30)), deadline.remaining * 2 / 5)
+      self.attemptLimit += travel
     }
 
     func limit(at now: Instant) -> Duration { min(self.attemptLimit, self.deadline.end - now) }

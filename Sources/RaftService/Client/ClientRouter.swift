@@ -58,6 +58,8 @@ final class ClientRouter: Sendable {
   private let outbox: ClientOutbox
   /// Queries leave some of the connections to subscriptions and large writes.
   private let queries = Permits(56)
+  /// Those that wait for a majority leave some to local ones.
+  private let confirmedQueries = Permits(48)
 
   init(
     _ peers: [String], _ target: ClientRequest.Target, caller: any ServiceCaller,
@@ -87,14 +89,13 @@ final class ClientRouter: Sendable {
     async throws(ClusterError) -> [UInt8]
   {
     var request = Request(job, payload, until: self.clock.deadline(in: limit))
-    var permit: Permits?
-    if case .read(.query) = job {
-      permit = try? await self.queries.acquire { await $0.value(within: limit, on: self.clock) }
-      guard permit != nil || Task.isCancelled else {
-        throw ClusterError(.unavailable, "timeout: the client's earlier queries have not ended")
+    var held: [Permits] = []
+    defer { for permit in held { permit.release() } }
+    if case .read(.query(_, let isLocal)) = job {
+      for permits in isLocal ? [self.queries] : [self.confirmedQueries, self.queries] {
+        held.append(try await self.acquire(permits, until: request.deadline))
       }
     }
-    defer { permit?.release() }
     var backoff = Backoff(upTo: .milliseconds(500))
     while true {
       var failures: [String: Failure.Cause] = [:]
@@ -138,6 +139,21 @@ final class ClientRouter: Sendable {
         throw request.explained(rejection)
       }
       await backoff.wait(until: request.deadline)
+    }
+  }
+
+  private func acquire(_ permits: Permits, until deadline: Deadline) async throws(ClusterError)
+    -> Permits
+  {
+    do {
+      return try await permits.acquire {
+        await $0.value(within: deadline.remaining, on: self.clock)
+      }
+    } catch {
+      throw ClusterError(
+        .unavailable,
+        Task.isCancelled
+          ? "the task was cancelled" : "timeout: the client's earlier queries have not ended")
     }
   }
 

@@ -24,6 +24,8 @@ struct ServerList {
 
   /// After this time a server is greeted again, since clocks drift and members change.
   private static let sessionLifetime = Duration.seconds(30)
+  /// The same for queries, whose replies do not tell of a new leader.
+  private static let querySessionLifetime = Duration.seconds(3)
   private static let recentTime = Duration.milliseconds(250)
   private static let probeInterval = Duration.seconds(5)
 
@@ -54,7 +56,8 @@ struct ServerList {
 
   /// - Parameter isRecent: Whether the server must have shown just now that it runs.
   func session(with address: String, isRecent: Bool = false, at now: Instant) -> Session? {
-    guard let session = self.sessions[address], now < session.receivedAt + Self.sessionLifetime,
+    let lifetime = isRecent ? Self.querySessionLifetime : Self.sessionLifetime
+    guard let session = self.sessions[address], now < session.receivedAt + lifetime,
       !isRecent || now < (session.respondedAt ?? session.receivedAt) + Self.recentTime
     else { return nil }
     return session
