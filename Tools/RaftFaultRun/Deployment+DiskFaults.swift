@@ -13,10 +13,12 @@ extension Deployment {
     let isRunning = random.happens(oneIn: 2)
     if !isRunning { try await self.machines.cutPower(of: number) }
     self.machines.faultyDisks.insert(number)
+    let fault = try DiskFault(
+      of: DiskFault.Kind.allCases, among: self.files(of: number), formerly: former, &random)
     // A mapped file that shrinks would end this whole process.
-    let files = try self.files(of: number).filter { !isRunning || !$0.key.hasSuffix("-shm") }
-    try self.inject(
-      DiskFault(of: DiskFault.Kind.allCases, among: files, formerly: former, &random), at: number)
+    if !isRunning || fault?.kind != .truncation || fault?.path.hasSuffix("-shm") != true {
+      try self.inject(fault, at: number)
+    }
     if isRunning {
       await self.beginRequests(for: random.time(upTo: 3000))
       try await self.machines.cutPower(of: number)

@@ -40,7 +40,6 @@ extension Deployment {
     case .lostResponses: machines.network.withLock { $0.isLossy = true }
     case .fullDisk:
       let disk = try self.cluster.disk(number)
-      machines.faultyDisks.insert(number)
       disk.capacity = 1 << 40
       disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + random.draw(0...2000)
     case .hangingDisk: self.cluster.hangDisk(of: number)
