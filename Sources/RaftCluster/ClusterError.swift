@@ -9,7 +9,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case unavailable
     /// Too many writes wait, or too many idempotency keys are stored. Retry later.
     case overloaded
-    /// The leader's disk is nearly full.
+    /// The leader's disk is nearly full, or most servers have no room for a large change.
     case storageFull
     /// The request is not valid, or the command cannot be encoded.
     case invalid
@@ -118,7 +118,10 @@ extension ClusterError {
     case .stopped(let failure): self.init(.unavailable, "\(failure)")
     case .outcomeUnknown: self.init(.outcomeUnknown, "the leader lost its majority")
     case .overloaded: self.init(.overloaded, "too many writes are waiting")
-    case .storageFull: self.init(.storageFull, "the leader's disk is nearly full")
+    case .storageFull:
+      self.init(
+        .storageFull,
+        "the leader's disk is nearly full, or most servers have no room for the change")
     case .tooLarge(let bytes, let limit):
       self.init(.tooLarge, "the command takes \(bytes) bytes, and the limit is \(limit)")
     case .notEncodable(let reason), .invalid(let reason): self.init(.invalid, reason)

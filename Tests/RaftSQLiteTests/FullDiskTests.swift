@@ -45,6 +45,27 @@ struct FullDiskTests {
     }
   }
 
+  @Test("A large change needs room on a majority, and its rejection holds up no other write")
+  func largeChange() async throws {
+    try await TestCluster.run {
+      SQLMachine(in: $0)
+    } body: { cluster in
+      let server = try cluster[1]
+      try await server.transferLeadership(to: 1)
+      try await server.execute("CREATE TABLE t (x)")
+      let insert: SQL = "INSERT INTO t VALUES (zeroblob(4400000))"
+      try await cluster[2].read { $0.store.layer.space }.available.withLock { $0 = { 20 << 20 } }
+      try await server.execute(insert)
+      try await cluster[3].read { $0.store.layer.space }.available.withLock { $0 = { 20 << 20 } }
+      let error = await #expect(throws: ClusterError.self) {
+        try await server.execute(insert, within: .milliseconds(200))
+      }
+      #expect(error?.kind == .storageFull)
+      try await server.execute("INSERT INTO t VALUES (1)")
+      #expect(try await cluster[3].query("SELECT count(*) FROM t") == [2])
+    }
+  }
+
   @Test(
     "A write waits for space or for the end, and commands are rejected", arguments: [false, true])
   func waiting(isStopped: Bool) async throws {

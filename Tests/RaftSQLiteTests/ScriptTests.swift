@@ -30,16 +30,20 @@ struct ScriptTests {
     return nil
   }
 
-  @Test(
-    "The end of a transaction checks deferred foreign keys",
-    arguments: [("BEGIN", "COMMIT"), ("SAVEPOINT a", "RELEASE a")])
-  func deferredKeys(begin: String, end: String) throws {
-    let script = """
-      \(begin); PRAGMA defer_foreign_keys = ON; INSERT INTO orders VALUES (9, 'open'); \(end);
+  @Test("The COMMIT of a script checks deferred foreign keys")
+  func deferredKeys() throws {
+    let script: SQL = """
+      BEGIN; PRAGMA defer_foreign_keys = ON; INSERT INTO orders VALUES (9, 'open'); COMMIT;
       PRAGMA defer_foreign_keys = OFF
       """
-    let response = try Self.log().run(SQLCommand([SQL(text: script)]))
+    let response = try Self.log().run(SQLCommand([script]))
     #expect(#expect(throws: SQLiteError.self) { try response.get() }?.kind == .constraint)
+    // A savepoint is nested in the command's transaction.
+    try Self.log().execute(
+      """
+      PRAGMA defer_foreign_keys = ON; INSERT INTO orders VALUES (9, 'open'); SAVEPOINT a; RELEASE a;
+      INSERT INTO users VALUES (9, 'c')
+      """)
   }
 
   @Test("An import rejects a cut page, a wrong index, an empty dump and what exceeds a limit")
@@ -72,6 +76,20 @@ struct ScriptTests {
         CREATE TABLE t AS SELECT 1 AS a, 2 AS b; CREATE INDEX i ON t (a); PRAGMA writable_schema = ON;
         UPDATE sqlite_master SET sql = 'CREATE INDEX i ON t (b)' WHERE name = 'i'
         """)
+    try expectError(
+      "REINDEX",
+      after: """
+        CREATE TABLE t AS SELECT 1 AS a, 2 AS b; CREATE INDEX i ON t (a);
+        CREATE TABLE u (x CHECK (x < 0)); PRAGMA ignore_check_constraints = ON;
+        WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n LIMIT 1100) INSERT INTO u SELECT x FROM n;
+        PRAGMA writable_schema = ON; UPDATE sqlite_master SET sql = 'CREATE INDEX i ON t (b)' WHERE name = 'i'
+        """)
+    try expectError(
+      "order",
+      after: """
+        CREATE TABLE t (a PRIMARY KEY DESC) WITHOUT ROWID; INSERT INTO t VALUES (1), (2), (3);
+        PRAGMA writable_schema = ON; UPDATE sqlite_master SET sql = replace(sql, 'DESC', '')
+        """)
     try expectError("64 MiB", after: "CREATE TABLE t AS SELECT zeroblob(68000000)")
     try expectError("max_page_count", after: "CREATE TABLE t AS SELECT zeroblob(90000)", quota: 20)
     #expect(throws: SQLiteError.self) { try log.importDump("\n-- nothing\n") }
@@ -86,8 +104,11 @@ struct ScriptTests {
       CREATE TABLE t AS SELECT 1;
       """)
     #expect(try await log.rows("SELECT * FROM t").count == 1)
-    #expect(throws: SQLiteError.self) {
-      try log.importDump("DELETE FROM sqlite_sequence; CREATE TABLE t (x);")
+    for dump in [
+      "DELETE FROM sqlite_sequence; CREATE TABLE u (x)",
+      "CREATE TABLE u AS SELECT * FROM sqlite_sequence;",
+    ] {
+      #expect(throws: SQLiteError.self) { try log.importDump("CREATE TABLE t (x);\n" + dump) }
     }
   }
 

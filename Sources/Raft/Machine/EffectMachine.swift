@@ -82,8 +82,15 @@ package protocol Effect: AnyObject {
   /// Whether all parts so far must be applied before the next part is taken, or a command runs.
   var needsAppliedLog: Bool { get }
 
+  /// The free bytes that a replica needs for it, asked before its first part; 0 if they are few or unknown.
+  var space: Int { get }
+
   /// Returns the next part, which exceeds the given size by a few kilobytes at most.
   func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool)
+}
+
+extension Effect {
+  package var space: Int { 0 }
 }
 
 /// Takes the commands of ``RaftNode/write(_:)`` while the log takes only effects.

@@ -9,6 +9,7 @@ import RaftConcurrency
 final class EffectPipeline<Machine: StateMachine>: Sendable {
   let store: any EffectStore
   private let node: RaftNode<Machine>
+  private let caller: any ServiceCaller
   private let queue: EffectQueue
   private let sequencer: EffectSequencer
   private let executor: (any TaskExecutor)?
@@ -39,9 +40,9 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
   /// Creates it before the node runs.
   init(
     _ node: RaftNode<Machine>, _ store: any EffectStore, _ applier: EnvelopeApplier,
-    on executor: (any TaskExecutor)?
+    caller: any ServiceCaller, on executor: (any TaskExecutor)?
   ) {
-    (self.node, self.store, self.executor) = (node, store, executor)
+    (self.node, self.store, self.caller, self.executor) = (node, store, caller, executor)
     let pendingBytesMax = node.configuration.pendingBytesMax
     self.queue = EffectQueue(bytesMax: pendingBytesMax)
     self.sequencer = EffectSequencer(
@@ -50,6 +51,15 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
       makeThreads: node.makeCommandThreads)
     applier.effects = (store, self.sequencer)
     self.sequencer.wake = { [weak self] in self?.wake() }
+    self.sequencer.checkSpace = { [weak self] byteCount, result in
+      guard let self else { return }
+      Task.detached(executorPreference: self.executor) {
+        await SpaceCheck.ask(for: byteCount, peersOf: self.node, by: self.caller) {
+          result.fulfill($0)
+          self.wake()
+        }
+      }
+    }
     self.sequencer.evaluator.onQuota = { [weak self] in self?.node.noteFailedWrite(.quota, $0) }
     self.sequencer.timing = { [weak self, clock = node.clock] work in
       let start = clock.now()

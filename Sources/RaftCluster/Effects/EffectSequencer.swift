@@ -55,6 +55,7 @@ final class EffectSequencer: @unchecked Sendable {
     var writes: [EffectEntry.Write] = []
     var group = JobGroup()
     var version = 1
+    var space = SpaceCheck()
   }
 
   typealias Prepared = (entries: PreparedEntries, tag: Proposal)
@@ -63,6 +64,8 @@ final class EffectSequencer: @unchecked Sendable {
   var wake: @Sendable () -> Void = {}
   /// Runs and times a batch of commands; set before the node runs.
   var timing: @Sendable (() -> Void) -> Void = { $0() }
+  /// Asks the peers, and requests a call when it has the result; set before the node runs.
+  var checkSpace: SpaceCheck.Start = { $1.fulfill(nil) }
   private let queue: EffectQueue
   private let store: any EffectStore
   let evaluator: WriteEvaluator
@@ -349,6 +352,15 @@ final class EffectSequencer: @unchecked Sendable {
   /// Proposes the next piece of the remainder: first long responses, then the parts of the effect.
   private func nextEntry(in context: ApplyContext) throws(StorageError) -> Prepared? {
     guard var rest = self.remainder else { return nil }
+    guard let rejection = rest.space.result(for: rest.effect, self.checkSpace) else {
+      self.remainder = rest
+      self.queue.noteUnfinished(rest.group)
+      return nil
+    }
+    if let rejection {
+      rest.group.complete(with: .failure(rejection))
+      throw StorageError(.full, "no majority has room for the effect")
+    }
     var entry = EffectEntry(number: context.logID.index.rawValue, previous: self.lastNumber)
     entry.time = self.evaluator.time
     entry.responses = Array(rest.responses.prefix(self.partBytes))

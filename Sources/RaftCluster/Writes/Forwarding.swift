@@ -86,7 +86,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       [coder, weak keys] in Self.encode($0, coder, keys)
     }
     self.pipeline = node.takeEffectStore().map { [applier] in
-      EffectPipeline(node, $0, applier, on: executor)
+      EffectPipeline(node, $0, applier, caller: caller, on: executor)
     }
     sender.forwarding = self
     if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }

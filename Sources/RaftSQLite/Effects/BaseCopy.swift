@@ -21,6 +21,14 @@ final class BaseCopy: Effect {
   /// After so many rounds they are held too, since they change pages faster than these are sent.
   private static let roundsMax = 8
 
+  /// A replica has the parts of a base in its log and in a file, and the database that they make up.
+  static func space(forPages count: Int) -> Int {
+    let size = count * Page.size
+    // Its log takes no entries once little more than its reserve is free.
+    return 3 * size + size / 5 + min(4 * size, 24 << 20)
+  }
+
+  var space: Int { Self.space(forPages: self.pages.count) }
   private(set) var needsAppliedLog = false
   private let source: any PageSource
   private let statePage: () throws(StorageError) -> Int

@@ -84,6 +84,7 @@ final class WatchedEffect: Effect {
 
   init(_ effect: any Effect, _ store: SQLiteStore) { (self.effect, self.store) = (effect, store) }
 
+  var space: Int { self.effect.space }
   var admitsCommands: Bool { self.effect.admitsCommands }
   var needsAppliedLog: Bool { self.effect.needsAppliedLog }
 
@@ -182,11 +183,8 @@ extension SQLiteStore {
     return WatchedEffect(copy, self)
   }
 
-  /// A replica has the parts of a base, and the file that they make up, beside its database.
-  static func room(forBaseOf byteCount: Int) -> Int { 3 * byteCount }
-
   func checkRoom(forBaseOf byteCount: Int) throws(StorageError) {
-    let needed = Self.room(forBaseOf: byteCount)
+    let needed = BaseCopy.space(forPages: byteCount / Page.size)
     guard let available = self.availableBytes, available < needed else { return }
     self.logger.log(
       .warning, "a database cannot be copied to the replicas",

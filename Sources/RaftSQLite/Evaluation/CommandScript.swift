@@ -44,15 +44,6 @@ struct CommandScript {
     """
   }
 
-  /// Whether the statement would commit a transaction of a plain connection.
-  func isEnded(by control: Control?) -> Bool {
-    switch control {
-    case .commit: true
-    case .release(let name): !self.hasBegun && (try? self.index(of: name)) == 0
-    default: false
-    }
-  }
-
   /// Notes a statement that is about to run.
   mutating func note(_ control: Control?, isWrite: Bool) throws(SQLiteError) {
     (self.endsWithSavepoint, self.endsWithControl) = (false, control != nil)

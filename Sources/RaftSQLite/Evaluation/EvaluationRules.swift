@@ -193,7 +193,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     }
     if sqlite3_stmt_isexplain(statement) == 0 {
       // A later statement could make SQLite forget them before the real commit.
-      if self.script.isEnded(by: control), self.connection.hasDeferredViolations {
+      if case .commit = control, self.connection.hasDeferredViolations {
         throw SQLiteError.foreignKey()
       }
       // A definition that finds nothing to do counts as read-only too, but has no columns.

@@ -177,6 +177,7 @@ final class PendingDatabase: VirtualFile, PageSource {
   private final class Changes: Effect {
     let admitsCommands = false
     let needsAppliedLog = false
+    var space: Int { self.pages.count < 1024 ? 0 : 4 * self.pages.count * Page.size + 16 << 20 }
     private let database: PendingDatabase
     private let flags: EffectPart.Flags
     private let before = Page()

@@ -7,6 +7,8 @@ import RaftPlatform
 /// Turns a database file or a dump into a file with the library's pages and tables, beside the database.
 final class DatabaseImport: PageSource, @unchecked Sendable {
   static let suffix = "-import"
+  private static let tablesQuery =
+    "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0"
   private static let sideFiles = ["", "-journal", "-wal", "-shm"]
   /// The longest statement of a dump: a row of the longest length, in hexadecimal digits.
   private static let statementBytesMax = 2 * Int(Connection.lengthMax) + (1 << 20)
@@ -101,9 +103,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   /// SQLite would fill a last page that is cut off with zeros; call it after the copy has rolled back a journal.
   private func checkLength() throws {
     let (head, size) = try self.readHead()
-    guard head.count == 100, self.lacksSideFile("-wal") else {
-      return
-    }
+    guard head.count == 100, self.logSize ?? 0 == 0 else { return }
     // The size 1 stands for 65,536.
     let pageSize = max(512, Int(head[16]) << 8 | Int(head[17]) << 16)
     let count = head[28..<32].reduce(0) { $0 << 8 | Int($1) }
@@ -112,11 +112,12 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     }
   }
 
-  /// SQLite keeps these files beside the target of a link.
-  private func lacksSideFile(_ suffix: String) -> Bool {
+  /// The size of the source's write-ahead log, which lies beside the target of a link; `nil` without one.
+  private var logSize: Int? {
     let target = realpath(self.source, nil)
     defer { free(target) }
-    return self.files.lacks((target.map { String(cString: $0) } ?? self.source) + suffix)
+    return try? self.files.status(of: (target.map { String(cString: $0) } ?? self.source) + "-wal")?
+      .size
   }
 
   /// Copies the source with what is in its write-ahead log, and with all its rowids.
@@ -124,7 +125,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     let plainCopy = self.path + "-source"
     defer { for suffix in Self.sideFiles { try? self.files.remove(plainCopy + suffix) } }
     // Only a connection that may write rolls back a hot journal, and removes a log that it has created.
-    let mode = self.lacksSideFile("-wal") ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY
+    let mode = self.logSize == nil ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY
     // Without this copy, some versions of SQLite renumber the rows of a table with a CHECK.
     try self.withConnection(to: self.source, mode) { source in
       guard try self.run("PRAGMA encoding", on: source) == ["UTF-8"] else {
@@ -182,7 +183,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       }
       // A dump fills tables of SQLite that only another build, or a table that was dropped, has created.
       let isForAbsentTable =
-        code == SQLITE_ERROR && text.count { $0 == UInt8(ascii: ";") } == 1
+        code == SQLITE_ERROR && Self.writesInternalTable(text)
         && String(cString: sqlite3_errmsg(handle)).hasPrefix("no such table: sqlite_s")
       if !isForAbsentTable { try self.check(code, of: handle, "line \(lines.first): ") }
       text.removeAll(keepingCapacity: true)
@@ -217,6 +218,13 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     guard sqlite3_get_autocommit(handle) != 0 else { throw self.error("it ends before its COMMIT") }
   }
 
+  /// Whether the text is a single statement that `sqlite3` writes for a table of SQLite itself.
+  private static func writesInternalTable(_ text: [UInt8]) -> Bool {
+    let text = text.filter { $0 > 32 && $0 != UInt8(ascii: "\"") }
+    return text.firstIndex(of: UInt8(ascii: ";")) == text.count - 1
+      && ["INSERTINTO", "DELETEFROM"].contains { text.starts(with: ($0 + "sqlite_s").utf8) }
+  }
+
   private static func isComplete(_ text: [UInt8]) -> Bool {
     (text + [0]).withUnsafeBytes {
       sqlite3_complete($0.bindMemory(to: CChar.self).baseAddress) != 0
@@ -240,12 +248,14 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     {
       throw self.error("it is corrupt: \(finding)")
     }
-    // This also compares the indexes with their tables, but needs all their functions and collations.
-    let findings = (try? self.run("PRAGMA integrity_check(1000)", on: handle)) ?? []
-    if let finding = findings.first(where: {
-      $0.contains(" from index ") || $0.contains(" in index ")
-    }) {
-      throw self.error("it is corrupt: \(finding); run REINDEX on it")
+    // This also compares the indexes with their table, but needs all their functions and collations.
+    try self.run("PRAGMA ignore_check_constraints = ON", on: handle)
+    for table in try self.run(Self.tablesQuery, on: handle) {
+      let findings =
+        (try? self.run("PRAGMA integrity_check(\(Sandbox.quoted(table)))", on: handle)) ?? []
+      if let finding = findings.first(where: { $0 != "ok" && !$0.contains(" value in ") }) {
+        throw self.error("it is corrupt: \(finding); run REINDEX on it, or import its dump")
+      }
     }
     let texts: Sandbox.Texts = { try self.run($0, on: handle, column: $1) }
     if let name = try Sandbox.reservedName(texts) {
@@ -267,8 +277,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     }
     guard count * Page.size > Connection.lengthMax else { return }
     sqlite3_limit(handle, SQLITE_LIMIT_LENGTH, Connection.lengthMax)
-    let tables = "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0"
-    for table in try self.run(tables, on: handle)
+    for table in try self.run(Self.tablesQuery, on: handle)
     where sqlite3_exec(handle, "SELECT * FROM \(Sandbox.quoted(table))", nil, nil, nil)
       == SQLITE_TOOBIG
     {

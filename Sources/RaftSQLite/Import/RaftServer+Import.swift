@@ -11,7 +11,7 @@ extension RaftServer {
   ///
   /// Call it on one voter that has the file. That server takes over the leadership, and sends the pages through
   /// the log in bounded memory. Writes wait meanwhile, and queries see the former state until the import takes
-  /// effect as a whole. Each server needs three times the size of the database as free space, and this one
+  /// effect as a whole. Each server needs over three times the size of the database as free space, and this one
   /// four times.
   ///
   /// - Parameters:
@@ -31,9 +31,9 @@ extension RaftServer {
     let copy = try await onExecutor(thread) {
       try await DatabaseImport.make(of: path, for: store) { progress($0 / 2) }
     }
-    // Entries that a majority cannot store would hold up all later writes.
+    // Unlike a command, it can wait until it fills no disk at all.
     try await self.forwarding.checkSpaceOfPeers(
-      for: SQLiteStore.room(forBaseOf: copy.pageCount * Page.size))
+      for: BaseCopy.space(forPages: copy.pageCount))
     let isKept = Guarded(false)
     let deadline = self.node.clock.deadline(in: .seconds(60))
     while true {

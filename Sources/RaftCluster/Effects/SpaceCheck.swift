@@ -1,0 +1,64 @@
+import Raft
+import RaftConcurrency
+
+/// Keeps a large effect out of the log until a majority has room for it.
+///
+/// Entries that no majority can store would hold up all later writes.
+struct SpaceCheck {
+  typealias Start = @Sendable (_ byteCount: Int, _ result: Promise<WriteError?>) -> Void
+
+  /// The reserves of the logs cover so much.
+  private static let uncheckedMax = 16 << 20
+
+  private var hasBegun = false
+  private var pending: Promise<WriteError?>?
+
+  /// The reason to reject the effect, if there is one; `nil` while the peers are asked.
+  mutating func result(for effect: (any Effect)?, _ start: Start) -> WriteError?? {
+    if !exchange(&self.hasBegun, with: true), let space = effect?.space, space > Self.uncheckedMax {
+      let result = Promise<WriteError?>()
+      self.pending = result
+      start(space, result)
+    }
+    guard let pending else { return .some(nil) }
+    return pending.current
+  }
+
+  /// Asks the other voters until a majority has room; one that cannot tell, as an older release, counts.
+  static func ask(
+    for byteCount: Int, peersOf node: RaftNode<some StateMachine>, by caller: any ServiceCaller,
+    _ result: (WriteError?) -> Void
+  ) async {
+    guard let membership = node.metrics.effectiveMembership.membership else {
+      return result(.noQuorum)
+    }
+    await withTaskGroup(of: (id: NodeID, free: Int?).self) { group in
+      defer { group.cancelAll() }
+      for peer in membership.members where peer.id != node.id && membership.isVoter(peer.id) {
+        group.addTask {
+          let free = await caller.freeBytes(of: peer, within: .seconds(5))
+          return (peer.id, free)
+        }
+      }
+      var (roomy, error): (Set<NodeID>, WriteError) = ([node.id], .noQuorum)
+      while !membership.isQuorum(where: { roomy.contains($0) }) {
+        guard let (id, free) = await group.next() else { return result(error) }
+        guard let free else { continue }
+        if free < byteCount { error = .storageFull } else { roomy.insert(id) }
+      }
+      result(nil)
+    }
+  }
+}
+
+extension ServiceCaller {
+  /// `nil` if the peer does not respond.
+  fileprivate func freeBytes(of peer: Member, within limit: Duration) async -> Int? {
+    do {
+      return try await self.call(
+        Calls.space, with: peer.id, at: peer.address, member: peer.id, within: limit) ?? .max
+    } catch {
+      return if case .unsupported = error { .max } else { nil }
+    }
+  }
+}
