@@ -250,7 +250,8 @@ final class SharedLog: Sendable {
       let path = FilePath.joining(self.directory.layout.root, "PROBE")
       let file = try self.directory.fileSystem.open(path, .createIfMissing)
       defer { file.close() }
-      try file.write([1], at: 0)
+      // A device rejects a short write to a bad block.
+      try file.write([UInt8](repeating: 1, count: 4096), at: 0)
       try file.sync()
     } catch {
       guard error.code == .noSpace || error.operation == .open else { throw StorageError(error) }

@@ -122,6 +122,17 @@ struct SharedStoreTests {
     await run.store.close()
   }
 
+  @Test("A bad block in the file of the probe stops no log")
+  func badProbe() async throws {
+    let disk = SimulatedFileSystem(journal: .nothing)
+    let (run, path) = (try await Self.start(on: disk), SharedRun.directory + "/PROBE")
+    for _ in 0..<3 { try await run.store.probe() }
+    try disk.failReads(ofBlock: 0, in: path)
+    for _ in 0..<3 { try await run.store.probe() }
+    #expect(try !disk.readFile(at: path).isEmpty)
+    await run.store.close()
+  }
+
   @Test("A corrupt body costs only its group, also after its segment is gone")
   func corruptBody() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
