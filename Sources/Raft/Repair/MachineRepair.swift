@@ -57,6 +57,11 @@ extension RaftNode {
   package var availableMachineBytes: Int? {
     (self.core.worker.durability?.store as? any RepairableState)?.availableBytes
   }
+
+  package func logLackOfSpace(at peer: NodeID, needed: Int, free: Int) {
+    self.core.log(
+      .warning, "peer has no room for a change", ["peer": peer, "needed": needed, "free": free])
+  }
 }
 
 extension Repairer {

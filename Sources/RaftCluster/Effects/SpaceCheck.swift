@@ -32,19 +32,32 @@ struct SpaceCheck {
     guard let membership = node.metrics.effectiveMembership.membership else {
       return result(.noQuorum)
     }
-    await withTaskGroup(of: (id: NodeID, free: Int?).self) { group in
+    await withTaskGroup(of: (id: NodeID, free: Int?)?.self) { group in
       defer { group.cancelAll() }
-      for peer in membership.members where peer.id != node.id && membership.isVoter(peer.id) {
+      let peers = membership.members.filter { $0.id != node.id && membership.isVoter($0.id) }
+      for peer in peers {
         group.addTask {
           let free = await caller.freeBytes(of: peer, within: .seconds(5))
           return (peer.id, free)
         }
       }
       var (roomy, error): (Set<NodeID>, WriteError) = ([node.id], .noQuorum)
+      var open = peers.count
       while !membership.isQuorum(where: { roomy.contains($0) }) {
-        guard let (id, free) = await group.next() else { return result(error) }
+        defer { open -= 1 }
+        guard open > 0, let (id, free) = await group.next() ?? nil else { return result(error) }
         guard let free else { continue }
-        if free < byteCount { error = .storageFull } else { roomy.insert(id) }
+        guard free < byteCount else {
+          roomy.insert(id)
+          continue
+        }
+        node.logLackOfSpace(at: id, needed: byteCount, free: free)
+        error = .storageFull
+        // All writes wait meanwhile, so a silent voter gets little more time.
+        group.addTask {
+          await node.clock.sleep(for: node.configuration.electionTimeoutMin / 2)
+          return nil
+        }
       }
       result(nil)
     }

@@ -250,7 +250,11 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     }
     // This also compares the indexes with their table, but needs all their functions and collations.
     try self.run("PRAGMA ignore_check_constraints = ON", on: handle)
-    for table in try self.run(Self.tablesQuery, on: handle) {
+    // SQLite takes a name that begins like a number for the limit of a check of all tables.
+    let tables = try self.run(Self.tablesQuery, on: handle).map {
+      "+-0123456789".contains($0.first ?? "a") ? "1000" : $0
+    }
+    for table in Set(tables).sorted() {
       let findings =
         (try? self.run("PRAGMA integrity_check(\(Sandbox.quoted(table)))", on: handle)) ?? []
       if let finding = findings.first(where: { $0 != "ok" && !$0.contains(" value in ") }) {
