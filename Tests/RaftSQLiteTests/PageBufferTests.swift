@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftSQLite
 
-@Suite("Effects that follow each other closely", .realTime, .timeLimit(.minutes(5)))
+@Suite("Effects that follow each other closely", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct PageBufferTests {
   private static let insert: SQL = "INSERT INTO t VALUES (hex(randomblob(8)), zeroblob(300))"
   private static let count: SQL = "SELECT count(*) FROM t"

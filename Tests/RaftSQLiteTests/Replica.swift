@@ -86,13 +86,17 @@ final class Replica: @unchecked Sendable {
 
   /// Another replica with these files, as a crash of the process would leave them.
   func crashed() throws -> Replica {
-    let (copy, files) = (try Replica(), SystemFileSystem())
+    let files = SystemFileSystem()
+    // At once, since a timer soon writes the pages that are in memory.
+    let contents = try files.names(in: self.directory.path).filter { !$0.hasSuffix("-shm") }.map {
+      ($0, try files.readFile(at: "\(self.directory.path)/\($0)"))
+    }
+    let copy = try Replica()
     try copy.reopen {
       for name in try files.names(in: copy.directory.path) {
         try files.remove("\(copy.directory.path)/\(name)")
       }
-      for name in try files.names(in: self.directory.path) where !name.hasSuffix("-shm") {
-        let content = try files.readFile(at: "\(self.directory.path)/\(name)")
+      for (name, content) in contents {
         try files.replaceFile(at: "\(copy.directory.path)/\(name)", with: content)
       }
     }
