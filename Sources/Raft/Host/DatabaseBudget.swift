@@ -21,6 +21,7 @@ package final class DatabaseBudget: Sendable {
     /// How many have opened since the last sweep, and how many sweeps in a row were left out.
     var (openedCount, skippedSweeps) = (0, 0)
     var longCommandCount = 0
+    var lastTrim = ContinuousClock.now
 
     mutating func note(hasLongCommand: Bool, of account: DatabaseAccount) {
       guard exchange(&account.hasLongCommand, with: hasLongCommand) != hasLongCommand else {
@@ -249,5 +250,16 @@ package final class DatabaseBudget: Sendable {
       return idle
     }
     for account in idle { account.post(.sleep) }
+    self.trimHeapIfDue()
+  }
+
+  /// Caches move between threads, and the allocator would keep for each the most that it ever had.
+  private func trimHeapIfDue() {
+    let isDue = self.state.withLock { state in
+      guard state.lastTrim + .seconds(60) <= .now else { return false }
+      state.lastTrim = .now
+      return true
+    }
+    if isDue { try? self.commandThreads().submit { raft_trim_heap() } }
   }
 }
