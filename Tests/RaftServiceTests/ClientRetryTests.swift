@@ -48,7 +48,15 @@ private final class ScriptedServers: ServiceCaller, NodeClock {
 
   func now() -> Instant { Instant(nanoseconds: self.elapsed.nanoseconds) }
   func timestamp() -> Timestamp { .epoch }
-  func sleep(until deadline: Instant) {
+  func sleep(until deadline: Instant) async {
+    // A new address is greeted in another task, whose result cancels this wait.
+    if deadline - self.now() == .milliseconds(200) {
+      _ = await Promise<Void>().value(within: .seconds(5).scaled)
+    }
+    if !Task.isCancelled { self.advance(to: deadline) }
+  }
+
+  private func advance(to deadline: Instant) {
     self.time.withLock { $0 = max($0, .nanoseconds(deadline.nanoseconds)) }
   }
 
@@ -67,7 +75,7 @@ private final class ScriptedServers: ServiceCaller, NodeClock {
     case .fail(let error): return ClientMessage(header: ClientReply(error: error)).bytes
     case .transport(let error): throw error
     case .hang:
-      self.sleep(until: self.now() + limit)
+      self.advance(to: self.now() + limit)
       throw .timedOut
     }
   }
