@@ -84,6 +84,15 @@ struct ScriptTests {
         WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n LIMIT 1100) INSERT INTO u SELECT x FROM n;
         PRAGMA writable_schema = ON; UPDATE sqlite_master SET sql = 'CREATE INDEX i ON t (b)' WHERE name = 'i'
         """)
+    for (function, reason) in [("abs", "REINDEX"), ("missing", "no such function")] {
+      try expectError(
+        reason,
+        after: """
+          CREATE TABLE "1a" AS SELECT 1 AS a, 2 AS b; CREATE INDEX i ON "1a" (a);
+          CREATE TABLE u (x); CREATE INDEX j ON u (abs(x)); PRAGMA writable_schema = ON;
+          UPDATE sqlite_master SET sql = replace(replace(sql, '(a)', '(b)'), 'abs', '\(function)')
+          """)
+    }
     try expectError(
       "order",
       after: """
