@@ -41,9 +41,7 @@ struct EventMessages {
       let isNew = self.failing.insert(peer).inserted
       if isNew { self.warnings[peer, default: (time, 0)].count += 1 }
       if !isNew || self.warnings[peer]?.count ?? 0 > 5 { message.level = .debug }
-      if self.warnings[peer]?.count == 5 {
-        message.text += "; its changes are not logged for a minute"
-      }
+      if self.warnings[peer]?.count == 5 { message.fields["muted"] = "for up to a minute" }
     case .trouble(let peer, nil):
       self.failing.remove(peer)
       // The last visible message is a warning, since the next failure would be hidden.
