@@ -121,7 +121,7 @@ extension ClusterError {
     case .storageFull:
       self.init(
         .storageFull,
-        "the leader's disk is nearly full, or most servers have no room for the change")
+        "the leader's disk is nearly full, or no majority confirms room for the change")
     case .tooLarge(let bytes, let limit):
       self.init(.tooLarge, "the command takes \(bytes) bytes, and the limit is \(limit)")
     case .notEncodable(let reason), .invalid(let reason): self.init(.invalid, reason)

@@ -58,7 +58,8 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     table.handle(Calls.skip) { try replica($1.group).administration.respond(to: $0) }
     table.handle(Calls.space) { id, request in
       let node = try replica(request.group).node
-      return node.id == id ? node.availableMachineBytes : nil
+      guard node.id == id else { throw ClusterError(.unavailable, "this is not server \(id)") }
+      return node.availableMachineBytes
     }
     for call in [Calls.manage, Calls.manageMember] {
       table.handle(call) { try await replica($1.group).administration.respond(to: $0) }

@@ -41,18 +41,21 @@ struct SpaceCheck {
           return (peer.id, free)
         }
       }
-      var (roomy, error): (Set<NodeID>, WriteError) = ([node.id], .noQuorum)
+      var roomy: Set<NodeID> = [node.id]
+      var full: [(id: NodeID, free: Int)] = []
       var open = peers.count
       while !membership.isQuorum(where: { roomy.contains($0) }) {
         defer { open -= 1 }
-        guard open > 0, let (id, free) = await group.next() ?? nil else { return result(error) }
+        guard open > 0, let (id, free) = await group.next() ?? nil else {
+          for peer in full { node.logLackOfSpace(at: peer.id, needed: byteCount, free: peer.free) }
+          return result(full.isEmpty ? .noQuorum : .storageFull)
+        }
         guard let free else { continue }
         guard free < byteCount else {
           roomy.insert(id)
           continue
         }
-        node.logLackOfSpace(at: id, needed: byteCount, free: free)
-        error = .storageFull
+        full.append((id, free))
         // All writes wait meanwhile, so a silent voter gets little more time.
         group.addTask {
           await node.clock.sleep(for: node.configuration.electionTimeoutMin / 2)
