@@ -67,12 +67,41 @@ struct HealthTests {
     try await TestCluster.run(Tally()) { cluster in
       let server = try cluster[1]
       try await server.write(1)
-      try cluster.disk(1).failNext(.rename, with: .noSpace)
-      for problems in [["snapshot_failing": false], [:]] {
-        server.node.triggers.buildSnapshot()
-        try await cluster.advance(by: .seconds(1))
-        #expect(await Self.problems(of: server) == problems)
+      // The second snapshot has the index of the first.
+      for build in [server.node.triggers.buildSnapshot, server.node.core.rebuildSnapshot] {
+        try cluster.disk(1).failNext(.rename, with: .noSpace)
+        for problems in [["snapshot_failing": false], [:]] {
+          build()
+          try await cluster.advance(by: .seconds(1))
+          #expect(await Self.problems(of: server) == problems)
+        }
       }
+    }
+  }
+
+  @Test("A host names the failed snapshot of a group")
+  func failedSnapshotOfGroup() async throws {
+    try await TestCluster.runHosts(machine: Self.machine) { hosts in
+      try await hosts[1].createGroup("a")
+      let group = try await hosts[1].group("a")
+      try await group.write(1)
+      try await hosts.advance(by: .seconds(1))
+      try hosts.disk(1).failNext(.rename, with: .noSpace)
+      for problems in [["snapshot_failing": false], [:]] {
+        group.node.triggers.buildSnapshot()
+        try await hosts.advance(by: .seconds(2))
+        #expect(try await Self.problems(of: hosts[1].registry) == problems)
+      }
+    }
+  }
+
+  @Test("A server does not report free space in the name of another")
+  func spaceOfAnother() async throws {
+    try await TestCluster.run(Tally()) { cluster in
+      let request = ServiceRequest(name: Calls.space.name, body: [UInt8](message: 2 as NodeID))
+      #expect(try await cluster[2].replica.calls.respond(to: request) != nil)
+      let other = try cluster[3].replica.calls
+      await #expect(throws: ClusterError.self) { try await other.respond(to: request) }
     }
   }
 

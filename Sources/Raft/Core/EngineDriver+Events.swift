@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 extension EntryKind {
   /// Whether clients create such entries, so that their number is unbounded.
   fileprivate var isOfClients: Bool {
@@ -18,6 +20,9 @@ extension EngineDriver {
       self.step(.transferResponded(nil, from: peer, under: vote))
       // The transfer target is unreachable, perhaps as the whole cluster stops, so do not wait.
       if self.isTransferringBeforeShutdown { self.failure = .shutdown }
+    case .input(.snapshotBuilt(let meta)):
+      self.core.snapshotFailures.withLock { $0.snapshot = .none }
+      self.step(.snapshotBuilt(meta))
     case .input(let input):
       self.step(input)
     case .workerReport(let input):

@@ -29,8 +29,8 @@ final class RaftCore: Sendable {
   /// While the newest snapshot is missing: how many builds had failed before.
   let failuresBeforeLostSnapshot = Guarded<Int?>(nil)
   /// How many snapshots could not be built, how many of them for lack of space, and the last error
-  /// with the snapshot that was the newest then.
-  let snapshotFailures = Guarded((count: 0, fullCount: 0, reason: "", snapshot: LogID?.none))
+  /// with the snapshot that was the newest then; a successful build forgets that one.
+  let snapshotFailures = Guarded((count: 0, fullCount: 0, reason: "", snapshot: LogID??.none))
   let machine: any UntypedMachine
   let worker: MachineWorker
   let notices: CallbackQueue
@@ -157,7 +157,7 @@ final class RaftCore: Sendable {
     let reason = "\(error)"
     let isFull = (error as? StorageError)?.kind == .full
     self.snapshotFailures.withLock {
-      $0 = ($0.count + 1, $0.fullCount + (isFull ? 1 : 0), reason, snapshot)
+      $0 = ($0.count + 1, $0.fullCount + (isFull ? 1 : 0), reason, .some(snapshot))
     }
     if case EncodingError.invalidValue(_, let context) = error {
       self.log(.error, "snapshot failed", ["reason": context.debugDescription])

@@ -32,10 +32,10 @@ extension RaftNode {
       ?? problems
   }
 
-  /// Why the last snapshot has failed; `nil` if a newer one exists.
+  /// Why the last snapshot has failed; `nil` if one was built or installed since.
   package var snapshotFailure: String? {
     let failures = self.core.snapshotFailures.withLock { $0 }
-    return failures.count > 0 && failures.snapshot == self.metrics.snapshot ? failures.reason : nil
+    return failures.snapshot == .some(self.metrics.snapshot) ? failures.reason : nil
   }
 
   /// The reported problem that keeps the replica from this duty; cheap enough for each request.
