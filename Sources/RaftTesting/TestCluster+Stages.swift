@@ -62,11 +62,13 @@ extension TestCluster {
   }
 
   /// Lets the syncs of one server block while the time goes on, or those of none.
-  package func hangDisk(of number: Int?) {
+  ///
+  /// Any work that takes longer than `limit` in real time counts as blocked, also on other servers.
+  package func hangDisk(of number: Int?, limit: Duration = .milliseconds(2)) {
     for (id, server) in self.site.servers.withLock({ $0 }) {
       server.disk.setHanging(Int(id.rawValue) == number)
     }
-    self.site.clock.setPassesStuckWork(number != nil)
+    self.site.clock.passStuckWork(after: number == nil ? nil : limit)
   }
 
   /// The error with which a server has ended by itself.

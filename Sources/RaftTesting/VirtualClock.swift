@@ -34,6 +34,8 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
     var holds = 0
     /// While a disk hangs: how many holds are taken to wait for it.
     var stuckHolds: Int?
+    /// After how many real nanoseconds they are.
+    var stuckAfter: Int64?
     /// How many sleeps and calls of the test wait for the time to move.
     var demand = 0
     /// How many writes and reads of the test and the application are under way.
@@ -108,7 +110,7 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
   private func serve() {
     self.state.withLock { $0.thread = pthread_self() }
     while self.isOnThread {
-      let limit: Int64? = self.state.withLock { $0.stuckHolds == nil ? nil : 2_000_000 }
+      let limit = self.state.withLock { $0.stuckAfter }
       switch self.state.wait(atMost: limit, for: { $0.nextTurn() }) {
       case .run(let job): job.runSynchronously(on: self.asUnownedTaskExecutor())
       case .resume(let continuation): continuation.resume()
@@ -201,8 +203,13 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
     }
   }
 
-  /// Sets whether the time goes on past work that takes more than two real milliseconds.
-  func setPassesStuckWork(_ passes: Bool) { self.change { $0.stuckHolds = passes ? 0 : nil } }
+  /// Lets the time go on past work that takes more than this real time, or past none.
+  func passStuckWork(after limit: Duration?) {
+    self.change { state in
+      state.stuckHolds = limit == nil ? nil : 0
+      state.stuckAfter = limit.map { Int64($0 / .nanoseconds(1)) }
+    }
+  }
 
   /// Only the body's own task counts: a subscriber beside it would let the time run all along.
   func beginWait() -> Bool {

@@ -80,7 +80,7 @@ struct AutopilotSpareTests {
       let disk = try cluster.disk(3)
       switch fault {
       case .paused: Self.pause(try cluster[3])
-      case .stalledDisk: cluster.hangDisk(of: 3)
+      case .stalledDisk: cluster.hangDisk(of: 3, limit: .seconds(1))
       case .fullDisk:
         disk.capacity = 1 << 40
         disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + 1000

@@ -46,7 +46,7 @@ struct HealthTests {
     try await TestCluster.run(Tally()) { cluster in
       let server = try cluster[1]
       try await server.transferLeadership(to: 1)
-      if isDead { try await cluster.crash(2) } else { cluster.hangDisk(of: 2) }
+      if isDead { try await cluster.crash(2) } else { cluster.hangDisk(of: 2, limit: .seconds(1)) }
       try await server.write(1)
       let transfer = cluster.task {
         try await server.transferLeadership(to: 2, within: .seconds(3))
@@ -231,7 +231,7 @@ struct HealthTests {
       for name in ["a", "b"] { try await hosts[1].createGroup(name) }
       let (host, disk) = try (hosts[3], hosts.disk(3))
       try await host.registry.transferLeadership(to: 3)
-      hosts.hangDisk(of: 3)
+      hosts.hangDisk(of: 3, limit: .seconds(1))
       try await hosts.wait { await Self.problems(of: host.registry)["disk_stalled"] == true }
       try await hosts.wait {
         try hosts[1].registry.node.isLeader || hosts[2].registry.node.isLeader
