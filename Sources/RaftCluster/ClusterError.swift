@@ -9,7 +9,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case unavailable
     /// Too many writes wait, or too many idempotency keys are stored. Retry later.
     case overloaded
-    /// The leader's disk is nearly full, or most servers have no room for a large change.
+    /// The leader's disk is nearly full, or no majority confirms room for a large change.
     case storageFull
     /// The request is not valid, or the command cannot be encoded.
     case invalid

@@ -34,6 +34,8 @@ public struct Triggers: Sendable {
   package func timeSkipped() { self.core.post(.input(.timeSkipped)) }
 
   /// Builds a snapshot of the applied state, if it is newer than the last one.
+  ///
+  /// It includes the writes that this node has acknowledged; `metrics.snapshot` shows when it is stored.
   public func buildSnapshot() {
     self.core.post(.input(.snapshotRequested))
   }

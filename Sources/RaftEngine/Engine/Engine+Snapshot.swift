@@ -25,6 +25,7 @@ extension Engine {
   }
 
   mutating func considerSnapshot() {
+    if self.isSnapshotWanted { self.snapshotRequested() }
     if self.snapshotIsDue() { self.buildSnapshot() }
   }
 
@@ -35,17 +36,15 @@ extension Engine {
       self.isSnapshotWanted = true
     } else {
       self.buildSnapshot()
+      // A writer gets its response before the engine learns that the entry is applied.
+      self.isSnapshotWanted = !self.isBuildingSnapshot && self.applying.isAfter(self.applied)
     }
   }
 
   /// Ends an attempt to build a snapshot, and begins the next one if it was requested or is due.
   private mutating func snapshotAttempted() {
     self.isBuildingSnapshot = false
-    if self.isSnapshotWanted {
-      self.isSnapshotWanted = false
-      self.buildSnapshot()
-    }
-    if !self.isBuildingSnapshot { self.considerSnapshot() }
+    self.considerSnapshot()
   }
 
   mutating func snapshotBuildFailed() {
@@ -235,6 +234,7 @@ extension Engine {
     self.applied = logID
     self.bytesApplied = 0
     self.growth.clear()
+    if self.isSnapshotWanted { self.snapshotRequested() }
     guard case .following(var following) = self.role, let requestID = following.installing else {
       return
     }

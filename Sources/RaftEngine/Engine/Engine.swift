@@ -95,7 +95,7 @@ package struct Engine: Hashable, Sendable {
   /// When idle peers are sent a commit index that no append has carried; `nil` if none needs it.
   package internal(set) var commitNoticeDue: Instant?
   var isBuildingSnapshot = false
-  /// Whether another snapshot was requested while one is being built.
+  /// Whether a requested snapshot waits for the present build, or for entries that are being applied.
   var isSnapshotWanted = false
   /// Whether the next snapshot is built even if it reaches no further than the last one.
   package var isSnapshotCorrupt = false

@@ -43,6 +43,19 @@ struct PurgeTests {
     #expect(leader.advance(by: 50).first == .purge(through: Self.own.at(11)))
   }
 
+  @Test("A request that overtakes the report of an applied entry counts", arguments: [false, true])
+  func earlyRequest(isBuilding: Bool) {
+    var leader = Self.behind(extra: 0)
+    if !isBuilding { _ = self.built(&leader, at: 11) }
+    _ = leader.propose(2)
+    leader.replicate(to: 3)
+    #expect(leader.step(.snapshotRequested) == [])
+    if isBuilding { _ = self.built(&leader, at: 11) }
+    #expect(leader.step(.applied(through: Self.own.at(12))) == [.buildSnapshot])
+    _ = self.built(&leader, at: 12)
+    #expect(leader.step(.applied(through: Self.own.at(13))) == [])
+  }
+
   @Test("It keeps no more than so many entries")
   func limit() {
     var leader = Self.behind(extra: 4)

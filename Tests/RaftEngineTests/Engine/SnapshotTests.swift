@@ -158,6 +158,19 @@ struct SnapshotTests {
     #expect(follower.step(.elapsed).count == 1)
   }
 
+  @Test("An installed snapshot satisfies a request that arrives meanwhile")
+  func requestedMeanwhile() {
+    var follower = Fixture.follower()
+    let meta = Self.meta(Self.one.at(9))
+    _ = self.offer(meta, to: &follower)
+    _ = follower.step(.snapshotReceived(meta, RequestID(1)))
+    var requested = follower
+    #expect(requested.step(.snapshotRequested) == [])
+    let installed = Input.snapshotInstalled(through: Self.one.at(9))
+    #expect(requested.step(installed) == follower.step(installed))
+    #expect(requested.engine == follower.engine)
+  }
+
   @Test("Entries that follow a snapshot are applied after it")
   func appliesBehind() {
     var follower = Fixture.follower()
