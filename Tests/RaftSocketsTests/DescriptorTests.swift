@@ -89,10 +89,10 @@ struct DescriptorTests {
       ProcessLimit.descriptors.set(to: openDescriptors() + 20)
       while case let descriptor = dup(0), descriptor >= 0 { spare.append(descriptor) }
       close(spare.removeLast())
-      let second = try await connect(to: listener.address, on: serving)
-      try await second.write([2])
       // It tries again every 100 ms, however long this task waits for its turn.
       let start = ContinuousClock.now
+      let second = try await connect(to: listener.address, on: serving)
+      try await second.write([2])
       var times = 0
       while times == 0 { times = try await serving.run { listener.timesOutOfDescriptors } }
       let tries = 2 + Int((ContinuousClock.now - start) / .milliseconds(100))
