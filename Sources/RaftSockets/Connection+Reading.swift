@@ -35,7 +35,9 @@ extension Connection: EventSource {
 
   func ready(_ readiness: Readiness) {
     if self.wantsBytes {
-      if !readiness.isDisjoint(with: [.readable, .failed, .hungUp]) { self.receive() }
+      if !readiness.isDisjoint(with: [.readable, .failed, .hungUp]), !self.postponesHandshake {
+        self.receive()
+      }
     } else if readiness.contains(.failed) {
       let code = SystemSocket.pendingError(of: self.descriptor)
       self.close(because: .broken(code: code == 0 ? ECONNRESET : code))
@@ -51,6 +53,7 @@ extension Connection: EventSource {
     for _ in 0..<4 {
       let count = recv(self.descriptor, self.core.scratch.baseAddress, self.core.scratch.count, 0)
       if count > 0 {
+        self.hasReceived = true
         self.lastRead = self.core.now
         if let channel = self.channel, self.securityFailure == nil {
           channel.take(UnsafeRawBufferPointer(rebasing: self.core.scratch[..<count]))

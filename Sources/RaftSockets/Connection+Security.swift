@@ -87,12 +87,27 @@ extension Connection {
 
   // MARK: Receiving
 
+  /// The nanoseconds of handshakes after which a turn of the loop serves no more new clients.
+  private static let handshakeTimeMax: UInt64 = 10_000_000
+
+  /// Whether received bytes stay in the socket, which a later turn reports again.
+  ///
+  /// Otherwise, many clients that connect at once would hold up a leader's heartbeats until another
+  /// is elected. The first bytes of a plain connection wait too, since they may begin a handshake.
+  var postponesHandshake: Bool {
+    guard self.core.handshakeTime >= Self.handshakeTimeMax else { return false }
+    guard let channel = self.channel else { return !self.hasReceived }
+    return channel.isServer && !channel.isReady
+  }
+
   /// Decrypts what has arrived, and delivers it.
   func open(_ channel: any SecureChannel) {
     while self.isOpen, self.wantsBytes, self.securityFailure == nil {
       let wasReady = channel.isReady
+      let start = wasReady ? nil : MonotonicClock.now()
       let opening = channel.decrypt(into: self.core.scratch)
       self.sendOutgoing(of: channel)
+      if let start { self.core.handshakeTime += MonotonicClock.now() - start }
       if !wasReady, channel.isReady { self.becameReady(channel) }
       switch opening {
       case .bytes(let count): self.deliver(count)

@@ -42,6 +42,7 @@ public final class Connection {
   var writing = Writing.open
   var wasFull = false
   var isReadingPaused = false
+  var hasReceived = false
   var hasReachedEnd = false
   /// Set by a graceful close: how many more received bytes are discarded before the connection is
   /// closed.
