@@ -26,9 +26,17 @@ extension Connection: EventSource {
   /// the loop's next turn.
   public var isStale: Bool {
     guard self.isOpen, self.writing == .open, !self.hasReachedEnd else { return true }
+    return self.nextInput != .nothing
+  }
+
+  /// What a socket has to read; an error counts as the end.
+  enum Input { case nothing, bytes, end }
+
+  var nextInput: Input {
     var byte: UInt8 = 0
     let count = recv(self.descriptor, &byte, 1, Int32(MSG_PEEK) | Int32(MSG_DONTWAIT))
-    return count >= 0 || (errno != EAGAIN && errno != EWOULDBLOCK)
+    if count > 0 { return .bytes }
+    return count < 0 && (errno == EAGAIN || errno == EWOULDBLOCK) ? .nothing : .end
   }
 
   var wantsBytes: Bool { !self.isReadingPaused && !self.hasReachedEnd }

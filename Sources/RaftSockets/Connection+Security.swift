@@ -9,6 +9,10 @@ extension Connection {
     received: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0)
   ) {
     precondition(self.channel == nil, "a connection is encrypted only once")
+    // Serving clients that have given up would make the next ones give up, too.
+    if channel.isServer, self.nextInput == .end {
+      return self.close(because: .broken(code: ECONNRESET))
+    }
     self.channel = channel
     channel.take(received)
     self.open(channel)
@@ -87,15 +91,11 @@ extension Connection {
 
   // MARK: Receiving
 
-  /// The nanoseconds of handshakes after which a turn of the loop serves no more new clients.
-  private static let handshakeTimeMax: UInt64 = 10_000_000
-
   /// Whether received bytes stay in the socket, which a later turn reports again.
   ///
-  /// Otherwise, many clients that connect at once would hold up a leader's heartbeats until another
-  /// is elected. The first bytes of a plain connection wait too, since they may begin a handshake.
+  /// The first bytes of a plain connection wait too, since they may begin a handshake.
   var postponesHandshake: Bool {
-    guard self.core.handshakeTime >= Self.handshakeTimeMax else { return false }
+    guard self.core.handshakes.isSpent else { return false }
     guard let channel = self.channel else { return !self.hasReceived }
     return channel.isServer && !channel.isReady
   }
@@ -107,7 +107,7 @@ extension Connection {
       let start = wasReady ? nil : MonotonicClock.now()
       let opening = channel.decrypt(into: self.core.scratch)
       self.sendOutgoing(of: channel)
-      if let start { self.core.handshakeTime += MonotonicClock.now() - start }
+      if let start { self.core.handshakes.spend(nanoseconds: MonotonicClock.now() - start) }
       if !wasReady, channel.isReady { self.becameReady(channel) }
       switch opening {
       case .bytes(let count): self.deliver(count)

@@ -38,7 +38,8 @@ final class ListeningSource: EventSource {
 
   func ready(_ readiness: Readiness) {
     // Accept a limited number in each turn, so that existing connections are served.
-    for _ in 0..<64 where !self.isClosed && !self.isPaused && self.retry == nil {
+    let limit = self.loop.core.handshakes.accepts
+    for _ in 0..<limit where !self.isClosed && !self.isPaused && self.retry == nil {
       guard SystemSocket.hasDescriptors(beside: self.descriptor, leaving: self.freeShare) else {
         return self.waitForDescriptors()
       }

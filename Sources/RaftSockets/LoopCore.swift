@@ -36,8 +36,7 @@ final class LoopCore {
   let scratch = UnsafeMutableRawBufferPointer.allocate(byteCount: 128 << 10, alignment: 64)
   private(set) var now = MonotonicClock.now()
   private(set) var isStopping = false
-  /// The nanoseconds that handshakes have taken in this turn.
-  var handshakeTime: UInt64 = 0
+  var handshakes = HandshakeBudget()
   private var timers = TimerQueue<() -> Void>()
   /// The watched descriptors; other threads may wake it.
   let queue: raft_queue
@@ -141,7 +140,7 @@ final class LoopCore {
     let timeout = timeLimit == .poll ? 0 : self.timeout()
     let count = raft_wait(self.queue, self.events, Int32(Self.eventsMax), timeout)
     self.now = MonotonicClock.now()
-    self.handshakeTime = 0
+    self.handshakes.beginTurn()
     precondition(count >= 0 || errno == EINTR, "waiting for events failed: errno \(errno)")
     guard count > 0 else { return }
     for index in 0..<Int(count) {

@@ -1,5 +1,6 @@
-import RaftSockets
 import Testing
+
+@testable import RaftSockets
 
 /// Connections whose handshakes each take longer than a turn of the loop allows.
 private final class SlowHandshakes: ConnectionHandler {
@@ -54,8 +55,10 @@ private final class EchoingChannel: SecureChannel {
 
 @Suite("Handshakes", .timeLimit(.minutes(5)))
 struct HandshakeTests {
-  @Test("Slow handshakes that arrive together are spread over turns of the loop")
-  func spreadOverTurns() async throws {
+  /// Runs the body with a server that has accepted eight clients, and does not read yet.
+  private func withClients(
+    _ body: (LoopConfined<SlowHandshakes>, [AsyncConnection]) async throws -> Void
+  ) async throws {
     try await withLoop { loop in
       let server = LoopConfined(SlowHandshakes(), to: loop)
       let listener = try await Listener.bind(to: .loopback(port: 0), on: loop) {
@@ -64,6 +67,14 @@ struct HandshakeTests {
       var clients: [AsyncConnection] = []
       for _ in 0..<8 { clients.append(try await connect(to: listener.address, on: loop)) }
       while try await loop.run({ server.onLoop.connections.count }) < clients.count {}
+      try await body(server, clients)
+    }
+  }
+
+  @Test("Slow handshakes that arrive together are spread over turns of the loop")
+  func spreadOverTurns() async throws {
+    try await self.withClients { server, clients in
+      let loop = server.loop
       // The first message arrives on a plain connection, and the second within the handshake.
       for message: UInt8 in [1, 2] {
         for client in clients { try await client.write([message]) }
@@ -73,5 +84,34 @@ struct HandshakeTests {
         #expect(try await loop.run { server.onLoop.mostStepsInOneTurn } == 1)
       }
     }
+  }
+
+  @Test("A client that has already closed its connection gets no handshake")
+  func abandoned() async throws {
+    try await self.withClients { server, clients in
+      let loop = server.loop
+      for client in clients { await client.close() }
+      while try await loop.run({ server.onLoop.connections.contains { !$0.isStale } }) {}
+      try await loop.run {
+        let hello: [UInt8] = [1]
+        for each in server.onLoop.connections {
+          each.resumeReading()
+          hello.withUnsafeBytes { server.onLoop.connection(each, didReceive: $0.bytes) }
+        }
+      }
+      #expect(try await loop.run { server.onLoop.mostStepsInOneTurn } == 0)
+      #expect(try await loop.run { server.onLoop.connections.count(where: \.isOpen) } == 0)
+    }
+  }
+
+  @Test("Accepting stops while handshakes fill the turns, and then resumes gradually")
+  func accepting() {
+    var budget = HandshakeBudget()
+    let accepts = [9, 10, 30, 9, 0].map { (milliseconds: UInt64) in
+      budget.spend(nanoseconds: milliseconds * 1_000_000)
+      budget.beginTurn()
+      return budget.accepts
+    }
+    #expect(accepts == [64, 0, 0, 4, 8])
   }
 }
