@@ -95,9 +95,9 @@ extension Connection {
   ///
   /// The first bytes of a plain connection wait too, since they may begin a handshake.
   var postponesHandshake: Bool {
-    guard self.core.handshakes.isSpent else { return false }
+    guard self.handshakes?.isSpent(in: self.core.turn) == true else { return false }
     guard let channel = self.channel else { return !self.hasReceived }
-    return channel.isServer && !channel.isReady
+    return !channel.isReady
   }
 
   /// Decrypts what has arrived, and delivers it.
@@ -107,7 +107,9 @@ extension Connection {
       let start = wasReady ? nil : MonotonicClock.now()
       let opening = channel.decrypt(into: self.core.scratch)
       self.sendOutgoing(of: channel)
-      if let start { self.core.handshakes.spend(nanoseconds: MonotonicClock.now() - start) }
+      if let start {
+        self.handshakes?.spend(nanoseconds: MonotonicClock.now() - start, in: self.core.turn)
+      }
       if !wasReady, channel.isReady { self.becameReady(channel) }
       switch opening {
       case .bytes(let count): self.deliver(count)

@@ -34,6 +34,8 @@ public final class Connection {
   var outgoing = OutgoingQueue()
   /// The encryption; `nil` if the connection is plain.
   var channel: (any SecureChannel)?
+  /// The budget of the port that accepted the connection; `nil` for an outgoing one.
+  var handshakes: HandshakeBudget?
   /// Bytes that wait for the end of the handshake.
   var pendingPlaintext: [UInt8] = []
   var hasSentCloseNotify = false

@@ -1,23 +1,26 @@
-/// Limits the time that one turn of a loop spends on new clients.
+/// Limits the time that one turn of a loop spends on the new clients of one port.
 ///
-/// Otherwise, many clients that connect with TLS at once would hold up a leader's heartbeats, and
-/// all of them would time out together.
-struct HandshakeBudget {
+/// Otherwise, many clients that connect with TLS at once would hold up a leader's heartbeats and
+/// the probes at other ports, and all of them would time out together.
+final class HandshakeBudget {
   private static let nanosecondsMax: UInt64 = 10_000_000
   private static let acceptsMax = 64
 
-  /// How many connections each listener may accept in this turn.
-  private(set) var accepts = Self.acceptsMax
-  private var nanoseconds: UInt64 = 0
+  private var used: (turn: Int, nanoseconds: UInt64) = (0, 0)
+  private var lastSpentTurn: Int?
 
   /// Whether further handshakes must wait for a later turn.
-  var isSpent: Bool { self.nanoseconds >= Self.nanosecondsMax }
+  func isSpent(in turn: Int) -> Bool { self.lastSpentTurn == turn }
 
-  mutating func spend(nanoseconds: UInt64) { self.nanoseconds += nanoseconds }
+  func spend(nanoseconds: UInt64, in turn: Int) {
+    if self.used.turn != turn { self.used = (turn, 0) }
+    self.used.nanoseconds += nanoseconds
+    if self.used.nanoseconds >= Self.nanosecondsMax { self.lastSpentTurn = turn }
+  }
 
-  /// Renews the budget; accepting resumes gradually once the accepted clients have been served.
-  mutating func beginTurn() {
-    self.accepts = self.isSpent ? 0 : min(self.accepts + 4, Self.acceptsMax)
-    self.nanoseconds = 0
+  /// How many connections to accept: none until the earlier ones are served, then gradually more.
+  func accepts(in turn: Int) -> Int {
+    guard let spent = self.lastSpentTurn else { return Self.acceptsMax }
+    return min(4 * max(0, turn - spent - 1), Self.acceptsMax)
   }
 }

@@ -6,6 +6,7 @@ final class ListeningSource: EventSource {
   private let descriptor: Int32
   private let address: SocketAddress
   private let accepting: Listener.Accepting
+  private let handshakes = HandshakeBudget()
   private var token: SourceToken?
   private var isClosed = false
   private var isPaused = false
@@ -38,7 +39,7 @@ final class ListeningSource: EventSource {
 
   func ready(_ readiness: Readiness) {
     // Accept a limited number in each turn, so that existing connections are served.
-    let limit = self.loop.core.handshakes.accepts
+    let limit = self.handshakes.accepts(in: self.loop.core.turn)
     for _ in 0..<limit where !self.isClosed && !self.isPaused && self.retry == nil {
       guard SystemSocket.hasDescriptors(beside: self.descriptor, leaving: self.freeShare) else {
         return self.waitForDescriptors()
@@ -56,6 +57,7 @@ final class ListeningSource: EventSource {
     let peer = SystemSocket.peerAddress(of: descriptor) ?? self.address
     do {
       let connection = try Connection(descriptor: descriptor, peer: peer, loop: self.loop)
+      connection.handshakes = self.handshakes
       self.accepting(connection)
       precondition(
         connection.handler != nil || !connection.isOpen,

@@ -36,7 +36,8 @@ final class LoopCore {
   let scratch = UnsafeMutableRawBufferPointer.allocate(byteCount: 128 << 10, alignment: 64)
   private(set) var now = MonotonicClock.now()
   private(set) var isStopping = false
-  var handshakes = HandshakeBudget()
+  /// The number of the present turn.
+  private(set) var turn = 0
   private var timers = TimerQueue<() -> Void>()
   /// The watched descriptors; other threads may wake it.
   let queue: raft_queue
@@ -140,7 +141,7 @@ final class LoopCore {
     let timeout = timeLimit == .poll ? 0 : self.timeout()
     let count = raft_wait(self.queue, self.events, Int32(Self.eventsMax), timeout)
     self.now = MonotonicClock.now()
-    self.handshakes.beginTurn()
+    self.turn += 1
     precondition(count >= 0 || errno == EINTR, "waiting for events failed: errno \(errno)")
     guard count > 0 else { return }
     for index in 0..<Int(count) {

@@ -55,25 +55,29 @@ private final class EchoingChannel: SecureChannel {
 
 @Suite("Handshakes", .timeLimit(.minutes(5)))
 struct HandshakeTests {
-  /// Runs the body with a server that has accepted eight clients, and does not read yet.
+  /// Runs the body with a server that has eight clients at each port, and does not read yet.
   private func withClients(
-    _ body: (LoopConfined<SlowHandshakes>, [AsyncConnection]) async throws -> Void
+    ports: Int = 1, _ body: (LoopConfined<SlowHandshakes>, [AsyncConnection]) async throws -> Void
   ) async throws {
     try await withLoop { loop in
       let server = LoopConfined(SlowHandshakes(), to: loop)
-      let listener = try await Listener.bind(to: .loopback(port: 0), on: loop) {
-        server.onLoop.accept($0)
-      }
       var clients: [AsyncConnection] = []
-      for _ in 0..<8 { clients.append(try await connect(to: listener.address, on: loop)) }
+      for _ in 0..<ports {
+        let listener = try await Listener.bind(to: .loopback(port: 0), on: loop) {
+          server.onLoop.accept($0)
+        }
+        for _ in 0..<8 { clients.append(try await connect(to: listener.address, on: loop)) }
+      }
       while try await loop.run({ server.onLoop.connections.count }) < clients.count {}
       try await body(server, clients)
     }
   }
 
-  @Test("Slow handshakes that arrive together are spread over turns of the loop")
-  func spreadOverTurns() async throws {
-    try await self.withClients { server, clients in
+  @Test(
+    "Slow handshakes are spread over turns of the loop, each of which serves all ports",
+    arguments: [1, 2])
+  func spreadOverTurns(ports: Int) async throws {
+    try await self.withClients(ports: ports) { server, clients in
       let loop = server.loop
       // The first message arrives on a plain connection, and the second within the handshake.
       for message: UInt8 in [1, 2] {
@@ -81,7 +85,7 @@ struct HandshakeTests {
         try await loop.run { for each in server.onLoop.connections { each.resumeReading() } }
         for client in clients { #expect(try await client.read() == [message]) }
         try await loop.run { for each in server.onLoop.connections { each.pauseReading() } }
-        #expect(try await loop.run { server.onLoop.mostStepsInOneTurn } == 1)
+        #expect(try await loop.run { server.onLoop.mostStepsInOneTurn } == ports)
       }
     }
   }
@@ -106,11 +110,10 @@ struct HandshakeTests {
 
   @Test("Accepting stops while handshakes fill the turns, and then resumes gradually")
   func accepting() {
-    var budget = HandshakeBudget()
-    let accepts = [9, 10, 30, 9, 0].map { (milliseconds: UInt64) in
-      budget.spend(nanoseconds: milliseconds * 1_000_000)
-      budget.beginTurn()
-      return budget.accepts
+    let budget = HandshakeBudget()
+    let accepts = [9, 10, 30, 9, 9].enumerated().map { (turn: Int, milliseconds: UInt64) in
+      budget.spend(nanoseconds: milliseconds * 1_000_000, in: turn)
+      return budget.accepts(in: turn + 1)
     }
     #expect(accepts == [64, 0, 0, 4, 8])
   }
