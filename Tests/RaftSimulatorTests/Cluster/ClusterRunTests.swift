@@ -40,6 +40,13 @@ struct ClusterRunTests {
     }
   }
 
+  @Test("Of two voters, the rolled-back one re-elects its leader and is refilled", .exitsProcess)
+  func rollbackOfOneOfTwo() async {
+    await #expect(processExitsWith: .success) {
+      #expect(Self.run(821, .chaos, steps: 30_000).coverage.refills > 3)
+    }
+  }
+
   @Test("Dead voters are removed and return, and those behind a partition are kept", .exitsProcess)
   func deadVoters() async {
     await #expect(processExitsWith: .success) {

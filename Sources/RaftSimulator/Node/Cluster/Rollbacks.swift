@@ -104,9 +104,19 @@ final class Rollbacks: @unchecked Sendable {
   }
 
   /// Checks that a server which knows of its loss grants no vote before it has the entries again.
-  func watchingVote(of id: NodeID, _ reply: @escaping Reply<VoteResponse>) -> Reply<VoteResponse> {
+  ///
+  /// It may re-elect its leader if that has the entries, and no other can be elected without it.
+  func watching(_ request: VoteRequest, at id: NodeID, _ reply: @escaping Reply<VoteResponse>)
+    -> Reply<VoteResponse>
+  {
     guard let process = self.cluster.network.server(of: id).process, let lost = process.reportedLoss
     else {
+      return reply
+    }
+    let (candidate, metrics) = (request.vote.leader.node, process.node.metrics)
+    if candidate == metrics.vote.leader.node, request.lastLogID.isAtLeast(lost),
+      metrics.effectiveMembership.membership?.isQuorum(where: { $0 != candidate }) == false
+    {
       return reply
     }
     return { result in
