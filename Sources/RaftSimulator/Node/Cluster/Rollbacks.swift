@@ -113,9 +113,9 @@ final class Rollbacks: @unchecked Sendable {
     else {
       return reply
     }
-    let (candidate, metrics) = (request.vote.leader.node, process.node.metrics)
-    if candidate == metrics.vote.leader.node, request.lastLogID.isAtLeast(lost),
-      metrics.effectiveMembership.membership?.isQuorum(where: { $0 != candidate }) == false
+    let candidate = request.vote.leader.node
+    if candidate == self.last?.vote.leader.node, request.lastLogID.isAtLeast(lost),
+      self.record.committed.membership?.isQuorum(where: { $0 != candidate }) == false
     {
       return reply
     }
