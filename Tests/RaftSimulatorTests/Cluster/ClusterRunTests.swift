@@ -48,6 +48,13 @@ struct ClusterRunTests {
     }
   }
 
+  @Test("A copy that the network makes of a rejected removal may succeed", .exitsProcess)
+  func duplicatedRemoval() async {
+    await #expect(processExitsWith: .success) {
+      #expect(Self.run(876, .chaos, steps: 12_000).coverage.messagesDuplicated > 0)
+    }
+  }
+
   @Test("Dead voters are removed and return, and those behind a partition are kept", .exitsProcess)
   func deadVoters() async {
     await #expect(processExitsWith: .success) {

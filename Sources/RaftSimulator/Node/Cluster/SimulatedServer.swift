@@ -1,5 +1,6 @@
 import Raft
 import RaftCluster
+import Synchronization
 
 /// What a `RaftServer` runs beside its node, for one run of that node.
 final class SimulatedServer: Sendable {
@@ -74,6 +75,7 @@ extension SimulatedTransport: ServiceCaller {
     }
     let request = ServiceRequest(name: name, body: body)
     let connection = SimulatedConnection(network: self.network, process: self.process, to: id)
+    let hasArrived = Atomic(false)
     // Only transcripts look at the kind.
     let response: Response = try await connection.exchange(
       .init(.read, "\(name) call", "\(body.count) bytes"), within: limit
@@ -83,6 +85,7 @@ extension SimulatedTransport: ServiceCaller {
         return
       }
       guard let server = host.process?.server else { return }
+      if hasArrived.exchange(true, ordering: .relaxed) { Self.countCopy(of: request, world) }
       Task { reply(.success(await Self.deliver(request, to: server, world))) }
     }
     guard let bytes = response.bytes else { throw .connectionLost("injected: lost") }
@@ -96,6 +99,16 @@ extension SimulatedTransport: ServiceCaller {
     var description: String { self.bytes.map { "\($0.count) bytes" } ?? "connection lost" }
   }
 
+  /// Counts a copy of a call as a request of its own.
+  ///
+  /// A real transport sends a call at most once, so the response says nothing about the copy.
+  private static func countCopy(of request: ServiceRequest, _ world: NodeWorld) {
+    guard request.name == "manage",
+      case .remove(let id)? = try? request.body.decoded(as: AdministrationCall.self).request
+    else { return }
+    world.removals[id, default: 0] += 1
+  }
+
   private static func deliver(
     _ request: ServiceRequest, to server: SimulatedServer, _ world: NodeWorld
   ) async -> Response {
@@ -104,12 +117,7 @@ extension SimulatedTransport: ServiceCaller {
     }
     if happens() {
       world.coverage.messagesDuplicated += 1
-      // A real transport sends a call at most once, so the response says nothing about this copy.
-      if request.name == "manage",
-        case .remove(let id)? = try? request.body.decoded(as: AdministrationCall.self).request
-      {
-        world.removals[id, default: 0] += 1
-      }
+      Self.countCopy(of: request, world)
       Task {
         await world.sleep(for: world.draw(0...1_500_000_000))
         _ = try? await server.calls.respond(to: request)
