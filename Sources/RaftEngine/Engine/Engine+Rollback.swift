@@ -15,9 +15,9 @@ extension Engine {
   /// Whether a rolled-back node may vote for the candidate: that is its last leader, has the lost
   /// entries, and is part of every quorum.
   ///
-  /// No other leader can have been elected without that candidate, so a forgotten vote does not
-  /// matter. Without this exception, a cluster of two would never elect a leader to resend the
-  /// entries.
+  /// Unless this node has also forgotten a change of the voters, no other leader can have been
+  /// elected without that candidate, so a forgotten vote does not matter. Without this exception, a
+  /// cluster of two would never elect a leader to resend the entries.
   func isSafeAfterRollback(toGrant request: VoteRequest) -> Bool {
     let candidate = request.vote.leader.node
     return candidate == self.vote.leader.node && request.lastLogID.isAtLeast(self.lostThrough)

@@ -58,6 +58,22 @@ struct RollbackTests {
     }
   }
 
+  @Test("A later leader that the old copy does not list prevents the re-election")
+  func laterLeader() {
+    let later = LeaderID.led(2, by: 3)
+    var node = Fixture.follower(of: .voters(1, 2))
+    _ = node.append([], after: Self.leader.at(2), under: Self.leader)
+    _ = node.append([], after: later.at(3), under: later)
+    _ = node.flush()
+    for candidate: UInt64 in [2, 3] {
+      let responses = node.askVote(.led(3, by: candidate), last: later.at(3)) + node.flush()
+      #expect(!Self.isGranted(responses))
+    }
+    _ = node.append(
+      [Self.leader.run(1...2), later.run(3...3)], after: Self.first.at(0), under: later)
+    #expect(Self.isGranted(node.askVote(.led(3, by: 2), last: later.at(3)) + node.flush()))
+  }
+
   @Test("A node that only lags still votes")
   func lags() {
     var node = Fixture.follower()
