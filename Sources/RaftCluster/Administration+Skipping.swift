@@ -17,20 +17,26 @@ extension Administration {
       self.node.metrics.committedMembership.membership?.skippedEntries[index]
     }
     guard state() != true else { return }
+    var isProposed = false
     do throws(ClusterError) {
       try await self.survey(index, until: deadline) { $0.contains(where: \.isWaiting) }
       try await self.perform(.skip(index, isDecided: false), within: deadline.remaining)
+      isProposed = true
       try await self.survey(index, until: deadline) {
         $0.allSatisfy { $0.isWaiting && $0.isListed }
       }
+      try await self.perform(.skip(index, isDecided: true), within: deadline.remaining)
     } catch {
       guard state() != true else { return }
-      if error.kind == .invalid, state() == false {
-        try await self.perform(.skip(index, isDecided: nil), within: deadline.remaining)
+      guard isProposed || state() == false else { throw error }
+      if error.kind == .invalid,
+        (try? await self.perform(.skip(index, isDecided: nil), within: deadline.remaining)) != nil
+      {
+        throw error
       }
-      throw error
+      throw ClusterError(
+        .outcomeUnknown, "the replicas may wait until the skip is repeated: \(error.message)")
     }
-    try await self.perform(.skip(index, isDecided: true), within: deadline.remaining)
   }
 
   /// Waits until all replicas respond as wanted; throws `invalid` if one may have applied the entry.

@@ -49,7 +49,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
       isUncertain = isUncertain || error.mayHaveTakenEffect
       guard error.isTransient, self.node.metrics.failure == nil,
         await deadline.pause(for: Outbox.tick * 5)
-      else { throw isUncertain ? ClusterError(.outcomeUnknown, error.message) : error }
+      else { throw isUncertain ? error.afterChange : error }
     }
   }
 

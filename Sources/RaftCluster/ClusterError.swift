@@ -142,9 +142,14 @@ extension ClusterError {
     switch error {
     case .notMember, .notVoter, .witness, .noOtherVoter: self.init(.invalid, "\(error)")
     case .outcomeUnknown: self.init(.outcomeUnknown, "the new leader is not known yet")
+    // The request to take over may still be on its way.
+    case .givenUp, .replaced: self.init(.outcomeUnknown, "\(error)")
     default: self.init(.unavailable, "\(error)")
     }
   }
+
+  /// This failure of a step, for a request whose earlier steps may have taken effect.
+  package var afterChange: ClusterError { ClusterError(.outcomeUnknown, self.message) }
 
   /// Whether the cause usually passes by itself.
   package var isTransient: Bool {

@@ -86,6 +86,10 @@ package enum ServiceRoute {
     case .forbidden where Self.isForApplications(request),
       .upgradeRequired where Self.isForApplications(request):
       throw .unsupported("this client: \(response.text.prefix(1024).prefix { !$0.isNewline })")
+    // A proxy or a timeout gives such a status also for a request that is carried out.
+    case let status where status.code >= 500 && Self.isForOperators(request):
+      throw .connectionLost(
+        "HTTP \(status): \(response.text.prefix(1024).prefix { !$0.isNewline })")
     default: throw .remote(String(decoding: response.body.prefix(1024), as: UTF8.self))
     }
   }

@@ -112,7 +112,7 @@ extension TransferError: CustomStringConvertible {
     case .replaced(let other):
       "node \(other) was asked to take over instead"
     case .givenUp(let id):
-      "node \(id) did not take over in time, the leader continues: see why node \(id) is slow or paused"
+      "node \(id) did not take over in time, the leader continues for now: see why node \(id) is slow or paused"
     case .outcomeUnknown:
       "the leader stepped down, and its successor was not known in time: check which node leads"
     case .stopped(let failure):

@@ -102,7 +102,8 @@ public enum MembershipChangeError: Error, Hashable, Sendable, Codable {
   /// The effective membership is not the one that the change expects; nothing was changed. Read it
   /// and decide again.
   case preconditionFailed(expected: LogID, actual: LogID?)
-  /// The requested membership is not valid; nothing was changed.
+  /// The requested membership is not valid; nothing was changed, except that a server which
+  /// `addVoter` finds outdated stays a learner.
   case invalid(MembershipError)
   /// Leadership was lost during the change. The next leader finishes or undoes it: read the
   /// membership before you retry the change.
@@ -134,7 +135,8 @@ public enum TransferError: Error, Hashable, Sendable, Codable {
   /// Another transfer, to this node, was requested before this one had ended.
   case replaced(by: NodeID)
   /// The target did not take over in time. This node continues to lead and accepts writes again;
-  /// find out why the target is slow, or try another one.
+  /// find out why the target is slow, or try another one. It may still take over if the request
+  /// reaches it late.
   case givenUp(NodeID)
   /// This node no longer leads, and it was not known in time whether the target does. Check which
   /// node leads.

@@ -46,7 +46,7 @@ extension RaftNode {
     let asked = self.core.timestamp(of: self.core.clock.now())
     let deadline = self.core.clock.now().advanced(byNanoseconds: limit.nanoseconds)
     var expected = expected
-    var isFirst = true
+    var (isFirst, hasChanged) = (true, false)
     self.core.joining.withLock { $0[member.id] = member }
     while true {
       let metrics = try await self.settled(member.id, deadline)
@@ -76,8 +76,15 @@ extension RaftNode {
           throw .notCaughtUp(member.id)
         }
         isFirst = false
+        do {
+          guard try await self.attempt(change, on: inForce) != nil else { continue }
+        } catch .notLeader where hasChanged, .noQuorum where hasChanged,
+          .transferring where hasChanged
+        {
+          throw .outcomeUnknown
+        }
         // The caller's precondition applies only until the first change succeeds.
-        if try await self.attempt(change, on: inForce) != nil { expected = nil }
+        (expected, hasChanged) = (nil, true)
       }
     }
   }

@@ -99,7 +99,7 @@ extension RaftHost: GroupHost {
         where: { _ in true }, counting: &moves)
     } catch {
       guard error.kind == .outcomeUnknown || error.kind == .unavailable && moves > 0 else {
-        throw error
+        throw moves > 0 ? error.afterChange : error
       }
       return .rebalanced(moves: moves, isDone: false)
     }

@@ -43,7 +43,7 @@ extension RaftHost {
         isRestored: isRestored)
     }
     // This server may still run the replica of a former group with the name.
-    let number = try await self.registry.read(.local) { $0.groups[name]?.number }
+    let number = try await self.readAfterChange { $0.groups[name]?.number }
     while let former = self.replicas.withLock({ $0.running[name]?.node.hosting?.group }),
       former < number ?? 0
     {
@@ -104,7 +104,7 @@ extension RaftHost {
     try await self.wait(until: deadline, "the group '\(name)' is still moving") {
       $0.unsettled[name] == nil
     }
-    let assignments = try await self.registry.read(.local) { $0.groups[name]?.assignments ?? [] }
+    let assignments = try await self.readAfterChange { $0.groups[name]?.assignments ?? [] }
     guard Set(assignments.map(\.server)) == Set(servers) else {
       throw ClusterError(.outcomeUnknown, "the group '\(name)' was moved again, or removed")
     }
@@ -159,6 +159,13 @@ extension RaftHost {
         .outcomeUnknown,
         "server \(id) gets no replicas, but may still be a member: \(error.message)")
     }
+  }
+
+  /// Reads this server's registry for a request that has already taken effect.
+  func readAfterChange<Value: Sendable>(_ body: @escaping @Sendable (GroupRegistry) -> Value)
+    async throws(ClusterError) -> Value
+  {
+    do { return try await self.registry.read(.local, body) } catch { throw error.afterChange }
   }
 
   /// Undoes the forgetting of a server; `false` if that fails.

@@ -25,8 +25,12 @@ extension RaftHost {
     where isMovable: @Sendable (String) -> Bool = { _ in true }
   ) async throws(ClusterError) -> Int {
     var count = 0
-    try await self.rebalance(
-      movesAtOnce, movesPerSecond, within: limit, where: isMovable, counting: &count)
+    do {
+      try await self.rebalance(
+        movesAtOnce, movesPerSecond, within: limit, where: isMovable, counting: &count)
+    } catch {
+      throw count > 0 ? error.afterChange : error
+    }
     return count
   }
 

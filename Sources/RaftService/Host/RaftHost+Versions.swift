@@ -35,7 +35,7 @@ extension RaftHost {
       try await self.pause(for: .milliseconds(20))
     }
     try await self.writeToRegistry(.raise(version, includesExisting: true), until: deadline)
-    let revision = try await self.registry.read(.local) { $0.revision }
+    let revision = try await self.readAfterChange { $0.revision }
     while let late = self.servers.first(where: {
       self.heartbeat(of: $0.id)?.raisedRevision ?? 0 < revision
     }) {

@@ -81,9 +81,9 @@ extension OperatorClient {
   {
     var request = request
     request.milliseconds = UInt32(clamping: Int(self.timeout / .milliseconds(1)))
-    let body = try await self.call(
-      call, [UInt8](encoding: request), within: request.limit + Self.margin)
-    switch try self.decode(body) as ApplicationCall.Response<Value> {
+    let response: ApplicationCall.Response<Value> = try await self.response(
+      to: call, [UInt8](encoding: request), within: request.limit + Self.margin)
+    switch response {
     case .done(let value): return value
     case .failed(let error): throw error
     }

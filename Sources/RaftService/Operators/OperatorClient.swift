@@ -80,18 +80,18 @@ package struct OperatorClient: Sendable {
   }
 
   package func status() async throws(ClusterError) -> ServerStatus {
-    try self.decode(await self.call(.status, [], within: self.timeout))
+    try await self.response(to: .status, [], within: self.timeout)
   }
 
   /// What a host knows about its groups, problems first; `nil` if the server is no host.
   package func groups(limit: Int) async throws(ClusterError) -> HostStatus? {
-    try self.decode(await self.call(.groups, [UInt8](encoding: limit), within: self.timeout))
+    try await self.response(to: .groups, [UInt8](encoding: limit), within: self.timeout)
   }
 
   /// Makes this voter the leader, or any other than the present one; returns the new leader.
   package func transferLeadership(to id: NodeID?) async throws(ClusterError) -> NodeID {
     guard case .transferred(let leader) = try await self.change(.transfer, id) else {
-      throw self.malformed
+      throw self.malformed.afterChange
     }
     return leader
   }
@@ -112,7 +112,9 @@ package struct OperatorClient: Sendable {
   {
     let outcome = try await self.change(
       .rebalance, nil, movesAtOnce: movesAtOnce, movesPerSecond: movesPerSecond)
-    guard case .rebalanced(let moves, let isDone) = outcome else { throw self.malformed }
+    guard case .rebalanced(let moves, let isDone) = outcome else {
+      throw self.malformed.afterChange
+    }
     return (moves, isDone)
   }
 
@@ -134,9 +136,9 @@ package struct OperatorClient: Sendable {
   {
     var request = request
     request.milliseconds = UInt32(clamping: Int(self.timeout / .milliseconds(1)))
-    let body = try await self.call(
-      .recover, [UInt8](encoding: request), within: self.timeout + Self.margin)
-    switch try self.decode(body) as GroupRecovery.Response {
+    let response: GroupRecovery.Response = try await self.response(
+      to: .recover, [UInt8](encoding: request), within: self.timeout + Self.margin)
+    switch response {
     case .done(let recovery): return recovery
     case .failed(let error): throw error
     }
@@ -173,8 +175,8 @@ package struct OperatorClient: Sendable {
 
   var hostClient: HostBackupClient {
     HostBackupClient(limit: self.timeout) {
-      try self.decode(
-        await self.call(.hostBackup, [UInt8](encoding: $0), within: self.timeout + Self.margin))
+      try await self.response(
+        to: .hostBackup, [UInt8](encoding: $0), within: self.timeout + Self.margin)
     }
   }
 
@@ -187,8 +189,8 @@ package struct OperatorClient: Sendable {
     let change = OperatorCall.Change(
       node: id, milliseconds: UInt32(clamping: Int(self.timeout / .milliseconds(1))),
       movesAtOnce: movesAtOnce, movesPerSecond: movesPerSecond, item: item, group: group)
-    let outcome: OperatorCall.Outcome = try self.decode(
-      await self.call(call, [UInt8](encoding: change), within: change.limit + Self.margin))
+    let outcome: OperatorCall.Outcome = try await self.response(
+      to: call, [UInt8](encoding: change), within: change.limit + Self.margin)
     if case .failed(let error) = outcome { throw error }
     return outcome
   }
@@ -218,8 +220,13 @@ package struct OperatorClient: Sendable {
     }
   }
 
-  func decode<Value: Decodable>(_ body: [UInt8]) throws(ClusterError) -> Value {
-    do { return try body.decoded() } catch { throw self.malformed }
+  func response<Value: Decodable>(to call: OperatorCall, _ body: [UInt8], within limit: Duration)
+    async throws(ClusterError) -> Value
+  {
+    let bytes = try await self.call(call, body, within: limit)
+    do { return try bytes.decoded() } catch {
+      throw call.changesState ? self.malformed.afterChange : self.malformed
+    }
   }
 
   private var malformed: ClusterError {

@@ -39,6 +39,17 @@ struct ConnectionTests {
     return result
   }
 
+  @Test("A proxy's error is no rejection of an operator's request")
+  func proxyError() async throws {
+    try await CannedServer.with(.text("oops", .badGateway)) { canned in
+      await #expect(throws: TransportError.connectionLost("HTTP 502 Bad Gateway: oops")) {
+        try await ServiceRoute.call(
+          ServiceRequest.operatorPrefix + "remove", [], at: canned.server.address.description,
+          member: nil, within: Self.limit, over: canned.client)
+      }
+    }
+  }
+
   @Test("Each message has a path, its contact in headers and its text as body")
   func requests() async throws {
     try await CannedServer.with(HTTPResponse(.badRequest)) { canned in

@@ -9,6 +9,7 @@ import TestPace
 /// A raft port that gives one response to everything, or none, and a transport to reach it with.
 struct CannedServer {
   let server: HTTPServer
+  let client: HTTPClient
   let connection: any PeerConnection
   /// The requests that have arrived.
   private let arrivals: AsyncStream<HTTPRequest>
@@ -42,7 +43,8 @@ struct CannedServer {
         over: client, for: Journal.self, snapshots: .whole, bodyBytesMax: bodyBytesMax)
       let member = Member(id: 2, address: server.address.description)
       let canned = CannedServer(
-        server: server, connection: transport.connection(to: member), arrivals: arrivals)
+        server: server, client: client, connection: transport.connection(to: member),
+        arrivals: arrivals)
       try await withCleanup {
         try await body(canned)
       } cleanup: {

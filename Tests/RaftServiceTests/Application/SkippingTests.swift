@@ -83,6 +83,22 @@ struct SkippingTests {
     }
   }
 
+  @Test("A skip that ends after its proposal has an unknown outcome, and can be repeated")
+  func interrupted() async throws {
+    try await Self.run { cluster, index in
+      let administration = try await cluster.leader.replica.administration
+      let follower = try await cluster.id(of: .follower)
+      try await administration.perform(.skip(index, isDecided: false), within: .seconds(3))
+      try await cluster.isolate(follower)
+      await expectError(.outcomeUnknown) {
+        try await administration.skip(index, within: .seconds(3))
+      }
+      try await cluster.heal()
+      try await administration.skip(index, within: .seconds(20))
+      try await cluster.waitUntilReady()
+    }
+  }
+
   @Test("It is not skipped if an earlier process has applied it, and a restart tries it again")
   func applied() async throws {
     try await Self.run(appliedBy: 3) { cluster, index in

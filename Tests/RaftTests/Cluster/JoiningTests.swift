@@ -132,6 +132,20 @@ struct JoiningTests {
     }
   }
 
+  @Test("The outcome is unknown if the leader changes after it has added the learner")
+  func joinAcrossLeaders() async throws {
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
+      let joining = Task { try await leader.addVoter(TestCluster.member(4)) }
+      try await leader.until("node 4 is a learner") {
+        $0.committedMembership.membership?.isMember(4) == true
+      }
+      try await leader.transferLeadership(to: others(than: leader.id)[0])
+      await #expect(throws: MembershipChangeError.outcomeUnknown) { try await joining.value }
+      try cluster.start(4)
+      try await leader.until(.voters([1, 2, 3, 4]))
+    }
+  }
+
   @Test("A server that lost entries, was rejected and comes back empty is brought back by one call")
   func rebuildAfterReversion() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in

@@ -130,6 +130,8 @@ final class KVClient: Sendable {
       switch error {
       case .notLeader(let hint): .askLeader(hint)
       case .outcomeUnknown: .unknown(error.description)
+      // Each further attempt would hold up writes again.
+      case .givenUp, .replaced: .giveUp(error.description)
       case .noneHeard, .stopped: .retry(error.description)
       default: .reject(error.description)
       }
@@ -211,9 +213,8 @@ final class KVClient: Sendable {
       switch error.error {
       case _ where error.reason != nil: .reject(error.description)
       case .notLeader(let hint): .askLeader(hint)
-      case .outcomeUnknown: .unknown(error.description)
-      case .noQuorum, .transferring, .inProgress, .stopped, .notCaughtUp:
-        .retry(error.description)
+      case .outcomeUnknown, .stopped, .notCaughtUp: .unknown(error.description)
+      case .noQuorum, .transferring, .inProgress: .retry(error.description)
       default: .reject(error.description)
       }
     }
@@ -228,6 +229,8 @@ final class KVClient: Sendable {
     /// The leader has too much to do.
     case wait(String)
     case unknown(String)
+    /// The outcome is unknown, and the request is not repeated.
+    case giveUp(String)
     case reject(String)
   }
 
@@ -273,6 +276,7 @@ final class KVClient: Sendable {
       var isBusy = false
       switch Self.outcome(of: response, advice: advice) as Outcome<Value> {
       case .done(let value): return Reply(value: value, isRepeated: isUnknown)
+      case .advised(.giveUp(let reason)): throw .outcomeUnknown(last: reason)
       case .advised(.reject(let reason)):
         throw isUnknown ? .outcomeUnknown(last: reason) : .rejected(reason)
       case .advised(.askLeader(let hint)):
