@@ -1,4 +1,5 @@
 import Raft
+import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftServing
@@ -50,6 +51,30 @@ struct ClientTests {
         _ = try await client.write(Self.set)
         #expect(client.route.all == given + leaders)
       }
+    }
+  }
+
+  @Test("A transfer that was given up has an unknown outcome, and is not repeated")
+  func slowTarget() async throws {
+    let response = HTTPResponse.json(#"{"Err":{"GivenUp":{"node_id":2}}}"#)
+    try await ScriptedServer.with([[response]]) { servers, _, client in
+      let error = await #expect(throws: ClientError.self) {
+        try await client.transferLeadership(to: 2)
+      }
+      #expect(error?.code == .outcomeUnknown && servers[0].requests.count == 1)
+    }
+  }
+
+  @Test("A join that fails after the learner was added has an unknown outcome")
+  func slowLearner() async throws {
+    let script = [
+      HTTPResponse.json(#"{"Err":{"NotCaughtUp":{"node_id":2}}}"#), .text("no", .badRequest),
+    ]
+    try await ScriptedServer.with([script]) { _, addresses, client in
+      let error = await #expect(throws: ClientError.self) {
+        try await client.join(2, api: addresses[0], raft: addresses[0])
+      }
+      #expect(error?.code == .outcomeUnknown)
     }
   }
 
