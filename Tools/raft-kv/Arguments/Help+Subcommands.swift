@@ -245,8 +245,8 @@ extension Help {
     text: """
       SERVER is the node ID of a voter, or 'any' to let the leader choose. Writes wait only briefly:
       the new leader gets the missing entries first, and is elected without a timeout. If it does
-      not take over in time, the old leader continues, unless the request still arrives (exit
-      status 4). A leader that is stopped by SIGTERM transfers its leadership by itself.
+      not take over in time, the exit status is 4: the old leader continues, unless the request
+      still arrives. A leader that is stopped by SIGTERM transfers its leadership by itself.
       """,
     examples: ["raft-kv transfer 2", "raft-kv transfer any --cluster 127.0.0.1:21001"])
 
