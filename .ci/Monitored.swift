@@ -9,8 +9,8 @@ struct Mailer: ReplicatedState {
   /// An older build lacks an operation, and pauses when it meets that.
   static let operations: Operations<Mailer> =
     CommandLine.arguments.contains("old")
-    ? ["store": Store.self, "send": Send.self]
-    : ["store": Store.self, "send": Send.self, "clear": Clear.self]
+    ? ["store": Store.self, "send": Send.self, "forget": Forget.self]
+    : ["store": Store.self, "send": Send.self, "forget": Forget.self, "clear": Clear.self]
   var text = ""
 }
 
@@ -26,6 +26,16 @@ struct Clear: ReplicatedOperation {
 
 struct Send: ReplicatedOperation {
   func apply(to mailer: inout Mailer, in step: Step<Mailer>) { step.perform("letter") }
+}
+
+struct Forget: ReplicatedOperation {
+  struct Unlisted: ReplicatedOperation {
+    func apply(to mailer: inout Mailer, in step: Step<Mailer>) {}
+  }
+
+  func apply(to mailer: inout Mailer, in step: Step<Mailer>) {
+    step.schedule(Unlisted(), at: step.now)
+  }
 }
 
 struct ReceiverIsDown: Error {}
@@ -50,6 +60,7 @@ struct ReceiverIsDown: Error {}
     } write: { path, server in
       switch path {
       case "/send": try await server.write(Send())
+      case "/forget": try await server.write(Forget())
       case "/clear": try await server.write(Clear())
       default:
         let text = String(repeating: "x", count: path == "/fill" ? 300_000 : 10)

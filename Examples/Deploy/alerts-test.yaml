@@ -269,6 +269,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: kv}
             exp_annotations: {summary: "Effects of kv keep failing: run raftctl effects."}
+  - interval: 1m
+    input_series:
+      - {series: "raft_timers_failing{job='kv',instance='a'}", values: 1x5 0x10 3x60}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: RaftTimersFailing}
+      - eval_time: 30m
+        alertname: RaftTimersFailing
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv}
+            exp_annotations: {summary: "Timers of kv keep failing: run raftctl timers."}
   - interval: 15s
     input_series:
       - {series: "raft_writes_failed_total{job='kv',instance='a',reason='overloaded'}", values: 0x20 0+5x40}

@@ -147,6 +147,11 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.job }} has had no backup for two intervals; see the leader's log."}
+      - alert: RaftTimersFailing
+        expr: max by (job) (raft_timers_failing) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: "Timers of {{ $labels.job }} keep failing: run raftctl timers."}
       # Writes are rejected once ServerOptions.effectCountMax effects are pending.
       - alert: RaftEffectsFailing
         expr: max by (job) (raft_effects_failing) > 0

@@ -46,7 +46,7 @@ extension Decoder {
       Decoder("service-calls", oneOf: serviceCalls),
       // Only a node writes the state, so the bytes stay as they are.
       Decoder(
-        "service-states", [nil, 3].map(serviceState) + [false, true].map(applicationState),
+        "service-states", [nil, 3].map(serviceState) + [4, 5, 6].map(applicationState),
         write: { $0 },
         read: Self.checked(serviceState:)),
       Decoder("actions", [[], actions], write: { $0.bytes }, read: { try [Action](decoding: $0) }),
@@ -139,6 +139,7 @@ extension Decoder {
       WriteEnvelope(coordination: .release(name: "job", claim: 6)),
       WriteEnvelope(timer: Stamp(time: .epoch, number: 7)),
       WriteEnvelope(report: EffectReport(Stamp(time: .epoch, number: 8), failure: "no")),
+      WriteEnvelope(entry: .part(ConfirmationPart(offset: 2, isLast: true, bytes: [1]))),
       WriteEnvelope(entry: .attempt(Stamp(time: .epoch, number: 8))),
       WriteEnvelope(
         entry: .confirmation(
@@ -160,10 +161,10 @@ extension Decoder {
     ]
   }
 
-  private static func applicationState(isConfirming: Bool) -> [UInt8] {
-    var state = PayloadWriter()
+  private static func applicationState(version: UInt8) -> [UInt8] {
+    var (state, isConfirming) = (PayloadWriter(), version >= 5)
     state.write(PayloadReader.envelopeMark)
-    state.write([isConfirming ? 5 : 4] + [UInt8](repeating: 0, count: 28))
+    state.write([version] + [UInt8](repeating: 0, count: 28))
     state.write(Self.serviceState(keysMax: nil).dropFirst(9))
     let (number, bytes): ([UInt8], [UInt8]) = ([1, 0, 0, 0, 0, 0, 0, 0], [1, 0, 0, 0, 65])
     let stamp = number + number
@@ -178,6 +179,7 @@ extension Decoder {
       state.write(parts.joined())
       state.write(UInt32(0))
     }
+    if version >= 6 { state.write(bytes) }
     return state.bytes
   }
 

@@ -14,8 +14,10 @@ package final class PeerVersions: Sendable {
     case effectEntries = 3
     /// The timers, side effects and events of a ``RaftApplication``.
     case actions = 4
-    /// Each ``ApplicationEntry``.
+    /// Each ``ApplicationEntry`` but the following.
     case confirmations = 5
+    /// Each ``ConfirmationPart``.
+    case confirmationParts = 6
 
     /// Each ``LeaseExtension``.
     static let leaseExtensions = Feature.confirmations
@@ -82,6 +84,12 @@ package final class PeerVersions: Sendable {
     if self.isKnownToAll(feature), isAllowed() { return true }
     await self.recentSurvey().value
     return isAllowed()
+  }
+
+  /// Whether no replica responds without the feature now; an older one that is down pauses at its return.
+  func isLackedByNone(_ feature: Feature) async -> Bool {
+    if !self.isKnownToLack(feature) { await self.recentSurvey().value }
+    return !self.isKnownToLack(feature)
   }
 
   /// The replicas that have responded without the feature; those that are down are not waited for.

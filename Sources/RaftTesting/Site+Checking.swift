@@ -94,6 +94,10 @@ extension Site {
     if let mistake = self.mistake.withLock({ $0 }), !self.allowsMistakes.withLock({ $0 }) {
       throw mistake
     }
+    for group in self.groups where !self.allowsMistakes.withLock({ $0 }) {
+      guard let failure = group.leader?.replica.application?.timerFailure else { continue }
+      throw TestClusterError(group.prefix + failure)
+    }
     for (group, states) in states {
       guard let path = states.lazy.compactMap(\.state.unsavedField).first else { continue }
       throw TestClusterError(

@@ -84,7 +84,7 @@ extension TestCluster {
   /// Compares the replicas now, as at the end.
   package func check() async throws { try await self.site.check() }
 
-  /// Lets the test pass although replicas ask for different timers, events or effects.
+  /// Lets the test pass although replicas ask for different actions, or timers are failing.
   package func allowMistakes() { self.site.allowsMistakes.withLock { $0 = true } }
 
   package var network: InProcessNetwork { self.site.network }

@@ -54,7 +54,17 @@ private enum Tables: SQLiteApplication {
     }
   }
 
-  static let operations: Operations<Tables> = ["remind": Remind.self]
+  /// Sets a timer that fails.
+  struct Stumble: SQLiteOperation {
+    var isTimer = false
+
+    func apply(to database: SQLiteDatabase, in step: Step<Tables>) throws {
+      if self.isTimer { throw Rejection() }
+      step.schedule(Stumble(isTimer: true), at: step.now, id: "stumbles")
+    }
+  }
+
+  static let operations: Operations<Tables> = ["remind": Remind.self, "stumble": Stumble.self]
 }
 #endif
 
@@ -301,6 +311,15 @@ struct ApplicationTests {
     } body: { servers, raftctl in
       try await Self.operate(servers, with: Tables.Remind.self, by: raftctl)
       try await Self.query(by: raftctl)
+      try await servers[0].write(Tables.Stumble(), within: Self.limit)
+      try await LoopbackSite.until { try await raftctl.json("timers")["failing"] == 1 }
+      let failing = try await raftctl.json("timers")["timers"]?[0]
+      #expect(failing?["last_failure"] == .string("\(Rejection())") && failing?["failures"] != 0)
+      let table = try await raftctl("timers").output
+      #expect(table.contains("LAST FAILURE") && table.hasSuffix("\n2 timers, 1 failing\n"))
+      Self.expectInert(table, lines: 4)
+      _ = try await raftctl.json("timers", "cancel", "stumbles")
+      #expect(try await raftctl.json("timers")["failing"] == 0)
       await servers.first { $0.member.address != raftctl.address }?.shutdown()
       #expect(try await raftctl("query", "SELECT 1", "--timeout", "1").code == .failed)
       #expect(try await raftctl.json("query", "SELECT 1", "--local")["rows"] == [[1]])

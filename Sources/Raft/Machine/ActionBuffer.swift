@@ -20,6 +20,8 @@ package final class ActionBuffer: Sendable {
     package var fault: String?
     /// The error with which the command has failed.
     package var failure: (any Error)?
+    /// Whether the command has not meant to fail in this way.
+    package var isFailureUndeclared = false
     /// What the application should do otherwise, although the command is complete.
     package var mistake: String?
   }
@@ -56,6 +58,8 @@ package final class ActionBuffer: Sendable {
 
   package var fault: String? { self.isEmpty ? nil : self.content.withLock { $0.fault } }
 
+  package var hasUndeclaredFailure: Bool { self.content.withLock { $0.isFailureUndeclared } }
+
   private var isEmpty: Bool { !self.isUsed.load(ordering: .relaxed) }
 
   package func add(_ action: Action) { self.change { $0.actions.append(action) } }
@@ -75,7 +79,9 @@ package final class ActionBuffer: Sendable {
   package func forgetWhatAsksForEffects() { self.asking.withLock { $0 = [] } }
 
   /// Drops the actions of a command that has failed.
-  package func discard(because error: any Error) { self.change { $0 = Content(failure: error) } }
+  package func discard(because error: any Error, isDeclared: Bool = true) {
+    self.change { $0 = Content(failure: error, isFailureUndeclared: !isDeclared) }
+  }
 
   private func change(_ body: (inout Content) -> Void) {
     self.content.withLock(body)

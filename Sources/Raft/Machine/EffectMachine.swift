@@ -28,8 +28,8 @@ package protocol EffectStore: AnyObject, Sendable {
   /// Runs an encoded command, and returns its encoded response; empty if that cannot be encoded.
   func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8]
 
-  /// The error of the last command, if that has failed at a quota.
-  var quotaFailure: String? { get }
+  /// Why the last command has failed, unless it has succeeded or has thrown an error of its own.
+  var lastFailure: CommandFailure? { get }
 
   /// Notes the loan under which commands run until it is `nil`.
   ///
@@ -57,7 +57,25 @@ package protocol EffectStore: AnyObject, Sendable {
 package typealias WorkScheduler = @Sendable (Duration, @escaping @Sendable () -> Void) -> Void
 
 extension EffectStore {
-  package var quotaFailure: String? { nil }
+  package var lastFailure: CommandFailure? { nil }
+}
+
+/// A failure that a command has not asked for.
+package struct CommandFailure: Sendable {
+  package enum Cause: Sendable {
+    /// The command does not fit the state, or exceeds a limit.
+    case command
+    case quota
+    /// This server lacks space for now.
+    case space
+    /// This server has run out of time or memory, which may not happen again.
+    case resources
+  }
+
+  package let cause: Cause
+  package let message: String
+
+  package init(_ cause: Cause, _ message: String) { (self.cause, self.message) = (cause, message) }
 }
 
 /// What other threads know of an ``EffectStore``.

@@ -18,6 +18,10 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func finishSkipped()
   /// The command that an envelope would apply, without any effect.
   func command(in envelope: PayloadReader) -> PayloadReader?
+  /// Whether it wants to see envelopes some time before they are opened.
+  var previewsEntries: Bool { get }
+  /// Shows it such an envelope; some are left out.
+  func preview(_ envelope: PayloadReader)
   /// Set before the first entry, if the node has one.
   var marker: ApplyMarker? { get set }
   /// Where commands leave their timers, events and side effects; `nil` if the machine has none.
@@ -70,6 +74,18 @@ extension PayloadWriter {
 }
 
 extension MachineBox {
+  @usableFromInline var previewsEntries: Bool { self.envelopes?.previewsEntries == true }
+
+  @usableFromInline
+  func preview(_ slices: [EntrySlice]) {
+    for slice in slices where slice.chunk.run.kind == .command {
+      for offset in slice.offsets {
+        let payload = PayloadReader(slice.chunk.bytes, slice.chunk.payloadRange(at: offset))
+        if payload.isEnvelope { self.envelopes?.preview(payload) }
+      }
+    }
+  }
+
   /// Applies the actions of the command that the machine has just applied.
   @inlinable @inline(__always)
   func finishActions(of command: Machine.Command, in context: ApplyContext) {

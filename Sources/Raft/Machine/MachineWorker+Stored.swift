@@ -7,6 +7,8 @@ extension MachineWorker {
   ) async throws(NodeFailure) {
     var found = await self.storedEntries(
       from: position.applied.nextIndex, through: range.upperBound)
+    let previews = self.machine.previewsEntries
+    if previews, let slices = try? found.get() { self.machine.preview(slices) }
     while position.applied.nextIndex <= range.upperBound, !self.isSuperseded(position.applied) {
       let next = position.applied.nextIndex
       let slices: [EntrySlice]
@@ -21,6 +23,7 @@ extension MachineWorker {
       }
       // The store reads the next entries while the machine applies these.
       async let following = self.storedEntries(from: last.next, through: range.upperBound)
+      if previews, let slices = try? await following.get() { self.machine.preview(slices) }
       for slice in slices { try await self.apply(slice, &position, report) }
       try self.commitAndReport(position, slices.reduce(0) { $0 + $1.byteCount }, report)
       found = await following

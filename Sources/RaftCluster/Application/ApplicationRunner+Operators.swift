@@ -12,22 +12,28 @@ package struct TimerList: Hashable, Sendable, Codable {
     package let due: Timestamp
     /// The beginning of its command, as text.
     package let command: String
+    /// How often it has failed, as far as this server knows, and why; `nil` if it has not.
+    package let failureCount: Int?
+    package let lastFailure: String?
   }
 
   package let timers: [Timer]
   /// How many are pending, listed or not.
   package let count: Int
+  /// `nil` from release 0.5.0.
+  package let failingCount: Int?
 
   package init(of application: ApplicationService, limit: Int) {
     let timers = application.read(\.timers)
-    self.count = timers.count
+    (self.count, self.failingCount) = (timers.count, application.counts.failingTimers)
     self.timers = timers.prefix(limit).map { due, timer in
       Timer(
         id: due.text, name: timer.id.map { String($0.unicodeScalars.prefix(256)) }, due: due.time,
         // A command for SQLite begins with the version of that library.
         command: text(of: timer.command) ?? text(of: Array(timer.command.dropFirst(4)))
           ?? (try? application.buffer.name(of: PayloadReader(timer.command)))
-          .map { String($0.unicodeScalars.prefix(200)) } ?? "\(timer.command.count) bytes")
+          .map { String($0.unicodeScalars.prefix(200)) } ?? "\(timer.command.count) bytes",
+        failureCount: timer.failure?.count, lastFailure: timer.failure?.reason)
     }
   }
 }

@@ -3,16 +3,6 @@ import RaftCollections
 import RaftConcurrency
 import Synchronization
 
-/// The limits of the events and side effects of one replica; replicas need not agree on them.
-package struct ApplicationLimits: Sendable {
-  package var eventBytesMax: Int
-  package var effectCountMax: Int
-
-  package init(eventBytesMax: Int = 4 << 20, effectCountMax: Int = 10_000) {
-    (self.eventBytesMax, self.effectCountMax) = (eventBytesMax, effectCountMax)
-  }
-}
-
 /// Holds the ``ApplicationState`` of a replica, and wakes the tasks that wait for it to change.
 ///
 /// The state has its own lock, so that these tasks neither wait for the machine nor open its database.
@@ -34,12 +24,8 @@ package final class ApplicationService: Sendable {
     /// Why subscribers get no events for now, not even those that are kept.
     var suspended: String?
     var name: String?
-    var mistake: String?
-    var hasUndecodable = false
-
-    var hasLeaderWork: Bool {
-      !self.replicated.timers.isEmpty || !self.replicated.unconfirmed.causes.isEmpty
-    }
+    /// When the first timer is due that the log has set since the leader chose the next ones.
+    var earliestNewTimer: Timestamp?
   }
 
   /// With more unconfirmed actions, writes are rejected.
@@ -64,11 +50,8 @@ package final class ApplicationService: Sendable {
   /// The version in force when this replica was last seen to be current.
   let currentVersion = Atomic(Int.max)
   private let canRollBack: Bool
-  /// Throw unless this build can decode an event, or an effect.
-  private let checks: (event: Check, effect: Check)
+  let mistakes: ApplicationMistakes
   private let state = Guarded(State())
-
-  private typealias Check = @Sendable ([UInt8]) throws -> Void
 
   init<Machine, Application: RaftApplication>(
     _: Application.Type, for node: RaftNode<Machine>, limits: ApplicationLimits
@@ -76,23 +59,11 @@ package final class ApplicationService: Sendable {
     self.buffer = ActionBuffer(for: Machine.self, isUnderTest: node.clock.executing != nil)
     (self.limits, self.log) = (limits, node.log)
     self.canRollBack = Machine.self is any EffectMachine.Type
-    self.checks = (
-      { _ = try $0.decoded(as: Application.Event.self) },
-      { _ = try $0.decoded(as: Application.Effect.self) }
-    )
+    self.mistakes = ApplicationMistakes(Application.self, self.buffer, log: node.log)
   }
 
   /// The first thing that the application has done wrong since this replica has started.
-  package var mistake: String? { self.state.withLock { $0.mistake } }
-
-  /// Returns whether it is the first one.
-  @discardableResult
-  func noteMistake(_ text: String) -> Bool {
-    self.state.withLock { state in
-      defer { state.mistake = state.mistake ?? text }
-      return state.mistake == nil
-    }
-  }
+  package var mistake: String? { self.mistakes.first }
 
   /// The name of the group, with which the IDs of its side effects begin.
   package var name: String? {
@@ -104,9 +75,36 @@ package final class ApplicationService: Sendable {
     self.state.withLock { body($0.replicated) }
   }
 
-  /// The numbers of pending timers, of pending side effects, and of those that have failed.
-  package var counts: (timers: Int, effects: Int, failing: Int) {
-    self.read { ($0.timers.count, $0.effects.count, $0.retries.count) }
+  /// The numbers of pending timers and side effects, each followed by those of them that have failed.
+  package var counts: (timers: Int, failingTimers: Int, effects: Int, failing: Int) {
+    self.read { ($0.timers.count, $0.failingTimers.count, $0.effects.count, $0.retries.count) }
+  }
+
+  /// The first timer that has failed, with the reason.
+  package var timerFailure: String? {
+    self.read { state in
+      guard let due = state.failingTimers.first?.key, let timer = state.timers[due] else {
+        return nil
+      }
+      let name = timer.id.map { " '\($0.prefix(100))'" } ?? ""
+      return
+        "the timer \(due.text)\(name)\(self.name(of: timer)) has failed: \(timer.failure?.reason ?? "")"
+    }
+  }
+
+  private func name(of timer: ApplicationState.Timer) -> String {
+    (try? self.buffer.name(of: PayloadReader(timer.command))).map { " of the operation '\($0)'" }
+      ?? ""
+  }
+
+  /// Whether the leader's record lacks an applied command, even one that has asked for nothing.
+  func isRecordBehind(in state: ApplicationState) -> Bool {
+    !state.unconfirmed.causes.isEmpty
+      || state.confirmed?.rawValue ?? .max < self.lastCommand.load(ordering: .acquiring)
+  }
+
+  private func hasLeaderWork(in state: State) -> Bool {
+    !state.replicated.timers.isEmpty || self.isRecordBehind(in: state.replicated)
   }
 
   /// Whether some actions wait for the leader to log them.
@@ -116,7 +114,8 @@ package final class ApplicationService: Sendable {
   package var nextDue: Timestamp? {
     self.state.withLock { state in
       let retry = state.isPerforming ? state.replicated.retries.first?.key.time : nil
-      return [state.replicated.timers.first?.key.time, retry].compactMap { $0 }.min()
+      let timer = state.replicated.timers.first { $0.value.failure == nil }
+      return [timer?.key.time, retry].compactMap { $0 }.min()
     }
   }
 
@@ -171,7 +170,7 @@ package final class ApplicationService: Sendable {
   private func change(_ body: (inout State) -> [Waiter]) {
     let signals = self.state.withLock { state in
       let signals = body(&state).compactMap { state.signals[$0.rawValue].take() }
-      if state.leadership != nil, state.timerTask == nil, state.hasLeaderWork {
+      if state.leadership != nil, state.timerTask == nil, self.hasLeaderWork(in: state) {
         state.timerTask = self.fireTimers.withLock { $0() }
       }
       return signals
@@ -180,8 +179,11 @@ package final class ApplicationService: Sendable {
   }
 
   /// Changes the replicated state, and wakes those for whom there is something new.
-  private func changeReplicated(_ body: (inout ApplicationState) -> Void) {
+  private func changeReplicated(
+    settingTimer due: Timestamp? = nil, _ body: (inout ApplicationState) -> Void
+  ) {
     self.change { state in
+      state.earliestNewTimer.lower(to: due)
       // Before the new events, so that a large one is not dropped at once.
       state.replicated.events.trim(to: self.limits.eventBytesMax)
       let before = state.replicated.progress
@@ -190,7 +192,10 @@ package final class ApplicationService: Sendable {
       return Waiter.allCases.filter {
         switch $0 {
         case .subscribers: after.event != before.event
-        case .timerTask: after.timer != before.timer || after.isConfirmed != before.isConfirmed
+        case .timerTask:
+          // A new timer can be the next one although it is not the first, if that one has failed.
+          after.timer != before.timer || after.isConfirmed != before.isConfirmed
+            || !state.replicated.failingTimers.isEmpty && after.lastNumber != before.lastNumber
         case .effectTask: after.effectCount != before.effectCount
         case .readers: after.confirmed != before.confirmed
         }
@@ -202,7 +207,7 @@ package final class ApplicationService: Sendable {
   ///
   /// - Parameter isLogged: Whether they come from the log, and so need no confirmation.
   func add(_ cause: Cause, isLogged: Bool = false) {
-    self.changeReplicated { state in
+    self.changeReplicated(settingTimer: isLogged ? cause.earliestTimer : nil) { state in
       if state.confirmed == nil || isLogged && state.unconfirmed.causes.isEmpty {
         state.apply(cause)
       } else {
@@ -212,9 +217,11 @@ package final class ApplicationService: Sendable {
   }
 
   /// Returns whether the entry has found its timer or effect.
-  func apply(_ entry: ApplicationEntry, at time: Timestamp) throws(ClusterError) -> Bool {
+  func apply(_ entry: ApplicationEntry, at time: Timestamp) throws -> Bool {
     switch entry {
     case .confirmation(let confirmation): try self.apply(confirmation)
+    case .part(let part):
+      try self.state.withLock { try $0.replicated.add(part) }.map(self.apply)
     case .attempt(let effect): self.state.withLock { $0.replicated.begin(effect) }
     case .interruption(let effect):
       let report = EffectReport(effect, failure: EffectReport.interruption)
@@ -232,17 +239,14 @@ package final class ApplicationService: Sendable {
   }
 
   private func apply(_ confirmation: Confirmation) throws(ClusterError) {
-    var differing = Result<LogIndex?, ClusterError>.success(nil)
+    var differing = Result<String?, ClusterError>.success(nil)
     self.changeReplicated { state in
       differing = Result { () throws(ClusterError) in try state.apply(confirmation) }
     }
     self.noteConfirming(true)
-    guard let index = try differing.get() else { return }
-    let reason =
-      "entry \(index) asks for other timers, events or effects here than at the leader, whose record "
-      + "is used: make apply deterministic, and change it only under a new version"
-    if self.noteMistake(reason) { self.log(.error, "replicas differ", ["reason": reason]) }
-    self.reportUndecodable(confirmation.causes.flatMap { $0.actions ?? [] })
+    guard let reason = try differing.get() else { return }
+    if self.mistakes.note(reason) { self.log(.error, "replicas differ", ["reason": reason]) }
+    self.mistakes.reportUndecodable(confirmation.causes.flatMap { $0.actions ?? [] })
   }
 
   private func noteConfirming(_ isConfirming: Bool) {
@@ -272,36 +276,44 @@ package final class ApplicationService: Sendable {
     self.state.withLock { $0.replicated.removeTimer(due) }
   }
 
+  /// See ``ApplicationState/fire(_:after:)``.
+  func fire(_ due: Stamp) -> ApplicationState.Timer? {
+    let last = LogIndex(self.lastCommand.load(ordering: .relaxed))
+    return self.state.withLock { $0.replicated.fire(due, after: last) }
+  }
+
+  func noteFailure(of due: Stamp, _ reason: String) {
+    self.state.withLock { $0.replicated.noteFailure(of: due, reason) }
+  }
+
+  func foresee(_ confirmation: Confirmation) {
+    self.state.withLock {
+      $0.replicated.foreseen.add(confirmation, after: $0.replicated.confirmed ?? 0)
+    }
+  }
+
+  /// Lets the leader choose the next timers.
+  func chooseTimers<Value: Sendable>(_ body: (ApplicationState) -> Value) -> Value {
+    self.state.withLock { state in
+      state.earliestNewTimer = nil
+      return body(state.replicated)
+    }
+  }
+
+  /// A timer that the leader has chosen, unless it is gone or the log has set an earlier one since.
+  func chosenTimer(_ due: Stamp) -> ApplicationState.Timer? {
+    self.state.withLock {
+      due.time <= $0.earliestNewTimer ?? due.time ? $0.replicated.pendingTimer(due) : nil
+    }
+  }
+
   func restore(_ replicated: ApplicationState) {
     self.change { state in
       state.replicated = replicated
       return Waiter.allCases
     }
     self.noteConfirming(replicated.confirmed != nil)
-    self.reportUndecodable(replicated.pendingActions)
-  }
-
-  /// Says now what this build would find only when it is due.
-  private func reportUndecodable(_ actions: some Sequence<Action>) {
-    var (count, first) = (0, String?.none)
-    for action in actions {
-      do {
-        switch action {
-        case .schedule(let command, _, _): _ = try self.buffer.name(of: PayloadReader(command))
-        case .publish(let bytes): try self.checks.event(bytes)
-        case .perform(let bytes): try self.checks.effect(bytes)
-        case .cancel: break
-        }
-      } catch {
-        (count, first) = (count + 1, first ?? "\("\(error)".prefix(300))")
-      }
-    }
-    guard let first,
-      !self.state.withLock({ exchange(&$0.hasUndecodable, with: true) })
-    else { return }
-    let text = "this build cannot decode pending timers, effects or events"
-    self.log(.error, text, ["count": count, "first": first])
-    self.state.withLock { $0.mistake = "\(text): \(first)" }
+    self.mistakes.reportUndecodable(replicated.pendingActions)
   }
 
   /// Notes this node's own leadership, or that it has none.
@@ -370,7 +382,7 @@ package final class ApplicationService: Sendable {
   /// The leadership under which the timer task goes on; `nil` if the task must end.
   func nextRound() -> LeaderID? {
     self.state.withLock { state in
-      let leadership = state.hasLeaderWork ? state.leadership : nil
+      let leadership = self.hasLeaderWork(in: state) ? state.leadership : nil
       if leadership == nil { state.timerTask = nil }
       return leadership
     }

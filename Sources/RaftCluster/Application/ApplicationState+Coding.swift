@@ -100,14 +100,22 @@ extension PayloadWriter {
     }
   }
 
+  mutating func write(_ confirmation: Confirmation) {
+    self.write(confirmation.after.rawValue)
+    self.write(confirmation.through.rawValue)
+    self.write(confirmation.lastNumber)
+    for cause in confirmation.causes { self.write(cause) }
+  }
+
   mutating func write(_ entry: ApplicationEntry) {
     switch entry {
     case .confirmation(let confirmation):
       self.write(UInt8(1))
-      self.write(confirmation.after.rawValue)
-      self.write(confirmation.through.rawValue)
-      self.write(confirmation.lastNumber)
-      for cause in confirmation.causes { self.write(cause) }
+      self.write(confirmation)
+    case .part(let part):
+      self.write(UInt8(part.isLast ? 7 : 6))
+      self.write(part.offset)
+      self.write(counted: part.bytes)
     case .attempt(let stamp): self.write(2, stamp)
     case .interruption(let stamp): self.write(3, stamp)
     case .removal(let stamp): self.write(4, stamp)
@@ -136,27 +144,36 @@ extension PayloadReader {
     return cause
   }
 
+  mutating func readConfirmation() throws -> Confirmation {
+    let (after, through, last) = try (self.readIndex(), self.readIndex(), self.read(UInt64.self))
+    var causes: [Cause] = []
+    while !self.isAtEnd { try causes.append(self.readCause()) }
+    return Confirmation(after: after, through: through, lastNumber: last, causes: causes)
+  }
+
   mutating func readApplicationEntry() throws -> ApplicationEntry {
     switch try self.read(UInt8.self) {
-    case 1:
-      let (after, through, last) = try (self.readIndex(), self.readIndex(), self.read(UInt64.self))
-      var causes: [Cause] = []
-      while !self.isAtEnd { try causes.append(self.readCause()) }
-      return .confirmation(
-        Confirmation(after: after, through: through, lastNumber: last, causes: causes))
+    case 1: return .confirmation(try self.readConfirmation())
     case 2: return .attempt(try self.readStamp())
     case 3: return .interruption(try self.readStamp())
     case 4: return .removal(try self.readStamp())
     case 5: return .retry(try self.readStamp())
+    case let kind where kind == 6 || kind == 7:
+      return .part(
+        try ConfirmationPart(offset: self.read(), isLast: kind == 7, bytes: self.readCounted()))
     default: throw unknownForm
     }
   }
 }
 
 extension ApplicationState {
+  /// The lowest version of the ``ServiceState`` that can hold it.
+  var version: UInt8 { self.confirmed == nil ? 4 : self.parts == nil ? 5 : 6 }
+
   /// Reads what ``write(to:)`` wrote.
-  init(from reader: PiecewiseReader, isConfirming: Bool) async throws {
+  init(from reader: PiecewiseReader, version: UInt8) async throws {
     self.init()
+    let isConfirming = version >= 5
     var head = PayloadReader(try await reader.read(24))
     self.lastNumber = try head.read()
     self.events = EventBuffer(after: EventPosition(try head.readStamp()))
@@ -193,6 +210,8 @@ extension ApplicationState {
     while var piece = try await reader.nextPiece() {
       while !piece.isAtEnd { try self.unconfirmed.append(piece.readCause()) }
     }
+    guard version >= 6 else { return }
+    self.parts = try await reader.nextPiece().map { Array($0.bytes) } ?? []
   }
 
   func write(to sink: SnapshotSink) async throws {
@@ -223,6 +242,8 @@ extension ApplicationState {
     guard let confirmed else { return }
     try await sink.write { $0.write(confirmed.rawValue) }
     try await sink.write(piecesOf: self.unconfirmed.causes) { $0.write($1) }
+    guard let parts else { return }
+    try await sink.write { $0.write(counted: parts) }
   }
 }
 

@@ -44,13 +44,22 @@ package struct EffectReport: Hashable, Sendable {
 /// The timers, side effects and recent events that are replicated beside the machine.
 ///
 /// Only entries of the log change it. So it is equal on all replicas, but for the number of old
-/// events that they keep, and for what is not confirmed yet.
+/// events that they keep, for the failures of timers, and for what is not confirmed yet.
 package struct ApplicationState: Sendable {
   struct Timer {
     let id: String?
     let command: [UInt8]
     /// Stands for the command that has set it, and is the same if that runs again after a restore.
     let origin: UInt64
+    var failure: TimerFailure?
+  }
+
+  /// Why a timer has not fired, as far as this replica knows; snapshots do not have it.
+  final class TimerFailure: Sendable {
+    let count: Int
+    let reason: String
+
+    init(count: Int, reason: String) { (self.count, self.reason) = (count, reason) }
   }
 
   struct SideEffect {
@@ -71,6 +80,7 @@ package struct ApplicationState: Sendable {
   /// By the time at which they are due, then in the order in which they were set.
   private(set) var timers = SortedMap<Stamp, Timer>()
   private(set) var timersByID = SortedMap<Text, Stamp>()
+  private(set) var failingTimers = SortedMap<Stamp, Void>()
   /// By the time at which they were asked for.
   private(set) var effects = SortedMap<Stamp, SideEffect>()
   /// The same, by the time of their next attempt; first attempts come first.
@@ -80,6 +90,16 @@ package struct ApplicationState: Sendable {
   /// The last index that a ``Confirmation`` covers; before the first one, actions take effect at once.
   var confirmed: LogIndex?
   var unconfirmed = UnconfirmedActions()
+  var foreseen = ForeseenActions()
+  /// The parts of a confirmation so far; `nil` until the log has had one.
+  var parts: [UInt8]?
+  /// Whether this replica has used its own actions in place of those that a hash stands for.
+  var hasGuessed = false
+
+  /// Whether the entry of a timer does nothing if the timers before it have set an earlier one.
+  ///
+  /// Release 0.5.0 lacks this rule, so it holds from the first entry that this release cannot read.
+  var checksOrder: Bool { self.parts != nil }
 
   /// Whether no command has used any of it.
   var isUnused: Bool {
@@ -110,7 +130,7 @@ package struct ApplicationState: Sendable {
         let timer = Timer(id: id, command: command, origin: identity(of: command, 0).number)
         self.add(timer, at: Stamp(time: due, number: self.lastNumber))
       case .cancel(let id):
-        if let due = self.timersByID.removeValue(forKey: Text(id)) { self.timers[due] = nil }
+        if let due = self.timersByID[Text(id)] { self.removeTimer(due) }
       case .publish(let bytes): self.events.append(bytes, at: cause.time)
       case .perform(let bytes):
         self.lastNumber += 1
@@ -122,7 +142,7 @@ package struct ApplicationState: Sendable {
 
   mutating func add(_ timer: Timer, at due: Stamp) {
     if let id = timer.id, let replaced = self.timersByID.updateValue(due, forKey: Text(id)) {
-      self.timers[replaced] = nil
+      (self.timers[replaced], self.failingTimers[replaced]) = (nil, nil)
     }
     self.timers[due] = timer
   }
@@ -146,10 +166,36 @@ package struct ApplicationState: Sendable {
     self.timers[due].flatMap { self.unconfirmed.replaces($0) ? nil : $0 }
   }
 
+  /// Removes and returns a timer whose entry follows this command, if it fires there.
+  mutating func fire(_ due: Stamp, after last: LogIndex) -> Timer? {
+    let last = max(last, self.unconfirmed.causes.last?.index ?? 0)
+    let recent = self.foreseen.actions(through: last) ?? self.unconfirmed
+    guard let timer = self.timers[due], !recent.replaces(timer),
+      !self.checksOrder || due.time <= recent.earliestSuccessor ?? due.time
+    else { return nil }
+    return self.removeTimer(due)
+  }
+
+  @discardableResult
   mutating func removeTimer(_ due: Stamp) -> Timer? {
     guard let timer = self.timers.removeValue(forKey: due) else { return nil }
     if let id = timer.id { self.timersByID[Text(id)] = nil }
+    if timer.failure != nil { self.failingTimers[due] = nil }
     return timer
+  }
+
+  /// Returns whether a timer with this time and ``Timer/origin`` was pending.
+  mutating func removeTimer(origin: Stamp) -> Bool {
+    let due = self.timers.elements(from: Stamp(time: origin.time, number: 0)).lazy
+      .prefix { $0.key.time == origin.time }.first { $0.value.origin == origin.number }?.key
+    return due.flatMap { self.removeTimer($0) } != nil
+  }
+
+  /// Notes why a timer is still pending.
+  mutating func noteFailure(of due: Stamp, _ reason: String) {
+    guard var timer = self.timers[due] else { return }
+    timer.failure = TimerFailure(count: (timer.failure?.count ?? 0) + 1, reason: reason)
+    (self.timers[due], self.failingTimers[due]) = (timer, ())
   }
 
   /// Notes that an attempt of a side effect begins.
@@ -216,10 +262,13 @@ extension ApplicationState {
 
   /// What tasks wait for.
   var progress:
-    (event: EventPosition, timer: Stamp?, effectCount: Int, confirmed: LogIndex?, isConfirmed: Bool)
+    (
+      event: EventPosition, timer: Stamp?, lastNumber: UInt64, effectCount: Int,
+      confirmed: LogIndex?, isConfirmed: Bool
+    )
   {
     (
-      self.events.last, self.timers.first?.key, self.effects.count, self.confirmed,
+      self.events.last, self.timers.first?.key, self.lastNumber, self.effects.count, self.confirmed,
       self.unconfirmed.causes.isEmpty
     )
   }

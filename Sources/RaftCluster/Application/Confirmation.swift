@@ -1,6 +1,5 @@
 package import Raft
 import RaftCollections
-import RaftCoordination
 import RaftSessions
 
 /// What one command has asked for.
@@ -9,7 +8,7 @@ package struct Cause: Hashable, Sendable {
   package let time: Timestamp
   /// The time and the ``ApplicationState/Timer/origin`` of the timer whose command it is.
   package var timer: Stamp?
-  /// `nil` in a confirmation that has no room for them, and has their hash instead.
+  /// `nil` if a confirmation for release 0.5.0 has no room for them, and has their hash instead.
   package var actions: [Action]?
   var hash: UInt64 = 0
 
@@ -26,6 +25,16 @@ package struct Cause: Hashable, Sendable {
       }
     }
   }
+
+  /// The earliest time at which a timer that it sets is due.
+  ///
+  /// A write cannot go ahead of the timers that were due before it, or else it could starve them.
+  var earliestTimer: Timestamp? {
+    let times = (self.actions ?? []).lazy.compactMap { action -> Timestamp? in
+      if case .schedule(_, let time, _) = action { time } else { nil }
+    }
+    return times.min().map { self.timer == nil ? max($0, self.time) : $0 }
+  }
 }
 
 /// The leader's record of what the commands through an index have asked for.
@@ -33,7 +42,7 @@ package struct Cause: Hashable, Sendable {
 /// Replicas take their timers, events and side effects from it, and not from their own run of these
 /// commands. So those depend on the log alone, whatever build replays it.
 package struct Confirmation: Hashable, Sendable {
-  /// Makes all later commands wait for a confirmation.
+  /// Makes all later commands wait for a confirmation; a repetition changes nothing.
   static let first = Confirmation(after: 0, through: 0, lastNumber: 0, causes: [])
 
   /// How far the leader's state was confirmed, and its last number then.
@@ -45,11 +54,47 @@ package struct Confirmation: Hashable, Sendable {
   package init(after: LogIndex, through: LogIndex, lastNumber: UInt64, causes: [Cause]) {
     (self.after, self.through, self.lastNumber, self.causes) = (after, through, lastNumber, causes)
   }
+
+  /// The same for release 0.5.0, which reads no parts.
+  var hashed: Confirmation {
+    let causes = self.causes.map { cause in
+      var cause = cause
+      (cause.hash, cause.actions) = (cause.actions?.hash ?? 0, nil)
+      return cause
+    }
+    return Confirmation(
+      after: self.after, through: self.through, lastNumber: self.lastNumber, causes: causes)
+  }
+
+  /// Its encoding, in parts of at most this size.
+  func parts(ofAtMost size: Int) -> some Sequence<ConfirmationPart> {
+    var writer = PayloadWriter()
+    writer.write(self)
+    let bytes = writer.bytes
+    return stride(from: 0, to: bytes.count, by: size).lazy.map { start in
+      let end = min(start + size, bytes.count)
+      return ConfirmationPart(
+        offset: UInt64(start), isLast: end == bytes.count, bytes: Array(bytes[start..<end]))
+    }
+  }
+}
+
+/// A piece of an encoded ``Confirmation``, which release 0.5.0 cannot read.
+package struct ConfirmationPart: Hashable, Sendable {
+  /// A part with the offset 0 discards the parts before it.
+  package let offset: UInt64
+  package let isLast: Bool
+  package let bytes: [UInt8]
+
+  package init(offset: UInt64, isLast: Bool, bytes: [UInt8]) {
+    (self.offset, self.isLast, self.bytes) = (offset, isLast, bytes)
+  }
 }
 
 /// A command of the library about timers and side effects, which release 0.4.0 cannot read.
 package indirect enum ApplicationEntry: Hashable, Sendable {
   case confirmation(Confirmation)
+  case part(ConfirmationPart)
   /// An attempt of this side effect begins.
   case attempt(Stamp)
   /// An attempt of this side effect has begun, and its server has never reported how it ended.
@@ -60,60 +105,16 @@ package indirect enum ApplicationEntry: Hashable, Sendable {
   case retry(Stamp)
 }
 
-/// The actions of this replica's own run of the commands that are not confirmed yet.
-struct UnconfirmedActions: Sendable {
-  private(set) var causes = Deque<Cause>()
-  private(set) var byteCount = 0
-  private(set) var effectLoad = 0
-  /// How often each ID of a timer is set or cancelled.
-  private var timerIDs = SortedMap<Text, Int>()
-
-  func replaces(_ timer: ApplicationState.Timer) -> Bool {
-    timer.id.map { self.timerIDs[Text($0)] != nil } ?? false
-  }
-
-  mutating func append(_ cause: Cause) {
-    self.causes.append(cause)
-    self.count(cause, 1)
-  }
-
-  mutating func remove(through index: LogIndex) -> [Cause] {
-    var removed: [Cause] = []
-    while let first = self.causes.first, first.index <= index {
-      removed.append(self.causes.removeFirst())
-      self.count(first, -1)
-    }
-    if self.causes.isEmpty { self = Self() }
-    return removed
-  }
-
-  private mutating func count(_ cause: Cause, _ sign: Int) {
-    self.byteCount += sign * cause.byteCount
-    for action in cause.actions ?? [] {
-      switch action {
-      case .schedule(_, _, let id?), .cancel(let id):
-        let count = (self.timerIDs[Text(id)] ?? 0) + sign
-        self.timerIDs[Text(id)] = count > 0 ? count : nil
-      case .perform(let bytes): self.effectLoad += sign * ApplicationState.load(of: bytes)
-      default: break
-      }
-    }
-  }
-}
-
 extension ApplicationState {
-  /// What to confirm next: causes of about a megabyte, and at most this many bytes.
+  /// What to confirm next: one cause of any size, or several of at most this many bytes.
   ///
   /// - Parameter last: The last applied command.
   func confirmation(through last: LogIndex, bytesMax: Int) -> Confirmation? {
     guard let confirmed else { return nil }
-    var (causes, room) = ([Cause](), min(bytesMax, 1 << 20))
-    for var cause in self.unconfirmed.causes {
+    var (causes, room) = ([Cause](), bytesMax)
+    for cause in self.unconfirmed.causes {
       room -= cause.byteCount
       guard room >= 0 || causes.isEmpty else { break }
-      if cause.byteCount > bytesMax {
-        (cause.hash, cause.actions) = (cause.actions?.hash ?? 0, nil)
-      }
       causes.append(cause)
     }
     let through = max(
@@ -123,27 +124,54 @@ extension ApplicationState {
       after: confirmed, through: through, lastNumber: self.lastNumber, causes: causes)
   }
 
-  /// Applies what is new in a confirmation; returns the first entry for which this replica differs.
-  mutating func apply(_ confirmation: Confirmation) throws(ClusterError) -> LogIndex? {
+  /// Keeps a part, and returns the confirmation that it completes.
+  mutating func add(_ part: ConfirmationPart) throws -> Confirmation? {
+    self.confirmed = self.confirmed ?? 0
+    if part.offset == 0 || self.parts == nil { self.parts = [] }
+    guard part.offset == self.parts?.count ?? 0 else { return nil }
+    self.parts?.append(contentsOf: part.bytes)
+    guard part.isLast else { return nil }
+    var reader = PayloadReader(exchange(&self.parts, with: []) ?? [])
+    return try reader.readConfirmation()
+  }
+
+  /// Applies what is new in a confirmation; returns how this replica's own run has differed.
+  mutating func apply(_ confirmation: Confirmation) throws(ClusterError) -> String? {
     let confirmed = self.confirmed ?? 0
     self.confirmed = max(confirmed, confirmation.through)
     let causes = confirmation.causes.filter { $0.index > confirmed }
     guard
-      causes.isEmpty || confirmation.after != confirmed
+      causes.isEmpty || confirmation.after != confirmed || self.hasGuessed
         || confirmation.lastNumber == self.lastNumber
     else { throw .otherNumbers }
+    self.foreseen.remove(through: confirmation.through)
     var own = Dictionary(
-      self.unconfirmed.remove(through: confirmation.through).map { ($0.index, $0.actions ?? []) },
-      uniquingKeysWith: +)
-    var differing: [LogIndex] = []
+      self.unconfirmed.remove(through: confirmation.through).map { ($0.index, $0) }
+    ) { first, _ in first }
+    var (differing, guessed) = ([LogIndex](), LogIndex?.none)
     for var cause in causes {
-      let actions = own.removeValue(forKey: cause.index) ?? []
-      guard cause.actions != nil || cause.hash == actions.hash else { throw .otherNumbers }
+      let run = own.removeValue(forKey: cause.index)
+      let actions = run?.actions ?? []
+      if cause.actions == nil, cause.hash != actions.hash {
+        (guessed, self.hasGuessed) = (cause.index, true)
+      }
       cause.actions = cause.actions ?? actions
-      if cause.actions != actions { differing.append(cause.index) }
+      // The timer has fired at the leader, so it must not fire again if this replica leads.
+      let wasPassedOver =
+        run?.timer == nil && !self.hasGuessed
+        && cause.timer.map { self.removeTimer(origin: $0) } == true
+      if cause.actions != actions || wasPassedOver { differing.append(cause.index) }
       self.apply(cause)
     }
-    return (differing + own.filter { !$0.value.isEmpty }.keys).min()
+    if let guessed {
+      return
+        "entry \(guessed) asks for other timers, events or effects here than at its leader, which "
+        + "has logged only their hash, so this server's own are used: make apply deterministic"
+    }
+    return (differing + own.filter { $0.value.actions != [] }.keys).min().map {
+      "entry \($0) asks for other timers, events or effects here than at the leader, whose record "
+        + "is used: make apply deterministic, and change it only under a new version"
+    }
   }
 
   /// Throws if the leader names a timer or an effect that this replica has certainly numbered otherwise.

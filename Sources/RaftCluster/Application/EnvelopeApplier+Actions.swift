@@ -4,13 +4,12 @@ import Synchronization
 
 /// A timer whose command is applied.
 struct FiredTimer {
-  let name: String
-  /// See ``Cause/timer``.
-  let origin: Stamp
+  let timer: ApplicationState.Timer
+  let due: Stamp
 
-  init(_ timer: ApplicationState.Timer, _ due: Stamp) {
-    (self.name, self.origin) = (timer.id ?? due.text, Stamp(time: due.time, number: timer.origin))
-  }
+  var name: String { self.timer.id ?? self.due.text }
+  /// See ``Cause/timer``.
+  var origin: Stamp { Stamp(time: self.due.time, number: self.timer.origin) }
 }
 
 // Applies what commands and the leader do to timers, events and side effects.
@@ -20,15 +19,23 @@ extension EnvelopeApplier {
   func finishActions(in context: ApplyContext) -> Bool {
     guard let application else { return false }
     let (timer, index) = (self.firedTimer.take(), context.logID.index)
+    // Where every replica runs the SQL, a timer that has failed sets itself again.
+    if let timer = timer?.timer, application.buffer.hasUndeclaredFailure,
+      application.isConfirming.load(ordering: .relaxed)
+    {
+      let time = context.timestamp + .seconds(10)
+      application.buffer.add(.schedule(timer.command, at: time, id: timer.id))
+    }
     let actions = application.takeActions(at: context, of: timer?.name)
-    // A leader confirms also that commands ask for nothing, which bounds what a differing build keeps.
-    if !actions.isEmpty || index.rawValue & 0xffff == 0 {
+    if !actions.isEmpty || timer != nil {
       // A durable machine does not apply the command again after a restart.
       if !actions.isEmpty { self.journal?.add(actions.bytes, of: .actions, at: index) }
       application.add(
         Cause(index: index, time: context.timestamp, timer: timer?.origin, actions: actions))
     }
     application.lastCommand.store(index.rawValue, ordering: .releasing)
+    // The leader also records that commands ask for nothing, so that no later build adds to them.
+    if !exchange(&self.hasUnrecordedCommand, with: true) { application.wake(.timerTask) }
     return application.fillsBacklog(actions)
   }
 
@@ -47,15 +54,24 @@ extension EnvelopeApplier {
     guard due.time <= time else { return nil }
     let application = try self.requireApplication()
     try application.checkNumber(of: due)
-    guard application.read({ $0.pendingTimer(due) != nil }),
-      let timer = application.removeTimer(due)
-    else { return nil }
-    self.firedTimer = FiredTimer(timer, due)
-    return PayloadReader(timer.command)
+    self.firedTimer = application.fire(due).map { FiredTimer(timer: $0, due: due) }
+    return self.firedTimer.map { PayloadReader($0.timer.command) }
+  }
+
+  /// A durable machine has decided before the start which timers fire, and has kept its actions.
+  var previewsEntries: Bool { self.application != nil && self.journal == nil }
+
+  func preview(_ envelope: PayloadReader) {
+    var reader = envelope
+    guard WriteEnvelope.hasEntry(reader),
+      case .confirmation(let confirmation)? = try? WriteEnvelope(from: &reader).entry
+    else { return }
+    self.application?.foresee(confirmation)
   }
 
   /// Returns whether the entry has found its timer or effect.
   func apply(_ entry: ApplicationEntry, at time: Timestamp) throws -> Bool {
+    self.hasUnrecordedCommand = false
     // A later build of this machine may be an application, and needs to know this from its snapshots.
     if self.application == nil, case .confirmation(let confirmation) = entry,
       confirmation.causes.allSatisfy({ $0.actions == [] })
@@ -88,7 +104,7 @@ extension ApplicationService {
     let content = self.buffer.take()
     if let reason = content.fault ?? content.mistake {
       self.log(.error, "command is incomplete", ["entry": context.logID.index, "reason": reason])
-      self.noteMistake("entry \(context.logID.index): \(reason)")
+      self.mistakes.note("entry \(context.logID.index): \(reason)")
     }
     if let timer, let failure = content.failure {
       self.log(.warning, "command of a timer failed", ["timer": timer, "reason": failure])

@@ -10,9 +10,9 @@ package struct EffectEntry: Hashable, Sendable {
     package enum Kind: UInt8, Sendable {
       /// Its command has run, and the response is that of the machine.
       case ran
-      /// Its key was known, and the response is the earlier one.
+      /// Its key does not get the response: that is the earlier one, or a failure that may pass.
       case repeated
-      /// Its command has not run, and the response is a ``ClusterError``.
+      /// Its command has had no effect, and the response is a ``ClusterError``.
       case failed
       /// It is a command of the library, which every replica applies; it has no response here.
       case coordination

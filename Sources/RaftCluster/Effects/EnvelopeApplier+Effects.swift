@@ -28,7 +28,9 @@ extension EnvelopeApplier {
         - min(last.logID.index.rawValue, UInt64(writes.count - 1 - offset))
       var timer: FiredTimer?
       if let due = envelope.timer, write.kind == .ran {
-        timer = try self.requireApplication().removeTimer(due).map { FiredTimer($0, due) }
+        timer = try self.requireApplication().removeTimer(due).map {
+          FiredTimer(timer: $0, due: due)
+        }
       }
       if write.actionsLength > 0 {
         let actions = try [Action](decoding: Array(responses.prefix(write.actionsLength)))
@@ -44,6 +46,9 @@ extension EnvelopeApplier {
         logID: LogID(leader: last.logID.leader, index: LogIndex(index)), timestamp: last.timestamp,
         version: last.version, featureLevel: last.featureLevel)
       let outcome = try self.finish(write, with: Array(response), in: context)
+      if let due = envelope.timer, case .failed(let error) = outcome {
+        self.application?.noteFailure(of: due, error.message)
+      }
       if isOwn { self.outbox.complete(envelope.serial, with: outcome) }
     }
   }

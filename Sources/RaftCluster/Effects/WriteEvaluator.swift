@@ -25,10 +25,11 @@ final class WriteEvaluator {
     /// The timers that they fire, and the IDs of those that they set or cancel.
     var firedTimers: Set<Stamp> = []
     var timerIDs: Set<String> = []
+    var earliestTimer: Timestamp?
 
     var isEmpty: Bool {
       self.keys.isEmpty && !self.hasCoordination && self.firedTimers.isEmpty
-        && self.timerIDs.isEmpty
+        && self.timerIDs.isEmpty && self.earliestTimer == nil
     }
   }
 
@@ -142,15 +143,15 @@ final class WriteEvaluator {
     }
   }
 
-  /// Returns a timer if it is due, and no write in flight fires, replaces or cancels it.
+  /// Returns a timer if it is due, and no write in flight fires, replaces, cancels or precedes it.
   ///
   /// Otherwise the leader asks again if the timer outlasts those writes.
   private func fire(_ due: Stamp) -> ApplicationState.Timer? {
-    guard due.time <= self.time,
-      let timer = self.applier.application?.read({ $0.pendingTimer(due) })
+    guard due.time <= self.time, let timer = self.applier.application?.chosenTimer(due)
     else { return nil }
     func touches(_ additions: Additions) -> Bool {
       additions.firedTimers.contains(due) || timer.id.map(additions.timerIDs.contains) == true
+        || additions.earliestTimer ?? due.time < due.time
     }
     guard !touches(self.unproposed), !self.proposed.contains(where: { touches($0.additions) })
     else {
@@ -176,6 +177,9 @@ final class WriteEvaluator {
       default: break
       }
     }
+    let cause = Cause(
+      index: context.logID.index, time: context.timestamp, timer: envelope.timer, actions: actions)
+    self.unproposed.earliestTimer.lower(to: cause.earliestTimer)
     return actions.bytes
   }
 
@@ -215,12 +219,20 @@ final class WriteEvaluator {
     } catch {
       return failure(ClusterError(.invalid, "\("\(error)".prefix(1000))"))
     }
-    if let failure = self.store.quotaFailure { self.onQuota(failure) }
+    let unmeant = self.store.lastFailure
+    if let unmeant {
+      if unmeant.cause == .quota { self.onQuota(unmeant.message) }
+      // A timer stays pending, and a key stays free. A writer at the node itself has neither.
+      if envelope.timer != nil || unmeant.cause == .space && envelope.origin != 0 {
+        let kind: ClusterError.Kind = unmeant.cause == .space ? .storageFull : .invalid
+        return failure(ClusterError(kind, "\(unmeant.message.prefix(300))"))
+      }
+    }
     if let key = envelope.key {
       self.keys[Array(key.text.utf8)] = (key.fingerprint, response)
       self.unproposed.keys.append(Array(key.text.utf8))
     }
-    return (.ran, response)
+    return (unmeant?.cause == .resources ? .repeated : .ran, response)
   }
 
   /// A command that ends the leader is in no entry, and would end each further one.

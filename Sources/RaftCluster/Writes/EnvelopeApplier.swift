@@ -16,6 +16,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   let application: ApplicationService?
   /// The timer whose command the machine is applying.
   @exclusivity(unchecked) var firedTimer: FiredTimer?
+  /// Whether the leader's task has been told of a command since the last ``ApplicationEntry``.
+  @exclusivity(unchecked) var hasUnrecordedCommand = false
   var marker: ApplyMarker?
   /// Set before the node runs, if the machine has effects.
   var effects: (store: any EffectStore, sequencer: EffectSequencer)?
@@ -229,7 +231,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   {
     self.outbox.skipEntries(through: snapshot.lastLogID.leader)
     self.effects?.sequencer.reach(nil)
-    self.state = ServiceState()
+    (self.state, self.hasUnrecordedCommand) = (ServiceState(), false)
     let (state, rest) = try await ServiceState.read(from: snapshot, content)
     guard state.application?.isUnused != false || self.application != nil else {
       throw ApplyPause(at: snapshot.lastLogID.index, reason: ClusterError.noApplication.message)

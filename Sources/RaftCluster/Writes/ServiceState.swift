@@ -15,7 +15,7 @@ package struct ServiceState: Sendable {
   var application: ApplicationState?
 
   /// The newest version of the state in snapshots.
-  package static let version: UInt8 = 5
+  package static let version: UInt8 = 6
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws
@@ -48,7 +48,7 @@ package struct ServiceState: Sendable {
     state.coordination = try locks.decode()
     try await state.keys.read(from: reader)
     if version >= 4 {
-      state.application = try await ApplicationState(from: reader, isConfirming: version == 5)
+      state.application = try await ApplicationState(from: reader, version: version)
     }
     return (state, reader)
   }
@@ -76,7 +76,7 @@ package struct ServiceState: Sendable {
         $0.write(PayloadReader.envelopeMark)
         // The lowest version that suffices, so that older releases can read it for longer.
         let version: UInt8 =
-          self.application.map { $0.confirmed == nil ? 4 : 5 }
+          self.application?.version
           ?? (self.lastEffect != 0 ? 3 : self.keys.keysMax != nil ? 2 : 1)
         $0.write(version)
         if version >= 2 { $0.write(UInt32(self.keys.keysMax ?? 0)) }

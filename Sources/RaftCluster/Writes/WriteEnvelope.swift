@@ -98,6 +98,11 @@ extension WriteEnvelope {
     return plain
   }
 
+  /// Whether the envelope has an ``ApplicationEntry``.
+  static func hasEntry(_ reader: PayloadReader) -> Bool {
+    reader.withUnsafeBytes { $0.count > 8 && $0[8] == 128 }
+  }
+
   func write(to writer: inout PayloadWriter) {
     withUnsafeTemporaryAllocation(byteCount: Self.serialOffset + 8, alignment: 8) { head in
       head.storeBytes(of: PayloadReader.envelopeMark.littleEndian, as: UInt64.self)

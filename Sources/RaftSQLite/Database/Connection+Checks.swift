@@ -112,9 +112,9 @@ extension SQLiteError {
     .limit,
     "no rowid or page number is left; for AUTOINCREMENT, delete the table's row in sqlite_sequence")
   static let noPageLeft = SQLiteError(
-    .limit,
-    "the database is full: it has reached its PRAGMA max_page_count, or a table has no rowid left",
-    extendedCode: SQLITE_FULL)
+    limit:
+      "the database is full: it has reached its PRAGMA max_page_count, or a table has no rowid left",
+    cause: .quota, extendedCode: SQLITE_FULL)
   static let rowIDsExhausted = SQLiteError(
     .rejected, "the rowid \(Int64.max) is not allowed: SQLite would choose the next ones at random")
 

@@ -39,10 +39,12 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
       }
       return result
     }
-    self.store.effects.quotaFailure = nil
+    self.store.effects.lastFailure = nil
     if case .failure(let error) = result {
       context.actions?.discard(because: error)
-      if error == .noPageLeft { self.store.effects.quotaFailure = error.message }
+      if !command.declares(error) {
+        self.store.effects.lastFailure = CommandFailure(error.cause, error.message)
+      }
     }
     if Command.self == SQLCommand.self, let results = (try? result.get()) as? [SQLResult] {
       return DirectCoding.bytes(of: results)
@@ -53,7 +55,7 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     return (try? writer.checked()) ?? []
   }
 
-  var quotaFailure: String? { self.store.effects.quotaFailure }
+  var lastFailure: CommandFailure? { self.store.effects.lastFailure }
 
   func runCommands(under loan: MachineLoan?) { self.store.effects.loan = loan }
 
@@ -121,7 +123,7 @@ extension SQLiteStore {
     let observer = Guarded<@Sendable () -> Void>({})
     var evaluator: Evaluator?
     var loan: MachineLoan?
-    var quotaFailure: String?
+    var lastFailure: CommandFailure?
     var schedule: WorkScheduler?
     var isUpkeepScheduled = false
     /// For how many seconds no further part has been staged.

@@ -258,8 +258,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     }
     if self.isOverdue {
       self.exceed(
-        "takes longer than \(Self.seconds(for: self.workLimit)) s: split it, or raise its workLimit"
-      )
+        "takes longer than \(self.seconds) s: split it, or raise its workLimit", cause: .resources)
     }
     return self.verdict == nil
   }
@@ -267,7 +266,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
   /// The files of the connection fail in another way, so these errors come from the SQL.
   func judge(_ code: Int32) -> SQLiteError? {
     switch code {
-    case SQLITE_NOMEM: self.exceed("needs too much memory")
+    case SQLITE_NOMEM: self.exceed("needs too much memory", cause: .resources)
     case SQLITE_FULL: self.verdict = self.verdict ?? .noPageLeft
     default: return nil
     }
@@ -283,8 +282,10 @@ final class EvaluationRules: WritingRules, LocalLimits {
     self.exceed("exceeds its workLimit of \(self.workLimit): split it, or raise that")
   }
 
-  func exceed(_ reason: String) {
-    self.verdict = self.verdict ?? SQLiteError(.limit, "the command \(reason)")
+  func exceed(_ reason: String) { self.exceed(reason, cause: .command) }
+
+  private func exceed(_ reason: String, cause: CommandFailure.Cause) {
+    self.verdict = self.verdict ?? SQLiteError(limit: "the command \(reason)", cause: cause)
   }
 }
 #endif

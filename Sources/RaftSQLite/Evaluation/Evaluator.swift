@@ -154,7 +154,8 @@ final class Evaluator {
     self.open = nil
     if failure.kind == .corrupted { return .failure(.contradiction) }
     if failure.kind == .full, failure == connection.failure { return .failure(.noPageLeft) }
-    return .failure(SQLiteError(.limit, "the command lacks memory or space: \(failure.message)"))
+    return .failure(
+      SQLiteError(limit: "the command lacks memory or space: \(failure.message)", cause: .space))
   }
 
   /// By how many pages the commands since the last effect have shortened the database.

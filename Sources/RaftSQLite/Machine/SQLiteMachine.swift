@@ -183,7 +183,9 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
       }
       return try command.applyWhole(to: $0, in: context)
     }
-    if case .failure(let error) = result { context.actions?.discard(because: error) }
+    if case .failure(let error) = result {
+      context.actions?.discard(because: error, isDeclared: command.declares(error))
+    }
     return SQLiteResponse(result)
   }
 

@@ -130,5 +130,10 @@ extension SQLiteCommand {
     if let fault = context.actions?.fault { throw SQLiteError(.rejected, fault) }
     return output
   }
+
+  /// Whether the error is an operation's `Failure`, or one that another command has thrown itself.
+  func declares(_ error: SQLiteError) -> Bool {
+    error.result != nil || error.kind == .application && Output.self != OperationResult.self
+  }
 }
 #endif

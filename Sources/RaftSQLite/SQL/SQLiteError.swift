@@ -1,4 +1,6 @@
 #if SQLite
+import Raft
+
 /// A statement or command has failed, and the database is intact.
 ///
 /// A command that fails has no effect.
@@ -48,6 +50,8 @@ public struct SQLiteError: Error, Hashable, Sendable, Codable, CustomStringConve
   var result: [UInt8]?
   /// Whether a query of this process has run out of time.
   var isTimeout = false
+  /// Why a command of this process has failed.
+  var cause = CommandFailure.Cause.command
 
   private enum CodingKeys: CodingKey { case kind, message, extendedCode, result }
 
@@ -57,6 +61,11 @@ public struct SQLiteError: Error, Hashable, Sendable, Codable, CustomStringConve
   /// Creates an error with an extended result code of SQLite.
   public init(_ kind: Kind, _ message: String, extendedCode: Int32?) {
     (self.kind, self.message, self.extendedCode) = (kind, message, extendedCode)
+  }
+
+  init(limit message: String, cause: CommandFailure.Cause, extendedCode: Int32? = nil) {
+    self.init(.limit, message, extendedCode: extendedCode)
+    self.cause = cause
   }
 
   /// The constraint that is violated; `nil` if the extended code names none.

@@ -8,6 +8,9 @@ extension [ApplicationService] {
     var page = PrometheusText()
     page.gauge("raft_timers_pending", counts.reduce(0) { $0 + $1.timers }, "Timers that are set.")
     page.gauge(
+      "raft_timers_failing", counts.reduce(0) { $0 + $1.failingTimers },
+      "Timers that have failed, and are retried.")
+    page.gauge(
       "raft_effects_pending", counts.reduce(0) { $0 + $1.effects },
       "Side effects that are not performed yet.")
     page.gauge(

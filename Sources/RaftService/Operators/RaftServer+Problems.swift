@@ -123,7 +123,14 @@ extension RaftServer {
 extension [ApplicationService] {
   var problems: [ServerHealth.Problem] {
     let failing = self.reduce(0) { $0 + $1.counts.failing }
+    let timers = self.reduce(0) { $0 + $1.counts.failingTimers }
+    let first = self.lazy.compactMap { application in
+      application.timerFailure.map {
+        (application.name.map { "in the group '\($0)', " } ?? "") + $0
+      }
+    }
     return self.lazy.compactMap(\.mistake).prefix(3).map { .init(.application, $0) }
+      + first.prefix(1).map { .init(.timersFailing, "timers that have failed: \(timers); \($0)") }
       + (failing == 0 ? [] : [.init(.effectsFailing, "effects that have failed: \(failing)")])
   }
 }
@@ -138,6 +145,7 @@ extension ServerHealth {
     case slowCommits = "slow_commits"
     case slowMachine = "slow_machine"
     case statesDiffer = "states_differ"
+    case timersFailing = "timers_failing"
     case effectsFailing = "effects_failing"
     case snapshotFailing = "snapshot_failing"
     case backupFailing = "backup_failing"
@@ -163,6 +171,7 @@ extension ServerHealth.Problem {
       case .slowCommits: "Check the disks of the voters, and the network between them."
       case .slowMachine: "Make the commands shorter, or give the server more processor time."
       case .statesDiffer: "Make the state machine deterministic, and rebuild the replica."
+      case .timersFailing: "Run 'raftctl timers', and remove the cause or cancel the timer."
       case .effectsFailing: "Run 'raftctl effects' for their errors, and check their receivers."
       case .snapshotFailing: "Remove the cause; the log grows until a later snapshot succeeds."
       case .backupFailing: "Check the volume of the backups."

@@ -94,7 +94,7 @@ struct NewBuildTests {
   }
 
   @Test(
-    "Actions that are too long for a confirmation are compared by their hash",
+    "A replica uses its own actions in place of a hash, and reports a difference",
     arguments: [true, false])
   func longActions(areEqual: Bool) throws {
     func state(_ byte: UInt8) throws -> ApplicationState {
@@ -105,14 +105,11 @@ struct NewBuildTests {
       return state
     }
     var (writer, replica) = (PayloadWriter(), try state(areEqual ? 1 : 2))
-    writer.write(.confirmation(try #require(try state(1).confirmation(through: 3, bytesMax: 100))))
+    writer.write(try #require(try state(1).confirmation(through: 3, bytesMax: 100)).hashed)
     var reader = PayloadReader(writer.bytes)
-    guard case .confirmation(let confirmation) = try reader.readApplicationEntry() else {
-      throw CancellationError()
-    }
-    let result = Result { try replica.apply(confirmation) }
-    #expect(writer.bytes.count < 100 && replica.effects.count == (areEqual ? 1 : 0))
-    if !areEqual { #expect(throws: ClusterError.self) { try result.get() } }
+    let difference = try replica.apply(reader.readConfirmation())
+    #expect(writer.bytes.count < 100 && replica.effects.count == 1)
+    #expect((difference == nil) == areEqual)
   }
 
   @Test("Beside release 0.4.0 effects keep its IDs, and a build that numbers them otherwise pauses")
@@ -152,7 +149,7 @@ struct NewBuildTests {
       #expect(try writer.bytes == golden && WriteEnvelope(from: &reader).entry == entry)
     }
     var (state, application) = (ServiceState(), ApplicationState())
-    #expect(try application.apply(confirmation) == 4)
+    #expect(try application.apply(confirmation)?.hasPrefix("entry 4 ") == true)
     application.begin(try #require(application.effects.first?.key))
     application.unconfirmed.append(cause)
     state.application = application

@@ -18,6 +18,9 @@ extension Help {
       Any member takes the request. NAME is the ID that the application has given a timer. Times are
       in UTC, and in JSON nanoseconds since 1970. Of a long command, the beginning is shown.
 
+      A timer that has failed is shown with its last error, and is retried until it succeeds or you
+      cancel it. Only the leader knows the failures that have kept a timer out of the log.
+
       \(access)
       """,
     examples: ["raftctl timers 10.0.0.1:7000", "raftctl timers a:7000 --group acme --format json"])

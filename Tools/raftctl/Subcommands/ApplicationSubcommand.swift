@@ -79,13 +79,19 @@ struct ApplicationSubcommand: Equatable, Sendable {
 
   private func report(_ list: TimerList) -> Report {
     guard self.options.format == .json else {
-      let rows = list.timers.map { [$0.id, $0.due.dateText, $0.name ?? "-", $0.command] }
+      let failing = list.failingCount ?? 0
+      let rows = list.timers.map { timer in
+        [timer.id, timer.due.dateText, timer.name ?? "-", timer.command]
+          + (failing == 0 ? [] : ["\(timer.failureCount ?? 0)", timer.lastFailure ?? "-"])
+      }
       return Self.table(
-        ["ID", "DUE", "NAME", "COMMAND"], rows, counted(list.count, "timer"),
+        ["ID", "DUE", "NAME", "COMMAND"] + (failing == 0 ? [] : ["FAILURES", "LAST FAILURE"]), rows,
+        counted(list.count, "timer") + (failing == 0 ? "" : ", \(failing) failing"),
         isTruncated: list.count > rows.count)
     }
     let json = JSONWriter.line { writer in
       writer.member("count", list.count)
+      writer.member("failing", list.failingCount ?? 0)
       writer.member("timers") { writer in
         writer.array(list.timers) { writer, timer in
           writer.object { writer in
@@ -93,6 +99,8 @@ struct ApplicationSubcommand: Equatable, Sendable {
             writer.member("name", timer.name)
             writer.member("due", timer.due.nanoseconds)
             writer.member("command", timer.command)
+            writer.member("failures", timer.failureCount ?? 0)
+            writer.member("last_failure", timer.lastFailure)
           }
         }
       }

@@ -1,0 +1,241 @@
+import Raft
+import RaftCollections
+import RaftConcurrency
+import Synchronization
+
+/// Logs each ``Confirmation`` and fires the timers, while its node leads and has such work.
+///
+/// It fires timers by entries that name them. Every replica then checks that the timer is pending and
+/// due, so an entry that is repeated, late or early does nothing.
+struct TimerTask<Machine: StateMachine> {
+  private typealias Timers = [(key: Stamp, value: ApplicationState.Timer)]
+
+  /// After how long commands that ask for nothing are confirmed.
+  private static var recordDelay: Duration { .milliseconds(500) }
+  /// So many due timers make it begin ``ApplicationState/checksOrder``.
+  private static var backlogMin: Int { 256 }
+
+  private let runner: ApplicationRunner<Machine>
+  private let application: ApplicationService
+  private let clock: any NodeClock
+  private var held = HeldTimers()
+  /// The timers through this one wait for room in the backlog of effects, and since when.
+  private var waiting: (last: Stamp, since: Instant)?
+  /// All commands from before this time are applied.
+  private var settled = Timestamp.epoch
+  private var nextRecord: Instant?
+  /// It falls when timers get in each other's way, down to the one that the log rejects.
+  private var batchCount: Int
+  private var rounds = (count: 0, at: Timestamp.epoch)
+  private var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
+
+  init(_ runner: ApplicationRunner<Machine>, _ application: ApplicationService) {
+    (self.runner, self.application, self.clock) = (runner, application, runner.node.clock)
+    self.batchCount = runner.batchCountMax
+  }
+
+  mutating func run() async {
+    while case let signal = self.application.signal(for: .timerTask),
+      let leadership = self.application.nextRound()
+    {
+      let (now, instant) = (self.runner.forwarding.now, self.clock.now())
+      self.settled = min(self.settled, now)
+      self.endPauses(at: instant)
+      let room = self.application.effectRoom
+      let (first, isBehind) = self.application.read {
+        (
+          self.candidates(in: $0, room: room).first { _ in true }?.key.time,
+          self.application.isRecordBehind(in: $0)
+        )
+      }
+      self.nextRecord = isBehind ? self.nextRecord ?? instant + Self.recordDelay : nil
+      let due = first.flatMap { $0 <= now ? $0 : nil }
+      let isBarrier = due.map { $0 > self.settled } ?? false
+      let needsRecord =
+        isBarrier || self.application.hasUnconfirmedActions
+        || self.nextRecord.map { due != nil || $0 <= instant } == true
+      var isMoving = true
+      if needsRecord { isMoving = await self.record(at: now, isBarrier: isBarrier, as: leadership) }
+      if isMoving, due != nil { isMoving = await self.fireDueTimers(as: leadership) }
+      self.held.endRound(at: self.clock.now())
+      guard isMoving else {
+        await self.clock.sleep(for: self.backoff.next())
+        continue
+      }
+      self.backoff.reset()
+      guard !needsRecord, due == nil else { continue }
+      let pauses = [self.held.next, self.nextRecord].compactMap { $0.map { $0 - instant } }
+      var time: Timestamp? =
+        now + (pauses + [.seconds(room > 0 ? 60 : 1)]).reduce(.seconds(60), min)
+      time.lower(to: first)
+      await self.runner.wait(for: signal, until: time)
+    }
+  }
+
+  private mutating func endPauses(at now: Instant) {
+    if self.application.hasRemovedTimer.exchange(false, ordering: .relaxed) {
+      self.held.resume(at: now)
+    }
+    if let since = self.waiting?.since, since + .seconds(60) <= now { self.waiting = nil }
+    self.held.release(at: now, atMost: self.runner.batchCountMax)
+  }
+
+  /// The timers that may fire, in their order.
+  private func candidates(in state: ApplicationState, room: Int)
+    -> some Sequence<(key: Stamp, value: ApplicationState.Timer)>
+  {
+    let (held, last) = (self.held.stamps, room > 0 ? nil : self.waiting?.last)
+    return state.timers.elements(from: last ?? Stamp(time: .epoch, number: 0)).lazy
+      .filter { !held.contains($0.key) && $0.key != last }
+  }
+
+  /// Logs a confirmation; writes that are in flight come before it, with the timers that they set.
+  private mutating func record(at now: Timestamp, isBarrier: Bool, as leadership: LeaderID) async
+    -> Bool
+  {
+    if self.application.isConfirming.load(ordering: .relaxed) {
+      guard await self.runner.confirmActions(as: leadership, isBarrier: isBarrier) else {
+        return false
+      }
+    }
+    (self.settled, self.nextRecord) = (now, nil)
+    return true
+  }
+
+  /// Returns `false` if it has to pause before it tries again.
+  private mutating func fireDueTimers(as leadership: LeaderID) async -> Bool {
+    let (room, buffer) = (self.application.effectRoom, self.application.buffer)
+    let count = room > 0 ? min(room, self.batchCount) : self.batchCount
+    var (due, hasBacklog) = self.application.chooseTimers { state in
+      // A command that is not confirmed yet may have set an earlier timer.
+      var end = state.unconfirmed.earliestSuccessor
+      end.lower(to: state.unconfirmed.causes.first?.time)
+      let last = min(self.settled, end ?? self.settled)
+      let due = self.candidates(in: state, room: room).lazy.prefix { $0.key.time <= last }
+      return (Array(due.prefix(count)), due.dropFirst(Self.backlogMin).contains { _ in true })
+    }
+    if room <= 0, let last = due.last?.key {
+      due.removeAll {
+        (try? buffer.asksForEffects(buffer.name(of: PayloadReader($0.value.command)))) == true
+      }
+      if due.isEmpty {
+        self.waiting = (last, self.waiting?.since ?? self.clock.now())
+        await Task.yield()
+      }
+    }
+    guard let time = due.first?.key.time else { return true }
+    // Unless their order is checked, only timers of one instant go together, since each can set another.
+    if due[due.count - 1].key.time > time, self.runner.forwarding.runsCommandsOnEveryReplica,
+      !self.application.read(\.checksOrder)
+    {
+      if !hasBacklog {
+        due.removeAll { $0.key.time > time }
+      } else if await self.runner.allowsParts(self.application) {
+        return await self.runner.log(inParts: .first, as: leadership)
+      }
+    }
+    if self.isEndless() {
+      self.held.hold(due.map(\.key))
+      return true
+    }
+    let tried = await self.fire(due, as: leadership)
+    return self.noteOutcomes(of: due.prefix(tried))
+  }
+
+  /// The time of a test stands still while there is work.
+  private mutating func isEndless() -> Bool {
+    guard self.application.buffer.isUnderTest, case let now = self.runner.forwarding.now else {
+      return false
+    }
+    let (count, time) = self.rounds
+    self.rounds = (time == now || count > 5000 ? count + 1 : 0, now)
+    guard self.rounds.count > 5000 else { return false }
+    self.application.mistakes.note(
+      "timers have set each other 5000 times without any time in between")
+    return true
+  }
+
+  /// Holds the timers that have failed; returns whether any has fired or failed.
+  private mutating func noteOutcomes(of timers: Timers.SubSequence) -> Bool {
+    let (gone, failed) = self.application.read { state in
+      let pending = timers.compactMap { due, before in state.timers[due].map { (due, before, $0) } }
+      return (timers.count - pending.count, pending.filter { $1.failure !== $2.failure })
+    }
+    self.held.hold(failed.map(\.0))
+    if let (due, _, timer) = failed.first {
+      self.application.log(
+        .error, "timers cannot fire",
+        [
+          "count": failed.count, "timer": timer.id ?? due.text,
+          "reason": timer.failure?.reason ?? "",
+        ])
+    }
+    let count = gone + failed.count
+    self.batchCount = min(
+      max(2 * (count < timers.count ? count : self.batchCount), 1), self.runner.batchCountMax)
+    return count > 0
+  }
+
+  /// The pending timers that have ended this server twice, by the names of their commands.
+  ///
+  /// Other timers with such a command are likely to do the same, and wait too.
+  private func fatalTimers() -> [String: Stamp] {
+    guard let marker = self.runner.forwarding.applier.marker, marker.holdsCommands else {
+      return [:]
+    }
+    var fatal: [String: Stamp] = [:]
+    let (now, buffer) = (self.runner.forwarding.now, self.application.buffer)
+    for (due, timer) in self.application.read(\.timers).lazy.prefix(while: { $0.key.time <= now }) {
+      guard let name = try? buffer.name(of: PayloadReader(timer.command)) else { continue }
+      if marker.holds(command: due.number, named: name) { fatal[name] = due }
+    }
+    return fatal
+  }
+
+  /// Appends an entry for each of the first timers that need one version; returns how many it has tried.
+  private func fire(_ timers: Timers, as leadership: LeaderID) async -> Int {
+    let (inForce, fatal) = (self.runner.node.metrics.machineVersion, self.fatalTimers())
+    var (batch, version, count) = ([Stamp](), 1, 0)
+    for (due, timer) in timers {
+      do {
+        let needed = try self.version(of: timer, fatal: fatal)
+        guard batch.isEmpty || max(needed, inForce) == max(version, inForce) else { break }
+        version = needed > inForce ? needed : 1
+        batch.append(due)
+      } catch {
+        self.application.noteFailure(of: due, error.message)
+      }
+      count += 1
+    }
+    let envelopes = batch.map { WriteEnvelope(timer: $0) }
+    guard !batch.isEmpty,
+      let error = await self.runner.append(envelopes, version: version, as: leadership)
+    else { return count }
+    // One timer's changes can be too large for the disks, and then fail the whole batch.
+    if error.kind == .unsupported || batch.count == 1 && error.kind == .storageFull {
+      for due in batch { self.application.noteFailure(of: due, error.message) }
+    }
+    return count
+  }
+
+  /// The version that the command of a timer needs; throws if it must not enter the log.
+  private func version(of timer: ApplicationState.Timer, fatal: [String: Stamp])
+    throws(ClusterError) -> Int
+  {
+    let command: Machine.Command
+    do {
+      // Every replica would pause at a command that it cannot decode.
+      command = try Machine.decode(
+        PayloadReader(timer.command).rejectingUnknownFields(of: Machine.self))
+    } catch {
+      throw ClusterError(.unsupported, "its command cannot be decoded: \("\(error)".prefix(300))")
+    }
+    guard !fatal.isEmpty, case let name = commandName(of: command), let first = fatal[name] else {
+      return Machine.version(of: command)
+    }
+    throw ClusterError(
+      .invalid,
+      "the operation '\(name)' of a timer has ended this server twice: restart it with a build that "
+        + "handles it, or run 'raftctl skip \(first.text) ADDR'")
+  }
+}

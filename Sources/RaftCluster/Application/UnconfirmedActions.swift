@@ -1,0 +1,96 @@
+import Raft
+import RaftCollections
+import RaftCoordination
+
+/// The actions of the applied commands that are not confirmed yet.
+struct UnconfirmedActions: Sendable {
+  private(set) var causes = Deque<Cause>()
+  private(set) var byteCount = 0
+  private(set) var effectLoad = 0
+  /// When the first timer is due that the commands of timers have set.
+  private(set) var earliestSuccessor: Timestamp?
+  /// How often each ID of a timer is set or cancelled.
+  private var timerIDs = SortedMap<Text, Int>()
+
+  func replaces(_ timer: ApplicationState.Timer) -> Bool {
+    timer.id.map { self.timerIDs[Text($0)] != nil } ?? false
+  }
+
+  mutating func append(_ cause: Cause) {
+    self.causes.append(cause)
+    self.count(cause, 1)
+    if cause.timer != nil { self.earliestSuccessor.lower(to: cause.earliestTimer) }
+  }
+
+  @discardableResult
+  mutating func remove(through index: LogIndex) -> [Cause] {
+    var removed: [Cause] = []
+    while let first = self.causes.first, first.index <= index {
+      removed.append(self.causes.removeFirst())
+      self.count(first, -1)
+    }
+    if self.causes.isEmpty { self = Self() }
+    if self.earliestSuccessor != nil {
+      self.earliestSuccessor = self.causes.lazy.filter { $0.timer != nil }
+        .compactMap(\.earliestTimer).min()
+    }
+    return removed
+  }
+
+  private mutating func count(_ cause: Cause, _ sign: Int) {
+    self.byteCount += sign * cause.byteCount
+    for action in cause.actions ?? [] {
+      switch action {
+      case .schedule(_, _, let id?), .cancel(let id):
+        let count = (self.timerIDs[Text(id)] ?? 0) + sign
+        self.timerIDs[Text(id)] = count > 0 ? count : nil
+      case .perform(let bytes): self.effectLoad += sign * ApplicationState.load(of: bytes)
+      default: break
+      }
+    }
+  }
+}
+
+/// The leader's record in the confirmations that a replica has read, but not applied yet.
+///
+/// Whether a timer fires depends on the commands just before its entry, whose record follows that entry.
+/// A replay looks ahead, so that the record decides this, and not a build that would ask for other actions.
+struct ForeseenActions: Sendable {
+  /// The record has no gap through this index.
+  private var through: LogIndex = 0
+  private var reached = UnconfirmedActions()
+  private var ahead = Deque<Cause>()
+
+  mutating func add(_ confirmation: Confirmation, after confirmed: LogIndex) {
+    let known = max(self.through, confirmed)
+    guard confirmation.after <= known, confirmation.causes.allSatisfy({ $0.actions != nil })
+    else { return }
+    for cause in confirmation.causes where cause.index > known { self.ahead.append(cause) }
+    self.through = max(known, confirmation.through)
+  }
+
+  /// The recorded actions of the commands through this one; `nil` if the record is not known so far.
+  mutating func actions(through last: LogIndex) -> UnconfirmedActions? {
+    guard last <= self.through else { return nil }
+    while self.ahead.first?.index ?? last.next <= last {
+      self.reached.append(self.ahead.removeFirst())
+    }
+    return self.reached
+  }
+
+  mutating func remove(through index: LogIndex) {
+    guard index < self.through else {
+      self = Self()
+      return
+    }
+    self.reached.remove(through: index)
+    while self.ahead.first?.index ?? index.next <= index { self.ahead.removeFirst() }
+  }
+}
+
+extension Timestamp? {
+  /// Keeps the earlier of the two.
+  mutating func lower(to other: Timestamp?) {
+    if let other { self = Swift.min(self ?? other, other) }
+  }
+}
