@@ -23,7 +23,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case lockLost
     /// The request may have taken effect, or may still do so, once.
     case outcomeUnknown
-    /// An earlier write with this idempotency key took effect, but its response was not kept.
+    /// An earlier write with this idempotency key has run, but its response or error was not kept.
     case responseDiscarded
     /// There is no group with this name.
     case notFound

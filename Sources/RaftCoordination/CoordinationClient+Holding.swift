@@ -118,8 +118,9 @@ extension CoordinationClient {
           if self.clock.now() < hold.end { return hold }
         case .waits(let number):
           claim = number
-          try await self.wait(
-            for: number, toHold: request.name, until: min(end, sent + request.lease / 3))
+          // Only a command ends the lease of a holder that has crashed, which may be a short one.
+          let renewal = sent + min(request.lease / 3, .seconds(5))
+          try await self.wait(for: number, toHold: request.name, until: min(end, renewal))
         case .lost: claim = nil
         case .refused(.held): throw CoordinationError.notHeld
         case .refused(let rejection): throw CoordinationError.refused(rejection)

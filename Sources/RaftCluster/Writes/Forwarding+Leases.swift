@@ -44,9 +44,7 @@ extension Forwarding {
     else { return false }
     // A log with confirmations needs this version anyway, also at a member that is down.
     if self.application?.isConfirming.load(ordering: .relaxed) != true {
-      guard await self.versions.members(unconfirmedFor: .leaseExtensions) == [] else {
-        return false
-      }
+      guard await self.versions.isLackedByNone(.leaseExtensions) else { return false }
     }
     let renewal = Coordination.Command.renew(
       name: request.name, claim: request.claim, lease: request.lease)

@@ -178,7 +178,8 @@ extension ResponseCoder {
       if bytes.first == Self.failureTag { throw .unknownFailure }
     case .several: break
     }
-    throw ClusterError(.responseDiscarded, "the command took effect, but its response was not kept")
+    throw ClusterError(
+      .responseDiscarded, "the command has run, but its response or error was not kept")
   }
 
   func responses(in outcome: Outbox.Outcome) throws(ClusterError) -> [Value] {

@@ -191,10 +191,11 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     return client
   }
 
-  /// Whether this server has applied a write with this key, which has not expired by its clock.
+  /// Whether this server has applied a write with this key, which has not expired by the log's time.
   package func hasAppliedKey(key: String) async -> Bool {
-    let now = self.node.clock.timestamp()
-    let record = try? await self.node.read { _ in self.applier.state.keys.record(of: key, at: now) }
+    let record = try? await self.node.read { _ in
+      self.applier.state.keys.record(of: key, at: self.applier.time)
+    }
     return record != nil
   }
 
