@@ -90,8 +90,11 @@ extension Decoder {
     let (start, later) = (Instant(nanoseconds: 1), Instant(nanoseconds: 1 << 40))
     let session = ServerList.Session(greeting: try bytes.decoded(), receivedAt: start)
     var window = RetryWindow()
-    window.noteDoubt(from: start, limit: .seconds(1), keyLifetime: session.keyLifetime)
-    _ = window.allowance(at: later, keyLifetime: session.keyLifetime)
+    window.noteDoubt(
+      from: session.readings(at: start, of: "a:1"), limit: .seconds(1),
+      keyLifetime: session.keyLifetime)
+    _ = window.allowance(
+      at: session.readings(at: later, of: "a:1"), keyLifetime: session.keyLifetime)
     _ = (session.serverTime(at: later).nanoseconds, session.keyLifetime.nanoseconds)
     return session.greeting
   }

@@ -257,21 +257,21 @@ struct ClientSurvivalTests {
   }
 
   @Test(
-    "A query that may have ended its server goes on only if a majority would remain",
-    arguments: [3, 5])
-  func fatalQuery(servers: Int) async throws {
-    try await TestCluster.run(Till(), servers: servers) { cluster in
-      let ended = Guarded<Set<String>>([])
+    "A query goes on at another server within three seconds if its own ends or stands still",
+    arguments: [false, true], [false, true])
+  func lostServer(isFrozen: Bool, isMapped: Bool) async throws {
+    try await TestCluster.run(Till()) { cluster in
+      let (lost, own) = (Guarded<String?>(nil), (1...3).map(cluster.address))
+      let peers = isMapped ? ["a:1", "b:1", "c:1"] : own
       let route = Route(in: cluster) { address, action throws(TransportError) in
-        if ended.withLock({ $0.contains(address) }) { throw .unreachable("refused") }
-        guard case .query? = action else { return address }
-        ended.withLock { _ = $0.insert(address) }
-        throw .connectionLost("reset")
+        guard let index = peers.firstIndex(of: address) else { throw .unreachable("no route") }
+        if case .query? = action { lost.withLock { $0 = $0 ?? address } }
+        guard lost.withLock({ $0 }) == address else { return own[index] }
+        guard isFrozen else { throw .connectionLost("reset") }
+        return nil
       }
-      let client = try RaftClient<Till>(
-        (1...servers).map(cluster.address), over: route, clock: cluster.clock)
-      await expectError(.unavailable) { _ = try await client.read(Till.Total()) }
-      #expect(ended.withLock { $0.count } == servers / 2)
+      let client = try RaftClient<Till>(peers, over: route, clock: cluster.clock)
+      #expect(try await client.read(Till.Total(), within: .seconds(3)) == "0")
     }
   }
 
@@ -344,7 +344,7 @@ struct ClientSurvivalTests {
     var now = Instant(nanoseconds: 0)
     func greet(_ name: String, times: Int) -> Bool {
       let greeting = ClientGreeting(
-        cluster: "0123456789abcdef" + name, servers: [], now: 0, keyLifetime: 0)
+        cluster: "0123456789abcdef" + name, servers: ["a:1"], now: 0, keyLifetime: 0)
       return (0..<times).contains { _ in
         now = now + .seconds(1)
         _ = list.begin(.init(greeting: greeting, receivedAt: now), with: "front:1")

@@ -23,6 +23,8 @@ struct ClientRequest: Hashable, Codable, Sendable {
     var clusterName: String?
     var cluster: String?
     var group: String?
+    /// The newest generation of the cluster that the client has accepted.
+    var generation: UInt32?
   }
 
   /// When a write left, for the case that a balancer gives it to another server than the greeted one.
@@ -43,8 +45,8 @@ struct ClientRequest: Hashable, Codable, Sendable {
   var nanoseconds: Int64
   /// Of a write; 0.4.0 omits and ignores it.
   var departure: Departure?
-  /// Of a query: only a server with this ``ClientGreeting/run`` runs it.
-  var run: UInt64?
+  /// Of a greeting: the client's cluster, so that a host of another responds even without the group.
+  var knownCluster: String?
 
   var limit: Duration { min(.nanoseconds(max(self.nanoseconds, 0)), Self.limitMax) }
 }
@@ -69,8 +71,14 @@ struct ClientGreeting: Hashable, Codable, Sendable {
   /// A random number of this start of the server, and the cluster's time; 0.4.0 omits them, and the next.
   var run: UInt64?
   var time: Timestamp?
-  /// How many voters are a minority.
+  /// A client of 0.5.0 gives a query up after losing so many servers; no other reads it.
   var minority: Int?
+  /// The cluster's name, empty if it has none; releases up to 0.5.0 omit it, and the next two.
+  var name: String?
+  /// The addresses of the voters that have a replica; for a host, those of the registry.
+  var voters: [String]?
+  /// The generation in the cluster's ID, which an unsafe recovery raises.
+  var generation: UInt32?
 }
 
 /// The body of a client's call or of its response; FORMATS.md has the layout.

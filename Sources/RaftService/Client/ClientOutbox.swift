@@ -16,12 +16,15 @@ final class ClientOutbox: Sendable {
     var departure: ClientRequest.Departure?
     /// The cluster that was greeted, which the client may have left since.
     var cluster: String?
+    /// The server's time in that greeting; attempts can be compared only if they count from the same.
+    var greetedAt: Int64 = 0
 
     /// Whether a later attempt can share this one: it ends no later, and not much earlier.
     fileprivate func covers(_ later: Attempt) -> Bool {
       let loss = (later.start + later.limit) - (self.start + self.limit)
       return later.keyLifetime == self.keyLifetime && loss >= .zero && loss <= later.limit / 8
         && later.address == self.address && later.cluster == self.cluster
+        && later.greetedAt == self.greetedAt
     }
   }
 

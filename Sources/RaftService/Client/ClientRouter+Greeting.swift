@@ -9,11 +9,14 @@ extension ClientRouter {
   private static let unprovenLimit = Duration.milliseconds(200)
 
   /// Greets a server unless it has responded recently; so one that hangs puts no write in doubt.
-  func reach(_ address: String, isRecent: Bool, within limit: Duration) async throws(Failure)
+  func reach(_ address: String, isForQuery: Bool, within limit: Duration) async throws(Failure)
     -> ServerList.Session
   {
     let (session, isUnproven) = self.servers.withLock {
-      ($0.session(with: address, isRecent: isRecent, at: self.clock.now()), $0.isUnproven(address))
+      (
+        $0.session(with: address, isForQuery: isForQuery, at: self.clock.now()),
+        $0.isUnproven(address)
+      )
     }
     if let session { return session }
     guard isUnproven else { return try await self.greetTogether(address, within: limit) }
@@ -82,58 +85,39 @@ extension ClientRouter {
     }
   }
 
-  /// Sends a query to a server that has just responded, and waits for as long as that runs.
-  ///
-  /// If the server then goes silent, the query may have ended it. It goes to another one only if the
-  /// majority would survive that too.
+  /// Sends a query, and waits for as long as its server responds to greetings.
   func query(
-    _ action: ClientRequest.Action, _ request: inout Request, at address: String,
+    _ action: ClientRequest.Action, _ request: Request, at address: String,
     _ session: ServerList.Session, within limit: Duration
   ) async throws(Failure) -> [UInt8] {
     let (payload, timeout) = (request.payload, request.deadline.remaining)
     // Behind a balancer, only one connection keeps the query and the greetings at one server.
-    let isDirect = session.greeting.servers.contains(address)
-    let isPinned = !isDirect && self.transport != nil
-    let run = isDirect || isPinned ? session.greeting.run : nil
+    let isPinned = !session.greeting.servers.contains(address) && self.transport != nil
+    // A server that hangs then costs the time of one attempt.
+    let pause = Self.firstLimit / 2
     let result = await withTaskGroup(of: Result<[UInt8], Failure>.self) { group in
       group.addTask {
         do throws(Failure) {
           return .success(
             try await self.send(
-              action, payload, to: address, within: limit, overFrames: isPinned, timeout: timeout,
-              run: isPinned ? run : nil))
+              action, payload, to: address, within: limit, overFrames: isPinned, timeout: timeout))
         } catch {
           return .failure(error)
         }
       }
       group.addTask {
         // On one connection, a greeting waits behind a long result.
-        let greetingLimit = isPinned ? max(Self.firstLimit, limit * 2) : Self.firstLimit
+        let greetingLimit =
+          isPinned ? max(Self.firstLimit, limit * 2) : min(max(limit / 2, pause), Self.firstLimit)
         repeat {
-          await self.clock.sleep(for: Self.firstLimit)
-        } while await self.responds(address, as: run, within: greetingLimit)
+          await self.clock.sleep(for: pause)
+        } while await self.responds(address, as: session.greeting.run, within: greetingLimit)
         return .failure(Failure(.timedOut, at: address))
       }
       defer { group.cancelAll() }
       return await group.next()
     }
-    guard case .failure(let failure)? = result else { return try result?.get() ?? [] }
-    guard failure.cause == .silence, !failure.isHarmless, !Task.isCancelled,
-      !request.deadline.isOver
-    else { throw failure }
-    // Only the connection has ended.
-    let limit = min(Self.firstLimit, request.deadline.remaining)
-    if let run,
-      (try? await self.greet(address, within: limit))?.greeting.run == run
-    {
-      throw failure
-    }
-    request.lostServers += 1
-    guard request.lostServers >= session.greeting.minority ?? 1 else { throw failure }
-    let reason =
-      "\(failure.error.message); the query may have ended that server, so it is sent to no other"
-    self.servers.withLock { $0.note(failureOf: address, preferring: []) }
-    throw Failure(cause: .final, error: ClusterError(.unavailable, reason))
+    return try result?.get() ?? []
   }
 
   private func responds(_ address: String, as run: UInt64?, within limit: Duration) async -> Bool {

@@ -18,8 +18,6 @@ extension ClientRouter {
     var needsOwnCall = false
     /// The cluster of the write's attempts that are in doubt.
     var cluster: String?
-    /// How many servers have gone silent while they had the query.
-    var lostServers = 0
 
     init(_ job: Job, _ payload: [UInt8], until deadline: Deadline) {
       (self.job, self.payload, self.deadline) = (job, payload, deadline)
@@ -104,6 +102,7 @@ extension ClusterError {
 
   static let otherCluster = ClusterError(
     .unsupported,
-    "the server belongs to another cluster than the first that this client reached: correct the peers"
+    "the server belongs to another cluster than the first that this client reached: correct the "
+      + "peers, or create a new client if that cluster was replaced"
   )
 }

@@ -132,7 +132,7 @@ final class ClientRouter: Sendable {
       }
       // During an upgrade or a change of options, the servers that would accept may just be down.
       if let rejection = request.rejection, !failures.values.contains(.transient),
-        !self.servers.withLock(\.seesRestore),
+        self.servers.withLock({ $0.cluster?.seesRestore != true }),
         failures.values.count(where: { $0 == .rejection })
           > failures.values.count(where: { $0 == .silence || $0 == .noRoute })
       {
@@ -190,7 +190,7 @@ final class ClientRouter: Sendable {
   {
     let isQuery = if case .read(.query) = request.job { true } else { false }
     let session = try await self.reach(
-      address, isRecent: isQuery, within: request.limit(at: self.clock.now()))
+      address, isForQuery: isQuery, within: request.limit(at: self.clock.now()))
     let now = self.clock.now()
     var limit = request.limit(at: now)
     guard limit > .zero else {
@@ -198,7 +198,7 @@ final class ClientRouter: Sendable {
     }
     switch request.job {
     case .read(let action) where isQuery:
-      return try await self.query(action, &request, at: address, session, within: limit)
+      return try await self.query(action, request, at: address, session, within: limit)
     case .read(let action):
       return try await self.send(action, request.payload, to: address, within: limit)
     case .write(let key):
@@ -209,10 +209,16 @@ final class ClientRouter: Sendable {
         throw Failure(cause: .final, error: error)
       }
       request.cluster = session.greeting.cluster
-      guard let allowance = request.window.allowance(at: now, keyLifetime: lifetime) else {
+      guard
+        let allowance = request.window.allowance(
+          at: session.readings(at: now, of: address), keyLifetime: lifetime)
+      else {
         let reason = request.lastDoubt?.message ?? "no response"
         let error = ClusterError(.outcomeUnknown, "\(reason); no idempotency key protects a retry")
-        throw Failure(cause: .final, error: error)
+        // If only this server's clock says so, it may be wrong, and another server may take the retry.
+        let own = request.window.allowance(
+          at: [.client: .nanoseconds(now.nanoseconds)], keyLifetime: lifetime)
+        throw Failure(cause: own == nil ? .final : .rejection, error: error)
       }
       // Without a key, this is the only attempt that can be in doubt.
       limit = min(lifetime > .zero ? limit : request.deadline.end - now, allowance)
@@ -226,14 +232,16 @@ final class ClientRouter: Sendable {
       let attempt = ClientOutbox.Attempt(
         address: address, sentAt: session.serverTime(at: now).nanoseconds,
         keyLifetime: lifetime.nanoseconds, start: now, limit: limit,
-        departure: session.departure(at: now), cluster: session.greeting.cluster)
+        departure: session.departure(at: now), cluster: session.greeting.cluster,
+        greetedAt: session.greeting.now)
       do {
         let isBatched = session.greeting.takesBatches == true && !request.needsOwnCall
         return try await self.send(write, attempt, isBatched: isBatched, until: request.deadline)
       } catch {
         if error.isResponseLost { request.needsOwnCall = true }
         guard !error.isHarmless else { throw error }
-        request.window.noteDoubt(from: now, limit: limit, keyLifetime: lifetime)
+        request.window.noteDoubt(
+          from: session.readings(at: now, of: address), limit: limit, keyLifetime: lifetime)
         request.lastDoubt = error.error
         throw error
       }
@@ -312,20 +320,21 @@ final class ClientRouter: Sendable {
   /// - Parameters:
   ///   - write: The attempt, if it is a write; the limit then counts from its start.
   ///   - timeout: How long to wait for the response, if longer than the limit.
-  ///   - run: The only start of a server that may run the query.
   func send(
     _ action: ClientRequest.Action, _ payload: [UInt8], to address: String, within limit: Duration,
-    overFrames: Bool = false, as write: ClientOutbox.Attempt? = nil, timeout: Duration? = nil,
-    run: UInt64? = nil
+    overFrames: Bool = false, as write: ClientOutbox.Attempt? = nil, timeout: Duration? = nil
   ) async throws(Failure) -> [UInt8] {
     var target = self.target
     // A greeting tells which cluster is there.
-    if action != .greet { target.cluster = write?.cluster ?? self.servers.withLock { $0.cluster } }
+    let known = self.servers.withLock { (id: $0.cluster?.id, generation: $0.cluster?.generation) }
+    if action != .greet {
+      (target.cluster, target.generation) = (write?.cluster ?? known.id, known.generation)
+    }
     // The server gives up first, and so can say that a write had no effect.
     let own = limit - min(limit / 4, .seconds(1))
     let request = ClientRequest(
       target: target, action: action, nanoseconds: own.nanoseconds, departure: write?.departure,
-      run: run)
+      knownCluster: action == .greet ? known.id : nil)
     let body: [UInt8]
     do {
       let bytes = ClientMessage(header: request, payload: payload).bytes
@@ -341,9 +350,6 @@ final class ClientRouter: Sendable {
     }
     guard let reply = try? ClientMessage<ClientReply>(body) else {
       throw Failure(.malformed("it is no reply to a client"), at: address)
-    }
-    if case .query = action {
-      self.servers.withLock { $0.noteResponse(of: address, at: self.clock.now()) }
     }
     if let error = reply.header.error { throw Failure(error, from: address) }
     return reply.payload

@@ -98,9 +98,10 @@ extension RaftServer {
     guard let id = self.node.metrics.cluster else {
       throw ClusterError(.unavailable, "the server has not joined a cluster yet")
     }
-    // An unsafe recovery continues the cluster.
+    // An unsafe recovery continues the cluster, but the client must see in a greeting that it is no copy.
     let cluster = "\(ClusterID(high: id.high, low: id.low))"
     guard target.cluster ?? cluster == cluster else { throw .otherCluster }
+    guard id.generation <= target.generation ?? .max else { throw .tooLate }
     return cluster
   }
 }
@@ -111,13 +112,16 @@ extension RaftHost: ClientService {
   fileprivate func serve(_ call: ClientCall, of cluster: String)
     async throws(ClusterError) -> [UInt8]
   {
+    if let known = call.header.knownCluster, known != cluster, call.header.action == .greet {
+      return [UInt8](encoding: try await self.registry.greeting(of: cluster, at: self.registry))
+    }
     var call = call
     let deadline = self.clock.deadline(in: call.header.limit)
     let replica = try await self.group(call.header.target.group ?? "", within: call.header.limit)
     switch call.header.action {
     case .greet:
       // Any other host can redirect the client after the group has moved.
-      var greeting = try await replica.greeting(of: cluster)
+      var greeting = try await replica.greeting(of: cluster, at: self.registry)
       let hosts = self.registry.node.metrics.effectiveMembership.membership?.members ?? []
       greeting.servers += hosts.map(\.address).filter { !greeting.servers.contains($0) }
       return [UInt8](encoding: greeting)
@@ -145,7 +149,7 @@ extension RaftServer: ClientService {
       throw ClusterError(
         .tooLarge, "the request has \(call.payload.count) bytes, and the limit is \(bytesMax)")
     case .greet:
-      return [UInt8](encoding: try await self.greeting(of: cluster))
+      return [UInt8](encoding: try await self.greeting(of: cluster, at: self))
     case .write(let key, let sentAt, let keyLifetime):
       let command = try self.decode(call.payload, by: Machine.decode)
       try self.checkFilters(.write((command as? any OperationCommand)?.value ?? command), of: call)
@@ -158,7 +162,6 @@ extension RaftServer: ClientService {
     // A rest that is held is served without a replica.
     case .rest: throw .responseIsGone
     case .query(let name, let isLocal):
-      guard call.header.run ?? self.shared.run == self.shared.run else { throw .tooLate }
       let result = try await self.run(name, call, isLocal ? .local : .linearizable, limit)
       guard case let most = self.options.transport.messageBytesMax, result.count > most - 1024
       else {
@@ -221,26 +224,6 @@ extension RaftServer: ClientService {
       reply.leader = metrics.effectiveMembership.membership?.member(leader)?.address ?? ""
     }
     return reply.bytes
-  }
-
-  private var keyLifetimeForClients: Int64 {
-    self.forwarding.takesKeys ? self.options.keyLifetime.nanoseconds : 0
-  }
-
-  fileprivate func greeting(of cluster: String) async throws(ClusterError) -> ClientGreeting {
-    guard self.node.configuration.role == .replica else {
-      throw ClusterError(.unsupported, "a witness serves no clients")
-    }
-    // Only a node that has started knows whether its machine can have keys.
-    try await self.node.waitForStart()
-    let members = self.node.metrics.effectiveMembership.membership?.members ?? []
-    return ClientGreeting(
-      cluster: cluster, servers: members.filter { $0.role == .replica }.map(\.address),
-      now: self.node.clock.now().nanoseconds, keyLifetime: self.keyLifetimeForClients,
-      // A batch can fail as a whole, and only keys let its writes be sent again.
-      takesBatches: self.keyLifetimeForClients > 0
-        && self.options.transport.messageBytesMax >= 2 * ClientBatch.bytesMax,
-      run: self.shared.run, time: self.forwarding.now, minority: (self.node.voterIDs.count - 1) / 2)
   }
 
   /// Decodes a command or query, which must have no field that this build would ignore.

@@ -7,7 +7,6 @@ struct ServerList {
   struct Session {
     let greeting: ClientGreeting
     let receivedAt: Instant
-    var respondedAt: Instant?
 
     var keyLifetime: Duration { .nanoseconds(max(self.greeting.keyLifetime, 0)) }
 
@@ -20,13 +19,23 @@ struct ServerList {
       guard let run = self.greeting.run, let time = self.greeting.time else { return nil }
       return .init(run: run, time: time + (now - self.receivedAt))
     }
+
+    /// An instant on the client's clock, and on those of the greeting.
+    func readings(at now: Instant, of address: String) -> RetryWindow.Readings {
+      let (age, server) = (now - self.receivedAt, self.greeting.run.map { "\($0)" } ?? address)
+      var readings: RetryWindow.Readings = [
+        .client: .nanoseconds(now.nanoseconds),
+        .server(server): .nanoseconds(self.greeting.now) + age,
+      ]
+      readings[.cluster] = self.greeting.time.map { .nanoseconds($0.nanoseconds) + age }
+      return readings
+    }
   }
 
   /// After this time a server is greeted again, since clocks drift and members change.
   private static let sessionLifetime = Duration.seconds(30)
   /// The same for queries, whose replies do not tell of a new leader.
   private static let querySessionLifetime = Duration.seconds(3)
-  private static let recentTime = Duration.milliseconds(250)
   private static let probeInterval = Duration.seconds(5)
 
   /// The given servers, which are never forgotten.
@@ -34,13 +43,7 @@ struct ServerList {
   private(set) var addresses: [String]
   private var sessions: [String: Session] = [:]
   /// The cluster of the first server that has accepted the client.
-  private(set) var cluster: String?
-  /// A cluster at one of the given peers whose ID begins as that one's does.
-  private var restored: (cluster: String, since: Instant, count: Int)?
-  /// The clusters that restores have replaced.
-  private var left: Set<String> = []
-  /// The servers of the last greeting.
-  private var named: [String] = []
+  private(set) var cluster: KnownCluster?
   private var reached: Set<String> = []
   /// When each unproven address that is slow or silent was last greeted.
   private var slow: [String: Instant] = [:]
@@ -54,25 +57,14 @@ struct ServerList {
 
   init(_ peers: [String]) { (self.peers, self.addresses) = (peers, peers) }
 
-  /// - Parameter isRecent: Whether the server must have shown just now that it runs.
-  func session(with address: String, isRecent: Bool = false, at now: Instant) -> Session? {
-    let lifetime = isRecent ? Self.querySessionLifetime : Self.sessionLifetime
-    guard let session = self.sessions[address], now < session.receivedAt + lifetime,
-      !isRecent || now < (session.respondedAt ?? session.receivedAt) + Self.recentTime
-    else { return nil }
-    return session
+  func session(with address: String, isForQuery: Bool, at now: Instant) -> Session? {
+    let lifetime = isForQuery ? Self.querySessionLifetime : Self.sessionLifetime
+    return self.sessions[address].flatMap { now < $0.receivedAt + lifetime ? $0 : nil }
   }
 
   /// Whether no server has named this address as its own, so that it may be that of a balancer.
   func mayBeBalancer(_ address: String) -> Bool {
-    self.peers.contains(address) && !self.named.contains(address)
-  }
-
-  /// Whether the client may soon follow a restore.
-  var seesRestore: Bool { self.restored != nil }
-
-  mutating func noteResponse(of address: String, at now: Instant) {
-    self.sessions[address]?.respondedAt = now
+    self.peers.contains(address) && self.cluster?.servers.contains(address) != true
   }
 
   /// Whether the client has been told the address, and has never reached it.
@@ -91,38 +83,23 @@ struct ServerList {
     return (true, false)
   }
 
-  /// Turns to a restore of the client's cluster, if the given peers have shown nothing else for a while.
-  ///
-  /// Behind a balancer, a copy may run beside the cluster, so one greeting proves nothing.
+  /// Turns to the restore that has replaced the client's cluster; `false` if none is evident.
   mutating func followRestore(at now: Instant) -> Bool {
-    guard let restored, restored.count >= 8, restored.since + .seconds(3) <= now else {
-      return false
-    }
-    let left = self.left.union([self.cluster ?? ""])
-    self = ServerList(self.peers)
-    (self.cluster, self.left) = (restored.cluster, left)
+    guard let restore = self.cluster?.restore(at: now) else { return false }
+    (self.cluster, self.sessions, self.leader) = (restore, [:], nil)
     return true
   }
 
   /// Takes over the servers of a greeting; `false` if it is from another cluster.
   mutating func begin(_ session: Session, with address: String) -> Bool {
     let greeting = session.greeting
-    if let cluster, cluster != greeting.cluster {
-      if self.peers.contains(address), cluster.prefix(16) == greeting.cluster.prefix(16),
-        !self.left.contains(greeting.cluster)
-      {
-        if self.restored?.cluster != greeting.cluster {
-          self.restored = (greeting.cluster, session.receivedAt, 0)
-        }
-        self.restored?.count += 1
-      }
-      return false
-    }
-    (self.cluster, self.restored) = (greeting.cluster, nil)
+    var cluster = self.cluster ?? KnownCluster(greeting.cluster)
+    defer { self.cluster = cluster }
+    guard cluster.admit(greeting, from: address, at: session.receivedAt) else { return false }
     self.addresses.removeAll { !self.peers.contains($0) && !greeting.servers.contains($0) }
     self.addresses += greeting.servers.filter { !self.addresses.contains($0) }
     self.sessions = self.sessions.filter { self.addresses.contains($0.key) }
-    (self.sessions[address], self.named) = (session, greeting.servers)
+    self.sessions[address] = session
     self.reached = self.reached.union([address]).intersection(self.addresses)
     self.slow = self.slow.filter { self.addresses.contains($0.key) }
     return true

@@ -1,0 +1,35 @@
+import Raft
+import RaftCluster
+import RaftTCPTransport
+
+extension RaftServer {
+  var keyLifetimeForClients: Int64 {
+    self.forwarding.takesKeys ? self.options.keyLifetime.nanoseconds : 0
+  }
+
+  /// - Parameter owner: The server by which clients know the cluster: this one, or a host's registry.
+  func greeting(of cluster: String, at owner: RaftServer<some StateMachine>)
+    async throws(ClusterError) -> ClientGreeting
+  {
+    guard self.node.configuration.role == .replica else {
+      throw ClusterError(.unsupported, "a witness serves no clients")
+    }
+    // Only a node that has started knows whether its machine can have keys.
+    try await self.node.waitForStart()
+    let voters = owner.node.voterIDs
+    return ClientGreeting(
+      cluster: cluster, servers: self.membersWithReplicas.map(\.address),
+      now: self.node.clock.now().nanoseconds, keyLifetime: self.keyLifetimeForClients,
+      // A batch can fail as a whole, and only keys let its writes be sent again.
+      takesBatches: self.keyLifetimeForClients > 0
+        && self.options.transport.messageBytesMax >= 2 * ClientBatch.bytesMax,
+      run: self.shared.run, time: self.forwarding.now, minority: .max,
+      name: owner.options.clusterName ?? "",
+      voters: owner.membersWithReplicas.filter { voters.contains($0.id) }.map(\.address),
+      generation: owner.node.metrics.cluster?.generation)
+  }
+
+  private var membersWithReplicas: [Member] {
+    self.node.metrics.effectiveMembership.membership?.members.filter { $0.role == .replica } ?? []
+  }
+}
