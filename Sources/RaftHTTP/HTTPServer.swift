@@ -48,6 +48,8 @@ public final class HTTPServer: Sendable {
     /// Check permissions here, so that clients without them cannot use up ``load``. Called on the
     /// loop's thread, with an empty body.
     public var screen: (@Sendable (HTTPRequest) -> Screening)?
+    /// Rejects the requests of foreign web pages before ``screen``; `nil`, the default, accepts them.
+    public var browserGuard: BrowserGuard?
     /// How connections are encrypted; `nil`, the default, for plain text.
     ///
     /// Encryption alone admits every client: set ``clientCertificate``, too.
@@ -126,7 +128,8 @@ public final class HTTPServer: Sendable {
     handler: @escaping Handler
   ) async throws(SocketError) -> HTTPServer {
     precondition(configuration.connections > 0, "a server needs at least one connection")
-    let core = LoopConfined(ServerCore(loop, configuration.checkingCertificates, handler), to: loop)
+    let checking = configuration.checkingCertificates.checkingBrowsers
+    let core = LoopConfined(ServerCore(loop, checking, handler), to: loop)
     let listener = try await Listener.bind(to: address, on: loop) { connection in
       core.onLoop.accepted(connection)
     }

@@ -248,9 +248,11 @@ struct DashboardTests {
     let request = HTTPRequest(
       line.hasPrefix("GET") ? .get : .post, String(line.split(separator: " ")[1]),
       headers: HTTPHeaders(hosts.map { .init(name: "Host", value: $0) }))
-    let response = Dashboard.respond(to: request, from: watch)
+    let rejection = Dashboard.portSettings.browserGuard?.rejection(of: request)
+    let response = rejection ?? Dashboard.respond(to: request, from: watch)
     #expect(response.status.code == status && !response.body.isEmpty)
-    #expect(response.headers["Content-Security-Policy"]?.hasPrefix("default-src 'none'") == true)
+    let policy = response.headers["Content-Security-Policy"]
+    #expect(rejection != nil || policy?.hasPrefix("default-src 'none'") == true)
     #expect((watch.shown.current != nil) == (status == 200 && line.contains("/state")))
   }
 }

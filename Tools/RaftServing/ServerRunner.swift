@@ -213,6 +213,9 @@ package struct ServerRunner: Sendable {
         await service.current?.respondToBatch?(requests) ?? requests.map { _ in nil }
       }
     }
+    let addresses = [self.options.api, self.options.raft].flatMap { [$0.listening, $0.advertised] }
+    api.browserGuard = HTTPServer.BrowserGuard(
+      names: addresses.compactMap { $0?.host } + self.options.security.browserNames)
     api.security = self.security.connections
     // The screen checks certificates and tokens, and probes have neither.
     api.clientCertificate = api.screen == nil ? nil : .optional

@@ -5,7 +5,8 @@ internal import RaftSockets
 extension HTTPServer.Configuration {
   /// Settings for a raft port: large bodies, and enough time to install a snapshot.
   ///
-  /// Over TLS, a peer without a member's certificate is rejected before its body is read.
+  /// Over TLS, a peer without a member's certificate is rejected before its body is read. So are
+  /// the requests of foreign web pages, with or without TLS.
   ///
   /// - Parameters:
   ///   - bodyBytesMax: The largest accepted body. Use the same value for the transports of the
@@ -20,6 +21,7 @@ extension HTTPServer.Configuration {
     var configuration = HTTPServer.Configuration(
       limits: limits, requestTimeout: snapshotTimeout, handlerTimeout: snapshotTimeout)
     configuration.isForPeers = true
+    configuration.browserGuard = HTTPServer.BrowserGuard()
     // Room for the longest message, and for the unfinished one of a former leader.
     let longest = min(max(bodyBytesMax, HTTPLimits.replication.bodyBytes), .max / 4)
     configuration.load.bodyBytes = 2 * longest + (1 << 20)

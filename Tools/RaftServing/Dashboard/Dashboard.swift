@@ -20,6 +20,13 @@ package struct Dashboard: Sendable {
     "/icon.svg": ("image/svg+xml", PackageResources.icon_svg),
   ]
 
+  static var portSettings: HTTPServer.Configuration {
+    var settings = HTTPServer.Configuration(limits: HTTPLimits(bodyBytes: 1024), connections: 128)
+    settings.browserGuard = HTTPServer.BrowserGuard()
+    settings.browserGuard?.isForBrowsersOnly = true
+    return settings
+  }
+
   /// The address for a browser.
   package let url: String
   private let watch: ClusterWatch
@@ -39,10 +46,9 @@ package struct Dashboard: Sendable {
     return try await EventLoop.with { loop in
       let server: HTTPServer
       do {
-        server = try await HTTPServer.bind(
-          to: .loopback(port: port), on: loop,
-          .init(limits: HTTPLimits(bodyBytes: 1024), connections: 128)
-        ) { Self.respond(to: $0, from: watch) }
+        server = try await HTTPServer.bind(to: .loopback(port: port), on: loop, Self.portSettings) {
+          Self.respond(to: $0, from: watch)
+        }
       } catch {
         throw Failure(.unusable, "the dashboard cannot listen on port \(port): \(error)")
       }
@@ -68,10 +74,6 @@ package struct Dashboard: Sendable {
   }
 
   private static func content(for request: HTTPRequest, from watch: ClusterWatch) -> HTTPResponse {
-    let hosts = request.headers.values(named: "Host")
-    guard hosts.count == 1, Self.isLocal(hosts[0]), request.target.hasPrefix("/") else {
-      return .text("open this page as 127.0.0.1 or localhost\n", .misdirectedRequest)
-    }
     guard request.method == .get else {
       var response = HTTPResponse.text("the dashboard is read-only\n", .methodNotAllowed)
       response.headers.append("Allow", "GET, HEAD")
@@ -85,13 +87,5 @@ package struct Dashboard: Sendable {
     guard let file = Self.files[request.path] else { return .text("no such page\n", .notFound) }
     return HTTPResponse(
       headers: ["Content-Type": "\(file.type); charset=utf-8"], body: file.content)
-  }
-
-  /// Any other name may be that of a site which lets it resolve to loopback; a tunnel changes the port.
-  private static func isLocal(_ host: String) -> Bool {
-    let host = host.lowercased()
-    return ["127.0.0.1", "localhost", "[::1]"].contains { name in
-      host == name || host.hasPrefix("\(name):") && UInt16(host.dropFirst(name.count + 1)) != nil
-    }
   }
 }

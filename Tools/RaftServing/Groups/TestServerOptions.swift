@@ -43,6 +43,7 @@ package struct TestServerOptions: Sendable {
     }
     var settings = HTTPServer.Configuration()
     settings.handlerExecutor = loop
+    settings.browserGuard = HTTPServer.BrowserGuard()
     // A write to each of thousands of new databases can take minutes.
     settings.handlerTimeout = .seconds(290)
     return try await HTTPServer.bind(to: self.location.api, on: loop, settings) {

@@ -1,7 +1,7 @@
 package import RaftCommandLine
 package import RaftHTTP
 
-/// How a server protects its ports: the options `--tls…` and `--access`.
+/// How a server protects its ports: the options `--tls…`, `--access` and `--browser-names`.
 package struct SecurityOptions: Equatable, Sendable {
   /// The directory of the certificates; `nil` for plain connections.
   package var certificates: String?
@@ -11,6 +11,8 @@ package struct SecurityOptions: Equatable, Sendable {
   package var names = ConnectionSecurity.Names.raft
   /// The file that says who may do what.
   package var access: String?
+  /// The further host names under which browsers may reach the API port.
+  package var browserNames: [String] = []
 
   /// Plain connections, and every request is permitted.
   package init() {}
@@ -19,6 +21,14 @@ package struct SecurityOptions: Equatable, Sendable {
   package init(_ arguments: Arguments) throws(UsageError) {
     self.certificates = arguments.value("tls")
     self.access = arguments.value("access")
+    for name in arguments.value("browser-names")?.split(whereSeparator: { $0 == "," || $0 == " " })
+      ?? []
+    {
+      guard let address = try? SocketAddress(host: String(name), port: 0) else {
+        throw arguments.error("--browser-names: '\(name)' is no host name; omit scheme and port")
+      }
+      self.browserNames.append(address.host)
+    }
     self.mode = try arguments.choice("tls-mode") ?? .require
     for option in ["tls-mode", "tls-names"] where arguments.has(option) && self.certificates == nil
     {
@@ -82,6 +92,12 @@ extension Help.Option {
       "Who may read, write and operate at the API port. Default: with --tls every client with a "
         + "certificate, otherwise every client."),
   ]
+
+  /// The option for pages that are opened through a proxy or an alias.
+  package static let browserNames = Self(
+    "browser-names", "HOST,…",
+    "Names under which browsers may reach the API port without TLS, beside IP addresses, localhost, "
+      + "the machine's name and those in the server's addresses. Programs may use any name.")
 
   /// The option for moving a running cluster to TLS.
   package static let tlsMode = Self(

@@ -68,7 +68,7 @@ extension Help {
   ]
 
   private static let network: [Option] = [
-    .transport, .tlsMode, .tlsNames, .tlsMembers,
+    .transport, .tlsMode, .tlsNames, .tlsMembers, .browserNames,
     Option(
       "snapshot-rate", "BYTES",
       "The limit for all outgoing snapshots, in bytes a second; 0, the default: none."),

@@ -29,7 +29,12 @@ enum Main {
       }
     }
     try await host.runUntilTerminated {
-      try await HTTPServer.bind(to: api) { await Self.respond(to: $0, host) }.serveUntilCancelled()
+      var settings = HTTPServer.Configuration(handlerTimeout: nil)
+      settings.browserGuard = HTTPServer.BrowserGuard()
+      let (address, loop) = try (SocketAddress(parsing: api), EventLoop.start(named: "http"))
+      try await HTTPServer.bind(to: address, on: loop, settings) {
+        await Self.respond(to: $0, host)
+      }.serveUntilCancelled()
     }
   }
 
