@@ -23,11 +23,21 @@ extension MachineWorker {
       }
       // The store reads the next entries while the machine applies these.
       async let following = self.storedEntries(from: last.next, through: range.upperBound)
-      if previews, let slices = try? await following.get() { self.machine.preview(slices) }
+      if previews { await self.previewEntries(after: last, through: range.upperBound) }
       for slice in slices { try await self.apply(slice, &position, report) }
       try self.commitAndReport(position, slices.reduce(0) { $0 + $1.byteCount }, report)
       found = await following
     }
+  }
+
+  /// Shows the machine the next entries, also beyond the commit position, which is stored late.
+  private func previewEntries(after last: LogIndex, through committed: LogIndex) async {
+    let end = max(committed, LogIndex(self.lastStored.load(ordering: .relaxed)))
+    guard last < end,
+      let slices = try? await self.logStore.entries(
+        from: last.next, through: end, byteLimit: 1 << 20)
+    else { return }
+    self.machine.preview(slices)
   }
 
   /// The first of these entries, up to 1 MiB; empty if the range is empty.

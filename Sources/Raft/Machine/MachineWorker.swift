@@ -91,6 +91,8 @@ final class MachineWorker: Sendable {
   let stops = Guarded(EntryStops())
   /// The index after the last of them.
   let endOfStops = Atomic<UInt64>(0)
+  /// How far the log store was ahead when entries last had to be read there.
+  let lastStored = Atomic<UInt64>(0)
   /// The log is purged before this index.
   private let purged = Atomic<UInt64>(0)
 
@@ -305,7 +307,6 @@ final class MachineWorker: Sendable {
       guard !self.isSuperseded(position.applied) else { return }
       return try await self.applyAroundStops(through: last, &position, report)
     }
-    if self.machine.previewsEntries { self.machine.preview(items.map(\.slice)) }
     // Note all writers first, so that each gets a response even if an entry cannot be applied.
     for item in items where !item.writers.isEmpty {
       self.machine.expect(item.writers, from: item.slice.chunk.run.first)
