@@ -242,4 +242,20 @@ int64_t raft_peak_memory(pid_t process);
 /// Whether this process ignores a signal.
 bool raft_ignores_signal(int signal);
 
+struct raft_trap_flag;
+
+/// Has this byte set to 1 when the process traps or aborts; returns NULL if there is no memory.
+///
+/// The first call installs handlers for SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS and SIGFPE. They
+/// pass each signal on to the earlier handler or to the default action. A signal from another process
+/// is no trap.
+struct raft_trap_flag *raft_add_trap_flag(void *byte);
+
+/// Ends that, before the byte's memory is freed.
+void raft_remove_trap_flag(struct raft_trap_flag *flag);
+
+/// Gives the calling thread a stack on which handlers can run after its own has overflowed, unless it
+/// has one. Further calls cost almost nothing.
+void raft_prepare_for_overflow(void);
+
 #endif

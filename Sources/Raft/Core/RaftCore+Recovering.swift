@@ -57,15 +57,17 @@ extension RaftCore {
     guard self.worker.marker == nil,
       let file = self.hosting?.host.markers
         ?? self.configuration.applyMarker.flatMap(MarkerFile.init),
-      let marker = file.marker(of: self.hosting?.group ?? 0, through: last)
+      let marker = file.marker(of: self.hosting?.group ?? 0, through: last, clock: self.clock)
     else { return }
     self.worker.marker = marker
     self.machine.markEntries(in: marker)
-    if let index = marker.held { return self.worker.changeStops { $0.crashed = index } }
+    if let index = marker.held ?? marker.delayed {
+      return self.worker.changeStops { $0.crashed = index }
+    }
     if let index = marker.doubted { self.worker.changeStops { $0.trial = index } }
     guard let index = marker.interrupted else { return }
     let hint =
-      "if this one does too, the next start pauses before that entry, and names its operation"
+      "after two traps in that entry, the next start pauses before it, and names its operation"
     self.log(.warning, "previous process ended while it applied", ["entry": index, "hint": hint])
   }
 

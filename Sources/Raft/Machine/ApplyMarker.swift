@@ -55,7 +55,9 @@ package final class MarkerFile: Sendable {
   }
 
   /// The marker of a group's replica, which has applied at most this entry unless the marker knows more.
-  func marker(of group: UInt64, through last: LogIndex?) -> ApplyMarker? {
+  func marker(of group: UInt64, through last: LogIndex?, clock: any NodeClock = SystemClock())
+    -> ApplyMarker?
+  {
     self.state.withLock { state in
       if state.slots[group &+ 1] == nil, state.free.isEmpty,
         let mapping = Self.map(self.path, growing: true)
@@ -67,7 +69,8 @@ package final class MarkerFile: Sendable {
       guard let slot = state.slots[group &+ 1] ?? state.free.popLast() else { return nil }
       state.slots[group &+ 1] = slot
       return ApplyMarker(
-        state.mapping, slot: slot, owner: group &+ 1, through: last, afterCrash: self.hasCrashed)
+        state.mapping, slot: slot, owner: group &+ 1, through: last, afterCrash: self.hasCrashed,
+        clock: clock)
     }
   }
 
@@ -85,8 +88,11 @@ package final class MarkerFile: Sendable {
 
 /// Names the entry or the command that a replica is applying, so that this survives a crash.
 ///
-/// After two crashes in the same one, starts hold it back. It is tried again by another build, or after a
+/// After two traps in the same one, starts hold it back. It is tried again by another build, or after a
 /// process that has not crashed, since there may be a fix.
+///
+/// Other ends hold nothing back. But a kill for lack of memory looks like any other, so from the third in a
+/// row on, the next attempt is delayed, and an operator has the time to skip it.
 @usableFromInline
 package final class ApplyMarker: Sendable {
   fileprivate enum Word: Int {
@@ -95,8 +101,11 @@ package final class ApplyMarker: Sendable {
     case owner
     /// One more than the highest index that may have been applied.
     case passed
-    /// The item of the last crash, and whether it is held back.
-    case suspect, isHeld
+    /// The item of the last trap.
+    case suspect
+    /// A byte each for whether that is held back, whether this process has trapped, and how many processes
+    /// in a row have ended in one item without a trap; then the low bits of that item.
+    case state
     case build, boot
     /// The first of the commands that are held back.
     case commands
@@ -105,54 +114,77 @@ package final class ApplyMarker: Sendable {
   fileprivate static let wordCount = 12
   private static let commandBit: UInt64 = 1 << 63
   private static let boot = raft_boot_number()
-  /// The size of the program, which tells most builds apart.
+  /// The size of the program, which tells most builds apart, below the version of the file.
   private static let build: UInt64 = {
     var (path, status) = ([CChar](repeating: 0, count: Int(PATH_MAX)), stat())
-    return raft_own_path(&path) == 0 && stat(path, &status) == 0 ? UInt64(status.st_size) : 0
+    let size = raft_own_path(&path) == 0 && stat(path, &status) == 0 ? UInt64(status.st_size) : 0
+    return 3 << 56 | size
   }()
 
   private let page: FlightMapping
   private let start: Int
+  private let clock: any NodeClock
+  private nonisolated(unsafe) let trapFlag: OpaquePointer?
+  /// The item in which three or more processes were killed, or 0, and when its delay ends.
+  private let delayedItem: UInt64
+  private let delayEnd = Guarded<Instant?>(nil)
+  /// How long the next attempt at that item waits.
+  let delay: Duration
   /// The running command, during which entries may be applied; only for whoever has the machine.
   @exclusivity(unchecked) private nonisolated(unsafe) var command: UInt64 = 0
   /// The entry that the previous process was applying when it ended.
   let interrupted: LogIndex?
-  /// The entry that has ended two processes.
+  /// The entry that has trapped in two processes.
   let held: LogIndex?
+  /// The interrupted entry, if it is delayed.
+  var delayed: LogIndex? { self.delayedItem == 0 ? nil : self.interrupted }
   /// The entry that may end this process: the interrupted one, or that which the previous one held back.
   let doubted: LogIndex?
   /// Whether the held one has ended a process even when it was only decoded.
   let trapsInDecoding: Bool
 
   fileprivate init(
-    _ page: FlightMapping, slot: Int, owner: UInt64, through last: LogIndex?, afterCrash: Bool
+    _ page: FlightMapping, slot: Int, owner: UInt64, through last: LogIndex?, afterCrash: Bool,
+    clock: any NodeClock
   ) {
     let start = slot * Self.wordCount
     func word(_ word: Word) -> UInt64 { page.word(at: start + word.rawValue) }
     func index(_ item: UInt64) -> LogIndex? {
       (1...1 << 62).contains(item) ? LogIndex(item - 1) : nil
     }
-    let (item, wasHeld) = (word(.item), word(.isHeld) == 1)
+    let (item, state) = (word(.item), word(.state))
+    let (wasHeld, hasTrapped) = (state & 0xFF == 1, item != 0 && state >> 8 & 0xFF == 1)
     let goesOn = afterCrash && word(.build) == Self.build
-    let isAgain = goesOn && item != 0 && item == word(.suspect)
+    let isAgain = goesOn && hasTrapped && item == word(.suspect)
     (self.page, self.start, self.interrupted) = (page, start, index(item))
     self.held = isAgain || goesOn && wasHeld ? index(word(.suspect)) : nil
     self.doubted = index(item) ?? (wasHeld ? index(word(.suspect)) : nil)
     self.trapsInDecoding = isAgain && wasHeld
     // Unless they were synced, the words may be older than the log after a loss of power.
     let isCurrent = wasHeld || word(.boot) == Self.boot && Self.boot != 0
-    let passed = isCurrent ? self.interrupted?.rawValue ?? 0 : last.map { $0.rawValue + 1 } ?? 0
-    self[.passed] = max(self[.passed], passed)
+    let passed = max(
+      word(.passed), isCurrent ? index(item)?.rawValue ?? 0 : last.map { $0.rawValue + 1 } ?? 0)
+    // An entry that may have been applied cannot be skipped, so a delay would be of no use.
+    let isKilled = goesOn && isCurrent && !hasTrapped && !wasHeld && item > passed
+    let isSameItem = (state ^ item << 24) >> 24 == 0
+    let kills = isKilled ? min(isSameItem ? Int(state >> 16 & 0xFF) : 0, 7) + 1 : 0
+    (self.clock, self.delayedItem) = (clock, kills < 3 ? 0 : item)
+    self.delay = kills < 3 ? .zero : .seconds(10 << (kills - 3))
+    self.trapFlag = raft_add_trap_flag(
+      UnsafeMutableRawPointer(page.words + start + Word.state.rawValue) + 1)
+    self[.passed] = passed
     var commands = goesOn ? self.heldCommands : []
     if isAgain, item & Self.commandBit != 0 { commands.insert(item, at: 0) }
     for index in 0..<Self.wordCount - Word.commands.rawValue {
       page.store(commands.dropFirst(index).first ?? 0, at: start + Word.commands.rawValue + index)
     }
-    if item != 0, self.held == nil { self[.suspect] = item }
+    if hasTrapped, self.held == nil { self[.suspect] = item }
     (self[.item], self[.owner], self[.build], self[.boot]) = (0, owner, Self.build, Self.boot)
-    self[.isHeld] = self.held == nil ? 0 : 1
+    self[.state] = self.held != nil ? 1 : isKilled ? item << 24 | UInt64(kills) << 16 : 0
     if wasHeld || isAgain { self.sync() }
   }
+
+  deinit { raft_remove_trap_flag(self.trapFlag) }
 
   private subscript(word: Word) -> UInt64 {
     get { self.page.word(at: self.start + word.rawValue) }
@@ -166,7 +198,10 @@ package final class ApplyMarker: Sendable {
   /// Stores the index; not inlined, so that the compiler cannot move a trap of the machine before
   /// it.
   @usableFromInline @inline(never)
-  func mark(_ index: LogIndex) { self.page.store(index.rawValue &+ 1, at: self.start) }
+  func mark(_ index: LogIndex) {
+    raft_prepare_for_overflow()
+    self.page.store(index.rawValue &+ 1, at: self.start)
+  }
 
   /// Ends the marked entry, which then counts as applied.
   @usableFromInline @inline(never)
@@ -189,8 +224,8 @@ package final class ApplyMarker: Sendable {
 
   /// Notes that the held entry is skipped, so that the replica applies further ones.
   func release() {
-    guard self[.isHeld] == 1 else { return }
-    self[.isHeld] = 0
+    guard self[.state] == 1 else { return }
+    self[.state] = 0
     self.sync()
   }
 
@@ -201,6 +236,7 @@ package final class ApplyMarker: Sendable {
   package func marking<Value, Failure>(
     command number: UInt64, named name: String, _ body: () throws(Failure) -> Value
   ) throws(Failure) -> Value {
+    raft_prepare_for_overflow()
     self.command = Self.item(number, name)
     self[.item] = self.command
     defer {
@@ -210,11 +246,22 @@ package final class ApplyMarker: Sendable {
     return try body()
   }
 
-  /// Whether some commands have ended this server twice.
-  package var holdsCommands: Bool { self[.commands] != 0 }
+  /// Whether some commands have trapped twice on this server, or one may be delayed.
+  package var holdsCommands: Bool {
+    self[.commands] != 0 || self.delayedItem & Self.commandBit != 0
+  }
 
+  /// Whether the command must not run; a delay begins with the first call.
+  ///
+  /// Only the commands of timers have names. Others are not delayed, since their callers give up.
   package func holds(command number: UInt64, named name: String) -> Bool {
-    self.heldCommands.contains(Self.item(number, name))
+    let item = Self.item(number, name)
+    guard item == self.delayedItem, !name.isEmpty else { return self.heldCommands.contains(item) }
+    let now = self.clock.now()
+    return self.delayEnd.withLock { end in
+      end = end ?? now + self.delay
+      return end.map { now < $0 } == true
+    }
   }
 
   private var heldCommands: [UInt64] {

@@ -30,7 +30,7 @@ extension Membership {
 
 /// The entries before which the worker stops.
 struct EntryStops: Sendable {
-  /// The entry that has ended this server twice.
+  /// The entry that the marker holds back or delays.
   var crashed: LogIndex?
   /// The entry in which it has ended once, perhaps because of another group.
   var trial: LogIndex?
@@ -65,7 +65,8 @@ extension RaftNode {
   }
 }
 
-// Waits before an entry that ends the process, until it is skipped or the server is restarted.
+// Waits before an entry that ends the process, until it is skipped, its delay is over, or the server is
+// restarted.
 extension MachineWorker {
   /// Changes the stops, and lets a waiting worker look at them again.
   func changeStops(_ change: (inout EntryStops) -> Void) {
@@ -126,6 +127,10 @@ extension MachineWorker {
     }
     self.endWait(before: position, report)
     guard position.applied.nextIndex <= last else { return }
+    // A skip may have been proposed while this replica still said that it waits.
+    guard self.stop(after: position.applied, through: last) == nil else {
+      return try await self.applyAroundStops(through: last, &position, report)
+    }
     try await self.applyStored(position.applied.nextIndex...last, &position, report)
   }
 
@@ -154,13 +159,24 @@ extension MachineWorker {
 
   private func reportWait(before slice: EntrySlice, _ report: (Event) -> Void) {
     let (index, hasCrashed) = (slice.first, self.stops.withLock(\.crashed) == slice.first)
+    // Decoding may be what takes too much memory.
     let name =
-      self.marker?.trapsInDecoding == false
+      self.marker?.trapsInDecoding == false && self.marker?.delayed != index
       ? self.marker?.marking(index) { self.machine.nameOfCommand(in: slice) } : nil
-    let cause =
+    var cause =
       hasCrashed
       ? "it has ended this server twice; restart it with a build that handles the entry, or skip that"
       : "an operator has begun to skip it; finish that"
+    if hasCrashed, let marker, marker.delayed == index {
+      cause =
+        "this server was killed in it repeatedly, and tries it again after "
+        + "\(marker.delay.components.seconds) s; if it takes too much memory, raise the limit, or skip it"
+      Task(executorPreference: self.clock.taskExecutor) {
+        [weak self, clock, delay = marker.delay] in
+        await clock.sleep(for: delay)
+        self?.changeStops { $0.crashed = nil }
+      }
+    }
     let problem = ReplicaProblem(
       .paused,
       "applying is paused at entry \(index)\(name.map { ", the operation '\($0)'" } ?? ""): \(cause) "

@@ -238,7 +238,8 @@ public struct Configuration: Hashable, Sendable {
   /// A file in which the node notes the entry that it is applying; `nil`, the default, for none.
   ///
   /// If the state machine traps twice in one entry, the next start pauses before it. `RaftServer` uses
-  /// `APPLYING` in its directory.
+  /// `APPLYING` in its directory. To tell traps from kills, the node installs handlers for the signals of
+  /// traps, which pass each one on to the handler that was installed before.
   public var applyMarker: String?
   /// The newest version of the state machine that this node supports, if that is less than
   /// ``StateMachine/version``; `nil`, the default, for no such limit.

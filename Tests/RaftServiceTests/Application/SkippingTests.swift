@@ -22,6 +22,68 @@ struct SkippingTests {
     if !wasApplied { MarkerFile(path: path)?.remove(group) }
     for _ in 0..<2 {
       try #require(MarkerFile(path: path)?.marker(of: group, through: nil)).mark(index)
+      try Self.trap(at: path)
+    }
+  }
+
+  /// Sets the byte of each marker that the handler of a trap sets.
+  private static func trap(at path: String) throws {
+    let file = try SystemFileSystem().open(path, .readWrite)
+    defer { file.close() }
+    for start in stride(from: 0, through: try file.size() - 96, by: 96) {
+      try file.write([1], at: start + 33)
+    }
+  }
+
+  /// Counts once, and lets all servers start after so many kills in that entry.
+  private static func run(
+    kills count: Int, wasApplied: Bool = false,
+    _ body: @escaping @Sendable (Cluster, LogIndex) async throws -> Void
+  ) async throws {
+    let root = try TemporaryDirectory(prefix: "raft-markers-")
+    defer { root.remove() }
+    try await TestCluster.run(Store()) {
+      $1.configuration.applyMarker = "\(root.path)/\($0)"
+    } body: { cluster in
+      try await cluster[1].write(Store.Order(name: "a"))
+      let index = try await cluster.leader.node.metrics.lastLogID.nextIndex
+      try await cluster[1].write(Store.Count())
+      for id in cluster.ids { #expect(try await cluster[id].read { $0.count } == 1) }
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in 1...3 {
+        let path = "\(root.path)/\(id)"
+        if !wasApplied { MarkerFile(path: path)?.remove(0) }
+        for _ in 0..<count { MarkerFile(path: path)?.marker(of: 0, through: nil)?.mark(index) }
+        try await cluster.start(id)
+      }
+      try await body(cluster, index)
+    }
+  }
+
+  @Test(
+    "Two kills in a new entry delay nothing, nor do many in one that was applied before",
+    arguments: [(2, false), (9, true)])
+  func kills(count: Int, wasApplied: Bool) async throws {
+    try await Self.run(kills: count, wasApplied: wasApplied) { cluster, _ in
+      let total = try await cluster[1].read(within: .seconds(8)) { $0.count }
+      #expect(total == 1)
+    }
+  }
+
+  @Test("After more kills the servers wait for a skip, and without one go on", arguments: [3, 40])
+  func manyKills(count: Int) async throws {
+    for skips in [true, false] {
+      try await Self.run(kills: count) { cluster, index in
+        try await cluster.wait { try cluster[2].problemKinds == [.paused] }
+        let readiness = try await cluster[2].readiness.description
+        #expect(readiness.contains("raftctl skip \(index) "), "\(readiness)")
+        if skips { try await cluster[2].replica.administration.skip(index, within: .seconds(8)) }
+        try await cluster.advance(by: .seconds(count == 3 ? 11 : 321))
+        for id in cluster.ids {
+          #expect(try await cluster[id].read(within: .seconds(1)) { $0.count } == (skips ? 0 : 1))
+          #expect(try cluster[id].problemKinds == [])
+        }
+      }
     }
   }
 
@@ -158,7 +220,8 @@ struct SkippingTests {
     #expect(marker.mayHaveApplied(9) && !marker.mayHaveApplied(10))
     for count in 1...2 {
       marker = try marker.marking(command: 3, named: "a") {
-        try #require(MarkerFile(path: path)?.marker(of: 500, through: 9))
+        try Self.trap(at: path)
+        return try #require(MarkerFile(path: path)?.marker(of: 500, through: 9))
       }
       #expect(
         marker.holds(command: 3, named: "a") == (count == 2)
@@ -173,7 +236,10 @@ struct SkippingTests {
     func start(crashingIn group: UInt64?) throws -> [LogIndex?] {
       let file = try #require(MarkerFile(path: "\(root.path)/APPLYING"))
       let markers = [0, 1].map { file.marker(of: $0, through: nil) }
-      if let group { markers[Int(group)]?.mark(LogIndex(5 + group)) }
+      if let group {
+        markers[Int(group)]?.mark(LogIndex(5 + group))
+        try Self.trap(at: "\(root.path)/APPLYING")
+      }
       return markers.map { $0?.held }
     }
     let held = try [0, 0, 1, 1, nil, nil].map(start(crashingIn:))
