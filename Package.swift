@@ -149,7 +149,7 @@ let package = Package(
       providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
     .systemLibrary(name: "CSQLite", providers: [.apt(["libsqlite3-dev"])]),
     module("RaftPlatform", on: ["CRaftPlatform"]),
-    module("RaftConcurrency", on: ["RaftPlatform"]),
+    module("RaftConcurrency", on: ["RaftCollections", "RaftPlatform"]),
     module("RaftEngine"),
     module("RaftCollections"),
     module("RaftFiles", on: ["RaftPlatform", "RaftConcurrency"]),

@@ -58,6 +58,11 @@ package final class Monitor<Value>: @unchecked Sendable {
     pthread_cond_broadcast(self.condition)
   }
 
+  /// Wakes one waiting thread.
+  package func wakeOne() {
+    pthread_cond_signal(self.condition)
+  }
+
   /// Calls the body at once and after each wake, until it returns a result; `nil` after
   /// `nanoseconds`.
   package func wait<Result>(

@@ -1,0 +1,41 @@
+import RaftConcurrency
+import Testing
+
+@Suite("The library's executors and timers", .timeLimit(.minutes(5)))
+struct TaskThreadsTests {
+  @Test("Tasks that block all threads do not hold up a further one")
+  func blocked() async {
+    let (threads, isOpen) = (TaskThreads(named: "test", width: 2), Monitor(false))
+    await withDiscardingTaskGroup { group in
+      for _ in 0..<5 {
+        group.addTask(executorPreference: threads) { _ = isOpen.wait { $0 ? true : nil } }
+      }
+      group.addTask(executorPreference: threads) {
+        isOpen.withLock { $0 = true }
+        isOpen.wake()
+      }
+    }
+  }
+
+  @Test("A sleep lasts its time beside longer ones, which end when they are cancelled")
+  func sleeps() async {
+    await withDiscardingTaskGroup { group in
+      for _ in 0..<100 { group.addTask { await TimerThread.sleep(for: .seconds(Int64.max)) } }
+      let start = ContinuousClock.now
+      await TimerThread.sleep(for: .milliseconds(5))
+      #expect(ContinuousClock.now - start >= .milliseconds(5))
+      group.cancelAll()
+      group.addTask { await TimerThread.sleep(for: .seconds(3600)) }
+    }
+  }
+
+  @Test("An interruption cancels a body that runs or begins later, but no task that has left it")
+  func interruption() async {
+    let (early, late) = (Interruption(), Interruption())
+    early.interrupt()
+    #expect(await Task { await early.run { Task.isCancelled } }.value)
+    await late.run {}
+    late.interrupt()
+    #expect(!Task.isCancelled)
+  }
+}
