@@ -93,10 +93,12 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     try await self.forwarding.requireLocks()
     self.lockHolders.withLock { $0 += 1 }
     defer { self.lockHolders.withLock { $0 -= 1 } }
+    let interruption = Interruption()
     return try await withThrowingTaskGroup(of: Value?.self) { group in
-      group.addTask { try await body("node \(self.node.id)") }
-      group.addTask {
+      group.addTask { try await interruption.run { try await body("node \(self.node.id)") } }
+      group.addTask(executorPreference: self.node.clock.taskExecutor) {
         _ = await self.releasing.value()
+        interruption.interrupt()
         return nil
       }
       for try await value in group {

@@ -226,25 +226,35 @@ extension CoordinationClient {
   private func run<Value: Sendable>(
     _ body: @escaping @Sendable (UInt64) async throws -> Value, under hold: Hold
   ) async throws -> Value? {
-    let end = Guarded(hold.end)
+    let (end, executor) = (Guarded(hold.end), self.clock.taskExecutor)
+    let loss = Interruption()
+    @Sendable func lose() -> End<Value> {
+      loss.interrupt()
+      return .lost
+    }
     let result: Result<Value?, any Error>
     do {
       let value = try await withThrowingTaskGroup(of: End<Value>.self) { group in
+        // Only the body runs on the caller's executor, which it may keep busy.
         group.addTask {
           // After a suspension, the body may run before the task that watches the lease.
-          func isHeld() -> Bool { self.clock.now() < end.withLock { $0 } }
+          func isHeld() -> Bool { !loss.hasHappened && self.clock.now() < end.withLock { $0 } }
+          // It may have waited long for a thread.
+          guard isHeld() else { return .lost }
           do {
-            let value = try await body(hold.token)
+            let value = try await loss.run { try await body(hold.token) }
             return isHeld() ? .returned(value) : .lost
           } catch {
-            guard isHeld() || Task.isCancelled else { return .lost }
+            guard isHeld() || Task.isCancelled && !loss.hasHappened else { return .lost }
             throw error
           }
         }
-        group.addTask { await self.renew(hold, movingTo: end) ? .cancelled : .lost }
-        group.addTask { await self.reach(end) ? .lost : .cancelled }
+        group.addTask(executorPreference: executor) {
+          await self.renew(hold, movingTo: end) ? .cancelled : lose()
+        }
+        group.addTask(executorPreference: executor) { await self.reach(end) ? lose() : .cancelled }
         if self.extend != nil {
-          group.addTask {
+          group.addTask(executorPreference: executor) {
             await self.extend(hold, movingTo: end)
             return .cancelled
           }

@@ -15,7 +15,7 @@ extension RaftNode {
     // The iteration begins here, so that no event precedes it.
     nonisolated(unsafe) let first = self.events().makeAsyncIterator()
     let id = self.id
-    let task = Task(executorPreference: self.clock.taskExecutor) {
+    let task = Task(executorPreference: self.clock.workExecutor) {
       var messages = EventMessages(of: id, to: logger)
       var events = first
       while let event = await events.next() { messages.take(event.change, at: event.at) }

@@ -22,11 +22,11 @@ extension RaftServer: Service {
 
   private static func drainWhenCancelled(_ services: ServiceGroup) async throws {
     // Detached, so that the shutdown of an outer group does not reach it before its turn.
-    let running = Task.detached { try await services.run() }
+    let running = Task.detached(executorPreference: nil) { try await services.run() }
     try await withTaskCancellationHandler {
       try await running.value
     } onCancel: {
-      Task { await services.triggerGracefulShutdown() }
+      Task(executorPreference: nil) { await services.triggerGracefulShutdown() }
     }
   }
 }

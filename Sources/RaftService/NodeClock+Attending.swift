@@ -16,6 +16,29 @@ extension NodeClock {
   func inBackground<Value: Sendable, Failure: Error>(_ work: () async throws(Failure) -> Value)
     async throws(Failure) -> Value
   {
-    try await onExecutor(self.taskExecutor ?? globalConcurrentExecutor, work)
+    // A task that prefers no executor is the application's, and stays in the global pool.
+    let isInPool = withUnsafeCurrentTask { $0?.unownedTaskExecutor == nil }
+    let executor = isInPool ? self.applicationExecutor : self.workExecutor
+    return try await onExecutor(executor ?? globalConcurrentExecutor, work)
+  }
+
+  /// Runs the library's part of a call on its own threads, whatever the caller's executor or actor is.
+  func asLibrary<Failure: Error>(_ work: @Sendable @concurrent () async throws(Failure) -> Void)
+    async throws(Failure)
+  {
+    try await withTaskExecutorPreference(self.taskExecutor) { () throws(Failure) in try await work()
+    }
+  }
+
+  /// Runs the application's code in the global pool, from a task of the library.
+  func asApplication(_ work: @escaping @Sendable () async throws -> Void) async throws {
+    guard self is SystemClock else { return try await work() }
+    // A child task would have a preference, and pass it on to all of the application's.
+    let task = Task(executorPreference: nil) { try await work() }
+    try await withTaskCancellationHandler {
+      try await task.value
+    } onCancel: {
+      task.cancel()
+    }
   }
 }

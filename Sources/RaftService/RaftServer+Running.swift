@@ -78,7 +78,16 @@ extension RaftServer {
   {
     let failure = Promise<any Error>()
     try await self.run(heedingSignals: heedingSignals, workFailure: failure) {
-      do { try await work() } catch { if !Task.isCancelled { failure.fulfill(error) } }
+      do {
+        // The work of a registry is its host.
+        if self.isRegistry {
+          try await work()
+        } else {
+          try await self.node.clock.asApplication(work)
+        }
+      } catch {
+        if !Task.isCancelled { failure.fulfill(error) }
+      }
     }
     if let failure = failure.current { throw failure }
   }
@@ -88,9 +97,19 @@ extension RaftServer {
     heedingSignals: Bool, workFailure: Promise<any Error>,
     _ work: @escaping @Sendable () async -> Void
   ) async throws(NodeFailure) {
-    if case .standalone(let lifecycle) = self.role {
-      return try await self.run(lifecycle, heedingSignals: heedingSignals, work)
+    try await self.node.clock.asLibrary { () throws(NodeFailure) in
+      if case .standalone(let lifecycle) = self.role {
+        try await self.run(lifecycle, heedingSignals: heedingSignals, work)
+      } else {
+        try await self.accompanyReplica(heedingSignals: heedingSignals, workFailure, work)
+      }
     }
+  }
+
+  private func accompanyReplica(
+    heedingSignals: Bool, _ workFailure: Promise<any Error>,
+    _ work: @escaping @Sendable () async -> Void
+  ) async throws(NodeFailure) {
     let application = Task(executorPreference: self.node.clock.taskExecutor) { await work() }
     _ = await workFailure.race { await self.waitForShutdown(heedingSignals: heedingSignals) }
     application.cancel()

@@ -4,7 +4,7 @@ internal import RaftConcurrency
 ///
 /// So a task that waits for a socket and then resumes another task of the loop needs no change of
 /// threads. Tasks must not block or compute for long, since all sockets of the loop wait. After the
-/// loop has ended, its tasks continue on the cooperative pool.
+/// loop has ended, its tasks continue on other threads of the library.
 extension EventLoop: TaskExecutor {
   /// Adds a job of a task; called by Swift's runtime.
   public func enqueue(_ job: consuming ExecutorJob) {
@@ -12,7 +12,7 @@ extension EventLoop: TaskExecutor {
     if self.isCurrent {
       self.core.add(job)
     } else if case .stopped = self.post(job) {
-      globalConcurrentExecutor.enqueue(ExecutorJob(job))
+      TaskThreads.library.enqueue(ExecutorJob(job))
     }
   }
 }
@@ -35,7 +35,7 @@ extension EventLoop: TimingExecutor {
     } onCancel: {
       sleeper.run { $0.wake() }
     }
-    if !isServed { try? await ContinuousClock().sleep(for: limit) }
+    if !isServed { await TimerThread.sleep(for: limit) }
   }
 }
 

@@ -218,8 +218,8 @@ public final class EventLoop: Sendable {
     for job in jobs { job() }
     core.runDeferredJobs()
     raft_set_thread_mark(nil)
-    // From here on, tasks use the pool directly.
-    for job in core.takeTaskJobs() { globalConcurrentExecutor.enqueue(ExecutorJob(job)) }
+    // From here on, tasks go to those threads directly.
+    for job in core.takeTaskJobs() { TaskThreads.library.enqueue(ExecutorJob(job)) }
     let waiters = self.inbox.withLock { inbox in
       inbox.hasEnded = true
       defer { inbox.waiters = [] }

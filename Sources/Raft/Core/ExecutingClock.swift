@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 /// A clock of tests that also runs all tasks of its nodes, and so can tell when they have nothing to do.
 package protocol ExecutingClock: NodeClock {
   var executor: any TaskExecutor { get }
@@ -14,7 +16,17 @@ extension ExecutingClock {
 
 extension NodeClock {
   /// The executor that each unstructured task of a node or server prefers, unless it needs a certain one.
-  package var taskExecutor: (any TaskExecutor)? { self.executing?.executor }
+  package var taskExecutor: (any TaskExecutor)? {
+    self is SystemClock ? TaskThreads.library : self.applicationExecutor
+  }
+
+  /// The executor of machines, queries, loggers and whatever else may take long, but must go on.
+  package var workExecutor: (any TaskExecutor)? {
+    self is SystemClock ? TaskThreads.work : self.applicationExecutor
+  }
+
+  /// The executor of the application's own tasks; outside of tests it is `nil`, for the global pool.
+  package var applicationExecutor: (any TaskExecutor)? { self.executing?.executor }
 
   /// This clock, if it is that of a test.
   package var executing: (any ExecutingClock)? {

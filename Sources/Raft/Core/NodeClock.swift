@@ -1,10 +1,12 @@
+import RaftConcurrency
 import RaftPlatform
 
 /// The source of time of a node.
 ///
 /// All times of the library come from it, so tests and simulators can control them. Its functions
 /// are called from any thread, the first two also while the node holds locks: they must not call
-/// the node or wait for long.
+/// the node or wait for long. With any other clock than ``SystemClock``, the library's tasks run in
+/// the global pool, where a simulator can control them.
 public protocol NodeClock: Sendable {
   /// The current time.
   ///
@@ -66,11 +68,9 @@ public struct SystemClock: NodeClock {
     Timestamp(nanoseconds: raft_wall_time())
   }
 
-  /// Waits on the continuous clock.
+  /// Waits on a timer of the library, which needs no thread of the global pool.
   public func sleep(until deadline: Instant) async {
-    let nanoseconds = self.now().nanoseconds(to: deadline)
-    guard nanoseconds > 0 else { return }
-    try? await ContinuousClock().sleep(for: .nanoseconds(nanoseconds), tolerance: .zero)
+    await TimerThread.sleep(for: deadline - self.now())
   }
 }
 

@@ -99,7 +99,7 @@ final class RaftCore: Sendable {
     let isWitness = configuration.role == .witness
     self.machine = isWitness ? WitnessMachine(machine) : machine
     self.notices = notices
-    notices.executor.withLock { $0 = clock.taskExecutor }
+    notices.executor.withLock { $0 = clock.workExecutor }
     let version = min(machine.version, configuration.machineVersionMax ?? .max)
     self.machineVersion = UInt16(version)
     self.encodesAhead = machine.hasCostlyCoding
@@ -244,17 +244,18 @@ final class RaftCore: Sendable {
     }
     self.identity.withLock { $0 = identity }
     self.repairer?.nodeStarts()
-    // A task without an executor preference is cheaper than one whose preference is `nil`.
+    // A node without an executor stays in the global pool, among its writers. A task without a
+    // preference is cheaper than one whose preference is `nil`.
+    if executor == nil { self.notices.executor.withLock { $0 = self.clock.applicationExecutor } }
     let work: @Sendable () async -> Void = { [snapshot = recovery.snapshot?.meta] in
       await self.worker.run(from: position, after: snapshot) { self.post($0) }
     }
-    let thread = self.worker.machineThreads
-    let machine: Task<Void, Never> =
-      if let thread { Task(executorPreference: thread) { await work() } } else {
-        Task { await work() }
-      }
+    let machine =
+      self.worker.machineThreads(isInPool: executor == nil).map { thread in
+        Task(executorPreference: thread) { await work() }
+      } ?? Task { await work() }
     let driver =
-      (executor ?? self.clock.taskExecutor).map { executor in
+      (executor ?? self.clock.applicationExecutor).map { executor in
         Task(executorPreference: executor) { await self.run(runner) }
       }
       ?? Task { await self.run(runner) }

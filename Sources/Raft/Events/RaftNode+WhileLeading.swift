@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 extension RaftNode {
   /// Runs the body each time this node leads, once for each leadership, and cancels it when the
   /// leadership ends.
@@ -20,12 +22,16 @@ extension RaftNode {
   ) async throws(Failure) {
     let leaderships = self.watch(\.leadership)
     while let found = await leaderships.first(where: { $0 != nil }), let leadership = found {
+      let interruption = Interruption()
       let end = await withTaskGroup(of: LeadershipEnd<Failure>?.self) { group in
         group.addTask {
-          await Self.end(of: body, under: Leadership(node: self, leaderID: leadership))
+          await interruption.run {
+            await Self.end(of: body, under: Leadership(node: self, leaderID: leadership))
+          }
         }
-        group.addTask {
+        group.addTask(executorPreference: self.clock.taskExecutor) {
           _ = await leaderships.first { $0 != leadership }
+          interruption.interrupt()
           return .moved
         }
         var end: LeadershipEnd<Failure>?

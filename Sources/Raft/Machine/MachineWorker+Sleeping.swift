@@ -15,11 +15,13 @@ extension MachineWorker {
     await account.beginJob(needsSlot: true)
   }
 
-  /// Where the worker of a durable machine runs; `nil` for the global pool.
+  /// Where the worker runs; `nil` for the global pool.
   ///
   /// An application's own store keeps one thread, since its transactions may be bound to that.
-  var machineThreads: (any TaskExecutor)? {
-    guard let durability else { return self.clock.taskExecutor }
+  func machineThreads(isInPool: Bool) -> (any TaskExecutor)? {
+    guard let durability else {
+      return isInPool ? self.clock.applicationExecutor : self.clock.workExecutor
+    }
     guard let budget = durability.shared?.account.budget, self.clock is SystemClock else {
       return self.backgroundThread(named: "raft-machine", isUrgent: true)
     }

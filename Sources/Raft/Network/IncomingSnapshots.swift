@@ -36,7 +36,7 @@ package final class IncomingSnapshots: Sendable {
       let request = SnapshotRequest(
         contact: contact, vote: piece.vote, snapshot: piece.snapshot, content: incoming)
       let install = self.install
-      Task {
+      Task(executorPreference: TaskThreads.work) {
         do throws(RequestError) {
           incoming.end(.success(try await install(request)))
         } catch {

@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 /// A transport for a whole server: it also receives at an address, and carries service calls.
 ///
 /// A `RaftServer` or `RaftHost` over it has all its features, such as writes at any server, formation,
@@ -10,7 +12,7 @@ public protocol ServerTransport: Transport, ServiceCaller {
   /// - Returns: The `host:port` at which it listens, with the actual port if port 0 was requested.
   func serve(_ endpoint: ServerEndpoint, at address: String) async throws -> String
 
-  /// The executor that runs the node's core; by default the global pool.
+  /// The executor that runs the node's core; by default threads of the library.
   ///
   /// If it is the event loop of the transport's sockets, a message needs no change of threads.
   var executor: any TaskExecutor { get }
@@ -22,6 +24,6 @@ public protocol ServerTransport: Transport, ServiceCaller {
 }
 
 extension ServerTransport {
-  /// The global pool.
-  public var executor: any TaskExecutor { globalConcurrentExecutor }
+  /// Threads of the library, which do not depend on the global pool.
+  public var executor: any TaskExecutor { TaskThreads.library }
 }

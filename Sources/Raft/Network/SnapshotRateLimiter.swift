@@ -16,8 +16,7 @@ package final class SnapshotRateLimiter: Sendable {
     for byteCount: Int, until deadline: ContinuousClock.Instant
   ) async throws(TransportError) {
     guard let bytesPerSecondMax = self.bytesPerSecondMax else { return }
-    let clock = ContinuousClock()
-    let now = clock.now
+    let now = ContinuousClock.now
     let start = self.next.withLock { next in
       let start = max(now, next ?? now)
       guard start < deadline else { return start }
@@ -25,6 +24,6 @@ package final class SnapshotRateLimiter: Sendable {
       return start
     }
     guard start < deadline else { throw .timedOut }
-    if start > now { try? await clock.sleep(until: start) }
+    await TimerThread.sleep(for: start - now)
   }
 }

@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 /// The timeouts for the pieces of a snapshot.
 package struct PieceTimeouts: Sendable {
   package static let standard = PieceTimeouts()
@@ -107,17 +109,16 @@ package struct SnapshotSender: Sendable {
   private func deliver(
     _ piece: PieceBody, _ deadline: ContinuousClock.Instant, _ exchange: Exchange
   ) async throws(TransportError) -> PieceResponse {
-    let clock = ContinuousClock()
-    let end = min(deadline, clock.now + self.timeout.resumption)
+    let end = min(deadline, ContinuousClock.now + self.timeout.resumption)
     while true {
-      let limit = clock.now.duration(to: deadline)
+      let limit = ContinuousClock.now.duration(to: deadline)
       do throws(TransportError) {
         return try await exchange(piece, piece.isLast ? limit : min(limit, self.timeout.piece))
       } catch {
         guard error.isTransient, !self.isClosed(), !Task.isCancelled,
-          clock.now + self.timeout.pause < end
+          ContinuousClock.now + self.timeout.pause < end
         else { throw error }
-        try? await clock.sleep(for: self.timeout.pause)
+        await TimerThread.sleep(for: self.timeout.pause)
       }
     }
   }

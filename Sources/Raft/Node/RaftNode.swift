@@ -110,8 +110,8 @@ public struct RaftNode<Machine: StateMachine>: Sendable {
   /// Runs the node as ``run()`` does, with the core on this executor.
   ///
   /// If the executor is the event loop that serves the transport's sockets, a message needs no
-  /// change of threads. The machine's worker, and long computations such as snapshots, stay in the
-  /// global pool.
+  /// change of threads. The machine's worker, and long computations such as snapshots, run on threads of
+  /// the library, so the node does not need the global pool.
   ///
   /// - Throws: ``NodeFailure`` if the node stopped by itself; never ``NodeFailure/shutdown``.
   public func run(on executor: (any TaskExecutor)?) async throws(NodeFailure) {

@@ -275,5 +275,5 @@ extension ApplicationRunner {
   }
 }
 
-/// Handlers that block would otherwise take all threads of the global executor, which the server needs.
+/// Handlers have threads of their own, so they neither wait for the global pool nor delay the library.
 private let handlerThreads = try? ThreadPool(named: "raft-effect", threadsMax: 64, idleMax: 4)

@@ -101,7 +101,7 @@ final class PageBuffer: PageSource, @unchecked Sendable {
         return false
       }
       if self.timerEnd.withLock({ exchange(&$0, with: now + Self.pause) }) == nil {
-        Task.detached { await self.flushAfterPause() }
+        Task.detached(executorPreference: TaskThreads.library) { await self.flushAfterPause() }
       }
       return true
     }
@@ -131,7 +131,7 @@ final class PageBuffer: PageSource, @unchecked Sendable {
 
   /// Lets other processes see the last batches of a burst.
   private func flushAfterPause() async {
-    while let time = self.timerDeadline() { try? await ContinuousClock().sleep(until: time) }
+    while let time = self.timerDeadline() { await TimerThread.sleep(for: time - .now) }
     let job: WorkerThread.Job = { try? self.flush() }
     if let threads = try? self.budget?.queryThreads() { return threads.submit(job) }
     if (try? WorkerThread(named: "raft-flush"))?.submit(job) != true { job() }

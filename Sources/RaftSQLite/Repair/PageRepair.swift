@@ -185,7 +185,7 @@ final class PageRepair: Sendable {
     TestThread.time?.willBlock()
     while true {
       let result = Monitor<(Responses, Bool, Bool)?>(nil)
-      Task.detached {
+      Task.detached(executorPreference: TaskThreads.library) {
         let outcome = await (peers.ask(bytes), peers.exist(), peers.areAwaited())
         result.withLock { $0 = outcome }
         result.wake()

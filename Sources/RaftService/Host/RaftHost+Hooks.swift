@@ -75,14 +75,15 @@ extension RaftHost {
   }
 
   /// Returns whether the hook has succeeded.
-  private func retry(_ hook: ReplicaHook, _ name: String, _ server: RaftServer<Machine>) async
+  private func retry(_ hook: @escaping ReplicaHook, _ name: String, _ server: RaftServer<Machine>)
+    async
     -> Bool
   {
     var backoff = Backoff(from: .milliseconds(100), upTo: .seconds(30))
     while !Task.isCancelled {
       let start = self.clock.now()
       do {
-        try await hook(name, server)
+        try await self.clock.asApplication { try await hook(name, server) }
         return true
       } catch {
         guard !Task.isCancelled, server.replica.stopping.current == nil else { break }

@@ -89,7 +89,10 @@ extension RaftHost {
       await self.close()
     }
     let result = await self.failure.race {
-      await Result { if let work { try await work() } else { _ = await Promise<Void>().value() } }
+      await Result {
+        guard let work else { return await Promise<Void>().value() ?? () }
+        try await self.clock.asApplication(work)
+      }
     }
     ended.fulfill(())
     await stop.value

@@ -22,7 +22,7 @@ final class JSONAppends: Sendable {
 
   func send(_ request: AppendRequest, _ reply: AppendReply) {
     guard !request.entries.isEmpty else {
-      Task { await self.exchange(request, reply) }
+      Task(executorPreference: TaskThreads.work) { await self.exchange(request, reply) }
       return
     }
     let isFirst = self.state.withLock { state in
@@ -30,7 +30,7 @@ final class JSONAppends: Sendable {
       defer { state.isSending = true }
       return !state.isSending
     }
-    if isFirst { Task { await self.sendAll() } }
+    if isFirst { Task(executorPreference: TaskThreads.work) { await self.sendAll() } }
   }
 
   private func sendAll() async {
