@@ -73,7 +73,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
 
   deinit {
     self.router.close()
-    if let transport { Task { await transport.close() } }
+    if let transport { Task(executorPreference: TaskThreads.library) { await transport.close() } }
   }
 
   private static func addresses(of peers: [String]) throws(TCPTransportError) -> [String] {

@@ -22,7 +22,7 @@ extension RaftServer {
   /// Handles the call of a ``RaftClient``; the port has checked its credentials.
   func respond(toClient body: [UInt8], from application: String? = nil) async -> [UInt8] {
     // Long commands are not decoded on the thread that sends heartbeats.
-    let background = self.node.clock.taskExecutor ?? globalConcurrentExecutor
+    let background = self.node.clock.workExecutor ?? globalConcurrentExecutor
     return await onExecutor(body.count > 1 << 16 ? background : nil) {
       do throws(ClusterError) {
         return ClientMessage(
