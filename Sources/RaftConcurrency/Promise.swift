@@ -39,7 +39,7 @@ package final class Promise<Value: Sendable>: Sendable {
     let time = isForThread ? nil : TestThread.time
     _ = await self.race {
       if let time { return await time.pause(for: limit) }
-      await TimerThread.sleep(for: limit)
+      await SystemTimers.sleep(for: limit)
     }
     return self.current
   }

@@ -58,7 +58,7 @@ package final class TaskThreads: TaskExecutor {
   /// Adds threads for as long as jobs wait and none is taken.
   private func watch(_ state: inout State) {
     guard !exchange(&state.isWatched, with: true) else { return }
-    TimerThread.run(after: Self.stallMax) { [takenCount = state.takenCount] in
+    SystemTimers.run(after: Self.stallMax) { [takenCount = state.takenCount] in
       self.state.withLock { state in
         state.isWatched = false
         guard state.jobs.count > state.idleCount else { return }

@@ -190,7 +190,7 @@ public struct Rebuilder: Sendable {
         lock = lock ?? (try? self.directory.lock())
         self.report(reason)
       }
-      await TimerThread.sleep(for: .milliseconds(500))
+      await SystemTimers.sleep(for: .milliseconds(500))
     }
     return false
   }
@@ -249,7 +249,7 @@ public struct Rebuilder: Sendable {
           self.logger.log(.warning, "rejoining failed", ["reason": reason])
         }
       }
-      await TimerThread.sleep(for: .seconds(1))
+      await SystemTimers.sleep(for: .seconds(1))
     }
   }
 }

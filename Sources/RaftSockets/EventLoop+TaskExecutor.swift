@@ -35,7 +35,7 @@ extension EventLoop: TimingExecutor {
     } onCancel: {
       sleeper.run { $0.wake() }
     }
-    if !isServed { await TimerThread.sleep(for: limit) }
+    if !isServed { await SystemTimers.sleep(for: limit) }
   }
 }
 

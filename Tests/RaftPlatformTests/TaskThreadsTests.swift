@@ -20,12 +20,12 @@ struct TaskThreadsTests {
   @Test("A sleep lasts its time beside longer ones, which end when they are cancelled")
   func sleeps() async {
     await withDiscardingTaskGroup { group in
-      for _ in 0..<100 { group.addTask { await TimerThread.sleep(for: .seconds(Int64.max)) } }
+      for _ in 0..<100 { group.addTask { await SystemTimers.sleep(for: .seconds(Int64.max)) } }
       let start = ContinuousClock.now
-      await TimerThread.sleep(for: .milliseconds(5))
+      await SystemTimers.sleep(for: .milliseconds(5))
       #expect(ContinuousClock.now - start >= .milliseconds(5))
       group.cancelAll()
-      group.addTask { await TimerThread.sleep(for: .seconds(3600)) }
+      group.addTask { await SystemTimers.sleep(for: .seconds(3600)) }
     }
   }
 

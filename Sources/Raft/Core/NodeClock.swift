@@ -70,7 +70,7 @@ public struct SystemClock: NodeClock {
 
   /// Waits on a timer of the library, which needs no thread of the global pool.
   public func sleep(until deadline: Instant) async {
-    await TimerThread.sleep(for: deadline - self.now())
+    await SystemTimers.sleep(for: deadline - self.now())
   }
 }
 

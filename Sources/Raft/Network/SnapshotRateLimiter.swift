@@ -24,6 +24,6 @@ package final class SnapshotRateLimiter: Sendable {
       return start
     }
     guard start < deadline else { throw .timedOut }
-    await TimerThread.sleep(for: start - now)
+    await SystemTimers.sleep(for: start - now)
   }
 }

@@ -118,7 +118,7 @@ package struct SnapshotSender: Sendable {
         guard error.isTransient, !self.isClosed(), !Task.isCancelled,
           ContinuousClock.now + self.timeout.pause < end
         else { throw error }
-        await TimerThread.sleep(for: self.timeout.pause)
+        await SystemTimers.sleep(for: self.timeout.pause)
       }
     }
   }

@@ -131,7 +131,7 @@ final class PageBuffer: PageSource, @unchecked Sendable {
 
   /// Lets other processes see the last batches of a burst.
   private func flushAfterPause() async {
-    while let time = self.timerDeadline() { await TimerThread.sleep(for: time - .now) }
+    while let time = self.timerDeadline() { await SystemTimers.sleep(for: time - .now) }
     let job: WorkerThread.Job = { try? self.flush() }
     if let threads = try? self.budget?.queryThreads() { return threads.submit(job) }
     if (try? WorkerThread(named: "raft-flush"))?.submit(job) != true { job() }

@@ -5,10 +5,10 @@ import RaftPlatform
 ///
 /// Those of Swift's runtime fire in the global pool, whatever executor the sleeping task prefers, so they
 /// stand still while the application occupies that pool.
-package final class TimerThread: Sendable {
+package final class SystemTimers: Sendable {
   private typealias Job = @Sendable () -> Void
 
-  private static let shared = try? TimerThread()
+  private static let shared = try? SystemTimers()
   /// The system's waits leave out the time that the computer is suspended, so none is longer than this.
   private static let waitMax: Int64 = 250_000_000
   private static var now: Int64 { Int64(bitPattern: raft_boot_time()) }
