@@ -136,7 +136,7 @@ extension EngineDriver {
     let last = logID.index
     if let monitor { self.openBatches.committed(through: last, at: self.now, monitor) }
     if let missing = self.tail.skipEntriesNotInMemory(through: last) {
-      self.core.worker.lastStored.store(self.tail.first.rawValue - 1, ordering: .relaxed)
+      self.core.worker.note(storedUpTo: self.tail.first)
       self.core.worker.applyStored(missing)
     }
     guard self.tail.unapplied <= last, !self.applyInline(through: last) else { return }

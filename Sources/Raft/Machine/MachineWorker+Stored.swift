@@ -1,5 +1,12 @@
+import Synchronization
+
 // Applies entries that are no longer in memory.
 extension MachineWorker {
+  /// Notes that the log store has the entries before this index, committed or not.
+  func note(storedUpTo end: LogIndex) {
+    self.lastStored.store(end.previous?.rawValue ?? 0, ordering: .relaxed)
+  }
+
   /// Applies entries of the log store, on the task that owns the machine.
   func applyStored(
     _ range: ClosedRange<LogIndex>, _ position: inout Position,

@@ -91,7 +91,7 @@ final class MachineWorker: Sendable {
   let stops = Guarded(EntryStops())
   /// The index after the last of them.
   let endOfStops = Atomic<UInt64>(0)
-  /// How far the log store was ahead when entries last had to be read there.
+  /// How far a replay can read ahead.
   let lastStored = Atomic<UInt64>(0)
   /// The log is purged before this index.
   private let purged = Atomic<UInt64>(0)

@@ -176,7 +176,7 @@ struct TimerTask<Machine: StateMachine> {
     return count > 0
   }
 
-  /// The pending timers that have ended this server twice, by the names of their commands.
+  /// The pending timers that have ended this server repeatedly, by the names of their commands.
   ///
   /// Other timers with such a command are likely to do the same, and wait too.
   private func fatalTimers() -> [String: Stamp] {
@@ -235,7 +235,7 @@ struct TimerTask<Machine: StateMachine> {
     }
     throw ClusterError(
       .invalid,
-      "the operation '\(name)' of a timer has ended this server twice: restart it with a build that "
+      "the operation '\(name)' of a timer has ended this server repeatedly: restart it with a build that "
         + "handles it, or run 'raftctl skip \(first.text) ADDR'")
   }
 }
