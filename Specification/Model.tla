@@ -13,12 +13,13 @@ Defaults ==
    named |-> TRUE,         \* whether the bootstrap entry names all founders, or only its writer
    late |-> {},            \* the founders that take no part in forming
    changed |-> FALSE,      \* whether forming ends with a change to `voters` that removes all others
+   grown |-> FALSE,        \* whether that change adds nodes, which it names at once
    wiped |-> {},           \* the nodes that lose their disks right after that
    base |-> 2,             \* appends start after this index; 0 where a node can be empty
    campaigns |-> 21..23,   \* the leaderships that nodes may campaign for: here, any node in term 2
    followers |-> 1..9,     \* the nodes that appends reach
    side |-> {},            \* the nodes that a partition separates from the others
-   faulty |-> 1..9,        \* the nodes that may restart or lose their disks
+   faulty |-> 1..9,        \* the nodes that may restart, lose their disks or be rolled back
    slow |-> {},            \* the nodes whose writes become durable one by one; those of others at once
    voters |-> {},          \* the sets of voters that a change may ask for
    \* A reduced search takes `Urgent` actions first, sends one entry at a time, and loses `Obsolete` messages.
@@ -58,6 +59,11 @@ Wiped == [named |-> FALSE, changed |-> TRUE, voters |-> {{1}}, wiped |-> {2, 3},
 WipedFounders == [faulty |-> {2, 3}, campaigns |-> {22}, limits |-> [Campaign |-> 1, Restart |-> 2]] @@ Wiped
 LateFounders == [faulty |-> {1}, followers |-> {2}, campaigns |-> {21, 32},
                  limits |-> [Campaign |-> 2, Restart |-> 1]] @@ Wiped
+Grown == [changed |-> TRUE, grown |-> TRUE, voters |-> {1..3}, base |-> 4]
+OldVoter == [founders |-> 1..2, faulty |-> {2}, campaigns |-> {23, 31},
+             limits |-> [Campaign |-> 2, RollBack |-> 1]] @@ Grown
+OldFounder == [founders |-> {1}, late |-> {3}, faulty |-> {1}, campaigns |-> {21, 22},
+               limits |-> [Campaign |-> 2, RollBack |-> 1]] @@ Grown
 Witnesses == [witnesses |-> {3}, voters |-> {{2, 3}, {3}},
               limits |-> [Campaign |-> 1, ChangeMembership |-> 1]]
 Snapshots == [slow |-> {3}, faulty |-> {3}, campaigns |-> {22},
@@ -82,7 +88,8 @@ B == Bounds @@ Defaults
 Forming == [Bootstrap |-> 1, Campaign |-> 1]
              @@ [action \in IF B.changed THEN {"ChangeMembership", "LeaveJoint"} ELSE {} |-> 1]
 IsForming == ~B.fromStart /\ "Bootstrap" \in DOMAIN left
-IsFormed == \A n \in B.founders \ B.late : node[n].commit = (IF B.changed THEN 4 ELSE 2) /\ node[n].writes = <<>>
+Formers == (IF B.grown THEN Nodes ELSE B.founders) \ B.late
+IsFormed == \A n \in Formers : node[n].commit = (IF B.changed THEN 4 ELSE 2) /\ node[n].writes = <<>>
 IsReduced == B.reduced \/ IsForming
 Base == IF IsForming THEN 0 ELSE B.base
 With(limited, actions) == IF limited \in DOMAIN B.limits THEN actions ELSE {}
@@ -94,6 +101,7 @@ Urgent == {"CountVote", "CountAck"} \cup With("BeginPreVote", {"CountPreVote"})
 Unlimited ==
   {"ReceiveAppend", "Commit", "GrantVote", "BecomeLeader", "Flush"}
     \cup With("ChangeMembership", {"LeaveJoint"}) \cup With("BeginRead", {"ConfirmRead"})
+    \cup With("RollBack", {"AskPeer"})
     \cup With("BeginPreVote", {"GrantPreVote", "WinPreVote"})
     \cup With("BeginTransfer", {"AbortTransfer", "TakeOver"})
     \cup With("TakeSnapshot", {"ReceiveOffer", "StoreSnapshot", "InstallSnapshot"})
@@ -101,7 +109,7 @@ Unlimited ==
 NextMembership(s, configs, members) ==
   [index |-> Length(s.log) + 1, configs |-> configs, members |-> members,
    named |-> [n \in Nodes |-> IF n \notin members THEN 0
-                              ELSE IF IsLeader(s) THEN Known(s, n)
+                              ELSE IF IsLeader(s) /\ ~B.grown THEN Known(s, n)
                               ELSE IF n = s.id \/ B.named THEN n ELSE 0]]
 
 (* Asking for the current voters adds all other nodes as learners. *)
@@ -123,7 +131,7 @@ Receives ==
    ReceiveOffer |-> {"snapshot"}, StoreSnapshot |-> {"snapshot"}]
 
 IsUnreached(action, n) ==
-  IF IsForming THEN n \notin B.founders \ B.late
+  IF IsForming THEN n \notin Formers
   ELSE action = "ReceiveAppend" /\ n \notin B.followers
 
 AreConnected(a, b) == IsForming \/ (a \in B.side <=> b \in B.side)
@@ -141,6 +149,9 @@ Arguments(action, s) ==
          IF s.id \notin B.faulty THEN {}
          ELSE [commit : {Length(s.snapshot), Noted(s)}, purged : {0, Length(s.snapshot)}]
     [] action = "LoseDisk" -> When(s.id \in B.faulty, s.incarnation + B.size)
+    [] action = "RollBack" ->
+         IF s.id \notin B.faulty THEN {} ELSE [index : {2}, lost : Acknowledged(s) \cup {NoPosition}]
+    [] action = "AskPeer" -> s.unasked
     [] action = "Bootstrap" -> When(Terms(s) # {}, NextMembership(s, <<B.founders>>, B.founders))
     [] action = "ChangeMembership" ->
          IF ~IsLeader(s) \/ IsJoint(Effective(s)) \/ (IsForming /\ \E n \in B.founders : node[n].commit < 2) THEN {}
@@ -225,6 +236,11 @@ WholeLog(s, m) == Max(End(m), Length(s.log))
 WithoutVote(s, i) == IsLeader(s) \/ IsDurable(s, i)
 Never1(a) == FALSE
 ByAnyPeer(s, read) == \E n \in Nodes \ {s.id} : s.lead.peers[n].round >= read.round
+OrForLastLeader(s, m) ==
+  \/ ~Abstains(s)
+  \/ /\ NodeOf(m.leader) = NodeOf(s.vote.leader) /\ IsAtLeast(m.last, s.lost)
+     /\ ~IsQuorum(Nodes \ {NodeOf(m.leader)}, Effective(s))
+Nobody(c) == {}
 CommitIndex(s) == s.commit
 ByEarlierRound(s, read) ==
   IsQuorum({n \in Nodes : n = s.id \/ s.lead.peers[n].round + 1 >= read.round}, Effective(s))

@@ -26,6 +26,8 @@ NotLeading == [first |-> 0,    \* the index of the leader's first entry
                reads |-> {},   \* the reads that wait for a quorum
                target |-> 0]   \* the target of a transfer
 
+NoPosition == Position(NoEntries, 0)
+
 EmptyNode(n, incarnation) ==
   [id |-> n, incarnation |-> incarnation,
    disk |-> [vote |-> Vote(0, FALSE), log |-> NoEntries],
@@ -36,6 +38,8 @@ EmptyNode(n, incarnation) ==
    purged |-> 0, commit |-> 0, applied |-> 0,
    role |-> "follower", granted |-> {}, preVote |-> 0, preGranted |-> {},
    lead |-> NotLeading,
+   lost |-> NoPosition,     \* on an old copy: the position that the node knows it has lost
+   unasked |-> {},          \* on an old copy: the peers that have yet to confirm its membership
    outbox |-> {}]           \* messages that may have to wait for the disk
 
 NoMembership == [index |-> 0, configs |-> <<>>, members |-> {}, named |-> Zeros]
@@ -131,7 +135,13 @@ Decides(s, nodes) ==
 
 VotesIn(s, c) == s.id \in Voters(c) /\ Accepts(c.named[s.id], s.incarnation)
 
+(* See "Old copies". *)
+IsRolledBack(s) == ~IsAtLeast(Last(s.log), s.lost)
+Abstains(s) == IsRolledBack(s) \/ s.unasked # {}
+MayVoteFor(s, m) == ~Abstains(s)
+
 MayCampaign(s, term) ==
+  /\ ~Abstains(s)
   /\ term > TermOf(s.vote.leader) /\ ~IsWitness(s.id) /\ Accepts(Effective(s).named[s.id], s.incarnation)
   /\ \/ VotesIn(s, Effective(s))
      \/ Effective(s).index > s.commit /\ VotesIn(s, MembershipBack(s.log, 1))
@@ -147,7 +157,8 @@ Grant(type, s, m) ==
 IsOnlyCandidate(s, m) == m.leader # s.vote.leader \/ Effective(s).named[NodeOf(m.leader)] = m.candidate
 
 IsEligible(s, m) ==
-  NodeOf(m.leader) # s.id /\ IsAtLeast(m.last, Last(s.log)) /\ MayAdopt(s, Vote(m.leader, FALSE))
+  /\ NodeOf(m.leader) # s.id /\ IsAtLeast(m.last, Last(s.log)) /\ MayAdopt(s, Vote(m.leader, FALSE))
+  /\ MayVoteFor(s, m)
 
 IsFromVoter(s, m) ==
   m.from \in Voters(Effective(s)) /\ Accepts(Effective(s).named[m.from], m.incarnation)
@@ -390,9 +401,44 @@ Restart(s, commit, purged) ==
        [EmptyNode(s.id, s.incarnation)
           EXCEPT !.vote = s.disk.vote, !.disk.vote = s.disk.vote, !.snapshot = s.snapshot,
                  !.log = Recovered(s), !.disk.log = Recovered(s),
-                 !.commit = commit, !.applied = covered, !.purged = purged])
+                 !.commit = commit, !.applied = covered, !.purged = purged,
+                 !.lost = s.lost, !.unasked = s.unasked])
 
 LoseDisk(s, incarnation) == When(incarnation > s.incarnation, EmptyNode(s.id, incarnation))
+
+-----------------------------------------------------------------------------
+(* Old copies. A node starts from its disk as it was at a committed entry, before a change of the voters
+   that is committed too. It lists all nodes as its peers. A rollback that nobody can notice may lose
+   data, so there are only two cases: a heartbeat tells the node at once, or the copy has a single voter.
+   The refill is left out: the properties are claimed only while no entries reach the node. *)
+
+Unconfirmed(c) == Nodes \ Voters(c)
+
+(* The positions that a leader's heartbeats to this node can name. *)
+Acknowledged(s) ==
+  {Position(node[n].log, node[n].lead.peers[s.id].matched) : n \in {k \in Nodes \ {s.id} : IsLeader(node[k])}}
+
+RollBack(s, i, lost) ==
+  LET log == Prefix(s.log, i)
+      vote == Vote(LeaderAt(log, i), TRUE)
+      c == MembershipBack(log, 0)
+  IN When(/\ i \in 1..s.commit /\ ~IsJoint(history.membership) /\ history.membership.index > i
+          /\ history.membership.configs # c.configs
+          /\ \/ lost \in Acknowledged(s) /\ lost.index > i
+             \/ lost = NoPosition /\ Voters(c) = {s.id},
+          [EmptyNode(s.id, s.incarnation)
+             EXCEPT !.vote = vote, !.log = log, !.disk = [vote |-> vote, log |-> log], !.lost = lost,
+                    !.unasked = IF lost = NoPosition THEN Unconfirmed(c) ELSE {}])
+
+(* A membership is appended only when the one before it is committed. *)
+LastCommitted(s) == IF Effective(s).index <= s.commit THEN Effective(s) ELSE MembershipBack(s.log, 1)
+
+(* Nothing is committed without a sole voter, so a later membership shows it its loss. *)
+AskPeer(s, n) ==
+  LET i == LastCommitted(node[n]).index IN
+  When(n \in s.unasked,
+       IF i > Effective(s).index THEN [s EXCEPT !.lost = Position(node[n].log, i)]
+       ELSE [s EXCEPT !.unasked = @ \ {n}])
 
 -----------------------------------------------------------------------------
 (* Steps. One node takes an action and sends any messages that its new state allows, and the network
@@ -404,6 +450,9 @@ Actions ==
    "BeginPreVote", "GrantPreVote", "CountPreVote", "WinPreVote", "Bootstrap", "ChangeMembership",
    "LeaveJoint", "TakeSnapshot", "Purge", "ReceiveOffer", "StoreSnapshot", "InstallSnapshot",
    "BeginTransfer", "AbortTransfer", "TakeOver", "Restart", "LoseDisk"}
+
+(* These happen outside the engine, so no trace has them. *)
+CopyActions == {"RollBack", "AskPeer"}
 
 Outcomes(action, s, x) ==
   CASE action = "Idle" -> {s}
@@ -439,6 +488,8 @@ Outcomes(action, s, x) ==
     [] action = "TakeOver" -> TakeOver(s, x.request, x.term)
     [] action = "Restart" -> Restart(s, x.commit, x.purged)
     [] action = "LoseDisk" -> LoseDisk(s, x)
+    [] action = "RollBack" -> RollBack(s, x.index, x.lost)
+    [] action = "AskPeer" -> AskPeer(s, x)
     [] OTHER -> {}
 
 MaySend(s, m) ==
@@ -476,7 +527,7 @@ Init(c) ==
 
 (* TLC cannot enumerate `x`, `sent` and `lost`: Model.tla bounds them, and Trace.tla reads them. *)
 Next ==
-  \E x, sent, lost : \E action \in Actions, n \in Nodes : \E t \in Outcomes(action, node[n], x) :
+  \E x, sent, lost : \E action \in Actions \cup CopyActions, n \in Nodes : \E t \in Outcomes(action, node[n], x) :
     (\A m \in sent : MaySend(t, m)) /\ Become(t, sent, LAMBDA m : m \in lost)
 
 -----------------------------------------------------------------------------
@@ -498,11 +549,11 @@ StateMachineSafety ==
     s.applied <= s.commit /\ Agree(s.log, history.log, s.commit) /\ IsPrefix(s.snapshot, history.log)
 
 (* If all nodes lost power now, the committed entries would remain on a quorum of the membership that
-   committed the last of them, and on a replica. Disks that were lost are excused. *)
+   committed the last of them, and on a replica. Disks that were lost or rolled back are excused. *)
 CommitDurability ==
   LET c == history.membership
       holders == {n \in Voters(c) : \/ IsPrefix(history.log, Recovered(node[n]))
-                                    \/ node[n].incarnation \notin {n, c.named[n]}}
+                                    \/ node[n].incarnation \notin {n, c.named[n]} \/ Abstains(node[n])}
   IN \A voters \in Range(c.configs) :
        IsMajority(holders, voters) /\ \E n \in holders \cap voters : ~IsWitness(n)
 
