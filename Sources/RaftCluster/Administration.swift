@@ -37,9 +37,10 @@ package struct Administration<Machine: StateMachine>: Sendable {
 
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
+  private let peers: [String]
 
-  init(_ node: RaftNode<Machine>, caller: any ServiceCaller) {
-    (self.node, self.caller) = (node, caller)
+  init(_ node: RaftNode<Machine>, caller: any ServiceCaller, peers: [String] = []) {
+    (self.node, self.caller, self.peers) = (node, caller, peers)
   }
 
   package func perform(_ request: Request, within limit: Duration) async throws(ClusterError) {
@@ -176,7 +177,15 @@ package struct Administration<Machine: StateMachine>: Sendable {
   ) async throws(MembershipChangeError) -> MembershipReceipt {
     let known = judged.membership?.members.filter { $0.id != id } ?? []
     // A voter that was once removed as dead would otherwise join again.
-    let others = known.recording(judged.membership?.deadVoters.filter { $0.id != id } ?? [])
+    var others = known.recording(judged.membership?.deadVoters.filter { $0.id != id } ?? [])
+    // The others may go on listing it as a peer, and must not wait for it at their next start.
+    let dead = judged.membership?.deadVoters.first { $0.id == id }
+    if let address = (judged.membership?.member(id)?.address ?? dead?.address)?.lowercased() {
+      var former = judged.membership?.formerAddresses ?? self.peers
+      // A leader of an earlier release may remove the last others, and would not record them.
+      if known.count < 5 { former += known.map { $0.address.lowercased() } }
+      others = others.recording(former: former + [address])
+    }
     guard keepingAsLearner || judged.membership?.isMember(id) == true || others != known else {
       return try await self.node.removeMember(id, within: limit)
     }

@@ -28,7 +28,8 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     on executor: (any TaskExecutor)? = nil
   ) {
     (self.node, self.forwarding, self.formation) = (forwarding.node, forwarding, formation)
-    self.administration = Administration(forwarding.node, caller: forwarding.caller)
+    self.administration = Administration(
+      forwarding.node, caller: forwarding.caller, peers: formation?.identity.peers ?? [])
     self.application = ApplicationRunner(forwarding: forwarding)
     self.application.start(on: executor)
     self.node.observeProblems {

@@ -234,9 +234,17 @@ struct ReadinessTests {
       for id in [3, 2] { try await hosts.stop(id) }
       try await hosts.wait { try await !hosts[1].registry.node.hasLeaderContact }
       #expect(try await hosts[1].readiness.passes)
-      try await hosts.stop(1)
-      try await hosts.start(1)
-      try await hosts[1].waitUntilReady()
+    }
+  }
+
+  @Test("A host that restarts serves its groups without the directory's majority")
+  func restartWithoutRegistry() async throws {
+    try await Hosts.with(4) { hosts in
+      try await hosts[1].createGroup("pair", on: [1, 2])
+      try await hosts.write(1, to: "pair", at: 1)
+      for id in [4, 3, 1] { try await hosts.stop(id) }
+      try await hosts.start(1).waitUntilReady()
+      #expect(try await hosts.write(2, to: "pair", at: 1) == 2)
     }
   }
 }

@@ -73,6 +73,7 @@ extension Metrics {
     Self.put(engine.log.last, &self.lastLogID, .log, &changed)
     Self.put(status.isRolledBack, &self.isRolledBack, .log, &changed)
     Self.put(engine.isHeld, &self.isHeld, .membership, &changed)
+    Self.put(engine.isUnconfirmed, &self.isUnconfirmed, .membership, &changed)
     Self.put(engine.log.purged, &self.purged, .log, &changed)
     Self.put(durableVote, &self.flushed.vote, .flushed, &changed)
     Self.put(status.durableLogID, &self.flushed.logID, .flushed, &changed)

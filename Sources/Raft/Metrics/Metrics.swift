@@ -108,6 +108,8 @@ public struct Metrics: Hashable, Sendable {
   package var isRolledBack = false
   /// Whether this node sends no requests, for example as a copy; see ``Supervision``.
   package var isHeld = false
+  /// Whether this node stays out of elections until its membership is confirmed.
+  package var isUnconfirmed = false
   /// The part of ``problems`` that no other value shows.
   package var reportedProblems: [ReplicaProblem] = []
   /// Whether this incarnation has been a member, and is none now.

@@ -33,7 +33,7 @@ struct MetricsParts: OptionSet, Sendable {
       || old.committedMembership != new.committedMembership || old.cluster != new.cluster
       || old.removedAt != new.removedAt || old.isHeld != new.isHeld
       || old.reportedProblems != new.reportedProblems || old.isRemoved != new.isRemoved
-      || old.pause != new.pause
+      || old.pause != new.pause || old.isUnconfirmed != new.isUnconfirmed
     {
       parts.insert(.membership)
     }
@@ -82,7 +82,7 @@ struct MetricsParts: OptionSet, Sendable {
     case \Metrics.state, \Metrics.leader: self = .leader
     case \Metrics.leadership, \Metrics.knownLeadership: self = [.leader, .vote]
     case \Metrics.effectiveMembership, \Metrics.committedMembership, \Metrics.isHeld,
-      \Metrics.reportedProblems, \Metrics.pause, \Metrics.failure:
+      \Metrics.isUnconfirmed, \Metrics.reportedProblems, \Metrics.pause, \Metrics.failure:
       self = .membership
     case \Metrics.lastLogID, \Metrics.purged: self = .log
     case \Metrics.flushed, \Metrics.flushed.vote, \Metrics.flushed.logID,

@@ -29,10 +29,13 @@ extension EngineDriver {
     }
     if case .lost(let last)? = stored[.rolledBack]?.evidence { self.engine.lostThrough = last }
     if let supervision = self.core.setup.withLock({ $0.supervision }),
-      let membership = self.engine.effective,
-      let reason = try supervision.holds(membership, self.incarnation)
+      let membership = self.engine.effective
     {
-      problems.append(ReplicaProblem(.copy, reason))
+      if let reason = try supervision.holds(membership, self.incarnation) {
+        problems.append(ReplicaProblem(.copy, reason))
+      }
+      self.engine.isUnconfirmed =
+        supervision.needsConfirmation?(self.engine.membership.effective, self.incarnation) == true
     }
     self.replaceProblems(with: problems)
     self.publishProblems()
@@ -82,8 +85,9 @@ extension EngineDriver {
     guard let lost = self.engine.lostThrough else { return }
     if self.engine.isRolledBack {
       let text =
-        "the server runs on an old copy of its data, and waits to be refilled; without peers, empty "
-        + "its directory and join it again"
+        "the server runs on an old copy of its data, and waits to be refilled: start the other "
+        + "servers, or recover one if they elect no leader; if a leader does not refill it, empty "
+        + "its directory, and without peers join it again"
       self.replace(.rolledBack, with: .init(.rolledBack, text, evidence: .lost(through: lost)))
     } else if let durable = self.engine.engineStatus().durableLogID, durable >= lost {
       self.replace(.rolledBack, with: nil)

@@ -67,7 +67,9 @@ public struct UnsafeRecovery: Sendable {
   ) async throws(UnsafeRecoveryError) -> UnsafeRecovery {
     let recovery = try await self.examineBackup(
       node, logStore: logStore, snapshotStore: snapshotStore)
-    guard recovery.membership.voters != [node] else { throw .notNeeded(node) }
+    guard recovery.membership.voters != [node] || recovery.problems[.rolledBack] != nil else {
+      throw .notNeeded(node)
+    }
     return recovery
   }
 

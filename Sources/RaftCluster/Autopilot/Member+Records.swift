@@ -6,6 +6,7 @@ extension Member {
   package static let preferredLeaderKey = "raft.preferred-leader"
   package static let learnerKey = "raft.learner"
   static let deadVotersKey = "raft.dead-voters"
+  static let formerAddressesKey = "raft.former-members"
 
   /// The zone that the server was given, in lower case; `nil` if it has none.
   public var zone: String? { self.metadata[Self.zoneKey] }
@@ -62,9 +63,27 @@ extension Membership {
         isReplaced: words[start + 3] == "learner")
     }
   }
+
+  /// The addresses of servers that were or may have been removed, in lower case; `nil` without a record.
+  var formerAddresses: [String]? {
+    self.members.compactMap { $0.metadata[Member.formerAddressesKey] }.max { $0.count < $1.count }
+      .map { $0.split(separator: " ").map(String.init) }
+  }
 }
 
 extension [Member] {
+  /// The members with the last 32 of these addresses of former members.
+  func recording(former addresses: [String]) -> [Member] {
+    var seen: Set<String> = []
+    let last = addresses.reversed().filter { seen.insert($0).inserted }.prefix(32)
+    let text = last.reversed().joined(separator: " ")
+    return self.map { member in
+      var member = member
+      member.metadata[Member.formerAddressesKey] = text
+      return member
+    }
+  }
+
   /// The members with this list of dead voters; each has it, since any of them may leave.
   func recording(_ voters: [DeadVoter]) -> [Member] {
     let entries = voters.suffix(DeadVoter.countMax).map {

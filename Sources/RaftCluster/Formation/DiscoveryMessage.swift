@@ -35,6 +35,8 @@ struct DiscoveryMessage: Hashable, Sendable, Codable {
   var name: String?
   /// The addresses of its cluster's members.
   var addresses: [String]?
+  /// The position of the last membership that it knows to be committed.
+  var membership: LogID?
   /// The receiver, as the sender's membership describes it.
   var recipient: Member?
   /// Whether its data may be a copy, so that it does not speak for its cluster.

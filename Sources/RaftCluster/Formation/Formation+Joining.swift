@@ -141,6 +141,9 @@ extension Formation {
       // A cluster takes a name only from all its members.
       var member = member
       if membership.name == nil { member.metadata[Member.clusterNameKey] = nil }
+      if let former = membership.formerAddresses, !former.isEmpty {
+        member = [member].recording(former: former)[0]
+      }
       try await self.admit(member, isReturning: isReturning)
       return nil
     } catch {

@@ -128,6 +128,12 @@ extension Formation {
           wanted.metadata[key] = value
         }
         for key in keys { wanted.metadata[key] = own.metadata[key] }
+        // From now on, no silent peer can be a former member that an earlier release has removed.
+        if self.identity.peers == [own.address.lowercased()], logged.membership?.members.count == 1,
+          logged.membership?.formerAddresses == nil, logID.leader.term != 0
+        {
+          wanted = [wanted].recording(former: [])[0]
+        }
         guard wanted != known || logged != metrics.committedMembership else { return }
         if wanted != known, known.incarnation == own.incarnation {
           try? await administration.perform(.describe(wanted, if: logID), within: .zero)

@@ -28,6 +28,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
     var backup: UInt64?
     var lostMajority: [NodeID]?
     var waitReason: WaitReason?
+    /// Why the last round of questions has not confirmed the stored membership.
+    var doubt: WaitReason?
     /// The last discovery message of each of a few clusters, whose members may not be among the
     /// peers.
     var claims: [(message: DiscoveryMessage, at: Instant)] = []
@@ -73,14 +75,16 @@ package final class Formation<Machine: StateMachine>: Sendable {
     var member = member
     if let name = identity.name { member.metadata[Member.clusterNameKey] = name }
     self.state = Guarded(State(member: member))
-    node.supervise(
-      Supervision(refillsRolledBackPeers: !identity.peers.isEmpty) {
-        [suspectedCopyReason, id = node.id] membership, incarnation throws(StorageError) in
-        try identity.checkName(of: membership, id, incarnation)
-        let reason = identity.suspectedCopyReason(about: membership, id)
-        suspectedCopyReason.withLock { $0 = reason }
-        return reason.map { WaitReason.copy($0).text }
-      })
+    var supervision = Supervision(refillsRolledBackPeers: !identity.peers.isEmpty) {
+      [suspectedCopyReason, id = node.id] membership, incarnation throws(StorageError) in
+      try identity.checkName(of: membership, id, incarnation)
+      let reason = identity.suspectedCopyReason(about: membership, id)
+      suspectedCopyReason.withLock { $0 = reason }
+      return reason.map { WaitReason.copy($0).text }
+    }
+    supervision.needsConfirmation = { [id = node.id] in MembershipCheck($0, identity, id, $1) != nil
+    }
+    node.supervise(supervision)
   }
 
   /// For all calls to members but discovery messages, which a server must not send while it may be
@@ -89,8 +93,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
 
   /// Why the server is no member of a working cluster, if it knows a reason.
   package var waitReason: String? {
-    (self.hold ?? self.state.withLock { $0.waitReason }.flatMap { $0.isAboutOthers ? nil : $0 })?
-      .text
+    let own = self.state.withLock { $0.waitReason }.flatMap { $0.isAboutOthers ? nil : $0 }
+    return (self.hold ?? own ?? self.doubt)?.text
   }
 
   var hold: WaitReason? {
@@ -128,6 +132,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       group.addTask { await self.announce() }
       group.addTask { await self.watchRival() }
       if self.hold != nil { group.addTask { await self.reportHold() } }
+      if self.node.metrics.isUnconfirmed { group.addTask { await self.confirmMembership() } }
       if self.mayHaveMovedAlone { group.addTask { await self.updateAddress() } }
       if let name = self.identity.name { group.addTask { await self.recordName(name) } }
       group.addTask { await self.updateMetadata() }
@@ -218,8 +223,9 @@ package final class Formation<Machine: StateMachine>: Sendable {
       self.report(waitReason)
     case .abandoned(let bound):
       self.report(.abandoned(bound))
-    case .bootstrap(let members):
+    case .bootstrap(var members):
       if let name = await self.sharedName() { return self.report(.sharedName(name)) }
+      if self.peers.count == 1 { members = members.recording(former: []) }
       do {
         if let seed {
           try await seed.bootstrap(members)
@@ -277,6 +283,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     let membership = metrics.effectiveMembership.membership
     discoveryMessage.name = self.identity.name ?? membership?.name
     discoveryMessage.addresses = membership?.members.map(\.address)
+    discoveryMessage.membership = metrics.committedMembership.logID
     discoveryMessage.hasSeenWork = state.hasSeenWork
     (discoveryMessage.hadData, discoveryMessage.isHeld) = (self.hadData, metrics.isHeld)
     discoveryMessage.hasLog = metrics.lastLogID != nil
@@ -306,6 +313,12 @@ package final class Formation<Machine: StateMachine>: Sendable {
       self.node.resolve(.copy)
     }
     guard message.isHeld != true else { return }
+    // A cluster that began with a copy of this server knows it at another address.
+    if let called = message.recipient, called.id == metrics.id,
+      called.address == self.member.address
+    {
+      self.noteMembership(of: message)
+    }
     self.state.withLock { state in
       let former = state.claims.first { $0.message.cluster == message.cluster }
       // A member without a leader, such as a copy, does not speak for a cluster that has one.

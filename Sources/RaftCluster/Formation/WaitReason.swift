@@ -35,6 +35,13 @@ struct WaitReason: Hashable, Sendable {
         + "start a separate cluster from a backup")
   }
 
+  static func unconfirmed(by peers: [String]) -> WaitReason {
+    WaitReason(
+      .warning, "membership is not confirmed",
+      "the peers \(peers) are no voters in the stored membership, and may know a later one: start "
+        + "them, or remove them from the peers if you are sure that this server's data is current")
+  }
+
   static func leftBehind(by member: Member) -> WaitReason {
     WaitReason(
       .error, "left behind",

@@ -3,13 +3,13 @@ extension Engine {
   ///
   /// It must be a voter in the effective membership or in the last one known to be committed
   /// (openraft#2091), or a learner whose log the voters need. It must not be a witness, held,
-  /// rolled back or installing a snapshot, have a stalled disk, or be the only voter and have
-  /// paused applying. On a host, the servers of a quorum must be present.
+  /// unconfirmed, rolled back or installing a snapshot, have a stalled disk, or be the only voter
+  /// and have paused applying. On a host, the servers of a quorum must be present.
   ///
   /// The getter is mutating only to avoid a copy of the engine; see `EngineStatus.swift`.
   var canCampaign: Bool {
     mutating get {
-      if self.isHeld || self.isRolledBack { return false }
+      if self.isHeld || !self.mayElect(logEndingAt: self.log.last) { return false }
       if self.isPaused, self.effective?.voters == [self.id] { return false }
       if self.configuration.allowsQuiescence, !self.couldBeElected { return false }
       let mayCampaign =
@@ -222,10 +222,10 @@ extension Engine {
   }
 
   /// Whether the candidate's log is at least as up to date as this node's, and this node may adopt
-  /// its vote (§3.6.1); a rolled-back node cannot check either, so it normally rejects.
+  /// its vote (§3.6.1); a rolled-back node cannot check either, so it rejects.
   mutating func isEligible(_ request: VoteRequest) -> Bool {
     request.lastLogID.isAtLeast(self.log.last) && self.allows(request.vote, after: self.vote)
-      && (!self.isRolledBack || self.isSafeAfterRollback(toGrant: request))
+      && self.mayElect(logEndingAt: request.lastLogID)
   }
 
   /// Whether this node must reject the candidate because of a live leader: it leads with quorum

@@ -62,6 +62,7 @@ extension Engine {
   /// Records the highest commit position seen from any leader, which may be beyond this log.
   @inline(__always)
   mutating func recordLeaderCommit(_ committed: LogID) {
+    if self.isUnconfirmed { self.confirm(through: committed) }
     // Compares without `next`: a message may name the highest possible index.
     if let received = self.leaderCommit, received.index >= committed.index { return }
     self.leaderCommit = committed

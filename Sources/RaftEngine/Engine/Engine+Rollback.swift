@@ -3,7 +3,7 @@
 ///
 /// A heartbeat carries only a position that its receiver has acknowledged as durable. A receiver
 /// that lacks that position was rolled back: it neither votes nor campaigns until it has the
-/// entries again.
+/// entries again. Its stored membership is no reason for an exception, since that may be old too.
 extension Engine {
   /// Whether this node knows that it lacks entries which it had acknowledged.
   @inline(__always)
@@ -12,16 +12,34 @@ extension Engine {
     return !self.log.last.isAtLeast(lost)
   }
 
-  /// Whether a rolled-back node may vote for the candidate: that is its last leader, has the lost
-  /// entries, and is part of every quorum.
+  /// Whether this node may help to elect a leader, itself included, whose log ends here.
+  @inline(__always)
+  func mayElect(logEndingAt last: LogID?) -> Bool {
+    !self.isRolledBack && !self.isUnconfirmed && last.isAtLeast(self.electionFloor)
+  }
+
+  /// Lets an unconfirmed node elect candidates that have this committed position.
   ///
-  /// Unless this node has also forgotten a change of the voters, no other leader can have been
-  /// elected without that candidate, so a forgotten vote does not matter. Without this exception, a
-  /// cluster of two would never elect a leader to resend the entries.
-  func isSafeAfterRollback(toGrant request: VoteRequest) -> Bool {
-    let candidate = request.vote.leader.node
-    return candidate == self.vote.leader.node && request.lastLogID.isAtLeast(self.lostThrough)
-      && self.membership.effective.membership?.isQuorum { $0 != candidate } == false
+  /// A sole voter stays unconfirmed, since it would elect itself if the position is an early one.
+  mutating func confirm(through committed: LogID) {
+    if !self.isAlone { self.isUnconfirmed = false }
+    self.electionFloor = max(committed, self.electionFloor ?? committed)
+  }
+
+  /// Notes that another server knows a committed membership at this position.
+  ///
+  /// Any node may lag, but nothing is committed without a sole voter, so that one was rolled back.
+  package mutating func note(laterMembership committed: LogID) {
+    guard committed.index >= self.membership.effective.logID.nextIndex else { return }
+    guard self.isAlone, self.isVoterIncarnation(self.membership.effective) else {
+      return self.confirm(through: committed)
+    }
+    var lost = committed
+    // It has led since the rollback, so its own entries must never make up for the lost ones.
+    if let last = self.log.last, last >= committed {
+      lost = LogID(leader: last.leader, index: LogIndex(.max))
+    }
+    self.lostThrough = max(lost, self.lostThrough ?? lost)
   }
 
   /// Detects a rollback from a heartbeat whose previous position is not in this log.

@@ -74,6 +74,7 @@ extension Engine {
   }
 
   mutating func elapsed() {
+    if self.isRolledBack { self.stepDown(for: nil) }
     switch self.role {
     case .leading:
       self.leaderElapsed()

@@ -80,6 +80,10 @@ package struct Engine: Hashable, Sendable {
   var isNeededAsCandidate = false
   /// The last position that this node is known to have had before its data was rolled back.
   package var lostThrough: LogID?
+  /// Whether this node stays out of elections until a leader or its server confirms its membership.
+  package var isUnconfirmed = false
+  /// A committed position that came with the confirmation; this node elects no log that lacks it.
+  var electionFloor: LogID?
   /// Whether this node must neither campaign nor lead, for example since it may be running on a copy
   /// of the data of a member at another address.
   ///

@@ -13,6 +13,10 @@ extension RaftHost {
   /// Starts the stored replicas, which work even while the directory has no majority.
   func openReplicas() async {
     self.hooks.withLock { $0.isClosed = true }
+    if self.servers.map(\.id) != [self.member.id] {
+      let stored = Set(self.store.groups.map(\.group))
+      self.replicas.withLock { $0.unconfirmed = stored }
+    }
     await self.logsToStart().forEach(atOnce: 64) { if !Task.isCancelled { await self.start($0) } }
     self.health.state.withLock { ($0.isOpen, $0.openedAt) = (true, self.clock.now()) }
     self.opened.fulfill(())
@@ -35,6 +39,7 @@ extension RaftHost {
           : WrappingTransport(wrapped, commandBytesMax: view.commandBytesMax) { peer, _ in peer },
         self.options)
       _ = node.join(self.nodes, as: group)
+      self.requireConfirmation(of: node, in: group)
       replica = Replica(
         log: log,
         server: RaftServer(
@@ -314,6 +319,7 @@ extension RaftHost {
     self.replicas.withLock { table in
       table.all[replica.log.group] = nil
       table.corrupt.remove(replica.log.group)
+      table.unconfirmed.remove(replica.log.group)
       table.assumedIncarnations[replica.log.group] = nil
       table.retries[replica.log.group] = nil
     }

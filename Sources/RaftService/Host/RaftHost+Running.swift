@@ -56,6 +56,7 @@ extension RaftHost {
         // The first probe must not be the one that begins the wait for groups without a leader.
         group.addTask { try? await self.waitUntilReady(within: .seconds(600)) }
         group.addTask { await self.followRegistry() }
+        group.addTask { await self.confirmReplicas() }
         group.addTask { await self.restoreAtStart() }
         group.addTask { await self.retryReplicas() }
         group.addTask { await self.checkFiles() }

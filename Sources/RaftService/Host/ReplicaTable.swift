@@ -45,6 +45,8 @@ struct ReplicaTable<Machine: StateMachine> {
   var unprepared: [ObjectIdentifier: String] = [:]
   /// The versions that the registry demands of groups which may not have them yet.
   var unraised: [UInt64: Int] = [:]
+  /// The groups whose stored replicas may not lead alone yet.
+  var unconfirmed: Set<UInt64> = []
   /// The groups whose replicas are corrupt.
   var corrupt: Set<UInt64> = []
   /// The replicas that have failed and are restarted, until they have worked for a while.

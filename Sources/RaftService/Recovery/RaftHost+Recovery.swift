@@ -7,7 +7,7 @@ import RaftTCPTransport
 
 // Groups with corrupt replicas, and groups that have lost their majority.
 extension RaftHost {
-  private typealias Reports = [NodeID: ReplicaReport]
+  typealias Reports = [NodeID: ReplicaReport]
 
   /// Finds the best replica of a group that has lost its majority, at any server; changes nothing.
   ///
@@ -188,6 +188,7 @@ extension RaftHost {
         try await UnsafeRecovery
           .examineBackup(self.member.id, logStore: log, snapshotStore: log.snapshots)
           .perform(acknowledging: acknowledgement, reason: reason, at: self.clock.timestamp())
+        self.replicas.withLock { _ = $0.unconfirmed.remove(number) }
       } catch {
         failure = error
         await log.close()
@@ -249,7 +250,7 @@ extension RaftHost {
   // MARK: Reports
 
   /// The reports of those servers that respond.
-  private func reports(of assignments: [GroupRegistry.ReplicaAssignment], in number: UInt64) async
+  func reports(of assignments: [GroupRegistry.ReplicaAssignment], in number: UInt64) async
     -> Reports
   {
     let cluster = self.registry.node.metrics.cluster
@@ -284,7 +285,7 @@ extension RaftHost {
     (report.cluster, report.last, report.applied) = (
       metrics.cluster, metrics.lastLogID, metrics.applied
     )
-    report.abstains = metrics.isRolledBack || metrics.isHeld
+    report.abstains = metrics.isRolledBack || metrics.isHeld || metrics.isUnconfirmed
     report.isWrong = metrics.problems[.diverged] != nil
     (report.members, report.configurations) = (
       membership?.members ?? [], membership?.configurations ?? []

@@ -44,17 +44,14 @@ struct RollbackTests {
     #expect(Self.isGranted(node.askVote(.led(3, by: 3), last: Self.leader.at(9)) + node.flush()))
   }
 
-  @Test("It re-elects only a leader that has the lost entries and is in every quorum")
-  func reelects() {
-    for (voters, last, isGranted) in [
-      (Membership.voters(1, 2), Self.leader.at(2), true),
-      (.voters(1, 2), Self.leader.at(1), false), (.voters(1, 2, 3), Self.leader.at(2), false),
-    ] {
+  @Test("It does not re-elect its leader, even if its stored membership has no other voter")
+  func noReelection() {
+    for voters in [Membership.voters(1, 2), .voters(1, 2, 3)] {
       var node = Fixture.follower(of: voters)
       _ = node.append([], after: Self.leader.at(2), under: Self.leader)
       _ = node.flush()
       #expect(node.engine.isRolledBack)
-      #expect(Self.isGranted(node.askVote(.led(2, by: 2), last: last) + node.flush()) == isGranted)
+      #expect(!Self.isGranted(node.askVote(.led(2, by: 2), last: Self.leader.at(2)) + node.flush()))
     }
   }
 
@@ -109,6 +106,19 @@ struct RollbackTests {
     #expect(Self.nextRound(&leader).appends == [])
     _ = leader.flush()
     #expect(Self.nextRound(&leader).appends == ["2: after T1-N1.1 through 2"])
+  }
+
+  @Test("An unconfirmed node abstains, and then elects only logs with its leader's commit position")
+  func unconfirmed() {
+    var node = Fixture.follower()
+    node.engine.isUnconfirmed = true
+    #expect(node.step(.campaignRequested) == [])
+    #expect(!Self.isGranted(node.askVote(.led(1, by: 2), last: Self.leader.at(9)) + node.flush()))
+    _ = node.append([], after: Self.first.at(0), under: Self.leader, committed: Self.leader.at(5))
+    _ = node.flush()
+    #expect(node.step(.campaignRequested) == [])
+    #expect(!Self.isGranted(node.askVote(.led(2, by: 2), last: Self.leader.at(4)) + node.flush()))
+    #expect(Self.isGranted(node.askVote(.led(3, by: 2), last: Self.leader.at(5)) + node.flush()))
   }
 
   @Test("A node that is held campaigns only after a request has reached it")

@@ -40,14 +40,6 @@ struct ClusterRunTests {
     }
   }
 
-  @Test("Of two voters, the rolled-back one re-elects its leader", .exitsProcess)
-  func rollbackOfOneOfTwo() async {
-    await #expect(processExitsWith: .success) {
-      // The leader steps down after 358 commits.
-      #expect(Self.run(821, .chaos, steps: 30_000).coverage.commits > 358)
-    }
-  }
-
   @Test("A copy that the network makes of a rejected removal may succeed", .exitsProcess)
   func duplicatedRemoval() async {
     await #expect(processExitsWith: .success) {

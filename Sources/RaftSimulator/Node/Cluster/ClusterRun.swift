@@ -326,8 +326,10 @@ final class ClusterRun: @unchecked Sendable {
     }
   }
 
-  /// Whether the newest log's majority is lost, and each server that was not removed says so.
+  /// Whether the newest log's majority is lost, and each server that was not removed says so, or
+  /// whether that majority needs a server that says that it was rolled back.
   private var hasStopped: Bool {
+    if self.rollbacks.needsOperator { return true }
     guard let newest = self.record.newest, !self.record.hasQuorum(newest.effectiveMembership)
     else { return false }
     return self.remaining.allSatisfy {

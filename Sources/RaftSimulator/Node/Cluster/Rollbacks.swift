@@ -35,6 +35,14 @@ final class Rollbacks: @unchecked Sendable {
     return last.server.disk.newest.map { last.end.isAtLeast($0) } ?? false
   }
 
+  /// Whether the cluster has no leader, and cannot elect one without a server that reports its loss.
+  var needsOperator: Bool {
+    guard let server = self.last?.server, server.process?.node.problems[.rolledBack] != nil,
+      let membership = self.record.newest?.effectiveMembership.membership
+    else { return false }
+    return self.cluster.leader == nil && !membership.isQuorum { $0 != server.id }
+  }
+
   /// Copies the disk now, and restores the copy a little later if that is harmless.
   func begin(at server: NodeServer) {
     guard let process = server.process, case let old = process.node.metrics, old.state == .follower,
@@ -104,19 +112,9 @@ final class Rollbacks: @unchecked Sendable {
   }
 
   /// Checks that a server which knows of its loss grants no vote before it has the entries again.
-  ///
-  /// It may re-elect its leader if that has the entries, and no other can be elected without it.
-  func watching(_ request: VoteRequest, at id: NodeID, _ reply: @escaping Reply<VoteResponse>)
-    -> Reply<VoteResponse>
-  {
+  func watchingVote(of id: NodeID, _ reply: @escaping Reply<VoteResponse>) -> Reply<VoteResponse> {
     guard let process = self.cluster.network.server(of: id).process, let lost = process.reportedLoss
     else {
-      return reply
-    }
-    let candidate = request.vote.leader.node
-    if candidate == self.last?.vote.leader.node, request.lastLogID.isAtLeast(lost),
-      self.record.committed.membership?.isQuorum(where: { $0 != candidate }) == false
-    {
       return reply
     }
     return { result in

@@ -50,7 +50,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     try await self.exchange(
       Message(.vote, "vote request", ValueFormatter.of(request)), within: limit
     ) { node, response in
-      let response = self.network.rollbacks?.watching(request, at: node.id, response) ?? response
+      let response = self.network.rollbacks?.watchingVote(of: node.id, response) ?? response
       Self.respond(response) { () async throws(RequestError) in
         try await node.respond(to: request, contact: contact)
       }
@@ -63,7 +63,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     try await self.exchange(
       Message(.preVote, "pre-vote request", ValueFormatter.of(request)), within: limit
     ) { node, response in
-      let response = self.network.rollbacks?.watching(request, at: node.id, response) ?? response
+      let response = self.network.rollbacks?.watchingVote(of: node.id, response) ?? response
       Self.respond(response) { () async throws(RequestError) in
         try await node.respond(toPreVote: request, contact: contact)
       }

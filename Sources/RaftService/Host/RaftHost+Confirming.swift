@@ -1,0 +1,75 @@
+import Raft
+import RaftCluster
+import RaftCollections
+import RaftConcurrency
+import RaftFileStore
+
+// A stored replica that is the only voter of its group needs nobody's vote. On an old copy of the disk,
+// it would lead a group that has been moved or has grown since.
+extension RaftHost {
+  /// Keeps the node out of elections if it is the only voter, and its group is not confirmed yet.
+  func requireConfirmation(of node: RaftNode<Machine>, in group: UInt64) {
+    guard self.replicas.withLock({ $0.unconfirmed.contains(group) }) else { return }
+    var supervision = Supervision(refillsRolledBackPeers: true) { _, _ in nil }
+    supervision.needsConfirmation = { [weak self, id = node.id] logged, _ in
+      self?.replicas.withLock { table in
+        if logged.membership?.voters != [id] { table.unconfirmed.remove(group) }
+        return table.unconfirmed.contains(group)
+      } ?? false
+    }
+    node.supervise(supervision)
+  }
+
+  /// Lets these replicas lead when the registry and the other replicas agree; ends when none is left.
+  func confirmReplicas() async {
+    var hasLogged = false
+    while !Task.isCancelled {
+      let replicas = self.replicas.withLock { table in
+        table.unconfirmed.sorted().compactMap { table.all[$0] }
+      }
+      guard !replicas.isEmpty else { return }
+      let running = replicas.filter { $0.failure == nil && $0.server?.node.identity != nil }
+      let names = running.map { $0.log.identity?.name ?? "" }
+      if !running.isEmpty {
+        if let groups = try? await self.registry.read({ all in names.map { all.groups[$0] } }) {
+          await Array(zip(running, groups)).forEach(atOnce: 64) { await self.confirm($0, in: $1) }
+        } else if !Task.isCancelled, !exchange(&hasLogged, with: true) {
+          let reason = "groups with a single voter start only when the registry has a majority"
+          self.logger.log(.warning, "waiting for the registry", ["reason": reason])
+        }
+      }
+      await self.clock.sleep(for: .milliseconds(250))
+    }
+  }
+
+  private func confirm(_ replica: ReplicaTable<Machine>.Replica, in group: GroupRegistry.Group?)
+    async
+  {
+    let (id, number) = (self.member.id, replica.log.group)
+    guard let node = replica.server?.node, let own = try? await node.withState({ $0 }) else {
+      return
+    }
+    if own.isUnconfirmed {
+      // A replica that is not assigned here is about to be deleted or set aside.
+      guard let group, group.number == number, case let all = group.assignments + group.leaving,
+        all.contains(where: { $0.server == id && $0.incarnation == node.identity?.incarnation })
+      else { return }
+      let others = all.filter { $0.server != id }
+      let reports = others.isEmpty ? [:] : await self.reports(of: others, in: number)
+      // The only voter has every committed entry, and every membership that follows a joint one.
+      let isOutdated = reports.values.contains {
+        $0.cluster == own.cluster && !own.lastLogID.isAtLeast($0.last)
+          && (!own.lastLogID.isAtLeast($0.applied) || !$0.configurations.contains([id]))
+      }
+      let voters = group.servers.filter { !(group.arriving + group.lost + [id]).contains($0) }
+      guard !isOutdated, voters.allSatisfy({ reports[$0] != nil }) else { return }
+    }
+    // A replica that has been restarted meanwhile is confirmed in the next round.
+    self.replicas.withLock { table in
+      if table.all[number]?.server === replica.server, replica.failure == nil {
+        table.unconfirmed.remove(number)
+      }
+    }
+    node.confirmMembership()
+  }
+}
