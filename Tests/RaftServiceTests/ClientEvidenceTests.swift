@@ -214,6 +214,35 @@ struct ClientEvidenceTests {
     #expect(try await self.writes(of: "abcd", in: own, renamed, own) == "+-+")
   }
 
+  @Test("It ignores copied directories at other addresses, but follows servers that are replaced")
+  func copiedDirectories() async throws {
+    let own = ["abc": Greeting(1, "abc")]
+    // The second is a host whose group still lists the former members.
+    for copy in [Greeting(1, "def"), Greeting(1, "abcd", voters: "d", generation: 1)] {
+      #expect(try await self.writes(of: "abcd", in: own, ["def": copy], own) == "+-+")
+    }
+    #expect(try await self.writes(of: "ad", in: own, ["de": Greeting(1, "cde")]) == "++")
+    let (before, after) = (["f": Greeting(1, "abc")], ["f": Greeting(1, "xyz")])
+    #expect(try await self.writes(of: "f", in: before, after) == "++")
+  }
+
+  @Test("A slow query outlasts greetings that a balancer gives to other servers")
+  func slowQuery() async throws {
+    try await TestCluster.run(Alarms()) { cluster in
+      let turn = Guarded(0)
+      let network = Network(in: cluster) { _, request, send throws(TransportError) in
+        let number = turn.withLock { turn in
+          turn += 1
+          return turn % 3
+        }
+        if request.action != .greet { await cluster.clock.sleep(for: .milliseconds(1500)) }
+        return try await send(cluster.address(number + 1))
+      }
+      let client = try RaftClient<Alarms>(["balancer:1"], over: network, clock: cluster.clock)
+      #expect(try await client.read(Alarms.Count()) == 0)
+    }
+  }
+
   @Test("It continues at once after a real recovery", arguments: ["live", "drill"])
   func realRecovery(name: String) async throws {
     try await TestCluster.stage(Entries(), peers: 2) { cluster in

@@ -92,7 +92,9 @@ extension ClientRouter {
   ) async throws(Failure) -> [UInt8] {
     let (payload, timeout) = (request.payload, request.deadline.remaining)
     // Behind a balancer, only one connection keeps the query and the greetings at one server.
-    let isPinned = !session.greeting.servers.contains(address) && self.transport != nil
+    let isDirect = session.greeting.servers.contains(address)
+    let isPinned = !isDirect && self.transport != nil
+    let run = isDirect || isPinned ? session.greeting.run : nil
     // A server that hangs then costs the time of one attempt.
     let pause = Self.firstLimit / 2
     let result = await withTaskGroup(of: Result<[UInt8], Failure>.self) { group in
@@ -111,7 +113,7 @@ extension ClientRouter {
           isPinned ? max(Self.firstLimit, limit * 2) : min(max(limit / 2, pause), Self.firstLimit)
         repeat {
           await self.clock.sleep(for: pause)
-        } while await self.responds(address, as: session.greeting.run, within: greetingLimit)
+        } while await self.responds(address, as: run, within: greetingLimit)
         return .failure(Failure(.timedOut, at: address))
       }
       defer { group.cancelAll() }

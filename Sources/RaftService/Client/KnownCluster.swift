@@ -22,6 +22,8 @@ struct KnownCluster {
   private var voters: Set<String> = []
   /// The addresses at which the cluster has responded.
   private var reached: Set<String> = []
+  /// Those of them that were no member's then: balancers, and other names of members.
+  private var fronts: Set<String> = []
   /// What has responded at each address since the cluster last did.
   private var successors: [String: Successor] = [:]
   /// The clusters that restores have replaced.
@@ -43,20 +45,13 @@ struct KnownCluster {
       }
       return false
     }
-    // The copy of a directory gets a new generation, too; but it runs at no member's address.
-    if let own = self.generation, let generation = greeting.generation, generation > own {
-      let hasMember =
-        greeting.servers.contains(where: self.servers.contains)
-        && (greeting.servers.contains(address) || self.isBalancer(address))
-      guard self.hasSameName(greeting), self.servers.contains(address) || hasMember else {
-        return false
-      }
-    }
+    guard self.isOriginal(greeting, at: address) else { return false }
     self.generation = greeting.generation.map { max($0, self.generation ?? 0) } ?? self.generation
     // While a running cluster is given a name, some of its servers have none yet.
     if self.name == nil || greeting.name?.isEmpty == false { self.name = greeting.name }
     (self.servers, self.voters) = (greeting.servers, Set(greeting.voters ?? greeting.servers))
     self.reached.insert(address)
+    if !greeting.servers.contains(address) { self.fronts.insert(address) }
     self.successors = [:]
     return true
   }
@@ -74,6 +69,19 @@ struct KnownCluster {
     var restore = KnownCluster(proven.value.id)
     restore.replaced = self.replaced.union([self.id])
     return restore
+  }
+
+  /// Copied directories have the cluster's ID, but they run at other addresses than its members.
+  private func isOriginal(_ greeting: ClientGreeting, at address: String) -> Bool {
+    let hasMember = (greeting.voters ?? greeting.servers).contains(where: self.servers.contains)
+    let isAtMember = self.servers.isEmpty || self.servers.contains(address)
+    guard let own = self.generation, let generation = greeting.generation, generation > own else {
+      return isAtMember || hasMember || self.fronts.contains(address)
+    }
+    // The recovery of a copy gives it a new generation, too.
+    return self.hasSameName(greeting)
+      && (isAtMember
+        || hasMember && (greeting.servers.contains(address) || self.isBalancer(address)))
   }
 
   private func maySucceed(_ greeting: ClientGreeting, at address: String) -> Bool {

@@ -57,8 +57,13 @@ struct Alarms: ReplicatedState {
     func apply(to alarms: inout Alarms, in step: Step<Alarms>) {}
   }
 
+  struct Count: ReplicatedQuery {
+    func run(on alarms: Alarms) -> Int { alarms.rung.count }
+  }
+
   static let operations: Operations<Alarms> = [
     "arm": Arm.self, "disarm": Disarm.self, "ring": Ring.self, "forget": Forget.self,
+    "count": Count.self,
   ]
 
   var rung: [Ringing] = []
