@@ -48,10 +48,9 @@ extension RaftServer {
     }
   }
 
-  /// Returns when the node has started, and nothing suggests that it runs on a copy of some data.
+  /// Returns when the node has started, and is known not to be a copy of a member.
   func waitWhileHeld() async {
     guard (try? await self.node.isInitialized) != nil else { return }
     _ = await self.node.watch(\.isHeld).contains(false)
-    _ = await self.node.watch(\.isUnconfirmed).contains(false)
   }
 }

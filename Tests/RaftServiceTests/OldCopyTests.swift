@@ -70,6 +70,37 @@ struct OldCopyTests {
     }
   }
 
+  @Test("A copy without a record of removals waits for its own learners")
+  func founderWithLearners() async throws {
+    try await TestCluster.stage(Entries()) { cluster in
+      cluster.isCheckedAtEnd = false
+      let founder = try await cluster.start(1, alone: 1)
+      _ = try await founder.bootstrap(with: [founder.member])
+      try await founder.write(1)
+      for number in 2...3 {
+        let learner = Member(id: NodeID(UInt64(number)), address: cluster.address(number))
+        try await founder.node.changeMembership(.addLearners([learner]))
+      }
+      try await cluster.stop(1)
+      try await cluster.start(1)
+      try await Self.expectNoService(at: 1, in: cluster)
+    }
+  }
+
+  @Test("Groups with a majority work while their hosts wait for a listed peer")
+  func groupsBesideListedPeer() async throws {
+    try await Hosts.with { hosts in
+      hosts.isCheckedAtEnd = false
+      try await hosts[1].createGroup("a")
+      try await hosts.write(1, to: "a", at: 1)
+      try await hosts.stopAll()
+      let peers = (1...4).map(hosts.address)
+      for number in 1...2 { try await hosts.start(number) { $0.peers = peers } }
+      try await hosts.write(2, to: "a", at: 1)
+      #expect(try await hosts.read("a", at: 2) == [1, 2])
+    }
+  }
+
   @Test("A founder's copy that lists no peers stops for good when a member greets it")
   func founderWithOldPeers() async throws {
     try await TestCluster.stage(Entries()) { cluster in

@@ -41,9 +41,10 @@ struct MembershipCheck {
     let mayBeShrunk =
       membership.formerAddresses == nil
       && logged.logID.map { $0.leader.term > 0 && $0.index > 2 } == true
+    let learners = addresses { !membership.isPermanentLearner($0) }
     self.excused =
       self.voters.isEmpty && (mayBeShrunk || membership.unsafeRecovery != nil)
-      ? self.outsiders
+      ? self.outsiders.filter { !learners.contains($0) }
       : (membership.formerAddresses ?? []) + membership.deadVoters.map { $0.address.lowercased() }
         + addresses(where: membership.isPermanentLearner)
   }

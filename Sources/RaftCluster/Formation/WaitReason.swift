@@ -39,7 +39,8 @@ struct WaitReason: Hashable, Sendable {
     WaitReason(
       .warning, "membership is not confirmed",
       "the peers \(peers) are no voters in the stored membership, and may know a later one: start "
-        + "them, or remove them from the peers if you are sure that this server's data is current")
+        + "them, list voters by their own addresses, or remove them from the peers if you are sure that "
+        + "this server's data is current")
   }
 
   static func leftBehind(by member: Member) -> WaitReason {
