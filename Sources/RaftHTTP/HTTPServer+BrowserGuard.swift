@@ -6,7 +6,8 @@ extension HTTPServer {
   ///
   /// A cross-site request is rejected with 403, unless a user follows a link. A page can also let its own
   /// name resolve to the port (DNS rebinding), so a browser gets 421 over plain HTTP unless it uses an IP
-  /// address, `localhost`, the machine's host name or one of ``names``. Programs may use any name.
+  /// address, `localhost`, the machine's host name or one of ``names``. Other programs may use any name,
+  /// unless they send a browser's header fields.
   public struct BrowserGuard: Sendable {
     /// The further host names under which browsers may reach the port, in lower case.
     public let names: Set<String>
@@ -43,8 +44,8 @@ extension HTTPServer {
       guard request.identity == nil, !isSecure, !isKnown else { return nil }
       return .text(
         "possible DNS rebinding: a browser may not use this port under the name "
-          + "'\(host.prefix(200))'; use an IP address, localhost or HTTPS, or add the name to the "
-          + "server's names for browsers\n", .misdirectedRequest)
+          + "'\(host.prefix(200))'; use an IP address, localhost or HTTPS, or a name that the "
+          + "port has for browsers\n", .misdirectedRequest)
     }
 
     /// Whether a request without `Origin` and `Sec-Fetch-Site` has the marks of a browser.

@@ -97,7 +97,7 @@ extension Help.Option {
   package static let browserNames = Self(
     "browser-names", "HOST,…",
     "Names under which browsers may reach the API port without TLS, beside IP addresses, localhost, "
-      + "the machine's name and those in the server's addresses. Programs may use any name.")
+      + "the machine's name and those in the server's addresses. Other programs need none.")
 
   /// The option for moving a running cluster to TLS.
   package static let tlsMode = Self(
