@@ -17,7 +17,8 @@ struct Add: ReplicatedOperation {
   var name: String
 
   func apply(to reminders: inout Reminders, in step: Step<Reminders>) {
-    let due = step.now + .seconds(2)
+    // With few different times, no backlog after a failover ends the rollback.
+    let due = Timestamp(secondsSince1970: (step.now.secondsSince1970 + 2).rounded(.up))
     step.schedule(Fire(name: self.name, due: due), at: due)
   }
 }

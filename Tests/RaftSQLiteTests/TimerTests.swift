@@ -88,6 +88,22 @@ struct TimerTests {
     }
   }
 
+  @Test("A new leader fires other timers before it retries those that have failed")
+  func newLeader() async throws {
+    try await Self.run { cluster in
+      for n in 1...5 {
+        try await cluster.leader.write(Plan(text: "INSERT INTO done (note) VALUES (\(n))"))
+      }
+      try await cluster.advance(by: .seconds(200))
+      try await cluster.leader.write(Plan(text: "ALTER TABLE done ADD note", milliseconds: 500))
+      let before = cluster.logRecords.count
+      try await cluster.crash(.leader)
+      try await cluster.advance(by: .seconds(20))
+      #expect(try await cluster.leader.query("SELECT count(*) FROM done", as: Int.self) == [5])
+      #expect(!cluster.logRecords.dropFirst(before).contains { $0.message == "timers cannot fire" })
+    }
+  }
+
   @Test("Only its declared failure ends a timer, and a test fails that leaves one failing")
   func failures() async throws {
     let error = await #expect(throws: TestClusterError.self) {

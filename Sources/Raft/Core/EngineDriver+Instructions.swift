@@ -166,6 +166,11 @@ extension EngineDriver {
       self.tail.unapplied.distance(to: last) < core.configuration.inlineApplyEntriesMax,
       worker.enter(received: self.installsHandled)
     else { return false }
+    // A leader's own run is what it records.
+    if self.tail.unapplied < last, self.engine.leadership == nil {
+      worker.machine.preview(
+        self.tail.find(from: self.tail.unapplied, through: last, bytesMax: .max))
+    }
     var applied = MachineWorker.Applied(
       until: self.now.advanced(byNanoseconds: Self.inlineApplyTimeMax))
     while applied.canContinue, let item = self.tail.takeNextToApply(through: last) {

@@ -101,7 +101,7 @@ struct LogTail {
     return found
   }
 
-  private func find(
+  func find(
     from first: LogIndex, through last: LogIndex, bytesMax: Int
   ) -> [EntrySlice] {
     var index = self.position(of: first)

@@ -18,9 +18,9 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func finishSkipped()
   /// The command that an envelope would apply, without any effect.
   func command(in envelope: PayloadReader) -> PayloadReader?
-  /// Whether it wants to see envelopes some time before they are opened.
-  var previewsEntries: Bool { get }
-  /// Shows it such an envelope; some are left out.
+  /// Through which index it knows enough of the later entries; `nil` if it never needs them.
+  var previewedThrough: LogIndex? { get }
+  /// Shows it an envelope some time before that is opened; some are left out, or shown twice.
   func preview(_ envelope: PayloadReader)
   /// Set before the first entry, if the node has one.
   var marker: ApplyMarker? { get set }
@@ -74,11 +74,12 @@ extension PayloadWriter {
 }
 
 extension MachineBox {
-  @usableFromInline var previewsEntries: Bool { self.envelopes?.previewsEntries == true }
+  @usableFromInline var previewedThrough: LogIndex? { self.envelopes?.previewedThrough }
 
   @usableFromInline
-  func preview(_ slices: [EntrySlice]) {
-    for slice in slices where slice.chunk.run.kind == .command {
+  func preview(_ slices: @autoclosure () -> [EntrySlice]) {
+    guard self.actions != nil else { return }
+    for slice in slices() where slice.chunk.run.kind == .command {
       for offset in slice.offsets {
         let payload = PayloadReader(slice.chunk.bytes, slice.chunk.payloadRange(at: offset))
         if payload.isEnvelope { self.envelopes?.preview(payload) }

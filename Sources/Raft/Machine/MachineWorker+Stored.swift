@@ -14,8 +14,7 @@ extension MachineWorker {
   ) async throws(NodeFailure) {
     var found = await self.storedEntries(
       from: position.applied.nextIndex, through: range.upperBound)
-    let previews = self.machine.previewsEntries
-    if previews, let slices = try? found.get() { self.machine.preview(slices) }
+    var unseen = position.applied.nextIndex
     while position.applied.nextIndex <= range.upperBound, !self.isSuperseded(position.applied) {
       let next = position.applied.nextIndex
       let slices: [EntrySlice]
@@ -30,21 +29,32 @@ extension MachineWorker {
       }
       // The store reads the next entries while the machine applies these.
       async let following = self.storedEntries(from: last.next, through: range.upperBound)
-      if previews { await self.previewEntries(after: last, through: range.upperBound) }
+      if unseen <= last {
+        self.machine.preview(slices.compactMap { $0.clamped(from: unseen, through: last) })
+      }
+      unseen = await self.preview(from: max(unseen, last.next), for: last, of: range)
       for slice in slices { try await self.apply(slice, &position, report) }
       try self.commitAndReport(position, slices.reduce(0) { $0 + $1.byteCount }, report)
       found = await following
     }
   }
 
-  /// Shows the machine the next entries, also beyond the commit position, which is stored late.
-  private func previewEntries(after last: LogIndex, through committed: LogIndex) async {
-    let end = max(committed, LogIndex(self.lastStored.load(ordering: .relaxed)))
-    guard last < end,
-      let slices = try? await self.logStore.entries(
-        from: last.next, through: end, byteLimit: 1 << 20)
-    else { return }
-    self.machine.preview(slices)
+  /// Shows the machine later entries until it can apply those through `last`; returns the next to show.
+  ///
+  /// It also reads beyond the commit position, since that is stored late.
+  private func preview(from first: LogIndex, for last: LogIndex, of range: ClosedRange<LogIndex>)
+    async -> LogIndex
+  {
+    let end = max(range.upperBound, LogIndex(self.lastStored.load(ordering: .relaxed)))
+    var next = first
+    while next <= end, self.machine.previewedThrough ?? last < last,
+      let slices = try? await self.logStore.entries(from: next, through: end, byteLimit: 1 << 20),
+      let read = slices.last?.last
+    {
+      self.machine.preview(slices)
+      next = read.next
+    }
+    return next
   }
 
   /// The first of these entries, up to 1 MiB; empty if the range is empty.

@@ -307,6 +307,7 @@ final class MachineWorker: Sendable {
       guard !self.isSuperseded(position.applied) else { return }
       return try await self.applyAroundStops(through: last, &position, report)
     }
+    self.machine.preview(items.map(\.slice))
     // Note all writers first, so that each gets a response even if an entry cannot be applied.
     for item in items where !item.writers.isEmpty {
       self.machine.expect(item.writers, from: item.slice.chunk.run.first)

@@ -17,10 +17,10 @@ protocol UntypedMachine: AnyObject, Sendable {
   func nameOfCommand(in slice: EntrySlice) -> String?
   /// Applies this one entry without its command.
   func skip(_ slice: EntrySlice) throws
-  /// Whether it wants to see entries some time before it applies them.
-  var previewsEntries: Bool { get }
-  /// Shows it such entries.
-  func preview(_ slices: [EntrySlice])
+  /// Through which index it knows enough of the later entries; `nil` if it never needs them.
+  var previewedThrough: LogIndex? { get }
+  /// Shows it entries some time before it applies them.
+  func preview(_ slices: @autoclosure () -> [EntrySlice])
   /// Opens what the machine kept; returns the last entry that it contains.
   func recover() async throws -> LogID?
   /// Notes the writers of a batch whose first entry has this index; ``EntryApplying`` responds to

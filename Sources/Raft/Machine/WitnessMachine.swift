@@ -17,8 +17,8 @@ final class WitnessMachine: UntypedMachine {
   func adopt(_ terms: Membership.Terms) {}
   func nameOfCommand(in slice: EntrySlice) -> String? { nil }
   func skip(_ slice: EntrySlice) {}
-  var previewsEntries: Bool { false }
-  func preview(_ slices: [EntrySlice]) {}
+  var previewedThrough: LogIndex? { nil }
+  func preview(_ slices: @autoclosure () -> [EntrySlice]) {}
   func markEntries(in marker: ApplyMarker) {}
   func recover() -> LogID? { nil }
   func expect(_ writers: [Writer], from first: LogIndex) {

@@ -286,10 +286,8 @@ package final class ApplicationService: Sendable {
     self.state.withLock { $0.replicated.noteFailure(of: due, reason) }
   }
 
-  func foresee(_ confirmation: Confirmation) {
-    self.state.withLock {
-      $0.replicated.foreseen.add(confirmation, after: $0.replicated.confirmed ?? 0)
-    }
+  func foresee(_ entry: ApplicationEntry) {
+    self.state.withLock { $0.replicated.foreseen.add(entry, after: $0.replicated.confirmed) }
   }
 
   /// Lets the leader choose the next timers.

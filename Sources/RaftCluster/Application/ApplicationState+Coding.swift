@@ -211,7 +211,8 @@ extension ApplicationState {
       while !piece.isAtEnd { try self.unconfirmed.append(piece.readCause()) }
     }
     guard version >= 6 else { return }
-    self.parts = try await reader.nextPiece().map { Array($0.bytes) } ?? []
+    let parts = try await ConfirmationParts(bytes: reader.nextPiece()?.bytes ?? [])
+    (self.parts, self.foreseen.parts) = (parts, parts)
   }
 
   func write(to sink: SnapshotSink) async throws {
@@ -243,7 +244,7 @@ extension ApplicationState {
     try await sink.write { $0.write(confirmed.rawValue) }
     try await sink.write(piecesOf: self.unconfirmed.causes) { $0.write($1) }
     guard let parts else { return }
-    try await sink.write { $0.write(counted: parts) }
+    try await sink.write { $0.write(counted: parts.bytes) }
   }
 }
 

@@ -91,8 +91,8 @@ package struct ApplicationState: Sendable {
   var confirmed: LogIndex?
   var unconfirmed = UnconfirmedActions()
   var foreseen = ForeseenActions()
-  /// The parts of a confirmation so far; `nil` until the log has had one.
-  var parts: [UInt8]?
+  /// `nil` until the log has had a part.
+  var parts: ConfirmationParts?
   /// Whether this replica has used its own actions in place of those that a hash stands for.
   var hasGuessed = false
 

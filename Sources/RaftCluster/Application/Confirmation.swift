@@ -91,6 +91,21 @@ package struct ConfirmationPart: Hashable, Sendable {
   }
 }
 
+/// The bytes of the parts so far.
+struct ConfirmationParts: Sendable {
+  var bytes: [UInt8] = []
+
+  /// Keeps a part, and returns the confirmation that it completes.
+  mutating func add(_ part: ConfirmationPart) throws -> Confirmation? {
+    if part.offset == 0 { self.bytes = [] }
+    guard part.offset == self.bytes.count else { return nil }
+    self.bytes += part.bytes
+    guard part.isLast else { return nil }
+    var reader = PayloadReader(exchange(&self.bytes, with: []))
+    return try reader.readConfirmation()
+  }
+}
+
 /// A command of the library about timers and side effects, which release 0.4.0 cannot read.
 package indirect enum ApplicationEntry: Hashable, Sendable {
   case confirmation(Confirmation)
@@ -124,15 +139,11 @@ extension ApplicationState {
       after: confirmed, through: through, lastNumber: self.lastNumber, causes: causes)
   }
 
-  /// Keeps a part, and returns the confirmation that it completes.
+  /// See ``ConfirmationParts/add(_:)``.
   mutating func add(_ part: ConfirmationPart) throws -> Confirmation? {
     self.confirmed = self.confirmed ?? 0
-    if part.offset == 0 || self.parts == nil { self.parts = [] }
-    guard part.offset == self.parts?.count ?? 0 else { return nil }
-    self.parts?.append(contentsOf: part.bytes)
-    guard part.isLast else { return nil }
-    var reader = PayloadReader(exchange(&self.parts, with: []) ?? [])
-    return try reader.readConfirmation()
+    self.parts = self.parts ?? ConfirmationParts()
+    return try self.parts?.add(part)
   }
 
   /// Applies what is new in a confirmation; returns how this replica's own run has differed.

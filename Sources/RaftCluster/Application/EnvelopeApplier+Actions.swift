@@ -59,14 +59,16 @@ extension EnvelopeApplier {
   }
 
   /// A durable machine has decided before the start which timers fire, and has kept its actions.
-  var previewsEntries: Bool { self.application != nil && self.journal == nil }
+  var previewedThrough: LogIndex? {
+    self.journal == nil ? self.application?.read(\.foreseen.through) : nil
+  }
 
   func preview(_ envelope: PayloadReader) {
     var reader = envelope
-    guard WriteEnvelope.hasEntry(reader),
-      case .confirmation(let confirmation)? = try? WriteEnvelope(from: &reader).entry
+    guard WriteEnvelope.hasEntry(reader), self.journal == nil,
+      let entry = try? WriteEnvelope(from: &reader).entry
     else { return }
-    self.application?.foresee(confirmation)
+    self.application?.foresee(entry)
   }
 
   /// Returns whether the entry has found its timer or effect.

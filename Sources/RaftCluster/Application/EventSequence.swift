@@ -83,7 +83,8 @@ extension ApplicationRunner {
       try self.requireApplication(), self.node.clock.deadline(in: limit)
     )
     let last = try await self.node.read(.linearizable, retryingFor: limit) { _ in
-      application.read { $0.unconfirmed.causes.last?.index }
+      // A leader of release 0.5.0 is in no hurry to confirm a timer that has asked for nothing.
+      application.read { $0.unconfirmed.causes.last { $0.actions != [] }?.index }
     }
     while let last, case let signal = application.signal(for: .readers),
       application.read({ $0.confirmed ?? last < last })

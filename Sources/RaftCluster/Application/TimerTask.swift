@@ -12,8 +12,8 @@ struct TimerTask<Machine: StateMachine> {
 
   /// After how long commands that ask for nothing are confirmed.
   private static var recordDelay: Duration { .milliseconds(500) }
-  /// So many due timers make it begin ``ApplicationState/checksOrder``.
-  private static var backlogMin: Int { 256 }
+  /// So many rounds in a row that leave due timers behind make it begin ``ApplicationState/checksOrder``.
+  private static var lagMax: Int { 64 }
 
   private let runner: ApplicationRunner<Machine>
   private let application: ApplicationService
@@ -26,6 +26,9 @@ struct TimerTask<Machine: StateMachine> {
   private var nextRecord: Instant?
   /// It falls when timers get in each other's way, down to the one that the log rejects.
   private var batchCount: Int
+  private var lag = 0
+  /// Whether it holds the timers that have failed under earlier leaders.
+  private var hasInherited = false
   private var rounds = (count: 0, at: Timestamp.epoch)
   private var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
 
@@ -99,6 +102,9 @@ struct TimerTask<Machine: StateMachine> {
       }
     }
     (self.settled, self.nextRecord) = (now, nil)
+    if !exchange(&self.hasInherited, with: true) {
+      self.held.hold(self.application.read { Array($0.failingTimers.keys) })
+    }
     return true
   }
 
@@ -106,13 +112,13 @@ struct TimerTask<Machine: StateMachine> {
   private mutating func fireDueTimers(as leadership: LeaderID) async -> Bool {
     let (room, buffer) = (self.application.effectRoom, self.application.buffer)
     let count = room > 0 ? min(room, self.batchCount) : self.batchCount
-    var (due, hasBacklog) = self.application.chooseTimers { state in
+    var due = self.application.chooseTimers { state in
       // A command that is not confirmed yet may have set an earlier timer.
       var end = state.unconfirmed.earliestSuccessor
       end.lower(to: state.unconfirmed.causes.first?.time)
       let last = min(self.settled, end ?? self.settled)
-      let due = self.candidates(in: state, room: room).lazy.prefix { $0.key.time <= last }
-      return (Array(due.prefix(count)), due.dropFirst(Self.backlogMin).contains { _ in true })
+      return Array(
+        self.candidates(in: state, room: room).lazy.prefix { $0.key.time <= last }.prefix(count))
     }
     if room <= 0, let last = due.last?.key {
       due.removeAll {
@@ -125,10 +131,11 @@ struct TimerTask<Machine: StateMachine> {
     }
     guard let time = due.first?.key.time else { return true }
     // Unless their order is checked, only timers of one instant go together, since each can set another.
-    if due[due.count - 1].key.time > time, self.runner.forwarding.runsCommandsOnEveryReplica,
+    self.lag = due[due.count - 1].key.time > time ? self.lag + 1 : 0
+    if self.lag > 0, self.runner.forwarding.runsCommandsOnEveryReplica,
       !self.application.read(\.checksOrder)
     {
-      if !hasBacklog {
+      if self.lag < Self.lagMax {
         due.removeAll { $0.key.time > time }
       } else if await self.runner.allowsParts(self.application) {
         return await self.runner.log(inParts: .first, as: leadership)

@@ -56,15 +56,21 @@ struct UnconfirmedActions: Sendable {
 /// Whether a timer fires depends on the commands just before its entry, whose record follows that entry.
 /// A replay looks ahead, so that the record decides this, and not a build that would ask for other actions.
 struct ForeseenActions: Sendable {
+  var parts = ConfirmationParts()
   /// The record has no gap through this index.
-  private var through: LogIndex = 0
+  private(set) var through: LogIndex = 0
   private var reached = UnconfirmedActions()
   private var ahead = Deque<Cause>()
 
-  mutating func add(_ confirmation: Confirmation, after confirmed: LogIndex) {
-    let known = max(self.through, confirmed)
-    guard confirmation.after <= known, confirmation.causes.allSatisfy({ $0.actions != nil })
-    else { return }
+  mutating func add(_ entry: ApplicationEntry, after confirmed: LogIndex?) {
+    let confirmation: Confirmation? =
+      switch entry {
+      case .confirmation(let whole): whole
+      case .part(let part): try? self.parts.add(part)
+      default: nil
+      }
+    let known = max(self.through, confirmed ?? 0)
+    guard let confirmation, confirmation.after <= known else { return }
     for cause in confirmation.causes where cause.index > known { self.ahead.append(cause) }
     self.through = max(known, confirmation.through)
   }
@@ -79,10 +85,6 @@ struct ForeseenActions: Sendable {
   }
 
   mutating func remove(through index: LogIndex) {
-    guard index < self.through else {
-      self = Self()
-      return
-    }
     self.reached.remove(through: index)
     while self.ahead.first?.index ?? index.next <= index { self.ahead.removeFirst() }
   }

@@ -14,6 +14,8 @@ struct AgendaItem: Codable {
   var delay = 0
   var repetitions = 0
   var cancels: String?
+  /// By how many bytes its event is longer than its name.
+  var padding = 0
 }
 
 struct Agenda<Build: AgendaBuild>: ReplicatedState {
@@ -41,7 +43,7 @@ struct Agenda<Build: AgendaBuild>: ReplicatedState {
     func apply(to agenda: inout Agenda, in step: Step<Agenda>) {
       agenda.names.append(self.item.name)
       agenda.times.append(self.due)
-      step.publish(self.item.name)
+      step.publish(self.item.name + String(repeating: " ", count: self.item.padding))
       if Build.cancels, let other = self.item.cancels { step.cancelTimer(other) }
       var next = self.item
       next.repetitions -= 1

@@ -33,18 +33,52 @@ struct ReplayTests {
     }
   }
 
-  @Test("Of timers that fire together, the same ones take effect", arguments: [true, false])
-  func cancellingTimer(asksForMore: Bool) async throws {
+  @Test(
+    "Of timers that fire together, the same ones take effect, however long their record is",
+    arguments: [true, false], [(2, 0), (8, 700_000), (2, 9 << 20)])
+  func cancellingTimer(asksForMore: Bool, size: (count: Int, padding: Int)) async throws {
+    let items = (0..<size.count).map {
+      AgendaItem(
+        name: "\($0)", delay: 100, cancels: $0 % 2 == 0 ? "\($0 + 1)" : nil,
+        padding: $0 % 2 == 0 ? size.padding : 0)
+    }
     func run<Old: AgendaBuild, New: AgendaBuild>(_: Old.Type, _: New.Type) async throws {
-      try await TestCluster.run(Agenda<Old>()) { cluster in
-        let items = [AgendaItem(name: "a", delay: 100, cancels: "b"), .init(name: "b", delay: 100)]
+      try await TestCluster.run(Agenda<Old>(), servers: size.padding == 0 ? 3 : 1) { cluster in
         try await cluster[1].write(Agenda<Old>.Plan(items: items))
-        try await Self.replay(cluster, with: New.self, expecting: Old.cancels ? ["a"] : ["a", "b"])
+        let names = items.filter { !Old.cancels || $0.cancels != nil }.map(\.name)
+        try await Self.replay(cluster, with: New.self, expecting: names)
       }
     }
     try await asksForMore
       ? run(IgnoringBuild.self, CancellingBuild.self)
       : run(CancellingBuild.self, IgnoringBuild.self)
+  }
+
+  @Test("The record also decides for a server that catches up with another build")
+  func catchingUp() async throws {
+    try await TestCluster.run(Agenda<IgnoringBuild>()) { cluster in
+      cluster.allowMistakes()
+      let stopped = try await cluster.stop(.follower)
+      let items = [AgendaItem(name: "a", delay: 100, cancels: "b"), .init(name: "b", delay: 100)]
+      try await cluster.leader.write(Agenda<IgnoringBuild>.Plan(items: items))
+      try await cluster.advance(by: .seconds(10))
+      let new = try await cluster.upgrade(stopped, to: Agenda<CancellingBuild>())
+      #expect(try await new[stopped].read { $0.names } == ["a", "b"])
+    }
+  }
+
+  @Test("Nobody waits for the record of a timer that has asked for nothing, which 0.5.0 delays")
+  func timerWithoutActions() async throws {
+    try await TestCluster.run(Alarms()) { cluster in
+      cluster.isCheckedAtEnd = false
+      let follower = try await cluster.follower
+      try await follower.write(Alarms.Ring("a"))
+      let position = try await follower.eventPosition()
+      let timer = Stamp(time: .epoch, number: 1)
+      follower.forwarding.application?.add(
+        Cause(index: 99, time: .epoch, timer: timer, actions: []))
+      #expect(try await follower.eventPosition() == position)
+    }
   }
 
   @Test("A replica that has passed over a timer which fired at its leader does not keep it")

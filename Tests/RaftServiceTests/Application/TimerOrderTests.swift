@@ -12,12 +12,12 @@ struct TimerOrderTests {
   private static func plan(others: Int) -> State.Plan {
     let periodic = AgendaItem(name: "periodic", delay: 1000, repetitions: 8)
     return State.Plan(
-      items: [periodic] + (0..<others).map { AgendaItem(name: "\($0)", delay: 8500 - 13 * $0) })
+      items: [periodic] + (0..<others).map { AgendaItem(name: "\($0)", delay: 8500 - 11 * $0) })
   }
 
   @Test(
     "After downtime, also those that overdue timers set, and while a server stays down",
-    arguments: [1, 500], [2, 3])
+    arguments: [1, 100, 600], [2, 3])
   func downtime(others: Int, returning: Int) async throws {
     try await TestCluster.run(State()) { cluster in
       try await cluster.leader.write(Self.plan(others: others))

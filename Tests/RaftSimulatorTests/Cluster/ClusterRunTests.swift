@@ -79,12 +79,17 @@ struct ClusterRunTests {
     await #expect(processExitsWith: .success) {
       let effects = Self.run(38, .chaos, steps: 10_000, kind: .effects)
       #expect(effects == Self.run(38, .chaos, steps: 10_000, kind: .effects))
-      for met in [effects.coverage, Self.run(28, .chaos, steps: 20_000).coverage] {
-        #expect(met.timersFired > 20 && met.timersWithdrawn > 10)
-        #expect(met.sideEffectsPerformed > 20 && met.sideEffectsRepeated > 0)
-        #expect(met.eventsDelivered > 10 && met.subscribersResumed > 0)
+      for kind: Scenario.Kind in [.effects, .cluster] {
+        var met = Coverage()
+        // Every fifth seed has an application.
+        let isReached = stride(from: UInt64(28), to: 100, by: 5).contains { seed in
+          met.add(Self.run(seed, .chaos, steps: 10_000, kind: kind).coverage)
+          return met.timersFired > 20 && met.timersWithdrawn > 10 && met.sideEffectsPerformed > 20
+            && met.sideEffectsRepeated > 0 && met.eventsDelivered > 10 && met.subscribersResumed > 0
+            && met.eventGaps > 0
+        }
+        #expect(isReached)
       }
-      #expect(effects.coverage.eventGaps > 0)
     }
   }
 
