@@ -129,11 +129,17 @@ struct TimerTests {
     }
   }
 
-  @Test("A shortage of the leader ends no timer, and is not the result of a key")
-  func shortage() async throws {
+  @Test(
+    "A shortage of the leader ends no timer, and is not the result of a key",
+    arguments: [true, false])
+  func shortage(isAtCommit: Bool) async throws {
     try await Self.run { cluster in
       let leader = try await cluster.leader
-      let large = "INSERT INTO done VALUES (zeroblob(4500000))"
+      try await leader.write(Run(text: "CREATE TABLE wide AS SELECT zeroblob(4500000) AS x"))
+      let change =
+        isAtCommit
+        ? "INSERT INTO wide SELECT zeroblob(4500000)" : "UPDATE wide SET x = randomblob(4500000)"
+      let large = "\(change); INSERT INTO done VALUES (2)"
       // The leader cannot create the file for changes that do not fit into memory.
       let obstacle = try await leader.read { $0.store.path } + "-scratch"
       try SystemFileSystem().createDirectory(obstacle)
@@ -148,7 +154,7 @@ struct TimerTests {
       try SystemFileSystem().removeDirectory(obstacle)
       try await cluster.follower.write(Run(text: large), key: "k")
       try await cluster.advance(by: .seconds(60))
-      #expect(try await leader.query("SELECT count(*) FROM done", as: Int.self) == [3])
+      #expect(try await Self.done(cluster) == [1, 2, 2])
     }
   }
 

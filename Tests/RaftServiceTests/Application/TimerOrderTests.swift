@@ -59,6 +59,7 @@ struct TimerOrderTests {
       let leader = try await cluster.leader
       let items = ["late", "cancelled"].map { AgendaItem(name: $0, delay: 80) }
       try await leader.write(State.Plan(items: items))
+      _ = try await leader.eventPosition()
       for id in cluster.ids where id != leader.node.id { try await cluster.isolate(id) }
       let write = cluster.task {
         try await leader.write(
