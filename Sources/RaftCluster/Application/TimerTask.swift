@@ -26,6 +26,7 @@ struct TimerTask<Machine: StateMachine> {
   private var nextRecord: Instant?
   /// It falls when timers get in each other's way, down to the one that the log rejects.
   private var batchCount: Int
+  /// How many rounds in a row have found due timers with different times.
   private var lag = 0
   /// Whether it holds the timers that have failed under earlier leaders.
   private var hasInherited = false
@@ -117,8 +118,8 @@ struct TimerTask<Machine: StateMachine> {
       var end = state.unconfirmed.earliestSuccessor
       end.lower(to: state.unconfirmed.causes.first?.time)
       let last = min(self.settled, end ?? self.settled)
-      return Array(
-        self.candidates(in: state, room: room).lazy.prefix { $0.key.time <= last }.prefix(count))
+      let due = self.candidates(in: state, room: room).lazy.prefix { $0.key.time <= last }
+      return Array(due.filter { !state.unconfirmed.replaces($0.value) }.prefix(count))
     }
     if room <= 0, let last = due.last?.key {
       due.removeAll {

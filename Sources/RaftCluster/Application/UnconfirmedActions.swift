@@ -61,6 +61,8 @@ struct ForeseenActions: Sendable {
   private(set) var through: LogIndex = 0
   private var reached = UnconfirmedActions()
   private var ahead = Deque<Cause>()
+  /// The commands of which the record has only a hash.
+  private var hashed: [LogIndex] = []
 
   mutating func add(_ entry: ApplicationEntry, after confirmed: LogIndex?) {
     let confirmation: Confirmation? =
@@ -71,13 +73,15 @@ struct ForeseenActions: Sendable {
       }
     let known = max(self.through, confirmed ?? 0)
     guard let confirmation, confirmation.after <= known else { return }
-    for cause in confirmation.causes where cause.index > known { self.ahead.append(cause) }
+    for cause in confirmation.causes where cause.index > known {
+      if cause.actions == nil { self.hashed.append(cause.index) } else { self.ahead.append(cause) }
+    }
     self.through = max(known, confirmation.through)
   }
 
   /// The recorded actions of the commands through this one; `nil` if the record is not known so far.
   mutating func actions(through last: LogIndex) -> UnconfirmedActions? {
-    guard last <= self.through else { return nil }
+    guard last <= self.through, last < self.hashed.first ?? last.next else { return nil }
     while self.ahead.first?.index ?? last.next <= last {
       self.reached.append(self.ahead.removeFirst())
     }
@@ -86,6 +90,7 @@ struct ForeseenActions: Sendable {
 
   mutating func remove(through index: LogIndex) {
     self.reached.remove(through: index)
+    self.hashed.removeAll { $0 <= index }
     while self.ahead.first?.index ?? index.next <= index { self.ahead.removeFirst() }
   }
 }

@@ -95,6 +95,17 @@ struct ReplayTests {
     #expect(difference != nil && state.timers.isEmpty)
   }
 
+  @Test("Where the record has only a hash, the replica's own cancellation counts")
+  func hashedCancellation() throws {
+    var (state, due) = (ApplicationState(), Stamp(time: Timestamp(nanoseconds: 5), number: 1))
+    _ = try state.apply(.first)
+    state.add(.init(id: "a", command: [], origin: 9), at: due)
+    state.unconfirmed.append(Cause(index: 3, time: due.time, actions: [.cancel(id: "a")]))
+    let record = try #require(state.confirmation(through: 3, bytesMax: 1)).hashed
+    state.foreseen.add(.confirmation(record), after: 0)
+    #expect(state.foreseen.through == 3 && state.fire(due, after: 3) == nil)
+  }
+
   @Test("A second after a write, a crash lets no build add effects to it")
   func recordOfNothing() async throws {
     enum Silent: ShopBuild {
