@@ -16,6 +16,9 @@ extension RaftServer {
     }
     // Only a node that has started knows whether its machine can have keys.
     try await self.node.waitForStart()
+    guard !owner.node.metrics.isHeld else {
+      throw ClusterError(.unavailable, "this server's data may be a copy")
+    }
     let voters = owner.node.voterIDs
     return ClientGreeting(
       cluster: cluster, servers: self.membersWithReplicas.map(\.address),
@@ -29,7 +32,12 @@ extension RaftServer {
       generation: owner.node.metrics.cluster?.generation)
   }
 
+  /// With their present addresses, so that a copy which is being moved does not list the original's.
   private var membersWithReplicas: [Member] {
-    self.node.metrics.effectiveMembership.membership?.members.filter { $0.role == .replica } ?? []
+    let members = self.node.metrics.effectiveMembership.membership?.members ?? []
+    return members.filter { $0.role == .replica }.map {
+      members.count == 1 && $0.id == self.node.id
+        ? self.member : self.options.relocation?.relocated($0) ?? $0
+    }
   }
 }
