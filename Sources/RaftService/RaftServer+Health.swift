@@ -48,9 +48,10 @@ extension RaftServer {
     }
   }
 
-  /// Returns when the node has started, and is known not to be a copy of a member.
+  /// Returns when the node has started, and nothing suggests that it runs on a copy of some data.
   func waitWhileHeld() async {
     guard (try? await self.node.isInitialized) != nil else { return }
     _ = await self.node.watch(\.isHeld).contains(false)
+    _ = await self.node.watch(\.isUnconfirmed).contains(false)
   }
 }

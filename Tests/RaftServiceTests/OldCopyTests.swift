@@ -87,17 +87,20 @@ struct OldCopyTests {
     }
   }
 
-  @Test("Groups with a majority work while their hosts wait for a listed peer")
-  func groupsBesideListedPeer() async throws {
+  @Test("The groups on a host's copy elect no leader with a host that has missed the growth")
+  func groupsOfOldHost() async throws {
     try await Hosts.with { hosts in
       hosts.isCheckedAtEnd = false
       try await hosts[1].createGroup("a")
       try await hosts.write(1, to: "a", at: 1)
-      try await hosts.stopAll()
-      let peers = (1...4).map(hosts.address)
-      for number in 1...2 { try await hosts.start(number) { $0.peers = peers } }
+      try await hosts.stop(2)
+      let (copy, peers) = (try hosts.disk(1).copy(), (1...4).map(hosts.address))
+      try await hosts.start(4) { $0.peers = peers }
       try await hosts.write(2, to: "a", at: 1)
-      #expect(try await hosts.read("a", at: 2) == [1, 2])
+      try await hosts.stopAll()
+      hosts.install(copy, at: 1)
+      for number in 1...2 { try await hosts.start(number) { $0.peers = peers } }
+      try await Self.expectNoRead(of: "a", at: 1, in: hosts)
     }
   }
 

@@ -13,8 +13,7 @@ extension RaftHost {
   /// Starts the stored replicas, which work even while the directory has no majority.
   func openReplicas() async {
     self.hooks.withLock { $0.isClosed = true }
-    let metrics = self.registry.node.metrics
-    if self.servers.map(\.id) != [self.member.id] || metrics.isUnconfirmed || metrics.isRolledBack {
+    if self.servers.map(\.id) != [self.member.id] {
       let stored = Set(self.store.groups.map(\.group))
       self.replicas.withLock { $0.unconfirmed = stored }
     }
