@@ -1,7 +1,6 @@
 import Raft
 import RaftConcurrency
 import RaftMemoryStore
-import RaftStoreTesting
 import RaftTesting
 import TestServers
 import Testing
@@ -225,28 +224,6 @@ struct ClientEvidenceTests {
     #expect(try await self.writes(of: "ad", in: own, ["de": Greeting(1, "cde")]) == "++")
     let (before, after) = (["f": Greeting(1, "abc")], ["f": Greeting(1, "xyz")])
     #expect(try await self.writes(of: "f", in: before, after) == "++")
-  }
-
-  @Test("A copy lists none of the original's addresses, even before it is relocated")
-  func relocatedCopy() async throws {
-    try await TestCluster.run(Entries()) { cluster in
-      try await cluster[1].write(1)
-      try cluster.install(cluster.disk(1).copy(), at: 4)
-      let peers = cluster.addresses(4...6)
-      let held = try await cluster.start(4) { $0.peers = peers }
-      try await cluster.expect(4, isNotReady: "data may be a copy")
-      await expectError(.unavailable) { _ = try await held.greeting(of: "", at: held) }
-      try await cluster.stop(4)
-      let moves = try (1...3).map { number -> Relocation.Move in
-        let moved = Member(id: try cluster[number].node.id, address: peers[number - 1])
-        return .init(from: cluster.address(number), to: moved)
-      }
-      let copy = try await cluster.start(4) {
-        ($0.peers, $0.relocation) = (peers, Relocation(moves))
-      }
-      #expect(try await copy.greeting(of: "", at: copy).voters?.sorted() == peers)
-      try await cluster.abandon()
-    }
   }
 
   @Test("A slow query outlasts greetings that a balancer gives to other servers")

@@ -319,6 +319,27 @@ struct OldCopyTests {
     }
   }
 
+  @Test("A single host that knows that it is a copy serves no group, although it lists no peers")
+  func singleHostWithOldPeers() async throws {
+    try await Hosts.stageHosts(peers: 3) { _ in
+      Entries()
+    } body: { hosts in
+      hosts.isCheckedAtEnd = false
+      let alone = [hosts.address(1)]
+      try await hosts.start(1) { $0.peers = alone }.waitUntilReady()
+      try await hosts[1].createGroup("a", on: [1])
+      let copy = try hosts.disk(1).copy()
+      for number in 2...3 { try await hosts.start(number).waitUntilReady() }
+      try await hosts.stopAll()
+      hosts.install(copy, at: 1)
+      for number in 1...2 { try await hosts.start(number) }
+      try await hosts.wait { try hosts[1].registry.node.problems[.rolledBack] != nil }
+      try await hosts.stopAll()
+      try await hosts.start(1) { $0.peers = alone }
+      try await Self.expectNoRead(of: "a", at: 1, in: hosts)
+    }
+  }
+
   @Test("A group's only replica waits for the registry, which may have moved the group")
   func movedGroup() async throws {
     try await Hosts.with { hosts in

@@ -122,7 +122,7 @@ extension RaftHost: ClientService {
     case .greet:
       // Any other host can redirect the client after the group has moved.
       var greeting = try await replica.greeting(of: cluster, at: self.registry)
-      let hosts = self.registry.node.metrics.effectiveMembership.membership?.members ?? []
+      let hosts = self.registry.membersWithReplicas
       greeting.servers += hosts.map(\.address).filter { !greeting.servers.contains($0) }
       return [UInt8](encoding: greeting)
     // Its limit counts from when it was sent.

@@ -16,24 +16,28 @@ extension RaftServer {
     }
     // Only a node that has started knows whether its machine can have keys.
     try await self.node.waitForStart()
-    guard !owner.node.metrics.isHeld else {
+    guard owner.node.problems[.copy] == nil else {
       throw ClusterError(.unavailable, "this server's data may be a copy")
     }
-    let voters = owner.node.voterIDs
+    let (voters, known) = (owner.node.voterIDs, owner.membersWithReplicas)
+    // A group's membership keeps the addresses that its hosts had when they were added.
+    let servers = self.membersWithReplicas.compactMap { replica in
+      (known + [self.member]).first { $0.id == replica.id }?.address
+    }
     return ClientGreeting(
-      cluster: cluster, servers: self.membersWithReplicas.map(\.address),
+      cluster: cluster, servers: servers,
       now: self.node.clock.now().nanoseconds, keyLifetime: self.keyLifetimeForClients,
       // A batch can fail as a whole, and only keys let its writes be sent again.
       takesBatches: self.keyLifetimeForClients > 0
         && self.options.transport.messageBytesMax >= 2 * ClientBatch.bytesMax,
       run: self.shared.run, time: self.forwarding.now, minority: .max,
       name: owner.options.clusterName ?? "",
-      voters: owner.membersWithReplicas.filter { voters.contains($0.id) }.map(\.address),
+      voters: known.filter { voters.contains($0.id) }.map(\.address),
       generation: owner.node.metrics.cluster?.generation)
   }
 
   /// With their present addresses, so that a copy which is being moved does not list the original's.
-  private var membersWithReplicas: [Member] {
+  var membersWithReplicas: [Member] {
     let members = self.node.metrics.effectiveMembership.membership?.members ?? []
     return members.filter { $0.role == .replica }.map {
       members.count == 1 && $0.id == self.node.id

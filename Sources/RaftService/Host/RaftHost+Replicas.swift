@@ -13,7 +13,7 @@ extension RaftHost {
   /// Starts the stored replicas, which work even while the directory has no majority.
   func openReplicas() async {
     self.hooks.withLock { $0.isClosed = true }
-    if self.servers.map(\.id) != [self.member.id] {
+    if self.servers.map(\.id) != [self.member.id] || self.registry.node.metrics.isRolledBack {
       let stored = Set(self.store.groups.map(\.group))
       self.replicas.withLock { $0.unconfirmed = stored }
     }
