@@ -328,8 +328,10 @@ struct OldCopyTests {
       let alone = [hosts.address(1)]
       try await hosts.start(1) { $0.peers = alone }.waitUntilReady()
       try await hosts[1].createGroup("a", on: [1])
+      try await hosts.write(1, to: "a", at: 1)
       let copy = try hosts.disk(1).copy()
       for number in 2...3 { try await hosts.start(number).waitUntilReady() }
+      try await hosts.advance(by: .seconds(1))
       try await hosts.stopAll()
       hosts.install(copy, at: 1)
       for number in 1...2 { try await hosts.start(number) }
