@@ -1,4 +1,5 @@
 #if SQLite
+import RaftConcurrency
 import RaftFiles
 import RaftTesting
 import Testing
@@ -16,6 +17,7 @@ struct TimerTests {
   private struct Run: SQLiteOperation {
     enum Failure: Error, Codable { case declared }
     private struct Undeclared: Error {}
+    private static let wasLarge = Guarded(false)
 
     var text: String
     var due = Timestamp.epoch
@@ -25,6 +27,9 @@ struct TimerTests {
     func apply(to database: SQLiteDatabase, in step: Step<Jobs>) throws {
       if self.text == "declared" { throw Failure.declared }
       if self.text == "undeclared" { throw Undeclared() }
+      if self.text.hasSuffix("large once"), !Self.wasLarge.withLock({ exchange(&$0, with: true) }) {
+        try database.execute("INSERT INTO done VALUES (zeroblob(4500000))")
+      }
       try database.execute(SQL(text: self.text))
       guard self.repetitions > 0 else { return }
       let next = Run(
@@ -155,6 +160,18 @@ struct TimerTests {
       try await cluster.follower.write(Run(text: large), key: "k")
       try await cluster.advance(by: .seconds(60))
       #expect(try await Self.done(cluster) == [1, 2, 2])
+    }
+  }
+
+  @Test("A timer keeps its place although its entry is rejected once for a lack of space")
+  func briefShortage() async throws {
+    try await Self.run { cluster in
+      let leader = try await cluster.leader
+      try await SystemFileSystem().createDirectory(leader.read { $0.store.path } + "-scratch")
+      try await leader.write(Plan(text: "INSERT INTO done VALUES (1) -- large once"))
+      try await leader.write(Plan(text: "INSERT INTO done VALUES (2)", milliseconds: 1200))
+      try await cluster.advance(by: .seconds(10))
+      #expect(try await Self.done(cluster) == [1, 2])
     }
   }
 

@@ -30,6 +30,7 @@ struct TimerTask<Machine: StateMachine> {
   private var lag = 0
   /// Whether it holds the timers that have failed under earlier leaders.
   private var hasInherited = false
+  private var rejections = (timer: Stamp?.none, count: 0)
   private var rounds = (count: 0, at: Timestamp.epoch)
   private var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
 
@@ -147,7 +148,8 @@ struct TimerTask<Machine: StateMachine> {
       return true
     }
     let tried = await self.fire(due, as: leadership)
-    return self.noteOutcomes(of: due.prefix(tried))
+    // After the rejection of one timer, the next confirmation shows whether to pause.
+    return self.noteOutcomes(of: due.prefix(tried)) || self.settled == .epoch
   }
 
   /// The time of a test stands still while there is work.
@@ -201,7 +203,7 @@ struct TimerTask<Machine: StateMachine> {
   }
 
   /// Appends an entry for each of the first timers that need one version; returns how many it has tried.
-  private func fire(_ timers: Timers, as leadership: LeaderID) async -> Int {
+  private mutating func fire(_ timers: Timers, as leadership: LeaderID) async -> Int {
     let (inForce, fatal) = (self.runner.node.metrics.machineVersion, self.fatalTimers())
     var (batch, version, count) = ([Stamp](), 1, 0)
     for (due, timer) in timers {
@@ -219,11 +221,21 @@ struct TimerTask<Machine: StateMachine> {
     guard !batch.isEmpty,
       let error = await self.runner.append(envelopes, version: version, as: leadership)
     else { return count }
-    // One timer's changes can be too large for the disks, and then fail the whole batch.
-    if error.kind == .unsupported || batch.count == 1 && error.kind == .storageFull {
+    if error.kind == .unsupported || error.kind == .storageFull && self.isTooLarge(batch) {
       for due in batch { self.application.noteFailure(of: due, error.message) }
     }
     return count
+  }
+
+  /// Notes a lack of space, and returns whether it is due to the changes of a single timer.
+  ///
+  /// Otherwise all timers wait, and keep their order. So a timer counts as failed only if it is rejected
+  /// three times in a row, although the log takes the confirmations in between.
+  private mutating func isTooLarge(_ batch: [Stamp]) -> Bool {
+    guard batch.count == 1, let due = batch.first else { return false }
+    self.rejections = (due, self.rejections.timer == due ? self.rejections.count + 1 : 1)
+    self.settled = .epoch
+    return self.rejections.count >= 3 || self.application.read { $0.timers[due]?.failure != nil }
   }
 
   /// The version that the command of a timer needs; throws if it must not enter the log.
