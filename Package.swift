@@ -271,8 +271,9 @@ let package = Package(
       on: [
         "RaftCollections", "Raft", "RaftEngine", "RaftMemoryStore", "RaftFileStore", "RaftFiles",
         "RaftConcurrency", "RaftHTTP", "RaftJSON", "RaftSockets", "RaftCommandLine", "RaftServing",
-        "RaftService", "RaftStoreTesting", "CRaftBench", .rocksDB("RaftRocksDBStore"),
-        .rocksDB("CRocksDB"),
+        "RaftService", "RaftStoreTesting", "RaftTCPTransport", "CRaftBench",
+        .rocksDB("RaftRocksDBStore"),
+        .rocksDB("CRocksDB"), .sqlite("RaftSQLite"),
       ]),
     // Servers run with the library raft-faults before the system's; this program is without it.
     program(

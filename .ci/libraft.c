@@ -1,9 +1,10 @@
-// One server of the row libraft in `raft-bench embedded`; it takes the options of `raft-bench serve-embedded`.
+// One server of the rows of libraft in `raft-bench embedded`; it takes the options of `raft-bench serve-embedded`.
 //
 //   cc -O2 .ci/libraft.c -o libraft -lraft -luv
 //
-// It shows libraft, the C library under dqlite, at its best: commands are raw bytes, all writes in flight are
-// one call of raft_apply, and snapshots are uncompressed and as rare as those of a RaftServer.
+// It shows libraft, the C library under dqlite, at its best: commands are raw bytes, and snapshots are
+// uncompressed and as rare as those of a RaftServer. In the row libraft, all writes in flight are one call of
+// raft_apply; in libraft-calls, each write is a call of its own.
 #include <raft.h>
 #include <raft/uv.h>
 #include <signal.h>
@@ -19,8 +20,12 @@ static size_t clients, keys, command_size;
 // The last command of each key, which is its first word.
 static uint64_t **table;
 static size_t slots, filled;
-static uint64_t sent, applied, start, end, batch_start, *latencies;
-static size_t batches, capacity;
+static uint64_t sent, applied, start, end, *latencies;
+static size_t calls, capacity;
+// How many writes each call has.
+static size_t call_size;
+// When each call in flight has begun, by its number; libraft applies them in their order.
+static uint64_t *call_starts;
 
 static char *option(const char *name) {
   for (char **word = arguments; word[0] && word[1]; word++) {
@@ -90,9 +95,10 @@ static int compare(const void *left, const void *right) {
 }
 
 static void report(uint64_t now) {
-  qsort(latencies, batches, sizeof *latencies, compare);
-  printf("writes %f, writesPerSecond %f, p50Microseconds %f, longestMicroseconds %f\n", (double)sent,
-         sent * 1e9 / (now - start), latencies[batches / 2] / 1e3, latencies[batches - 1] / 1e3);
+  qsort(latencies, calls, sizeof *latencies, compare);
+  printf("writes %f, writesPerSecond %f, p50Microseconds %f, p99Microseconds %f, longestMicroseconds %f\n",
+         (double)applied, applied * 1e9 / (now - start), latencies[calls / 2] / 1e3,
+         latencies[calls * 99 / 100] / 1e3, latencies[calls - 1] / 1e3);
 }
 
 static void finish(struct raft_apply *request, int status, void *result) {
@@ -100,25 +106,28 @@ static void finish(struct raft_apply *request, int status, void *result) {
   free(request);
 }
 
-// Runs after each turn of the loop, and writes the next batch once the last one is applied.
-static void write_batch(uv_check_t *handle) {
-  if (applied < sent) return;
+// Runs after each turn of the loop, and replaces each call that is applied by a new one.
+static void write_next(uv_check_t *handle) {
   uint64_t now = uv_hrtime();
-  if (batches == capacity) latencies = realloc(latencies, (capacity += 1 << 16) * sizeof *latencies);
-  if (sent > 0) latencies[batches++] = now - batch_start;
-  if (now >= end) {
+  for (; (calls + 1) * call_size <= applied; calls++) {
+    if (calls == capacity) latencies = realloc(latencies, (capacity += 1 << 16) * sizeof *latencies);
+    latencies[calls] = now - call_starts[calls % clients];
+  }
+  if (now >= end && calls > 0) {
     uv_check_stop(handle);
     report(now);
     return;
   }
-  batch_start = now;
-  struct raft_buffer commands[clients];
-  for (size_t index = 0; index < clients; index++) {
-    uint64_t *command = memset(raft_malloc(command_size), 'x', command_size);
-    *command = sent++ % keys;
-    commands[index] = (struct raft_buffer){command, command_size};
+  while (sent + call_size <= applied + clients) {
+    call_starts[sent / call_size % clients] = now;
+    struct raft_buffer commands[call_size];
+    for (size_t index = 0; index < call_size; index++) {
+      uint64_t *command = memset(raft_malloc(command_size), 'x', command_size);
+      *command = sent++ % keys;
+      commands[index] = (struct raft_buffer){command, command_size};
+    }
+    check(raft_apply(&node, malloc(sizeof(struct raft_apply)), commands, call_size, finish));
   }
-  check(raft_apply(&node, malloc(sizeof(struct raft_apply)), commands, clients, finish));
 }
 
 static void begin(struct raft_barrier *barrier, int status) {
@@ -128,7 +137,7 @@ static void begin(struct raft_barrier *barrier, int status) {
   start = uv_hrtime();
   end = start + atoll(option("--seconds")) * 1000000000;
   uv_check_init(uv_default_loop(), &handle);
-  uv_check_start(&handle, write_batch);
+  uv_check_start(&handle, write_next);
 }
 
 static void await_leadership(uv_timer_t *timer) {
@@ -145,6 +154,8 @@ int main(int count, char **words) {
   setlinebuf(stdout);
   int id = atoi(option("--id")), peers = 0;
   clients = atol(option("--clients"));
+  call_size = strcmp(option("--call"), "libraft-calls") == 0 ? 1 : clients;
+  call_starts = calloc(clients, sizeof *call_starts);
   keys = atol(option("--keys"));
   // libraft takes only multiples of eight bytes.
   command_size = 8 + (atol(option("--value-bytes")) + 7) / 8 * 8;

@@ -46,14 +46,15 @@ extension Help {
     examples: ["raft-bench in-process --clients 64 --operations 200k --executor loop"])
 
   static let embeddedLoad = [
-    Option("clients", "LIST", "The numbers of writes in flight to measure. Default: 256."),
+    Option("clients", "LIST", "The numbers of calls in flight to measure. Default: 4,256."),
     Option("seconds", "N", "The length of each measurement. Default: 4."),
     Option("value-bytes", "N", "The size of a value. Default: 256."),
     Option("keys", "N", "The number of keys in the dictionary. Default: 100k."),
+    Option("groups", "N", "The number of groups in the rows that have some. Default: 1000."),
   ]
 
   static let embedded = Help(
-    summary: "Measures RaftServer.write on durable servers with default options.",
+    summary: "Measures the calls of an application on durable servers with default options.",
     options: Self.embeddedLoad + [
       Option("calls", "LIST", "The rows to measure. Default: all."),
       Option("rounds", "N", "Report the medians of N alternating runs. Default: 3."),
@@ -62,26 +63,30 @@ extension Help {
       Option("directory", "DIR", "Where temporary data goes. Default: the working directory."),
       Option(
         "operations", "N",
-        "Instead, write N empty commands at one server, on its thread and with a slowed clock, "
-          + "for counting instructions."),
+        "Instead, make N calls at one server, on its thread and with a slowed clock, for counting "
+          + "instructions. The rows write and batch then have empty commands."),
       .format,
     ],
     text: """
-      Three processes replicate a Codable dictionary, and tasks in the first one each write one
-      value after another. Each run has a new cluster. CPU and sleeps are those of all servers, and
+      Three processes replicate a dictionary or a table, and tasks in the first one each make one
+      call after another. Each run has a new cluster. CPU and sleeps are those of all servers, and
       allocations those of the first. The rows are:
 
-        write       RaftServer.write at the leader
-        key         the same with a new idempotency key each time
-        node        RaftNode.write
-        follower    RaftServer.write at a follower
-        operation   a ReplicatedOperation
-        event       one that publishes its key
-        subscriber  the same with one subscriber at the leader
-        client      an operation through a RaftClient in the leader's process
-        batch       commands of raw bytes, all in one call of RaftServer.write(contentsOf:)
-        groups      writes to random ones of the 1000 groups of a RaftHost
-        libraft     the load of the row batch, on libraft
+        operation      RaftServer.write of a ReplicatedOperation at the leader
+        key            the same with a new idempotency key each time
+        follower       the same at a follower
+        event          an operation that publishes its key
+        subscriber     the same with one subscriber at the leader
+        client         an operation through a RaftClient in the leader's process
+        query          a linearizable query through such a client; it counts as a write
+        groups         operations on random groups of a RaftHost
+        sql            a SQLiteOperation that inserts a row; it needs the trait SQLite
+        sql-groups     the same on random groups
+        write          RaftServer.write of a plain Codable command
+        node           RaftNode.write of that command
+        batch          commands of raw bytes, all in one call of RaftServer.write(contentsOf:)
+        libraft        the load of the row batch, on libraft
+        libraft-calls  raw bytes on libraft, with one call for each write
       """,
     examples: ["raft-bench embedded --clients 1,64,256"])
 

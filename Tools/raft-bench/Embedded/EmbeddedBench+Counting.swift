@@ -3,6 +3,11 @@ import RaftMemoryStore
 import RaftService
 import RaftServing
 import RaftSockets
+import RaftTCPTransport
+
+#if SQLite
+import RaftSQLite
+#endif
 
 // Without peers and timers, and with all tasks on one thread, each run does the same work.
 extension EmbeddedBench {
@@ -11,54 +16,97 @@ extension EmbeddedBench {
   {
     var options = ServerOptions(address: "127.0.0.1:0")
     (options.clock, options.logger) = (SlowClock(divisor: 1000), .standardError(level: .error))
-    let empty = BenchMachine.Command(byteCount: 0)
+    options.allowsClients = true
+    let (load, empty) = (Workload(self.options), BenchMachine.Command(byteCount: 0))
+    @Sendable func repeating(size: Int = 1, _ call: @escaping @Sendable (Int) async throws -> Void)
+      async throws -> Figures
+    {
+      try await Self.load(
+        clients: clients / size, commands: size, while: { $0 * size < operations }, call)
+    }
     switch call {
-    case .write, .key, .batch:
+    case .write, .batch:
       let server = try await RaftServer(
         id: 1, machine: BenchMachine(), logStore: MemoryLogStore(),
         snapshotStore: MemorySnapshotStore(), options: options)
-      let size = call == .batch ? clients : 1
       return try await Self.running(server) {
-        try await Self.load(
-          clients: clients / size, commands: size, while: { $0 * size < operations }
-        ) { number in
-          if call == .batch {
-            try await server.write(contentsOf: Array(repeating: empty, count: size))
-          } else {
-            try await server.write(empty, key: call == .key ? "request-\(number)" : nil)
-          }
+        guard call == .batch else {
+          return try await repeating { _ in try await server.write(empty) }
+        }
+        return try await repeating(size: clients) { _ in
+          try await server.write(contentsOf: Array(repeating: empty, count: clients))
         }
       }
-    case .groups: return try await self.countInGroup(operations, clients, in: directory)
-    default: throw BenchFailure("--operations counts the rows write, key, batch and groups")
+    case .operation, .key, .client, .query:
+      let server = try await RaftServer(
+        id: 1, machine: OperatedMap(), logStore: MemoryLogStore(),
+        snapshotStore: MemorySnapshotStore(), options: options)
+      return try await Self.running(server) {
+        try await server.write(load.put(0))
+        guard call == .client || call == .query else {
+          return try await repeating {
+            try await server.write(load.put($0), key: call == .key ? "request-\($0)" : nil)
+          }
+        }
+        let client = try RaftClient<OperatedMap>(
+          [server.member.address], over: TCPTransport(for: OperatedMap.self),
+          clock: SlowClock(divisor: 1000))
+        guard call == .query else {
+          return try await repeating { try await client.write(load.put($0)) }
+        }
+        return try await repeating { _ in
+          _ = try await client.read(OperatedMap.Get(key: load.key(0)))
+        }
+      }
+    case .groups:
+      return try await Self.inGroup {
+        try await RaftHost(
+          at: $0, in: directory, peers: [$0], machine: { _ in OperatedMap() }, configure: $1)
+      } body: { host in
+        try await repeating { try await host.group("g").write(load.put($0)) }
+      }
+    #if SQLite
+    case .sql:
+      let server = try await RaftServer(
+        id: 1, machine: Table.Machine(in: directory), logStore: MemoryLogStore(),
+        snapshotStore: MemorySnapshotStore(), options: options)
+      return try await Self.running(server) {
+        try await server.write(Table.Migrate(), within: .seconds(60))
+        return try await repeating { try await server.write(load.insert($0)) }
+      }
+    case .sqlGroups:
+      return try await Self.inGroup {
+        try await RaftHost(
+          at: $0, in: directory, peers: [$0], machine: { Table.Machine(in: $0.directory) },
+          configure: $1)
+      } body: { host in
+        try await host.group("g").write(Table.Migrate(), within: .seconds(60))
+        return try await repeating { try await host.group("g").write(load.insert($0)) }
+      }
+    #endif
+    case .follower, .event, .subscriber, .node, .libraft, .libraftCalls:
+      throw BenchFailure("--operations does not count the row \(call.rawValue)")
     }
   }
 
   /// A host has no stores in memory, and needs a running clock to create its group.
-  private func countInGroup(_ operations: Int, _ clients: Int, in directory: String) async throws
-    -> Figures
-  {
-    let address = "\(try SocketAddress.freePort())"
-    let host = try await RaftHost(at: address, in: directory, peers: [address]) { _ in
-      BenchMachine()
-    } configure: {
+  private static func inGroup<Machine: StateMachine>(
+    of makeHost: (String, (inout RaftHostOptions) -> Void) async throws -> RaftHost<Machine>,
+    body: @escaping @Sendable (RaftHost<Machine>) async throws -> Figures
+  ) async throws -> Figures {
+    let host = try await makeHost("\(try SocketAddress.freePort())") {
       ($0.server.clock, $0.server.logger) = (SlowClock(divisor: 4), .standardError(level: .error))
     }
     let figures = Promise<Figures>()
     try await host.run {
       try await host.createGroup("g", within: .seconds(60))
-      figures.fulfill(
-        try await withTaskExecutorPreference(host.executor) {
-          try await Self.load(clients: clients, while: { $0 < operations }) { _ in
-            try await host.group("g").write(BenchMachine.Command(byteCount: 0))
-          }
-        })
+      figures.fulfill(try await withTaskExecutorPreference(host.executor) { try await body(host) })
     }
     return figures.current ?? []
   }
 
   private static func running(
-    _ server: RaftServer<BenchMachine>, _ body: @escaping @Sendable () async throws -> Figures
+    _ server: RaftServer<some StateMachine>, _ body: @escaping @Sendable () async throws -> Figures
   ) async throws -> Figures {
     let figures = Promise<Figures>()
     try await server.run {

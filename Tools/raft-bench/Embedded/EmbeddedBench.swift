@@ -9,13 +9,22 @@ import Synchronization
 /// Measures the calls of an application that embeds a server, beside libraft.
 struct EmbeddedBench: Sendable {
   enum Call: String, CaseIterable {
-    case write, key, node, follower, operation, event, subscriber, client, batch, groups, libraft
+    case operation, key, follower, event, subscriber, client, query, groups
+    #if SQLite
+    case sql
+    case sqlGroups = "sql-groups"
+    #endif
+    case write, node, batch, libraft
+    case libraftCalls = "libraft-calls"
+
+    var isOfLibraft: Bool { self == .libraft || self == .libraftCalls }
   }
 
   private typealias Row = (system: String, figures: Figures)
 
   let options: ClusterOptions
   private let calls: [Call]
+  private let groupCount: Int
   /// The program that `.ci/libraft.c` was compiled to.
   private let libraft: String?
   /// The number of writes whose instructions are counted; `nil` to measure rates.
@@ -24,22 +33,27 @@ struct EmbeddedBench: Sendable {
   init(_ arguments: Arguments) throws {
     self.options = try Self.options(in: arguments)
     self.operations = try arguments.magnitude("operations", in: 1...10_000_000_000)
+    self.groupCount = try Self.groupCount(in: arguments)
     self.libraft = arguments.value("libraft")
-    let all = Call.allCases.filter { $0 != .libraft || arguments.has("libraft") }
+    let all = Call.allCases.filter { !$0.isOfLibraft || arguments.has("libraft") }
     self.calls =
       try arguments.value("calls")?.split(separator: ",", omittingEmptySubsequences: false)
       .map { try arguments.choice(String($0), for: "calls") }
       ?? (self.operations == nil ? all : [.write])
     guard self.calls.allSatisfy(all.contains) else {
-      throw arguments.error("the row libraft needs --libraft")
+      throw arguments.error("the rows of libraft need --libraft")
     }
   }
 
   static func options(in arguments: Arguments) throws -> ClusterOptions {
     var options = try ClusterOptions(arguments)
     if !arguments.has("seconds") { options.seconds = 4 }
-    if !arguments.has("clients") { options.clients = [256] }
+    if !arguments.has("clients") { options.clients = [4, 256] }
     return options
+  }
+
+  static func groupCount(in arguments: Arguments) throws -> Int {
+    try arguments.magnitude("groups", in: 1...100_000) ?? 1000
   }
 
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
@@ -81,12 +95,12 @@ struct EmbeddedBench: Sendable {
   private func measure(_ call: Call, _ clients: Int, in directory: String) async throws -> Figures {
     let servers = ServerList<Int>()
     let locations = try (1...3).map { try ServerLocation(data: "\(directory)/\($0)") }
-    let program = try (call == .libraft ? self.libraft : nil) ?? CurrentExecutable.path()
+    let program = try (call.isOfLibraft ? self.libraft : nil) ?? CurrentExecutable.path()
     let command = [
       program, "serve-embedded", "--call", call.rawValue, "--parent", "\(getpid())",
       "--peers", locations.map { "\($0.raft)" }.joined(separator: ","), "--clients", "\(clients)",
       "--seconds", "\(self.options.seconds)", "--keys", "\(self.options.keys)",
-      "--value-bytes", "\(self.options.valueBytes)",
+      "--value-bytes", "\(self.options.valueBytes)", "--groups", "\(self.groupCount)",
     ]
     for (id, location) in zip(1..., locations) {
       servers.add(
@@ -134,7 +148,8 @@ struct EmbeddedBench: Sendable {
   }
 
   private func chart(_ rows: [Row]) -> Chart {
-    let curves = [Call.write, .libraft, .key, .batch].filter(self.calls.contains).map { call in
+    let curves = [Call.operation, .libraftCalls, .batch, .libraft].filter(self.calls.contains).map {
+      call in
       Chart.Curve(
         name: call.rawValue,
         values: rows.filter { $0.system == call.rawValue }.map { $0.figures["writesPerSecond"] })
@@ -168,6 +183,7 @@ struct EmbeddedBench: Sendable {
     return [
       ("writes", writes), ("writesPerSecond", writes * 1e9 / Double(after.time - before.time)),
       ("p50Microseconds", Double(latencies.latency(0.5)) / 1e3),
+      ("p99Microseconds", Double(latencies.latency(0.99)) / 1e3),
       ("longestMicroseconds", Double(latencies.latency(1)) / 1e3),
       ("allocations", Double(after.allocations - before.allocations)),
     ]

@@ -1,6 +1,10 @@
 import RaftService
 
-/// The tutorial's kind of machine: a `Codable` dictionary.
+#if SQLite
+import RaftSQLite
+#endif
+
+/// A `Codable` dictionary with a plain command.
 struct CodableMap: StateMachine, Codable {
   struct Put: Codable {
     var key: String
@@ -14,7 +18,7 @@ struct CodableMap: StateMachine, Codable {
   }
 }
 
-/// The same with a typed operation.
+/// The same with typed operations, as the tutorial has them.
 struct OperatedMap: ReplicatedState {
   struct Put: ReplicatedOperation {
     var key: String
@@ -27,10 +31,61 @@ struct OperatedMap: ReplicatedState {
     }
   }
 
+  struct Get: ReplicatedQuery {
+    var key: String
+
+    func run(on map: OperatedMap) -> String? { map.values[self.key] }
+  }
+
   typealias Event = String
-  static let operations: Operations<OperatedMap> = ["put": Put.self]
+  static let operations: Operations<OperatedMap> = ["put": Put.self, "get": Get.self]
 
   var values: [String: String] = [:]
+}
+
+#if SQLite
+/// A table in SQLite, to which each operation adds a row.
+enum Table: SQLiteApplication {
+  struct Insert: SQLiteOperation {
+    var key: String
+    var value: String
+
+    func apply(to database: SQLiteDatabase, in step: Step<Table>) throws -> Int64 {
+      try database.execute("INSERT INTO t (key, value) VALUES (\(self.key), \(self.value))")
+        .lastInsertedRowID
+    }
+  }
+
+  struct Migrate: SQLiteOperation {
+    func apply(to database: SQLiteDatabase, in step: Step<Table>) throws {
+      try database.migrate(["CREATE TABLE t (id INTEGER PRIMARY KEY, key TEXT, value TEXT)"])
+    }
+  }
+
+  static let operations: Operations<Table> = ["insert": Insert.self, "migrate": Migrate.self]
+}
+#endif
+
+/// The keys and the value that a measurement writes.
+struct Workload: Sendable {
+  private let keyCount: Int
+  let value: String
+
+  init(_ options: ClusterOptions) {
+    (self.keyCount, self.value) = (options.keys, String(repeating: "x", count: options.valueBytes))
+  }
+
+  func key(_ number: Int) -> String { "k\(number % self.keyCount)" }
+
+  func put(_ number: Int, publishes: Bool? = nil) -> OperatedMap.Put {
+    OperatedMap.Put(key: self.key(number), value: self.value, publishes: publishes)
+  }
+
+  #if SQLite
+  func insert(_ number: Int) -> Table.Insert {
+    Table.Insert(key: self.key(number), value: self.value)
+  }
+  #endif
 }
 
 /// The machine of `.ci/libraft.c`: a command is a key of eight bytes and a value, and a hash

@@ -3,6 +3,10 @@ import RaftConcurrency
 import RaftService
 import RaftServing
 
+#if SQLite
+import RaftSQLite
+#endif
+
 /// One server of `raft-bench embedded`.
 ///
 /// The first one prints a line when it begins to write, and its figures when it has finished.
@@ -17,13 +21,12 @@ struct EmbeddedServer: Sendable {
     ] + Help.embeddedLoad,
     examples: ["raft-bench serve-embedded --id 1 --data d --peers [::1]:2 --call write"])
 
-  private static let groupCount = 1000
-
   private let id: Int
   private let data: String
   private let peers: [String]
   private let call: EmbeddedBench.Call
   private let options: ClusterOptions
+  private let groupCount: Int
   private let parent: Int32?
 
   init(_ arguments: Arguments) throws {
@@ -34,6 +37,7 @@ struct EmbeddedServer: Sendable {
     self.data = try arguments.required("data")
     self.call = try arguments.choice("call") ?? .write
     self.options = try EmbeddedBench.options(in: arguments)
+    self.groupCount = try EmbeddedBench.groupCount(in: arguments)
     self.parent = try arguments.number("parent", in: 1...Int32.max)
   }
 
@@ -49,49 +53,88 @@ struct EmbeddedServer: Sendable {
 
   // Each server is created where its machine is known, as in an application.
   private func serve() async throws {
-    let (keys, valueBytes) = (self.options.keys, self.options.valueBytes)
-    let value = String(repeating: "x", count: valueBytes)
+    let load = Workload(self.options)
     switch self.call {
-    case .write, .key, .node, .follower:
-      let server = try await RaftServer(
-        CodableMap(), at: self.address, in: self.data, peers: self.peers)
-      try await self.run(server) { number in
-        let put = CodableMap.Put(key: "k\(number % keys)", value: value)
-        switch self.call {
-        case .key: try await server.write(put, key: "request-\(number)")
-        case .node: _ = try await server.node.write(put)
-        default: try await server.write(put)
-        }
-      }
-    case .operation, .event, .subscriber:
+    case .operation, .key, .follower, .event, .subscriber:
       let server = try await RaftServer(
         OperatedMap(), at: self.address, in: self.data, peers: self.peers)
       if self.call == .subscriber, self.id == 1 { Self.subscribe(at: server) }
-      let publishes = self.call == .operation ? nil : true
-      try await self.run(server) {
+      let publishes = self.call == .event || self.call == .subscriber ? true : nil
+      try await self.run(server) { number in
         try await server.write(
-          OperatedMap.Put(key: "k\($0 % keys)", value: value, publishes: publishes))
+          load.put(number, publishes: publishes), key: self.call == .key ? "request-\(number)" : nil
+        )
       }
-    case .client:
+    case .client, .query: try await self.serveClient(load)
+    case .groups:
+      let host = try await RaftHost(at: self.address, in: self.data, peers: self.peers) { _ in
+        OperatedMap()
+      }
+      try await self.run(host) {
+        try await $0.write(load.put(0), within: .seconds(60))
+      } write: {
+        try await $0.write(load.put($1))
+      }
+    #if SQLite
+    case .sql:
       let server = try await RaftServer(
-        OperatedMap(), at: self.address, in: self.data, peers: self.peers
-      ) { $0.allowsClients = true }
-      let client = self.id == 1 ? try RaftClient<OperatedMap>(self.peers) : nil
+        Table.Machine(in: self.data), at: self.address, in: self.data, peers: self.peers)
       try await self.run(server) {
-        try await client?.write(OperatedMap.Put(key: "k\($0 % keys)", value: value, publishes: nil))
+        try await server.write(load.insert($0))
+      } after: {
+        try await server.write(Table.Migrate())
+      }
+    case .sqlGroups:
+      let host = try await RaftHost(at: self.address, in: self.data, peers: self.peers) {
+        Table.Machine(in: $0.directory)
+      }
+      try await self.run(host) {
+        try await $0.write(Table.Migrate(), within: .seconds(60))
+      } write: {
+        try await $0.write(load.insert($1))
+      }
+    #endif
+    case .write, .node:
+      let server = try await RaftServer(
+        CodableMap(), at: self.address, in: self.data, peers: self.peers)
+      try await self.run(server) { number in
+        let put = CodableMap.Put(key: load.key(number), value: load.value)
+        _ = try await self.call == .node ? server.node.write(put) : server.write(put)
       }
     case .batch:
       let server = try await RaftServer(
         ByteMap(), at: self.address, in: self.data, peers: self.peers)
-      let size = self.options.clients[0]
+      let (size, keys, valueBytes) = (
+        self.options.clients[0], self.options.keys, self.options.valueBytes
+      )
       try await self.run(server) { number in
         try await server.write(
           contentsOf: (0..<size).map {
             ByteMap.command(key: (number * size + $0) % keys, valueBytes: valueBytes)
           })
       }
-    case .groups: try await self.serveGroups(value)
-    case .libraft: throw BenchFailure("the servers of libraft are another program")
+    case .libraft, .libraftCalls: throw BenchFailure("the servers of libraft are another program")
+    }
+  }
+
+  private func serveClient(_ load: Workload) async throws {
+    let server = try await RaftServer(
+      OperatedMap(), at: self.address, in: self.data, peers: self.peers
+    ) { $0.allowsClients = true }
+    guard self.id == 1 else { return try await server.run() }
+    let client = try RaftClient<OperatedMap>(self.peers)
+    guard self.call == .query else {
+      return try await self.run(server) { try await client.write(load.put($0)) }
+    }
+    let keyCount = min(self.options.keys, 10_000)
+    try await self.run(server) {
+      guard try await client.read(OperatedMap.Get(key: load.key($0 % keyCount))) != nil else {
+        throw BenchFailure("a query has missed a write")
+      }
+    } after: {
+      _ = try await EmbeddedBench.load(clients: 256, while: { $0 < keyCount }) {
+        try await server.write(load.put($0))
+      }
     }
   }
 
@@ -102,34 +145,34 @@ struct EmbeddedServer: Sendable {
     }
   }
 
-  private func serveGroups(_ value: String) async throws {
-    let host = try await RaftHost(at: self.address, in: self.data, peers: self.peers) { _ in
-      CodableMap()
-    }
+  /// Creates and prepares the groups, and writes to random ones.
+  private func run<Machine>(
+    _ host: RaftHost<Machine>,
+    prepare: @escaping @Sendable (RaftServer<Machine>) async throws -> Void,
+    write: @escaping @Sendable (RaftServer<Machine>, Int) async throws -> Void
+  ) async throws {
     guard self.id == 1 else { return try await host.run() }
-    let names = (0..<Self.groupCount).map { "g\($0)" }
+    let names = (0..<self.groupCount).map { "g\($0)" }
     try await host.run {
       _ = try await EmbeddedBench.load(clients: 50, while: { $0 < names.count }) {
         try await host.createGroup(names[$0], within: .seconds(60))
-        try await host.group(names[$0]).write(.init(key: "k", value: ""), within: .seconds(60))
+        try await prepare(host.group(names[$0]))
       }
-      try await self.measure {
-        try await host.group(names[.random(in: names.indices)])
-          .write(.init(key: "k\($0 % self.options.keys)", value: value))
-      }
+      try await self.measure { try await write(host.group(names[.random(in: names.indices)]), $0) }
     }
   }
 
   private func run(
-    _ server: RaftServer<some StateMachine>,
-    _ write: @escaping @Sendable (Int) async throws -> Void
+    _ server: RaftServer<some StateMachine>, call: @escaping @Sendable (Int) async throws -> Void,
+    after prepare: @escaping @Sendable () async throws -> Void = {}
   ) async throws {
     guard self.id == 1 else { return try await server.run() }
     try await server.run {
       try await server.waitUntilReady()
       try await server.transferLeadership(to: self.call == .follower ? 2 : 1)
-      try await write(1 << 40)
-      try await self.measure(write)
+      try await prepare()
+      try await call(1 << 40)
+      try await self.measure(call)
     }
   }
 
