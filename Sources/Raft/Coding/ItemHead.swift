@@ -73,6 +73,8 @@ extension [UInt8] {
       self.appendItem(unsafeBitCast(value, to: Int.self))
     } else if Value.self == Bool.self {
       self.append(unsafeBitCast(value, to: Bool.self) ? ItemLayout.yes : ItemLayout.no)
+    } else if Value.self == Int64.self {
+      self.appendItem(unsafeBitCast(value, to: Int64.self))
     } else if Value.self == UInt64.self {
       self.appendItem(unsafeBitCast(value, to: UInt64.self))
     } else if Value.self == Double.self {

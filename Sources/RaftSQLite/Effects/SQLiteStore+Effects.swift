@@ -1,6 +1,7 @@
 #if SQLite
 import CSQLite
 import Raft
+import RaftCluster
 import RaftConcurrency
 import RaftFiles
 
@@ -32,7 +33,7 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     guard loan?.isCancelled != true else { throw StorageError.discarded }
     let result = try self.store.evaluate { (evaluator) throws(StorageError) in
       let result = try evaluator.run(
-        context, workLimit: command.workLimit, isText: command is SQLCommand, under: loan
+        context, workLimit: command.workLimit, isText: Command.self == SQLCommand.self, under: loan
       ) { try command.applyWhole(to: $0, in: context) }
       guard loan?.isCancelled != true, self.store.effects.evaluator === evaluator else {
         throw .discarded
@@ -48,6 +49,12 @@ final class SQLiteEffects<Command: SQLiteCommand>: EffectStore {
     }
     if Command.self == SQLCommand.self, let results = (try? result.get()) as? [SQLResult] {
       return DirectCoding.bytes(of: results)
+    }
+    if Command.Output.self == OperationResult.self, Command.conversionVersion == nil,
+      case .success(let output) = result,
+      let bytes = DirectCoding.bytes(of: unsafeBitCast(output, to: OperationResult.self))
+    {
+      return bytes
     }
     var writer = PayloadWriter()
     writer.encode(SQLiteResponse(result))

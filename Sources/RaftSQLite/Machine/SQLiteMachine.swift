@@ -151,7 +151,9 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
     if Command.conversionVersion == nil {
       writer.write(writer.isCanonical ? 0 : SQLiteVersions.own)
     }
-    guard let bytes = (command as? SQLCommand).flatMap(DirectCoding.bytes) else {
+    guard Command.self == SQLCommand.self,
+      let bytes = (command as? SQLCommand).flatMap(DirectCoding.bytes)
+    else {
       return Coding.encode(command, into: &writer)
     }
     writer.write(bytes)
@@ -230,7 +232,24 @@ extension SQLiteMachine: EffectMachine {
 extension SQLiteMachine: ResponseCoding {
   package static var responseCoder: Any? {
     if Command.self == SQLCommand.self { return Self.directCoder }
-    return Command.conversionVersion == nil ? nil : Self.conversionCoder
+    guard Command.conversionVersion == nil else { return Self.conversionCoder }
+    return Command.Output.self == OperationResult.self ? Self.operationCoder : nil
+  }
+
+  private static var operationCoder: ResponseCoder<SQLiteResponse<OperationResult>> {
+    ResponseCoder { response, writer in
+      if case .success(let result) = response, let bytes = DirectCoding.bytes(of: result) {
+        writer.write(bytes)
+      } else {
+        writer.encode(response)
+      }
+      return writer.rejection == nil
+    } decoding: { reader in
+      try DirectCoding.operationResult(from: reader.bytes).map { .success($0) }
+        ?? reader.decode(SQLiteResponse<OperationResult>.self)
+    } isKnown: { _ in
+      true
+    }
   }
 
   private static var directCoder: ResponseCoder<SQLMachine.Response> {

@@ -1,8 +1,9 @@
 #if SQLite
 import Raft
+import RaftCluster
 
-/// Writes and reads the usual commands and responses of a ``SQLMachine`` without `Codable`, which takes
-/// longer than SQLite needs for an insert.
+/// Writes and reads the usual commands and responses of a ``SQLMachine``, and the responses of operations,
+/// without `Codable`, which takes longer than SQLite needs for an insert.
 ///
 /// The bytes are those of `Codable`. For any other value or form the result is `nil`, and the caller uses that.
 enum DirectCoding {
@@ -12,8 +13,8 @@ enum DirectCoding {
     [map] + key("text"), key("parameters") + [array]
   )
   private static let workLimit = key("workLimit")
-  private static let responseStart =
-    [ItemLayout.version, map] + key("success") + [map] + key("_0") + [array]
+  private static let successStart = [ItemLayout.version, map] + key("success") + [map] + key("_0")
+  private static let responseStart = successStart + [array]
   private static let (resultStart, rows) = ([map] + key("columns") + [array], key("rows") + [array])
   private static let (changes, rowID) = (key("changes"), key("lastInsertedRowID"))
 
@@ -70,7 +71,27 @@ enum DirectCoding {
     return bytes
   }
 
+  /// The bytes of the response to an operation that has taken effect.
+  static func bytes(of result: OperationResult) -> [UInt8]? {
+    guard let result = try? result.bytes() else { return nil }
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(Self.successStart.count + result.count + 11)
+    bytes += Self.successStart
+    bytes.appendHead(ItemLayout.byteString, UInt64(result.count))
+    bytes += result
+    bytes += repeatElement(Self.end, count: 2)
+    return bytes
+  }
+
   // MARK: Reading
+
+  static func operationResult(from bytes: [UInt8]) -> OperationResult? {
+    var cursor = Cursor(bytes: bytes)
+    guard cursor.skip(Self.successStart), let result = cursor.string(ItemLayout.byteString),
+      cursor.skip(Self.end), cursor.skip(Self.end), cursor.position == bytes.count
+    else { return nil }
+    return OperationResult(encoded: Array(result))
+  }
 
   static func command(from bytes: [UInt8]) -> SQLCommand? {
     var cursor = Cursor(bytes: bytes)
