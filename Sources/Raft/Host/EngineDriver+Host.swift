@@ -39,7 +39,7 @@ extension EngineDriver {
     let wasAwake = hosting.settle(
       isQuiescent: isQuiescent, isAtRest: self.engine.isAtRest, holding: held, until: deadline)
     guard isQuiescent else { return }
-    if wasAwake { core.worker.add(.rest) }
+    if wasAwake { core.worker.rest() }
     self.shrink()
   }
 

@@ -95,6 +95,8 @@ final class MachineWorker: Sendable {
   let lastStored = Atomic<UInt64>(0)
   /// The log is purged before this index.
   private let purged = Atomic<UInt64>(0)
+  /// On a host: whether there is a task that ``Job/rest`` would end.
+  private let isServing = Atomic(false)
 
   init(
     machine: any UntypedMachine, applying: EntryApplying, durability: DurablePart?,
@@ -149,6 +151,9 @@ final class MachineWorker: Sendable {
     self.purged.store(index.next.rawValue, ordering: .releasing)
   }
 
+  /// Notes that the group has become quiescent; a task that begins later sees that by itself.
+  func rest() { if self.isServing.load(ordering: .sequentiallyConsistent) { self.add(.rest) } }
+
   /// Closes the queue to new jobs; the waiting ones are still done.
   func close() {
     self.queue.close()
@@ -186,7 +191,9 @@ final class MachineWorker: Sendable {
     // A task retains its peak stack memory, so each time of activity gets a new task and a
     // quiescent group stays small.
     while await self.queue.waitForJob() {
+      self.isServing.store(true, ordering: .sequentiallyConsistent)
       await withDiscardingTaskGroup { $0.addTask { await self.serve(report) } }
+      self.isServing.store(false, ordering: .sequentiallyConsistent)
     }
     self.machine.close()
     self.comparison?.close()

@@ -21,6 +21,8 @@ final class MetricsBoard: Sendable {
     #endif
     var waiters: [UInt64: Waiter] = [:]
     var nextWaiter: UInt64 = 0
+    /// At least the parts of all waiters.
+    var awaited: MetricsParts = []
 
     /// Whether one of these parts is newer than this version.
     func isNewer(_ parts: MetricsParts, than version: UInt64) -> Bool {
@@ -80,7 +82,8 @@ final class MetricsBoard: Sendable {
         state.changed[rest.trailingZeroBitCount] = state.version
         rest &= rest - 1
       }
-      guard !state.waiters.isEmpty else { return (parts, []) }
+      guard !state.awaited.isDisjoint(with: parts) else { return (parts, []) }
+      state.awaited.subtract(parts)
       let woken = state.waiters.filter { !$0.value.parts.isDisjoint(with: parts) }
       for number in woken.keys { state.waiters[number] = nil }
       return (parts, woken.sorted { $0.key < $1.key }.map(\.value))
@@ -108,6 +111,7 @@ final class MetricsBoard: Sendable {
           // Cancellation may have come before the wait began.
           guard !state.isNewer(parts, than: version), !Task.isCancelled else { return true }
           state.waiters[number] = Waiter(parts: parts, continuation: continuation)
+          state.awaited.formUnion(parts)
           return false
         }
         if isOver { continuation.resume() }

@@ -79,7 +79,7 @@ struct MetricsParts: OptionSet, Sendable {
     case \Metrics.server: self = .server
     case \Metrics.data: self = .data
     case \Metrics.vote, \Metrics.term: self = .vote
-    case \Metrics.state, \Metrics.leader: self = .leader
+    case \Metrics.state, \Metrics.leader, \Metrics.transferTarget: self = .leader
     case \Metrics.leadership, \Metrics.knownLeadership: self = [.leader, .vote]
     case \Metrics.effectiveMembership, \Metrics.committedMembership, \Metrics.isHeld,
       \Metrics.isUnconfirmed, \Metrics.reportedProblems, \Metrics.pause, \Metrics.failure:
