@@ -6,12 +6,16 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/resource.h>
+#include <unistd.h>
 #ifdef __GLIBC__
 #include <sys/sysmacros.h>
 #endif
 #ifdef __APPLE__
+#include <sys/random.h>
 #include <sys/sysctl.h>
 #endif
+
+int raft_fill_random(void *bytes, size_t count) { return getentropy(bytes, count); }
 
 static _Thread_local void *thread_mark;
 

@@ -15,14 +15,18 @@ package final class CoordinationSignals: Sendable {
 
   package init() {}
 
-  /// Call it after each command.
-  package func noteApplied(_ response: Coordination.Response, to coordination: Coordination) {
+  /// Call it after each command; returns whether waiters at other replicas may need the command too.
+  @discardableResult
+  package func noteApplied(_ response: Coordination.Response, to coordination: Coordination) -> Bool
+  {
+    let isCommit = if case .committed = response { true } else { false }
     let woken = self.state.withLock { state in
       var woken = coordination.lastGranted.compactMap { state.grants.removeValue(forKey: $0) }
-      if case .committed = response, let commit = state.commit.take() { woken.append(commit) }
+      if isCommit, let commit = state.commit.take() { woken.append(commit) }
       return woken
     }
     for promise in woken { promise.fulfill(()) }
+    return isCommit || !coordination.lastGranted.isEmpty
   }
 
   /// Call it when a snapshot has replaced the state.

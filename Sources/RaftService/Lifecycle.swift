@@ -16,8 +16,8 @@ final class Lifecycle: Sendable {
   let calls = Guarded<ServiceTable?>(nil)
   /// The host that this server belongs to, while it runs.
   let host = Guarded<(any GroupHost)?>(nil)
-  /// How many requests of clients are being handled, by whether they wait for events.
-  let clientCalls = Guarded<[Bool: Int]>([:])
+  /// Who handles the calls of clients, while the server or its host runs.
+  let clients = Guarded<(any ClientResponder)?>(nil)
   let measures = MetricsCollector()
 
   /// Enters this phase if the server has neither run nor been closed; returns the previous phase.

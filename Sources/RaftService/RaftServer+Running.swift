@@ -125,6 +125,7 @@ extension RaftServer {
     precondition(phase != .running, "a server can run only once: create a new one")
     guard phase == .created else { return }
     self.node.logEvents(to: self.options.logger)
+    if !self.isRegistry { self.serveClients(by: ClientFrontend(at: self, for: .single(self))) }
     lifecycle.calls.withLock { $0 = self.calls }
     // In tasks of their own, which the caller's cancellation does not reach before their turn.
     let (failure, drained) = (Promise<NodeFailure>(), Promise<Void>())
@@ -271,6 +272,7 @@ extension RaftServer {
     self.replica.close()
     await self.transport.close()
     lifecycle.calls.withLock { $0 = nil }
+    self.serveClients(by: nil)
     await self.node.finishLogs()
   }
 }

@@ -35,7 +35,6 @@ final class SharedResources: Sendable {
   let listeningAddress: String
   let repairs = RepairHistory()
   let monitor = WriteMonitor()
-  let heldResponses = HeldResponses()
   /// Tells this start from others, and from other servers.
   let run = UInt64.random(in: 0 ... .max)
   /// Kept when the shutdown of the server or host begins.

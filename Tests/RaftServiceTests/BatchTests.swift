@@ -68,7 +68,8 @@ struct BatchTests {
     await withUnsafeContinuation { writer in
       var writes = WaitingWrites()
       let call = EncodedCall(entries: .init([1, 2].map { Array(repeating: $0, count: 25) }))
-      writes.add(WaitingWrite(call, id: 1, deadline: .distantFuture, writer: writer), call.entries)
+      writes.add(
+        WaitingWrite(call, id: 1, deadline: .distantFuture, writer: .task(writer)), call.entries)
       _ = writes.send(as: 0, to: LeaderID(term: 1, node: 1), bytesMax: .max)
       body(&writes)
       #expect(writes.count == 0 && writes.byteCount == 0 && writes.queuedCount == 0)

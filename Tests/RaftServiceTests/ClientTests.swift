@@ -266,7 +266,12 @@ struct ClientTests {
       }
       try await withThrowingTaskGroup(of: String?.self) { group in
         for _ in 0..<500 { group.addTask { try await next(after: .start) } }
-        try await LoopbackSite.until { lifecycle.clientCalls.withLock { $0[true] } == 1 }
+        try await LoopbackSite.until {
+          let frontend = lifecycle.clients.withLock {
+            $0 as? ClientFrontend<Noticeboard, Noticeboard>
+          }
+          return frontend?.callCounts.withLock { $0[true] } == 1
+        }
         #expect(try await client.write(Pin(name: "a"), within: Self.limit) == 1)
         for try await event in group { #expect(event == "a") }
       }

@@ -24,7 +24,7 @@ struct WaitingWritesTests {
     arguments: 1...30 as ClosedRange<UInt64>)
   func random(seed: UInt64) async throws {
     var random = SeededGenerator(seed: seed)
-    let (stream, parked) = AsyncStream<WaitingWrite.Writer>.makeStream()
+    let (stream, parked) = AsyncStream<UnsafeContinuation<Outbox.Outcome, Never>>.makeStream()
     var (writers, writes) = (stream.makeAsyncIterator(), WaitingWrites())
     var calls: [(task: Task<Outbox.Outcome, Never>, commands: [UInt64])] = []
     // What has been sent to the leader, and can still be applied.
@@ -39,7 +39,8 @@ struct WaitingWritesTests {
         let task = Task { await withUnsafeContinuation { parked.yield($0) } }
         let deadline = now.advanced(byNanoseconds: .random(in: 1...150, using: &random))
         let writer = try #require(await writers.next())
-        writes.add(WaitingWrite(call, id: id, deadline: deadline, writer: writer), call.entries)
+        writes.add(
+          WaitingWrite(call, id: id, deadline: deadline, writer: .task(writer)), call.entries)
         calls.append((task, (0..<UInt64(count)).map { 100 * id + $0 }))
       case 4...5:
         number += 1

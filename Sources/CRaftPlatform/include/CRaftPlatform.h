@@ -50,6 +50,9 @@ static inline void raft_prefetch(const void *start, size_t count) {
   }
 }
 
+/// Fills at most 256 bytes from the system's source of randomness; returns 0 if that has worked.
+int raft_fill_random(void *bytes, size_t count);
+
 // MARK: Files
 
 /// Makes all bytes of a file durable that were written before, and its size.

@@ -1,4 +1,5 @@
 import RaftConcurrency
+import RaftPlatform
 
 /// Collects the bytes of encoded commands or of a snapshot, one after the other.
 public struct PayloadWriter: Sendable {
@@ -66,15 +67,19 @@ public struct PayloadWriter: Sendable {
   }
 
   /// Adds a command for the log, which must pass the machine's `decode`.
+  ///
+  /// - Parameter source: Bytes that have passed it, and have resulted in this command.
   @inlinable @inline(__always)
   package mutating func encode<Machine: StateMachine>(
-    _ command: Machine.Command, of machine: Machine.Type
+    _ command: Machine.Command, of machine: Machine.Type, decodedFrom source: [UInt8]? = nil
   ) {
     let start = self.buffer.count
     self.defersReadBack = true
     Machine.encode(command, into: &self)
     self.defersReadBack = false
-    guard self.rejection == nil else { return }
+    guard self.rejection == nil, source.map({ self.hasBytes($0, from: start) }) != true else {
+      return
+    }
     do {
       _ = try Machine.decode(
         PayloadReader(self.buffer, start..<self.buffer.count, isReadingBack: true)
@@ -82,6 +87,14 @@ public struct PayloadWriter: Sendable {
     } catch {
       self.reject("\(Machine.Command.self) cannot be read back: \(error)", from: start)
     }
+  }
+
+  @usableFromInline
+  func hasBytes(_ bytes: [UInt8], from start: Int) -> Bool {
+    self.buffer.count - start == bytes.count
+      && self.buffer.withUnsafeBytes { all in
+        all.baseAddress.map { memcmp($0 + start, bytes, bytes.count) == 0 } ?? true
+      }
   }
 
   /// Adds a value without reading it back; `false` if it cannot be encoded.

@@ -69,6 +69,8 @@ extension EngineDriver {
       self.step(.snapshotBuildFailed)
     case .marked(let size, let stateSize):
       self.engine.noteMark(size: size, stateSize: stateSize)
+    case .commitAwaited:
+      for peer in self.links.map(\.id) { self.step(.commitAwaited(at: peer, byWriters: false)) }
     case .watched:
       break
     }

@@ -33,6 +33,9 @@ extension EngineDriver {
     }
     guard !self.batch.writes.ends.isEmpty, self.failure == nil else { return }
     if self.isMeasuring { self.note(self.batch.writes.ends.count, in: .writeBatch) }
+    for peer in self.batch.writes.forwarders {
+      self.step(.commitAwaited(at: peer, byWriters: true))
+    }
     self.step(
       .proposed(
         count: self.batch.writes.ends.count, byteCount: self.batch.writes.payloads.buffer.count,

@@ -153,11 +153,8 @@ struct EngineDriver {
   mutating func take(by runner: TurnRunner, of core: RaftCore) -> Bool {
     let isHolding = self.engine.isEveryWindowFull()
     if core.source != nil { self.takeOfferedWrites(of: core, holding: isHolding) }
-    guard
-      core.mailbox.take(
-        into: &self.batch, pendingBytes: self.pendingBytes(of: core), holdingWrites: isHolding,
-        by: runner)
-    else { return false }
+    let load = self.load(of: core, holding: isHolding)
+    guard core.mailbox.take(into: &self.batch, under: load, by: runner) else { return false }
     self.now = core.clock.now()
     self.clockRead = self.now
     self.responseCount = 0
@@ -214,6 +211,13 @@ struct EngineDriver {
   mutating func pendingBytes(of core: RaftCore) -> Int {
     max(self.tail.unappliedBytes + core.worker.backlogBytes, self.unflushed.byteCount)
       + core.notices.byteCount
+  }
+
+  /// What limits further writes now.
+  mutating func load(of core: RaftCore, holding isHolding: Bool) -> Mailbox.Load {
+    Mailbox.Load(
+      pendingBytes: self.pendingBytes(of: core) + self.batch.writes.memoryByteCount,
+      holdsWrites: isHolding, isBlocked: !self.batch.writes.ends.isEmpty)
   }
 
   /// Handles events before writes, so that votes and heartbeats never wait behind a long batch.

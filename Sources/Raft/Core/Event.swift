@@ -29,6 +29,8 @@ enum Event: Sendable {
   case appendResponded(AppendResponse, SentRequest)
   /// The digest of the machine's state after an entry at which replicas are compared.
   case digested(StateDigest)
+  /// Tasks at any follower may wait for what the machine has just applied.
+  case commitAwaited
   /// Forces a turn, for example to publish the current state to a new observer.
   case watched
 }
@@ -58,7 +60,7 @@ extension Event {
     case .append(_, let reply): reply(.failure(.stopped(failure)))
     case .request(let request, _): request.stop(failure, isBegun: false)
     case .input, .workerReport, .snapshotReceived, .receptionFailed, .stop, .watched,
-      .appendResponded,
+      .appendResponded, .commitAwaited,
       .rejected, .marked, .digested, .paused, .versionAssumed, .snapshotFailed:
       break
     }

@@ -16,7 +16,7 @@ extension Mailbox.WriteBatch {
     guard !locations.isEmpty else { return [] }
     var moved: [Int: Int] = [:]
     var kept = Mailbox.WriteBatch()
-    kept.opened = self.opened
+    (kept.opened, kept.forwarders) = (self.opened, self.forwarders)
     var taken: [Writer] = []
     for (index, writer) in self.writers.enumerated() {
       if locations.contains(index) {

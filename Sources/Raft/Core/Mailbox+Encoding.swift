@@ -8,6 +8,8 @@ extension Mailbox {
     var bounds: [(writer: Int, leadership: LeaderID)] = []
     /// The writers whose commands need a version of the state machine that may not be in force.
     var needs: [(writer: Int, version: Int)] = []
+    /// The peers at which writers wait for these writes.
+    var forwarders: [NodeID] = []
     /// When the first write was added; `nil` if times are not measured.
     var opened: Instant?
 
@@ -21,7 +23,7 @@ extension Mailbox {
       self.ends.removeAll(keepingCapacity: true)
       self.writers.removeAll(keepingCapacity: true)
       self.bounds.removeAll(keepingCapacity: true)
-      self.needs = []
+      (self.needs, self.forwarders) = ([], [])
       self.opened = nil
     }
   }

@@ -14,8 +14,19 @@ final class Mailbox: Sendable {
     var isEmpty: Bool { self.writes.ends.isEmpty && self.events.isEmpty }
   }
 
+  /// What limits the writes that the core takes; it states this anew whenever it stops working.
+  struct Load {
+    /// Bytes of writes that the core took and still keeps.
+    var pendingBytes = 0
+    /// Whether writes wait, without waking the core, because flow control blocks all voters.
+    var holdsWrites = false
+    /// Whether the core still has a batch of writes that it cannot propose yet.
+    var isBlocked = false
+  }
+
   private struct State {
     var batch = Batch()
+    var load = Load()
     /// The core's task, while it waits.
     var waiter: UnsafeContinuation<Void, Never>?
     /// Runs a turn on a calling thread, a *guest*, while the core's task waits.
@@ -31,12 +42,6 @@ final class Mailbox: Sendable {
     static let loneWritersMax = 64
     /// How many more writers may run the turn themselves, because the last batch had only one.
     var loneWriters = 0
-    /// Bytes of writes that the core took and still keeps.
-    var pendingBytes = 0
-    /// Whether writes wait for the next event, because flow control blocks all voters.
-    var holdsWrites = false
-    /// Whether the core still has a batch of writes that it cannot propose yet.
-    var isBlocked = false
     /// Copied from the terms of the committed membership.
     var machineVersion = 1
     /// Whether the ``WriteSource`` has writes, and whether they fill a batch.
@@ -57,13 +62,13 @@ final class Mailbox: Sendable {
     }
 
     var isOfferDue: Bool {
-      self.offer.exists && !self.isBlocked && (self.offer.isFull || !self.holdsWrites)
+      self.offer.exists && !self.load.isBlocked && (self.offer.isFull || !self.load.holdsWrites)
     }
 
     /// Whether writes are held back; a large batch is not, so that it reaches the disk early.
     var areWritesHeld: Bool {
-      self.isBlocked
-        || self.holdsWrites && self.batch.writes.payloads.buffer.count < Self.heldBytesMax
+      self.load.isBlocked
+        || self.load.holdsWrites && self.batch.writes.payloads.buffer.count < Self.heldBytesMax
     }
     private static let heldBytesMax = 1 << 18
 
@@ -229,6 +234,7 @@ final class Mailbox: Sendable {
         state.batch.writes.payloads.buffer = envelopes.bytes
         state.batch.writes.ends = envelopes.ends
       }
+      if !entries.forwarders.isEmpty { state.batch.writes.forwarders += entries.forwarders }
       state.noteWriter(
         of: envelopes.count, form, token, entries.leadership, entries.version, opened)
       return form.isAwaited ? state.wakeForWriter() : state.wake()
@@ -246,7 +252,7 @@ final class Mailbox: Sendable {
   /// Whether the core shall take the writes of its ``WriteSource`` now.
   func takeOffer(holding isHolding: Bool) -> Bool {
     self.state.withLock { state in
-      (state.holdsWrites, state.isBlocked) = (isHolding, false)
+      (state.load.holdsWrites, state.load.isBlocked) = (isHolding, false)
       guard state.isOfferDue else { return false }
       state.offer = (false, false)
       return true
@@ -268,7 +274,7 @@ final class Mailbox: Sendable {
 
   /// Limits the writes by the memory of a host, and lets its event loop run the turns.
   func share(_ host: NodeHost) {
-    self.state.withLock { ($0.budget, $0.hasLoop) = (host.memory, host.timer != nil) }
+    self.state.withLock { ($0.budget, $0.hasLoop) = (host.memory, host.hasLoop) }
   }
 
   /// Frees the memory of the open batch if it is empty.
@@ -306,38 +312,30 @@ final class Mailbox: Sendable {
     if let closed = state.closed { throw .stopped(closed) }
     let limit = min(self.pendingBytesMax, state.budget?.share ?? .max)
     let room =
-      min(limit - state.pendingBytes, Int(UInt32.max)) - state.batch.writes.memoryByteCount
+      min(limit - state.load.pendingBytes, Int(UInt32.max)) - state.batch.writes.memoryByteCount
     guard room > 0 else { throw .overloaded }
     return room
   }
 
   /// Swaps all that waits with `batch`, which must have no events; `false` if nothing waits.
   ///
-  /// While `batch` still has writes, it gets events only.
+  /// While the core is blocked, or holds writes, it gets events only.
   ///
-  /// - Parameters:
-  ///   - pendingBytes: The bytes of earlier batches that the core still keeps.
-  ///   - holdingWrites: Whether writes wait here, without waking the core, until the next event.
-  ///   - runner: Runs turns on calling threads while the core's task waits; `nil` if that is not
-  ///     possible.
-  func take(
-    into batch: inout Batch, pendingBytes: Int, holdingWrites: Bool = false,
-    by runner: TurnRunner? = nil
-  ) -> Bool {
+  /// - Parameter runner: Runs turns on calling threads while the core's task waits; `nil` if that is
+  ///   not possible.
+  func take(into batch: inout Batch, under load: Load = Load(), by runner: TurnRunner? = nil)
+    -> Bool
+  {
     self.state.withLock { state in
-      state.isServing = true
-      state.pendingBytes = pendingBytes
+      (state.isServing, state.load) = (true, load)
       if state.runner == nil { state.runner = runner }
-      state.holdsWrites = holdingWrites
-      state.isBlocked = !batch.writes.ends.isEmpty
-      if state.isBlocked { state.pendingBytes += batch.writes.memoryByteCount }
       guard state.hasPendingWork else { return false }
       guard !state.areWritesHeld else {
         swap(&state.batch.events, &batch.events)
         return true
       }
       swap(&state.batch, &batch)
-      state.pendingBytes += batch.writes.memoryByteCount
+      state.load.pendingBytes += batch.writes.memoryByteCount
       state.recordBatchSize(of: batch.writes.writers.count)
       return true
     }
@@ -355,16 +353,20 @@ final class Mailbox: Sendable {
     }
   }
 
-  /// Ends a guest's turn, and wakes the core's task if it is needed or there is more to do.
+  /// Ends a guest's turn, and arranges the next one if the core's task is needed or there is more to do.
   ///
-  /// - Parameter isSlow: Whether the core's task shall run the next 100 turns itself.
-  func leave(isTaskNeeded: Bool, isSlow: Bool) {
-    let waiter = self.state.withLock { state in
-      state.hasGuest = false
+  /// - Parameters:
+  ///   - load: The load after the turn. It may have lifted a limit, and then no further event comes.
+  ///   - isSlow: Whether the core's task shall run the next 100 turns itself.
+  func leave(under load: Load, isTaskNeeded: Bool, isSlow: Bool) {
+    self.state.withLock { state -> Wake in
+      (state.hasGuest, state.load) = (false, load)
+      // On a host, the task would run on the same thread.
+      if state.hasLoop, !isTaskNeeded { return state.wake() }
       if isSlow { state.taskOnlyTurns = Self.taskOnlyTurnsAfterSlowTurn }
-      return isTaskNeeded || state.hasPendingWork ? state.waiter.take() : nil
-    }
-    waiter?.resume()
+      guard isTaskNeeded || state.hasPendingWork else { return .nobody }
+      return state.waiter.take().map(Wake.task) ?? .nobody
+    }.perform()
   }
 
   private static let taskOnlyTurnsAfterSlowTurn = 100

@@ -69,12 +69,12 @@ final class TurnRunner: @unchecked Sendable {
   /// Has the event loop of the node's host run a turn, for which the mailbox has admitted a guest.
   @inline(never)
   func submitTurnToHost() {
-    let isAccepted = self.core.hosting?.host.timer?.submit {
+    let isAccepted = self.core.hosting?.host.submit {
       // The turns of other groups have displaced the driver.
       raft_prefetch(self.driver, MemoryLayout<EngineDriver>.size)
       self.runTurnOnCaller()
     }
-    if isAccepted != true { self.leave(isSlow: false) }
+    if isAccepted != true { self.leave(isSlow: false, isTaskNeeded: true) }
   }
 
   /// Runs several turns on a single writer's thread, which completes its write if the quorum is in
@@ -99,8 +99,11 @@ final class TurnRunner: @unchecked Sendable {
   /// One turn to send the command to peers, one for their responses, and two for other events.
   private static let guestTurnsMax = 4
 
-  private func leave(isSlow: Bool) {
-    self.core.mailbox.leave(isTaskNeeded: self.driver.pointee.needsTask(), isSlow: isSlow)
+  private func leave(isSlow: Bool, isTaskNeeded: Bool = false) {
+    let isHolding = self.driver.pointee.engine.isEveryWindowFull()
+    self.core.mailbox.leave(
+      under: self.driver.pointee.load(of: self.core, holding: isHolding),
+      isTaskNeeded: isTaskNeeded || self.driver.pointee.needsTask(), isSlow: isSlow)
   }
 
   /// Gives access to the driver after the last turn, when no thread runs it any more.

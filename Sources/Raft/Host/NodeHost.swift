@@ -136,6 +136,16 @@ package final class NodeHost: Sendable {
 
   // MARK: Shared resources
 
+  /// Whether ``submit(_:)`` works: the nodes share an event loop, or the thread of a test's clock.
+  var hasLoop: Bool { self.timer != nil || self.clock.executing != nil }
+
+  /// Runs a job soon on the thread of the nodes; `false` if that has ended.
+  func submit(_ job: @escaping @Sendable () -> Void) -> Bool {
+    if let timer { return timer.submit(job) }
+    Task.detached(executorPreference: self.executor ?? self.clock.taskExecutor, operation: job)
+    return true
+  }
+
   /// Runs a job after some nanoseconds, from the executor's queue of timers if it has one.
   package func run(after nanoseconds: Int64, _ job: @escaping @Sendable () -> Void) {
     Self.run(job, after: nanoseconds, on: self.timer, self.clock)

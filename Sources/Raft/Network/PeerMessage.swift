@@ -23,12 +23,12 @@ extension RaftNode {
   ) -> Task<Void, Never> {
     let core = self.core
     var batch = Mailbox.Batch()
-    _ = core.mailbox.take(into: &batch, pendingBytes: 0)
+    _ = core.mailbox.take(into: &batch)
     return Task {
       await withTaskCancellationHandler {
         var batch = Mailbox.Batch()
         while !Task.isCancelled {
-          guard core.mailbox.take(into: &batch, pendingBytes: 0) else {
+          guard core.mailbox.take(into: &batch) else {
             await core.mailbox.wait()
             continue
           }

@@ -6,9 +6,14 @@ package struct PreparedEntries: Sendable {
   package var envelopes: EncodedEntries
   package var version: Int
   package var leadership: LeaderID
+  /// The peers at which writers wait for them, and which are therefore told of the commit at once.
+  package var forwarders: [NodeID]
 
-  package init(_ envelopes: EncodedEntries, version: Int, as leadership: LeaderID) {
+  package init(
+    _ envelopes: EncodedEntries, version: Int, as leadership: LeaderID, forwarders: [NodeID] = []
+  ) {
     (self.envelopes, self.version, self.leadership) = (envelopes, version, leadership)
+    self.forwarders = forwarders
   }
 }
 

@@ -46,9 +46,11 @@ extension RaftNode {
     }.get()
   }
 
-  /// Sends the next commit notices to a follower without delay, since its writers wait for them.
-  package func expectWrites(forwardedBy peer: NodeID) {
-    self.core.post(.input(.commitAwaited(at: peer, byWriters: true)))
+  /// Tells all followers at once what is committed, if this node has appended the given entry.
+  package var announceCommit: @Sendable (LogID) -> Void {
+    { [weak core = self.core, id = self.id] in
+      if $0.leader.node == id { core?.post(.commitAwaited) }
+    }
   }
 
   /// Appends all envelopes or none, and waits until they are applied here.

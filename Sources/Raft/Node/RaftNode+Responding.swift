@@ -64,10 +64,6 @@ extension RaftNode {
   ) async throws(RequestError) -> ReadBarrierResponse {
     // Half of the sender's timeout, so that it receives the response that no quorum confirmed.
     let limit = self.configuration.electionTimeoutMin / 2
-    // A host delays commit notices for long, and the read would have to wait for one.
-    if self.hosting != nil {
-      self.core.post(.input(.commitAwaited(at: contact.sender, byWriters: false)))
-    }
     return try await self.ask {
       ReadIndexPeerRequest(request: request, limit: limit, contact: contact, reply: $0)
     }

@@ -66,7 +66,11 @@ struct ReadIndexPeerRequest: PeerRequest {
   }
 
   func response(in response: Response, of driver: inout EngineDriver) -> ReadBarrierResponse? {
-    switch response {
+    // The sender may not have been told yet that the read index is committed.
+    if case .readable = response {
+      driver.step(.commitAwaited(at: self.contact.sender, byWriters: false))
+    }
+    return switch response {
     // The lease held after the request arrived, so it may safely expire before the response does.
     case .readable(let barrier, _): .granted(barrier)
     case .readRejected(.notLeader): .notLeader(driver.engine.vote)

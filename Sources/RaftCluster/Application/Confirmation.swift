@@ -118,6 +118,15 @@ package indirect enum ApplicationEntry: Hashable, Sendable {
   case removal(Stamp)
   /// An operator ends the pause before the next attempt of this side effect.
   case retry(Stamp)
+
+  /// Whether it puts the actions of commands into effect.
+  var confirmsActions: Bool {
+    switch self {
+    case .confirmation(let confirmation): confirmation.causes.contains { $0.actions != [] }
+    case .part(let part): part.isLast
+    case .attempt, .interruption, .removal, .retry: false
+    }
+  }
 }
 
 extension ApplicationState {

@@ -74,11 +74,12 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
   /// - Parameter mayCopyBase: Whether all members are known to apply effects.
   @discardableResult
   func perform(
-    _ work: EffectJob.Work, version: Int, as leadership: LeaderID, mayCopyBase: Bool
+    _ work: EffectJob.Work, version: Int, as leadership: LeaderID, forwarders: [NodeID] = [],
+    mayCopyBase: Bool
   ) async throws(WriteError) -> AppliedCommands {
     let reply = Promise<Result<AppliedCommands, WriteError>>()
     var job = EffectJob(work, version: version, as: leadership) { reply.fulfill($0) }
-    job.mayCopyBase = mayCopyBase
+    (job.forwarders, job.mayCopyBase) = (forwarders, mayCopyBase)
     if let rejection = self.queue.add(job) { throw rejection }
     self.wake()
     return try await reply.wait().get()

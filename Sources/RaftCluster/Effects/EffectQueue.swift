@@ -20,6 +20,8 @@ package struct EffectJob: Sendable {
   let complete: @Sendable (Result<AppliedCommands, WriteError>) -> Void
   /// Whether all members were known to apply effects when the job came.
   var mayCopyBase = false
+  /// The peers at which its writers wait.
+  var forwarders: [NodeID] = []
 
   init(
     _ work: Work, version: Int, as leadership: LeaderID,
@@ -47,6 +49,8 @@ final class JobGroup: Sendable {
       isPreparatory ?? jobs.isEmpty, Guarded(jobs.map { ($0, []) })
     )
   }
+
+  var forwarders: [NodeID] { self.jobs.withLock { $0.flatMap(\.job.forwarders) } }
 
   func add(_ job: EffectJob) { self.jobs.withLock { $0.append((job, [])) } }
 

@@ -298,7 +298,8 @@ final class EffectSequencer: @unchecked Sendable {
         continue
       }
       return (
-        PreparedEntries(.init(envelopes), version: job.version, as: leadership),
+        PreparedEntries(
+          .init(envelopes), version: job.version, as: leadership, forwarders: job.forwarders),
         Proposal(envelopes, number: nil, JobGroup([job]), isLast: true)
       )
     }
@@ -383,8 +384,9 @@ final class EffectSequencer: @unchecked Sendable {
     self.nextIndex = context.logID.index + entries.count
     (self.lastNumber, self.remainder) = (entry.number, isLast ? nil : rest)
     self.queue.noteUnfinished(self.remainder?.group)
-    return (
-      PreparedEntries(.init(entries), version: rest.version, as: context.logID.leader), proposal
-    )
+    let prepared = PreparedEntries(
+      .init(entries), version: rest.version, as: context.logID.leader,
+      forwarders: isLast ? rest.group.forwarders : [])
+    return (prepared, proposal)
   }
 }

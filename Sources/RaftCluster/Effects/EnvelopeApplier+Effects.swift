@@ -19,6 +19,8 @@ extension EnvelopeApplier {
   /// Stores the keys and applies the actions of the writes, and responds to those of this server.
   private func finish(_ writes: [EffectEntry.Write], in last: ApplyContext) throws {
     var responses = exchange(&self.state.responses, with: [])[...]
+    var hasEvents = false
+    defer { if hasEvents { self.announceCommit(last.logID) } }
     for (offset, write) in writes.enumerated() {
       let (envelope, response) = (write.envelope, responses.prefix(write.responseLength))
       responses = responses.dropFirst(write.responseLength)
@@ -35,6 +37,7 @@ extension EnvelopeApplier {
       if write.actionsLength > 0 {
         let actions = try [Action](decoding: Array(responses.prefix(write.actionsLength)))
         responses = responses.dropFirst(write.actionsLength)
+        for case .publish in actions { hasEvents = true }
         try self.requireApplication().add(
           Cause(
             index: LogIndex(index), time: last.timestamp, timer: timer?.origin, actions: actions),

@@ -11,6 +11,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   let signals = CoordinationSignals()
   /// Called when the first key is stored, also after a time without any; set before the node runs.
   var onKeys: @Sendable () -> Void = {}
+  /// Called for an entry that subscribers or waiters at followers need; set before the node runs.
+  var announceCommit: @Sendable (LogID) -> Void = { _ in }
   let outbox: Outbox
   /// `nil` unless the machine is a ``RaftApplication``.
   let application: ApplicationService?
@@ -123,13 +125,18 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
       if envelope.origin == 0 { try application.checkNumber(of: report.effect) }
       return .applied(application.apply(report, at: context.timestamp))
     }
-    if let entry = envelope.entry { return .applied(try self.apply(entry, at: context.timestamp)) }
+    if let entry = envelope.entry {
+      if entry.confirmsActions { self.announceCommit(context.logID) }
+      return .applied(try self.apply(entry, at: context.timestamp))
+    }
     guard let command = envelope.coordination else { return nil }
     guard !envelope.isExtension else {
       return .applied(self.state.coordination.extend(command, at: context.timestamp))
     }
     let response = self.state.coordination.apply(command, in: context)
-    self.signals.noteApplied(response, to: self.state.coordination)
+    if self.signals.noteApplied(response, to: self.state.coordination) {
+      self.announceCommit(context.logID)
+    }
     return .applied(response)
   }
 

@@ -1,4 +1,17 @@
 package import Raft
+import RaftSessions
+
+/// A write that a client has sent.
+package struct ClientWrite<Command> {
+  let command: Command
+  /// What the command was decoded from.
+  let bytes: [UInt8]
+  let key: String?
+
+  package init(_ command: Command, decodedFrom bytes: [UInt8], key: String?) {
+    (self.command, self.bytes, self.key) = (command, bytes, key)
+  }
+}
 
 // What a server needs for the writes of processes that are no members.
 extension Forwarding {
@@ -12,6 +25,88 @@ extension Forwarding {
 
   /// The coder of the machine's responses.
   package static var responseCoder: ResponseCoder<Machine.Response> { .make(for: Machine.self) }
+
+  /// Writes commands of which each succeeds or fails by itself, and returns their encoded responses.
+  ///
+  /// A key is stored with the hash of this build's encoding, so it does not matter which build of a client
+  /// retries, or whether a server does.
+  package func write(ofClient writes: [ClientWrite<Machine.Command>], within limit: Duration) async
+    -> [Result<[UInt8], ClusterError>]
+  {
+    let deadline = self.node.clock.deadline(in: limit)
+    var results = await self.attempt(writes, usingTheirBytes: false, until: deadline)
+    // The first attempt may have reached a server of the client's build, before an upgrade.
+    let reused = results.indices.filter {
+      if case .failure(.keyReused) = results[$0] { true } else { false }
+    }
+    guard !reused.isEmpty else { return results }
+    let again = await self.attempt(
+      reused.map { writes[$0] }, usingTheirBytes: true, until: deadline)
+    for (position, result) in zip(reused, again) { results[position] = result }
+    return results
+  }
+
+  private func attempt(
+    _ writes: [ClientWrite<Machine.Command>], usingTheirBytes: Bool, until deadline: Deadline
+  ) async -> [Result<[UInt8], ClusterError>] {
+    var results = [Result<[UInt8], ClusterError>](repeating: .success([]), count: writes.count)
+    let hasKeys = writes.contains { $0.key != nil }
+    let keysMax = hasKeys ? await self.keys?.limit(for: self.applier.gauge) : nil
+    let rejections = await self.rejections(of: writes, within: deadline.remaining)
+    var (calls, positions) = ([EncodedCall](), [Int]())
+    for (position, write) in writes.enumerated() {
+      do throws(ClusterError) {
+        if let error = rejections[position] { throw self.counting(error) }
+        calls.append(
+          try self.prepare(
+            write.command, key: write.key, keysMax: keysMax, decodedFrom: write.bytes,
+            fingerprint: usingTheirBytes ? write.bytes.withUnsafeBytes(Fingerprint.of) : nil))
+        positions.append(position)
+      } catch {
+        results[position] = .failure(error)
+      }
+    }
+    let outcomes = await self.outbox.submit(calls, within: deadline.remaining)
+    for (index, position) in positions.enumerated() {
+      do throws(ClusterError) {
+        let response =
+          if self.needsPlainWrite(calls[index], after: outcomes[index]) {
+            try await self.writePlain([writes[position].command], within: deadline.remaining)[0]
+          } else {
+            try self.coder.response(in: outcomes[index])
+          }
+        guard let bytes = self.coder.bytes(of: response) else {
+          throw ClusterError(
+            .responseDiscarded, "the command took effect, but its response cannot be encoded")
+        }
+        results[position] = .success(bytes)
+      } catch {
+        results[position] = .failure(error)
+      }
+    }
+    return results
+  }
+
+  /// The errors of the writes that the application has no room for, by their positions.
+  private func rejections(of writes: [ClientWrite<Machine.Command>], within limit: Duration) async
+    -> [Int: ClusterError]
+  {
+    guard let application else { return [:] }
+    var errors: [Int: ClusterError] = [:]
+    for (position, write) in writes.enumerated() {
+      errors[position] = application.rejection(areOfClient: true) {
+        [commandName(of: write.command)]
+      }
+    }
+    let keys = errors.keys.compactMap { writes[$0].key }
+    guard !keys.isEmpty else { return errors }
+    do {
+      let applied = try await self.appliedKeys(among: keys, within: limit)
+      return errors.filter { writes[$0.key].key.map(applied.contains) != true }
+    } catch {
+      return errors.mapValues { _ in error }
+    }
+  }
 }
 
 extension ResponseCoder {

@@ -35,6 +35,14 @@ extension Forwarding {
     return await self.propose(ForwardedBatch(first, as: leadership))
   }
 
+  /// Notices raises until confirmations have begun; every turn of the node wakes this task.
+  func watchVersion() async {
+    for await _ in self.node.metricsUpdates {
+      guard self.application?.isConfirming.load(ordering: .relaxed) == false else { return }
+      self.noteVersion()
+    }
+  }
+
   /// Notices a raise of the version, as opposed to an old one that this replica receives late.
   func noteVersion() {
     guard let application, !application.isConfirming.load(ordering: .relaxed) else { return }
@@ -51,9 +59,4 @@ extension Forwarding {
       _ = await self.beginConfirming(as: leadership)
     }
   }
-}
-
-extension Metrics {
-  /// The version in force, once the replica has caught up.
-  var currentVersion: Int? { self.hasCaughtUp ? self.machineVersion : nil }
 }

@@ -18,10 +18,7 @@ extension Forwarding {
         ? await Task(executorPreference: self.node.clock.taskExecutor) {
           Self.check(batch, metrics)
         }.value : Self.check(batch, metrics)
-      if rejection == nil {
-        self.node.expectWrites(forwardedBy: batch.sender)
-        rejection = await self.append(batch)
-      }
+      if rejection == nil { rejection = await self.append(batch, forwarders: [batch.sender]) }
       reply.fulfill(rejection.map { .rejected($0) } ?? .accepted)
     }
     return await reply.wait().bytes
@@ -48,16 +45,16 @@ extension Forwarding {
   }
 
   /// Appends a batch; returns the reason if it never enters the log.
-  func append(_ batch: ForwardedBatch) async -> ClusterError? {
+  func append(_ batch: ForwardedBatch, forwarders: [NodeID] = []) async -> ClusterError? {
     if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
       return error
     }
     if let error = await self.beginConfirming(as: batch.leadership) { return error }
-    return await self.propose(batch)
+    return await self.propose(batch, forwarders: forwarders)
   }
 
   /// The same without preparations for an application.
-  func propose(_ batch: ForwardedBatch) async -> ClusterError? {
+  func propose(_ batch: ForwardedBatch, forwarders: [NodeID] = []) async -> ClusterError? {
     do throws(WriteError) {
       if !self.node.allowsEnvelopes {
         let lacking = try await self.node.allowEnvelopes(as: batch.leadership)
@@ -66,9 +63,11 @@ extension Forwarding {
       if let pipeline {
         try await pipeline.perform(
           .envelopes(batch.envelopes.payloads), version: batch.version, as: batch.leadership,
-          mayCopyBase: await self.mayCopyBase(pipeline))
+          forwarders: forwarders, mayCopyBase: await self.mayCopyBase(pipeline))
       } else {
-        try await self.node.append(batch.entries)
+        var entries = batch.entries
+        entries.forwarders = forwarders
+        try await self.node.append(entries)
       }
       return nil
     } catch {

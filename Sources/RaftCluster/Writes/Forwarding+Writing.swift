@@ -6,18 +6,15 @@ import Synchronization
 extension Forwarding {
   package func write(
     _ command: Machine.Command, key: String? = nil, fence: WriteEnvelope.Fence? = nil,
-    isOfClient: Bool = false, within limit: Duration
+    within limit: Duration
   ) async throws(ClusterError) -> Machine.Response {
     var limit = limit
-    if let error = self.application?.rejection(
-      areOfClient: isOfClient, of: { [commandName(of: command)] })
-    {
-      // The retry of a write that took effect adds nothing, and must get its response.
-      guard let key else { throw self.counting(error) }
-      let deadline = self.node.clock.now() + limit
-      try await self.node.read(.linearizable, retryingFor: limit) { _ in }
-      guard await self.hasAppliedKey(key: key) else { throw self.counting(error) }
-      limit = deadline - self.node.clock.now()
+    if let error = self.application?.rejection(of: { [commandName(of: command)] }) {
+      let deadline = self.node.clock.deadline(in: limit)
+      guard let key, try await self.appliedKeys(among: [key], within: limit) == [key] else {
+        throw self.counting(error)
+      }
+      limit = deadline.remaining
     }
     let keysMax = key == nil ? nil : await self.keys?.limit(for: self.applier.gauge)
     let call = try self.prepare(command, key: key, keysMax: keysMax, fence: fence)
@@ -26,6 +23,15 @@ extension Forwarding {
       return try self.coder.response(in: outcome)
     }
     return try await self.writePlain([command], within: limit)[0]
+  }
+
+  /// The keys of writes that have taken effect; a retry of those adds nothing, and passes a full backlog.
+  func appliedKeys(among keys: [String], within limit: Duration) async throws(ClusterError)
+    -> Set<String>
+  {
+    try await self.node.read(.linearizable, retryingFor: limit) { _ in
+      Set(keys.filter { self.applier.state.keys.record(of: $0, at: self.applier.time) != nil })
+    }
   }
 
   package func write(contentsOf commands: [Machine.Command], within limit: Duration)
@@ -50,7 +56,7 @@ extension Forwarding {
     return try await self.writePlain(commands, within: limit)
   }
 
-  private func writePlain(_ commands: [Machine.Command], within limit: Duration)
+  func writePlain(_ commands: [Machine.Command], within limit: Duration)
     async throws(ClusterError) -> [Machine.Response]
   {
     let clock = self.node.clock
@@ -87,7 +93,7 @@ extension Forwarding {
   /// Whether to write without envelopes: beside older releases, the leader still takes that.
   ///
   /// Any other failure is final, and is counted.
-  private func needsPlainWrite(_ call: EncodedCall, after outcome: Outbox.Outcome) -> Bool {
+  func needsPlainWrite(_ call: EncodedCall, after outcome: Outbox.Outcome) -> Bool {
     guard case .failed(let error) = outcome else { return false }
     let isPlain =
       error.kind == .unsupported && self.node.isLeader
@@ -98,7 +104,7 @@ extension Forwarding {
   }
 
   /// Tells the monitor of an error, unless the writer has caused it.
-  private func counting(_ error: ClusterError) -> ClusterError {
+  func counting(_ error: ClusterError) -> ClusterError {
     let reason: WriteMonitor.Reason? =
       switch error.kind {
       case .unavailable: .unavailable
@@ -112,10 +118,17 @@ extension Forwarding {
     return error
   }
 
+  /// Checks a command, and encodes it behind its envelope.
+  ///
   /// It is not inlined, so that a waiting writer does not keep its variables.
+  ///
+  /// - Parameters:
+  ///   - source: The bytes from which the command was decoded, if it was.
+  ///   - fingerprint: Takes the place of the hash of this build's encoding.
   @inline(never)
-  private func prepare(
-    _ command: Machine.Command, key text: String?, keysMax: Int?, fence: WriteEnvelope.Fence?
+  func prepare(
+    _ command: Machine.Command, key text: String?, keysMax: Int?, fence: WriteEnvelope.Fence? = nil,
+    decodedFrom source: [UInt8]? = nil, fingerprint: UInt64? = nil
   ) throws(ClusterError) -> EncodedCall {
     let version = try self.admit(command)
     var envelope = WriteEnvelope(fence: fence)
@@ -132,20 +145,29 @@ extension Forwarding {
         .unsupported, "idempotency keys need a positive ServerOptions.keyLifetime and keyCountMax")
     }
     self.warnOfUncodableResponse()
-    var canonical = PayloadWriter()
-    canonical.isCanonical = true
-    canonical.encode(command, of: Machine.self)
+    let canonical = Self.canonicalForm(of: command, decodedFrom: source)
     envelope.key = WriteEnvelope.Key(
-      text: text, fingerprint: canonical.bytes.withUnsafeBytes(Fingerprint.of),
+      text: text, fingerprint: fingerprint ?? canonical.bytes.withUnsafeBytes(Fingerprint.of),
       lifetime: self.keyLifetime, keysMax: keysMax)
+    // The canonical form of a SQL command lacks the version of SQLite, which its replicas compare.
+    let isComplete = self.pipeline == nil || !self.runsCommandsOnEveryReplica
     return try self.encode(1, in: envelope, version: version) { writer, _ in
-      // The canonical form of a SQL command lacks the version of SQLite.
-      if canonical.rejection == nil, !writer.writesLegacyEncoding, self.pipeline == nil {
+      if canonical.rejection == nil, !writer.writesLegacyEncoding, isComplete {
         writer.write(canonical.bytes)
       } else {
         writer.encode(command, of: Machine.self)
       }
     }
+  }
+
+  /// Encodes a command so that equal ones have equal bytes, and reads it back unless that is its source.
+  private static func canonicalForm(of command: Machine.Command, decodedFrom source: [UInt8]?)
+    -> PayloadWriter
+  {
+    var writer = PayloadWriter()
+    writer.isCanonical = true
+    writer.encode(command, of: Machine.self, decodedFrom: source)
+    return writer
   }
 
   /// Encodes commands behind copies of an envelope.
@@ -167,7 +189,7 @@ extension Forwarding {
 }
 
 extension ResponseCoder {
-  fileprivate func response(in outcome: Outbox.Outcome) throws(ClusterError) -> Value {
+  func response(in outcome: Outbox.Outcome) throws(ClusterError) -> Value {
     switch outcome {
     case .failed(let error): throw error
     case .applied(let response):

@@ -89,6 +89,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       EffectPipeline(node, $0, applier, caller: caller, on: executor)
     }
     sender.forwarding = self
+    self.applier.announceCommit = node.announceCommit
     if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }
     if self.application != nil { self.outbox.requireState() }
     node.handleEnvelopes(with: self.applier, from: sender)
@@ -131,9 +132,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         for await case let pause? in self.node.watch(\.pause) { self.close("\(pause)") }
       }
       group.addTask { await self.versions.run(beside: self.node) }
-      if self.application != nil {
-        group.addTask { for await _ in self.node.watch(\.currentVersion) { self.noteVersion() } }
-      }
+      if self.application != nil { group.addTask { await self.watchVersion() } }
       for await vote in self.node.watch(\.vote) { self.follow(vote) }
       self.close()
       group.cancelAll()

@@ -115,19 +115,40 @@ final class Outbox: Sendable {
     return await testClock.attend { await self.queue(call, limit) }
   }
 
+  /// Queues calls that succeed or fail each by itself, and waits for all their outcomes.
+  func submit(_ calls: [EncodedCall], within limit: Duration) async -> [Outcome] {
+    guard !calls.isEmpty else { return [] }
+    return await self.wait(within: limit) { id, deadline, writer in
+      let group = CallGroup(count: calls.count, writer: writer)
+      self.add { add in
+        for (position, call) in calls.enumerated() {
+          let writer = WaitingWrite.Writer.member(of: group, at: position)
+          add(WaitingWrite(call, id: id, deadline: deadline, writer: writer), call.entries)
+        }
+      }
+    }
+  }
+
   @inline(__always)
   private func queue(_ call: EncodedCall, _ limit: Duration) async -> Outcome {
+    await self.wait(within: limit) { id, deadline, writer in
+      self.add { add in
+        add(WaitingWrite(call, id: id, deadline: deadline, writer: .task(writer)), call.entries)
+      }
+    }
+  }
+
+  /// Suspends a writer; the body queues its calls under an ID, by which a cancellation finds them.
+  @inline(__always)
+  private func wait<Value: Sendable>(
+    within limit: Duration,
+    _ body: (_ id: UInt64, Instant, UnsafeContinuation<Value, Never>) -> Void
+  ) async -> Value {
     let (id, deadline) = (
       self.lastID.wrappingAdd(1, ordering: .relaxed).newValue, self.clock.now() + limit
     )
     return await withTaskCancellationHandler {
-      await withUnsafeContinuation { writer in
-        do throws(ClusterError) {
-          try self.add(WaitingWrite(call, id: id, deadline: deadline, writer: writer), call.entries)
-        } catch {
-          writer.resume(returning: .failed(error))
-        }
-      }
+      await withUnsafeContinuation { body(id, deadline, $0) }
     } onCancel: {
       // The runtime holds the task's lock here, which resuming the writer under ours also takes.
       Task(executorPreference: self.clock.taskExecutor) {
@@ -136,21 +157,36 @@ final class Outbox: Sendable {
     }
   }
 
-  private func add(_ write: WaitingWrite, _ entries: EncodedEntries) throws(ClusterError) {
-    let (leadership, isFull, wasTicking) = try self.state.withLock { state throws(ClusterError) in
-      if let reason = state.closed ?? state.suspended { throw ClusterError(.unavailable, reason) }
-      guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
-      let bytesMax = min(self.bytesMax, state.writes.budget?.share ?? .max)
-      guard state.writes.count < Self.writesMax,
-        entries.bytes.count <= bytesMax - state.writes.byteCount
-      else { throw ClusterError(WriteError.overloaded) }
+  /// Queues or rejects each call that the body passes to its argument, and then wakes the sender once.
+  @inline(__always)
+  private func add(_ body: (_ add: (WaitingWrite, EncodedEntries) -> Void) -> Void) {
+    let (leadership, isFull, startsTicking) = self.state.withLock { state in
       let neededSender = state.needsSender
-      let isFull = state.writes.add(write, entries)
+      var isFull = false
+      body { write, entries in
+        if let error = self.rejection(of: entries, in: &state) {
+          write.writer?.resume(returning: .failed(error))
+        } else if state.writes.add(write, entries) {
+          isFull = true
+        }
+      }
       let wakes = (isFull || !neededSender) && state.needsSender
-      return (wakes ? state.leadership : nil, isFull, exchange(&state.isTicking, with: true))
+      let startsTicking = state.writes.count > 0 && !exchange(&state.isTicking, with: true)
+      return (wakes ? state.leadership : nil, isFull, startsTicking)
     }
     if let leadership { self.wake(leadership, isFull) }
-    if !wasTicking { self.startTicking() }
+    if startsTicking { self.startTicking() }
+  }
+
+  @inline(__always)
+  private func rejection(of entries: EncodedEntries, in state: inout State) -> ClusterError? {
+    if let reason = state.closed ?? state.suspended { return ClusterError(.unavailable, reason) }
+    guard !Task.isCancelled else { return ClusterError(.unavailable, "the task was cancelled") }
+    let bytesMax = min(self.bytesMax, state.writes.budget?.share ?? .max)
+    guard state.writes.count < Self.writesMax,
+      entries.bytes.count <= bytesMax - state.writes.byteCount
+    else { return ClusterError(WriteError.overloaded) }
+    return nil
   }
 
   private func startTicking() {

@@ -1,4 +1,5 @@
 import Raft
+import RaftConcurrency
 
 /// The commands of one call, ready for the log.
 struct EncodedCall: Sendable {
@@ -13,7 +14,19 @@ struct EncodedCall: Sendable {
 
 /// A call that waits in the ``Outbox``.
 struct WaitingWrite: Sendable {
-  typealias Writer = UnsafeContinuation<Outbox.Outcome, Never>
+  /// Who gets the outcome.
+  enum Writer: Sendable {
+    case task(UnsafeContinuation<Outbox.Outcome, Never>)
+    /// The call has this position among several for which one task waits.
+    case member(of: CallGroup, at: Int)
+
+    func resume(returning outcome: Outbox.Outcome) {
+      switch self {
+      case .task(let continuation): continuation.resume(returning: outcome)
+      case .member(let group, let position): group.complete(position, with: outcome)
+      }
+    }
+  }
 
   /// Identifies it when its task is cancelled.
   let id: UInt64
@@ -37,6 +50,27 @@ struct WaitingWrite: Sendable {
 
   /// The entries that are not applied.
   var rest: Range<Int> { self.range.suffix(self.commandCount - self.outcomes.count) }
+}
+
+/// Independent calls, whose writer is resumed when the last one has ended.
+final class CallGroup: Sendable {
+  private let writer: UnsafeContinuation<[Outbox.Outcome], Never>
+  private let state: Guarded<(outcomes: [Outbox.Outcome], openCount: Int)>
+
+  init(count: Int, writer: UnsafeContinuation<[Outbox.Outcome], Never>) {
+    precondition(count > 0, "a group without calls would never end")
+    self.writer = writer
+    self.state = Guarded((Array(repeating: .several([]), count: count), count))
+  }
+
+  fileprivate func complete(_ position: Int, with outcome: Outbox.Outcome) {
+    let outcomes = self.state.withLock { state in
+      state.outcomes[position] = outcome
+      state.openCount -= 1
+      return state.openCount == 0 ? state.outcomes : nil
+    }
+    if let outcomes { self.writer.resume(returning: outcomes) }
+  }
 }
 
 /// Calls whose entries are in one buffer, and enter the log together.

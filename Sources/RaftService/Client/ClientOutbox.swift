@@ -43,14 +43,30 @@ final class ClientOutbox: Sendable {
     var batch = ClientBatch()
     var byteCount = 0
     let outcome = Promise<Outcome>()
+    /// Whether it waits for the response to another batch.
+    var isDelayed = false
   }
 
-  /// How long a batch waits for further writes while two others have no response.
+  private struct State {
+    var open: [Open] = []
+    var inFlight = 0
+
+    /// Removes a batch in order to send it.
+    mutating func take(where isWanted: (Open) -> Bool) -> Open? {
+      guard let index = self.open.firstIndex(where: isWanted) else { return nil }
+      self.inFlight += 1
+      return self.open.remove(at: index)
+    }
+  }
+
+  /// While this many batches have no response, the next one waits for further writes.
+  private static let inFlightMax = 2
+  /// The longest such wait.
   private static let delay = Duration.milliseconds(1)
 
   private let clock: any NodeClock
   private let executor: (any TaskExecutor)?
-  private let state = Guarded<(open: [Open], inFlight: Int)>(([], 0))
+  private let state = Guarded(State())
 
   init(clock: any NodeClock, on executor: (any TaskExecutor)?) {
     (self.clock, self.executor) = (clock, executor ?? clock.taskExecutor)
@@ -79,16 +95,25 @@ final class ClientOutbox: Sendable {
     return (position, outcome)
   }
 
-  /// Sends a batch with the writes that have joined it while this task was being scheduled.
+  /// Sends a batch with the writes that have joined it while this task was being scheduled, and then
+  /// each batch that has waited for this response.
   private func flush(_ outcome: Promise<Outcome>, _ send: Send) async {
-    if self.state.withLock({ $0.inFlight >= 2 }) { await self.clock.sleep(for: Self.delay) }
-    let open = self.state.withLock { state in
-      state.inFlight += 1
-      return state.open.firstIndex { $0.outcome === outcome }.map { state.open.remove(at: $0) }
+    let isDelayed = self.state.withLock { state in
+      guard state.inFlight >= Self.inFlightMax,
+        let index = state.open.firstIndex(where: { $0.outcome === outcome })
+      else { return false }
+      state.open[index].isDelayed = true
+      return true
     }
-    guard let open else { preconditionFailure("a batch is sent twice") }
-    let result = await send(open.attempt, open.batch)
-    self.state.withLock { $0.inFlight -= 1 }
-    outcome.fulfill(result)
+    if isDelayed { await self.clock.sleep(for: Self.delay) }
+    var next = self.state.withLock { $0.take { $0.outcome === outcome } }
+    while let open = next {
+      let result = await send(open.attempt, open.batch)
+      next = self.state.withLock { state in
+        state.inFlight -= 1
+        return state.inFlight < Self.inFlightMax ? state.take(where: \.isDelayed) : nil
+      }
+      open.outcome.fulfill(result)
+    }
   }
 }

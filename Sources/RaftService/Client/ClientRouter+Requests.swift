@@ -1,7 +1,21 @@
 import Raft
 import RaftCluster
+import RaftPlatform
 
 extension ClientRouter {
+  /// A printable key of 90 random bits, short enough to need no memory of its own.
+  ///
+  /// A counter, or random bytes that were fetched ahead, would give equal keys in the clones of a process.
+  static func makeKey() -> String {
+    let length = 15
+    return String(unsafeUninitializedCapacity: length) { text in
+      precondition(
+        raft_fill_random(text.baseAddress, length) == 0, "the system has no random bytes")
+      for index in 0..<length { text[index] = UInt8(ascii: "0") + text[index] & 63 }
+      return length
+    }
+  }
+
   /// A job, and what its attempts have shown.
   struct Request {
     let job: Job

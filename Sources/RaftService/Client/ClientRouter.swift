@@ -223,9 +223,7 @@ final class ClientRouter: Sendable {
       // Without a key, this is the only attempt that can be in doubt.
       limit = min(lifetime > .zero ? limit : request.deadline.end - now, allowance)
       if key == nil, lifetime > .zero, request.generatedKey == nil {
-        // A counter would give equal keys in the clones of a process.
-        func part() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
-        request.generatedKey = part() + "-" + part()
+        request.generatedKey = Self.makeKey()
       }
       let write = ClientBatch.Write(
         key: key ?? (lifetime > .zero ? request.generatedKey : nil), command: request.payload)

@@ -50,7 +50,7 @@ extension ReplicatedQuery {
 }
 
 /// A machine whose queries run beside its commands, and not on the machine itself.
-package protocol DatabaseMachine {
+package protocol DatabaseMachine: SendableMetatype {
   /// The application that lists its queries.
   static var queryApplication: (any RaftApplication.Type)? { get }
 

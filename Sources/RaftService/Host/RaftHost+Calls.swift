@@ -35,6 +35,7 @@ extension RaftHost: GroupHost {
     self.heartbeats.register(in: &table)
     self.network.serve(GroupCalls(table, self.heartbeats))
     self.registry.host = self
+    self.registry.serveClients(by: ClientFrontend(at: self.registry, for: .groups(self.group)))
   }
 
   func registerOperatorCalls(in table: inout ServiceTable) {

@@ -127,17 +127,17 @@ struct HeldWritesTests {
     }
     var batch = Mailbox.Batch()
     write(10)
-    #expect(!mailbox.take(into: &batch, pendingBytes: 0, holdingWrites: true))
+    #expect(!mailbox.take(into: &batch, under: .init(holdsWrites: true)))
     #expect(mailbox.post(.input(.elapsed)) == nil)
-    #expect(mailbox.take(into: &batch, pendingBytes: 0, holdingWrites: true))
+    #expect(mailbox.take(into: &batch, under: .init(holdsWrites: true)))
     #expect((batch.events.count, batch.writes.ends) == (1, []))
     batch.events = []
     write(1 << 19)
-    #expect(mailbox.take(into: &batch, pendingBytes: 0, holdingWrites: true))
+    #expect(mailbox.take(into: &batch, under: .init(holdsWrites: true)))
     #expect(batch.writes.ends.count == 2)
     batch.writes.removeAll()
     write(10)
-    #expect(mailbox.take(into: &batch, pendingBytes: 0))
+    #expect(mailbox.take(into: &batch))
     #expect(batch.writes.ends == [10])
   }
 }

@@ -224,7 +224,7 @@ struct MeasuringTests {
         ) { writer, _ in writer.write([1]) }
       }
       var batch = Mailbox.Batch()
-      #expect(mailbox.take(into: &batch, pendingBytes: 0))
+      #expect(mailbox.take(into: &batch))
       #expect(batch.writes.ends.count == 10)
       #expect(batch.writes.opened == (isTimed ? Instant(nanoseconds: 7) : nil))
     }

@@ -1,0 +1,295 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftTCPTransport
+
+/// Handles the calls of ``RaftClient``s; the port has checked their credentials.
+protocol ClientResponder: Sendable {
+  func respond(to body: [UInt8], from application: String?) async -> [UInt8]
+}
+
+/// Admits the requests of clients to a server or a host, and passes each to a replica.
+///
+/// `Owner` is the machine of the server by which clients know the cluster; for a host, the registry.
+final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientResponder {
+  /// Where requests go.
+  enum Replicas {
+    case single(RaftServer<Machine>)
+    /// Waits for the replica of a group, or throws the error that redirects the client.
+    case groups(@Sendable (String, Duration) async throws(ClusterError) -> RaftServer<Machine>)
+  }
+
+  /// A request whose header is decoded.
+  struct Call {
+    let header: ClientRequest
+    let payload: ArraySlice<UInt8>
+    let application: String?
+  }
+
+  let owner: RaftServer<Owner>
+  let machine = MachineCapabilities<Machine>()
+  let heldResponses = HeldResponses()
+  /// How many requests are being handled, by whether they wait for events.
+  let callCounts = Guarded<[Bool: Int]>([:])
+  private let replicas: Replicas
+
+  init(at owner: RaftServer<Owner>, for replicas: Replicas) {
+    (self.owner, self.replicas) = (owner, replicas)
+  }
+
+  /// It is inlined, so that reading one option does not copy all.
+  @inline(__always) var options: ServerOptions { self.owner.shared.options }
+  var clock: any NodeClock { self.owner.node.clock }
+
+  func respond(to body: [UInt8], from application: String?) async -> [UInt8] {
+    // Long commands are not decoded on the thread that sends heartbeats.
+    let background = self.clock.workExecutor ?? globalConcurrentExecutor
+    return await onExecutor(body.count > 1 << 16 ? background : nil) {
+      do throws(ClusterError) {
+        return ClientMessage(
+          header: ClientReply(), payload: try await self.admit(body, application)
+        ).bytes
+      } catch {
+        return ClientMessage(header: ClientReply(error: error)).bytes
+      }
+    }
+  }
+
+  private func admit(_ body: [UInt8], _ application: String?) async throws(ClusterError) -> [UInt8]
+  {
+    guard self.options.allowsClients else {
+      throw ClusterError(
+        .unsupported, "the server does not allow clients: set ServerOptions.allowsClients")
+    }
+    let start = body.prefix(ClientRequest.bytesMax)
+    let head = self.decoding { try? ClientMessage<ClientRequest>(Array(start)) }
+    guard let head else {
+      throw ClusterError(
+        .unsupported,
+        "the server cannot decode the request: upgrade it, or keep keys and names below 64 KiB")
+    }
+    let call = Call(
+      header: head.header, payload: body.dropFirst(start.count - head.payload.count),
+      application: application)
+    try self.checkFilters(.connect, of: call)
+    if case .rest(let token) = call.header.action, let rest = self.heldResponses.take(token) {
+      return self.heldResponses.reply(with: rest, on: self.clock).bytes
+    }
+    guard self.owner.replica.stopping.current == nil else { throw .stopping }
+    let cluster = try self.check(call.header.target)
+    // Each waiting request holds a connection, and the members need some of the port's, too.
+    let isPoll = if case .events = call.header.action { true } else { false }
+    let countMax = max(self.options.transport.connectionsMax / (isPoll ? 2 : 4), 1)
+    let count = self.callCounts.withLock { counts in
+      counts[isPoll, default: 0] += 1
+      return counts[isPoll, default: 0]
+    }
+    defer { self.callCounts.withLock { $0[isPoll, default: 0] -= 1 } }
+    guard count <= countMax || self.options.makeTransport != nil else {
+      throw ClusterError(
+        .overloaded,
+        "\(countMax) \(isPoll ? "subscriptions" : "requests") of clients are waiting: raise "
+          + "ServerOptions.transport.connectionsMax")
+    }
+    return try await self.route(call, in: cluster)
+  }
+
+  /// Returns the ID of the cluster, unless the client is meant for other servers.
+  private func check(_ target: ClientRequest.Target) throws(ClusterError) -> String {
+    if let name = target.clusterName, name != self.options.clusterName {
+      let own = self.options.clusterName.map { "is named '\($0)'" } ?? "has no name"
+      throw ClusterError(.unsupported, "the server's cluster \(own), not '\(name.prefix(128))'")
+    }
+    if let name = target.machine, name != self.machine.name,
+      !self.options.clientMachineNames.contains(name)
+    {
+      throw ClusterError(
+        .unsupported,
+        "the server runs \(self.machine.name), not \(name.prefix(200)): correct the peers, or list a "
+          + "former name in ServerOptions.clientMachineNames")
+    }
+    switch (self.replicas, target.group) {
+    case (.single, _?): throw ClusterError(.unsupported, "the server has no groups")
+    case (.groups, nil): throw ClusterError(.unsupported, "the server is a host: name a group")
+    case (.single, nil), (.groups, _?): break
+    }
+    guard let id = self.owner.node.metrics.cluster else {
+      throw ClusterError(.unavailable, "the server has not joined a cluster yet")
+    }
+    // An unsafe recovery continues the cluster, but the client must see in a greeting that it is no copy.
+    let cluster = "\(ClusterID(high: id.high, low: id.low))"
+    guard target.cluster ?? cluster == cluster else { throw .otherCluster }
+    guard id.generation <= target.generation ?? .max else { throw .tooLate }
+    return cluster
+  }
+
+  /// Finds the replica for a call, and serves it there.
+  private func route(_ call: Call, in cluster: String) async throws(ClusterError) -> [UInt8] {
+    let (header, owner) = (call.header, self.owner)
+    switch self.replicas {
+    case .single(let replica):
+      return try await self.serve(call, at: replica, in: cluster, within: header.limit)
+    case .groups where header.action == .greet && header.knownCluster ?? cluster != cluster:
+      return [UInt8](encoding: try await owner.greeting(of: cluster, at: owner))
+    case .groups(let find):
+      let deadline = self.clock.deadline(in: header.limit)
+      let replica = try await find(header.target.group ?? "", header.limit)
+      return try await self.serve(call, at: replica, in: cluster, within: deadline.remaining)
+    }
+  }
+
+  /// - Parameter limit: The time that is left, except for writes, whose limit counts from their departure.
+  private func serve(
+    _ call: Call, at replica: RaftServer<Machine>, in cluster: String, within limit: Duration
+  ) async throws(ClusterError) -> [UInt8] {
+    switch call.header.action {
+    case .greet:
+      var greeting = try await replica.greeting(of: cluster, at: self.owner)
+      // Any other host can redirect the client after the group has moved.
+      if case .groups = self.replicas {
+        let hosts = self.owner.membersWithReplicas.map(\.address)
+        greeting.servers += hosts.filter { !greeting.servers.contains($0) }
+      }
+      return [UInt8](encoding: greeting)
+    case .write(let key, let sentAt, let keyLifetime):
+      let write = ClientBatch.Write(key: key, command: Array(call.payload))
+      return try await self.write([write], of: call, at: replica, (sentAt, keyLifetime))[0].get()
+    case .writes(let sentAt, let keyLifetime):
+      let batch = try self.decode(Array(call.payload)) { try ClientBatch($0.bytes) }
+      let results = await self.write(batch.writes, of: call, at: replica, (sentAt, keyLifetime))
+      var reply = self.heldResponses.reply(with: results[...], on: self.clock)
+      if case let metrics = replica.node.metrics, let id = metrics.leader, id != metrics.id {
+        reply.leader = metrics.effectiveMembership.membership?.member(id)?.address ?? ""
+      }
+      return reply.bytes
+    // A rest that is held is served without a replica.
+    case .rest: throw ClusterError(.outcomeUnknown, "the server no longer holds the response")
+    case .query(let name, let isLocal):
+      return try await self.query(name, call, at: replica, isLocal ? .local : .linearizable, limit)
+    case .eventPosition:
+      try self.checkFilters(.subscribe, of: call)
+      return [UInt8](encoding: try await replica.replica.application.eventPosition(within: limit))
+    case .events(let position):
+      try self.checkFilters(.subscribe, of: call)
+      return EventBatch.bytes(of: try await replica.poll(after: position, within: limit))
+    }
+  }
+
+  // MARK: Writes
+
+  /// Writes those of the commands that pass all checks; one that is rejected fails no other.
+  private func write(
+    _ writes: [ClientBatch.Write], of call: Call, at replica: RaftServer<Machine>,
+    _ sent: (at: Int64, keyLifetime: Int64)
+  ) async -> [Result<[UInt8], ClusterError>] {
+    var results = [Result<[UInt8], ClusterError>](repeating: .success([]), count: writes.count)
+    var (admitted, positions) = ([ClientWrite<Machine.Command>](), [Int]())
+    let commands = self.decoding(for: replica) {
+      writes.map { write in
+        Result { () throws(ClusterError) in
+          try replica.checkLength(of: write.command.count)
+          return try self.decode(write.command, by: Machine.decode)
+        }
+      }
+    }
+    for (position, write) in writes.enumerated() {
+      do throws(ClusterError) {
+        let command = try commands[position].get()
+        try self.checkFilters(.write(self.machine.operation(command)), of: call)
+        admitted.append(ClientWrite(command, decodedFrom: write.command, key: write.key))
+        positions.append(position)
+      } catch {
+        results[position] = .failure(error)
+      }
+    }
+    guard !admitted.isEmpty else { return results }
+    do throws(ClusterError) {
+      try await self.machine.prepareForCommands(at: replica, within: call.header.limit / 2)
+      let limit = try replica.timeLeft(for: call.header, sent)
+      let outcomes = await replica.forwarding.write(ofClient: admitted, within: limit)
+      for (position, outcome) in zip(positions, outcomes) {
+        results[position] = outcome.mapError(replica.replica.explained)
+      }
+    } catch {
+      for position in positions { results[position] = .failure(error) }
+    }
+    return results
+  }
+
+  // MARK: Queries
+
+  private func query(
+    _ name: String, _ call: Call, at replica: RaftServer<Machine>, _ consistency: ReadConsistency,
+    _ limit: Duration
+  ) async throws(ClusterError) -> [UInt8] {
+    try replica.checkLength(of: call.payload.count)
+    let read = try self.machine.reader(ofQuery: name)
+    let query = try self.decoding(for: replica) { () throws(ClusterError) in
+      try self.decode(Array(call.payload), by: read)
+    }
+    try self.checkFilters(.query(query), of: call)
+    let result = try await self.machine.run(query, named: name, at: replica, consistency, limit)
+    guard case let most = self.options.transport.messageBytesMax, result.count > most - 1024 else {
+      return result
+    }
+    throw ClusterError(
+      .tooLarge,
+      "the result is too large: it has \(result.count) bytes, and a message at most \(most)")
+  }
+
+  // MARK: Checks
+
+  /// Applies the limits of a client's request to all that the body decodes.
+  private func decoding<Value, Failure>(
+    for replica: RaftServer<Machine>? = nil, _ body: () throws(Failure) -> Value
+  ) throws(Failure) -> Value {
+    let limits = RequestLimits(
+      work: self.options.clientWorkLimit,
+      runsOnEveryReplica: self.machine.wrapsDatabase
+        && replica?.forwarding.runsCommandsOnEveryReplica == true)
+    return try RequestLimits.current.withValue(limits) { Result(catching: body) }.get()
+  }
+
+  /// Decodes a command or query, which must have no field that this build would ignore.
+  private func decode<Value>(_ bytes: [UInt8], by read: (PayloadReader) throws -> Value)
+    throws(ClusterError) -> Value
+  {
+    do {
+      return try read(PayloadReader(bytes).rejectingUnknownFields(of: Machine.self))
+    } catch let error as ClusterError where error.kind == .invalid {
+      throw error
+    } catch {
+      let cause =
+        if case DecodingError.dataCorrupted(let context) = error { context.debugDescription } else {
+          "\(error)"
+        }
+      throw ClusterError(
+        .unsupported,
+        "the server cannot decode the request with version \(Machine.version) of the application; "
+          + "if the client is newer, upgrade the servers first (\(cause.prefix(1000)))")
+    }
+  }
+
+  private func checkFilters(_ action: ClientAccess.Action, of call: Call) throws(ClusterError) {
+    var text = "connect"
+    switch action {
+    case .connect: break
+    case .subscribe: text = "subscribe"
+    case .write(let value), .query(let value):
+      text = "send this"
+      guard self.options.clientFilter(value) else {
+        throw ClusterError(
+          .invalid, "ServerOptions.clientFilter does not let clients send this \(type(of: value))")
+      }
+    }
+    let access = ClientAccess(
+      application: call.application, group: call.header.target.group, action: action)
+    guard !self.options.clientAccessFilter(access) else { return }
+    throw ClusterError(
+      .invalid, "ServerOptions.clientAccessFilter does not let this client \(text)")
+  }
+}
+
+extension ClusterError {
+  static let stopping = ClusterError(.unavailable, "the server is starting or shutting down")
+}
