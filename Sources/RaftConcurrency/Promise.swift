@@ -64,9 +64,12 @@ package final class Promise<Value: Sendable>: Sendable {
 
 /// The tasks that wait for a promise; it is not generic, so that its code is specialized.
 private struct Waiters: Sendable {
+  private typealias Waiter = (number: Int, continuation: UnsafeContinuation<Bool, Never>)
+
   private struct State {
     var isReleased = false
-    var waiting: [Int: CheckedContinuation<Bool, Never>] = [:]
+    /// In their order, so that simulated runs are deterministic.
+    var waiting: [Waiter] = []
     var lastNumber = 0
   }
 
@@ -76,13 +79,12 @@ private struct Waiters: Sendable {
 
   /// Runs the body and resumes all tasks, unless that has happened before.
   func release(after body: () -> Void) {
-    let waiting = self.state.withLock { state -> [Int: CheckedContinuation<Bool, Never>] in
-      guard !exchange(&state.isReleased, with: true) else { return [:] }
+    let waiting = self.state.withLock { state -> [Waiter] in
+      guard !exchange(&state.isReleased, with: true) else { return [] }
       body()
-      return exchange(&state.waiting, with: [:])
+      return exchange(&state.waiting, with: [])
     }
-    // In their order, so that simulated runs are deterministic.
-    for number in waiting.keys.sorted() { waiting[number]?.resume(returning: true) }
+    for waiter in waiting { waiter.continuation.resume(returning: true) }
   }
 
   func nextNumber() -> Int {
@@ -98,19 +100,22 @@ private struct Waiters: Sendable {
     return await withTaskCancellationHandler {
       await self.wait(as: number, isCancellable: true)
     } onCancel: {
-      self.state.withLock { $0.waiting.removeValue(forKey: number) }?.resume(returning: false)
+      let waiter = self.state.withLock { state in
+        state.waiting.lastIndex { $0.number == number }.map { state.waiting.remove(at: $0) }
+      }
+      waiter?.continuation.resume(returning: false)
     }
   }
 
   func wait(as number: Int, isCancellable: Bool) async -> Bool {
     let time = TestThread.beginWait()
     defer { time?.endWait() }
-    return await withCheckedContinuation { continuation in
+    return await withUnsafeContinuation { continuation in
       let isReleased = self.state.withLock { state -> Bool? in
         if state.isReleased { return true }
         // The task may have been cancelled before the wait began.
         if isCancellable, Task.isCancelled { return false }
-        state.waiting[number] = continuation
+        state.waiting.append((number, continuation))
         return nil
       }
       if let isReleased { continuation.resume(returning: isReleased) }

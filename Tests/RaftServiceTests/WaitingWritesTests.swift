@@ -84,3 +84,7 @@ struct WaitingWritesTests {
     #expect(responseCount > 0)
   }
 }
+
+extension EncodedEntries {
+  var payloads: [[UInt8]] { (0..<self.count).map { self[$0].bytes } }
+}

@@ -58,6 +58,18 @@ struct ItemEncoder: Encoder {
   }
 }
 
+extension Encoder {
+  /// Writes a map with one element, which costs less this way than through a container; `false`, without
+  /// any effect, for encoders that are not the library's.
+  package func encode(onlyElement value: some Encodable, named name: String) throws -> Bool {
+    guard Self.self == ItemEncoder.self else { return false }
+    let map = unsafeBitCast(self, to: ItemEncoder.self)
+    map.items.open(.map, at: map.reference)
+    try map.items.encode(value, asElement: map.items.element(of: map.reference, named: name))
+    return true
+  }
+}
+
 extension ItemEncoder: SingleValueEncodingContainer {
   func encodeNil() throws { try self.write { $0.append(ItemLayout.null) } }
   func encode(_ value: Bool) throws {

@@ -31,7 +31,7 @@ public struct PayloadReader {
 
   /// Reads the bytes in this range of a batch.
   @inlinable
-  init(_ batch: [UInt8], _ range: Range<Int>, isReadingBack: Bool = false) {
+  package init(_ batch: [UInt8], _ range: Range<Int>, isReadingBack: Bool = false) {
     self.isReadingBack = isReadingBack
     precondition(range.upperBound <= batch.count, "a command beyond its batch")
     self.batch = batch
@@ -84,7 +84,37 @@ public struct PayloadReader {
   ///
   /// - Throws: `DecodingError`, or what the value's `init(from:)` throws.
   public mutating func decode<Value: Decodable>(_ type: Value.Type = Value.self) throws -> Value {
-    try self.decode(type, droppingFieldsOf: nil)
+    if type == [UInt8].self || type == Bool.self || type == Int.self || type == Int64.self,
+      let value = self.readPlain(type)
+    {
+      return value
+    }
+    return try self.decode(type, droppingFieldsOf: nil)
+  }
+
+  /// Reads the usual form of the most common responses without a decoder; `nil`, reading nothing, for others.
+  @inline(never)
+  private mutating func readPlain<Value>(_ type: Value.Type) -> Value? {
+    let (start, limit) = (self.range.lowerBound, self.range.upperBound)
+    guard let head = ItemHead(at: start + 1, in: self.batch, upTo: limit),
+      self.batch[start] == ItemLayout.version
+    else { return nil }
+    let (first, value, end): (UInt8, Value, Int)
+    first = self.batch[start + 1]
+    if type == [UInt8].self, head.major == ItemLayout.byteString, head.number <= limit - head.end {
+      end = head.end + Int(head.number)
+      value = unsafeBitCast(Array(self.batch[head.end..<end]), to: type)
+    } else if type == Bool.self, first == ItemLayout.yes || first == ItemLayout.no {
+      (value, end) = (unsafeBitCast(first == ItemLayout.yes, to: type), head.end)
+    } else if type == Int64.self, head.major == ItemLayout.natural, head.number <= Int64.max {
+      (value, end) = (unsafeBitCast(Int64(head.number), to: type), head.end)
+    } else if type == Int.self, head.major == ItemLayout.natural, head.number <= Int.max {
+      (value, end) = (unsafeBitCast(Int(head.number), to: type), head.end)
+    } else {
+      return nil
+    }
+    self.range = end..<limit
+    return value
   }
 
   /// Reads a value, which may lose the fields that are equal in another item.

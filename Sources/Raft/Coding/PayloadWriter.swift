@@ -21,6 +21,9 @@ public struct PayloadWriter: Sendable {
   /// machine.
   public init() {}
 
+  /// Creates a writer with room for this many bytes.
+  package init(capacity: Int) { self.buffer.reserveCapacity(capacity) }
+
   /// Adds bytes.
   @inlinable
   public mutating func write(_ bytes: some Sequence<UInt8>) {
@@ -43,8 +46,11 @@ public struct PayloadWriter: Sendable {
   ///
   /// - Precondition: The text is shorter than 4 GiB.
   public mutating func write(_ text: String) {
-    self.write(UInt32(text.utf8.count))
-    self.write(text.utf8)
+    var text = text
+    text.withUTF8 {
+      self.write(UInt32($0.count))
+      self.write(UnsafeRawBufferPointer($0))
+    }
   }
 
   /// Adds a value in the library's layout for `Codable` types; see `docs/guide/state.md`.

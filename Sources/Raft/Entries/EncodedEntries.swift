@@ -5,7 +5,7 @@ package struct EncodedEntries: Hashable, Sendable {
   package private(set) var ends: [UInt32] = []
 
   package init(_ payloads: [[UInt8]] = []) {
-    for payload in payloads { self.append(payload[...]) }
+    for payload in payloads { self.append(payload) }
   }
 
   init(bytes: [UInt8], ends: [UInt32]) { (self.bytes, self.ends) = (bytes, ends) }
@@ -16,15 +16,13 @@ package struct EncodedEntries: Hashable, Sendable {
     PayloadReader(self.bytes, self.start(of: index)..<Int(self.ends[index]))
   }
 
-  /// A copy of each payload.
-  package var payloads: [[UInt8]] { self.ends.indices.map { self[$0].bytes } }
-
   /// The length of these payloads together.
   package func byteCount(of range: Range<Int>) -> Int {
     self.start(of: range.upperBound) - self.start(of: range.lowerBound)
   }
 
-  package mutating func append(_ payload: ArraySlice<UInt8>) {
+  @inline(__always)
+  package mutating func append(_ payload: some Collection<UInt8>) {
     self.bytes += payload
     self.ends.append(UInt32(self.bytes.count))
   }

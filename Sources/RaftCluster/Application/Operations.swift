@@ -1,4 +1,5 @@
-package import Raft
+import Raft
+package import Synchronization
 
 /// The operations of an application, by their names in the log.
 ///
@@ -29,19 +30,16 @@ package final class ListedOperation: Sendable {
   package let type: any RaftOperation.Type
   /// An ``OperationApplier``; `nil` unless it is a ``ReplicatedOperation``.
   let applier: (any AnyObject & Sendable)?
-  /// The part of the response's type that is not `Codable`.
-  package let uncodable: Any.Type?
-  package let encodeResult: OperationResult.Encode
-  /// Reads the `Result` of the type.
-  let decodeResult: @Sendable (inout PayloadReader) throws -> (any Sendable)?
+  /// The same for a `SQLiteOperation`, which its module sets at the first use.
+  package nonisolated(unsafe) let runner = AtomicLazyReference<AnyObject>()
+  package let results: ResultCoder
   /// `nil` for a query; a cast to this protocol for each command would be slow.
   let writeType: (any WriteOperation.Type)?
 
   init(_ name: String, _ type: any RaftOperation.Type) {
-    (self.name, self.type, self.uncodable) = (name, type, type.uncodableResponse)
-    (self.encodeResult, self.decodeResult) = (type.encodeResult, type.decodeResult)
+    (self.name, self.type, self.results) = (name, type, ResultCoder(of: type))
     self.writeType = type as? any WriteOperation.Type
-    self.applier = (type as? any ReplicatedOperation.Type)?.applier
+    self.applier = (type as? any ReplicatedOperation.Type)?.applier(self.results)
   }
 }
 
@@ -103,14 +101,15 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
 
   /// Encodes the operation under its name.
   public func encode(to encoder: any Encoder) throws {
+    let name = try self.listedEntry().name
+    guard try !encoder.encode(onlyElement: self.operation, named: name) else { return }
     var container = encoder.container(keyedBy: OperationName.self)
-    try container.encode(
-      self.operation, forKey: OperationName(stringValue: self.listedEntry().name))
+    try container.encode(self.operation, forKey: OperationName(stringValue: name))
   }
 
   /// Throws unless the operation may enter the log.
   package func check() throws {
-    if let type = try self.listedEntry().uncodable {
+    if let type = try self.listedEntry().results.uncodable {
       throw ClusterError(
         .invalid,
         "the response of \(Swift.type(of: self.operation)) has \(type), which is not Codable")
@@ -139,136 +138,6 @@ struct UnlistedOperation: Encodable {
     var container = encoder.container(keyedBy: OperationName.self)
     let name = Self.name(of: type(of: self.operation))
     try container.encode(self.operation, forKey: OperationName(stringValue: name))
-  }
-}
-
-/// The response or the error of an operation: the response of its state machine.
-public struct OperationResult: Codable, Sendable {
-  /// Writes the `Result` of one type of operation.
-  package typealias Encode = @Sendable (any Sendable, inout PayloadWriter) -> Void
-
-  private enum Content {
-    case value(any Sendable, Encode)
-    case encoded([UInt8])
-    /// The operation took effect, but not completely.
-    case fault(String)
-  }
-
-  /// Begins the encoding of a fault; ``ResponseCoder`` has the lower tags.
-  private static let faultTag: UInt8 = 9
-
-  private let content: Content
-
-  package init(_ result: Result<some Sendable, some Error>, _ encode: @escaping Encode) {
-    self.content = .value(result, encode)
-  }
-
-  package init(encoded bytes: [UInt8]) { self.content = .encoded(bytes) }
-
-  init(fault: String) { self.content = .fault(fault) }
-
-  /// Reads a result whose type is not known yet.
-  public init(from decoder: any Decoder) throws {
-    self.content = .encoded(try decoder.singleValueContainer().decode([UInt8].self))
-  }
-
-  /// Writes the result as bytes.
-  public func encode(to encoder: any Encoder) throws {
-    var container = encoder.singleValueContainer()
-    try container.encode(self.bytes())
-  }
-
-  package func bytes() throws -> [UInt8] {
-    var writer = PayloadWriter()
-    switch self.content {
-    case .encoded(let bytes): return bytes
-    case .value(let value, let encode): encode(value, &writer)
-    case .fault(let text): writer.write([Self.faultTag] + text.utf8)
-    }
-    return try writer.checked()
-  }
-
-  /// Returns the response of an operation of this type, or throws its error.
-  ///
-  /// - Throws: Also a ``ClusterError``: `unsupported` for an error that this build cannot decode, and
-  ///   `responseDiscarded` for such a response.
-  public func get<Operation: RaftOperation>(as _: Operation.Type) throws -> Operation.Response {
-    if case .value(let value, _) = self.content,
-      let result = ResponseCoder<Result<Operation.Response, Operation.Failure>>.cast(value)
-    {
-      return try result.get()
-    }
-    let bytes = (try? self.bytes()) ?? []
-    var reader = PayloadReader(bytes)
-    let listed = Operation.State.operations.byType[ObjectIdentifier(Operation.self)]
-    if let value = try? (listed?.decodeResult ?? Operation.decodeResult)(&reader),
-      let result = ResponseCoder<Result<Operation.Response, Operation.Failure>>.cast(value)
-    {
-      return try result.get()
-    }
-    guard bytes.first != ResponseCoder<Self>.failureTag else { throw ClusterError.unknownFailure }
-    let reason =
-      bytes.first == Self.faultTag
-      ? String(decoding: bytes.dropFirst(), as: UTF8.self) : "its response has another type"
-    throw ClusterError(.responseDiscarded, "the operation took effect, but \(reason)")
-  }
-}
-
-extension ClusterError {
-  package static let unknownFailure = ClusterError(
-    .unsupported, "the operation has failed with an error that this build cannot decode")
-}
-
-extension ResponseCoder<OperationResult> {
-  /// Writes and reads the bytes of the `Codable` form, without an encoder.
-  static var direct: Self {
-    Self(
-      encode: { result, writer in
-        // The encoder also states why a response cannot be encoded.
-        if let bytes = try? result.bytes() { writer.encode(bytes) } else { writer.encode(result) }
-        return writer.rejection == nil
-      }, decode: { try OperationResult(encoded: $0.decode([UInt8].self)) })
-  }
-}
-
-/// The response of a machine whose commands are operations.
-package protocol OperationResponse {
-  /// Returns the result, or throws an error that is not the operation's own.
-  func operationResult() throws -> OperationResult
-}
-
-extension OperationResult: OperationResponse {
-  package func operationResult() -> OperationResult { self }
-
-  /// Returns what a machine's response has for an operation of this type, or throws its error.
-  package static func get<Operation: RaftOperation>(
-    _ type: Operation.Type, from response: some Sendable
-  ) throws -> Operation.Response {
-    guard
-      let result = try ResponseCoder<Self>.cast(response)
-        ?? (response as? any OperationResponse)?.operationResult()
-    else { throw ClusterError(.responseDiscarded, "the machine's response is no OperationResult") }
-    return try result.get(as: type)
-  }
-}
-
-extension RaftOperation {
-  package static var resultCoder: ResponseCoder<Result<Response, Failure>> { .make() }
-
-  fileprivate static var uncodableResponse: Any.Type? { self.resultCoder.uncodable }
-
-  fileprivate static var decodeResult: @Sendable (inout PayloadReader) throws -> (any Sendable)? {
-    let coder = self.resultCoder
-    return { try coder.decode(&$0) }
-  }
-
-  static var encodeResult: OperationResult.Encode {
-    let coder = self.resultCoder
-    return { result, writer in
-      guard type(of: coder).cast(result).map({ coder.encode($0, &writer) }) != true
-      else { return }
-      writer.rejection = writer.rejection ?? "the response of \(Self.self) cannot be encoded"
-    }
   }
 }
 

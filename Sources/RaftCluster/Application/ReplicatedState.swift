@@ -32,7 +32,7 @@ extension ReplicatedState {
     }
     // The list has only operations of this application.
     let apply = unsafeDowncast(applier, to: OperationApplier<Self>.self).apply
-    let result = apply(command.operation, &self, Step(context))
+    let result = apply(command.operation, &self, context)
     return context.actions?.fault.map { OperationResult(fault: $0) } ?? result
   }
 }
@@ -91,7 +91,7 @@ public protocol ReplicatedOperation<State>: WriteOperation where State: Replicat
 
 /// Applies the operations of one type without a cast to their protocol, which would be slow.
 final class OperationApplier<State: RaftApplication>: Sendable {
-  typealias Apply = @Sendable (any WriteOperation, inout State, Step<State>) -> OperationResult
+  typealias Apply = @Sendable (any WriteOperation, inout State, ApplyContext) -> OperationResult
 
   let apply: Apply
 
@@ -99,25 +99,43 @@ final class OperationApplier<State: RaftApplication>: Sendable {
 }
 
 extension ReplicatedOperation {
-  static var applier: any AnyObject & Sendable {
-    let (encode, canFail) = (Self.encodeResult, Failure.self != Never.self)
-    return OperationApplier<State> { operation, state, step in
-      guard let operation = ResponseCoder<Self>.cast(operation) else {
-        preconditionFailure("another type")
+  static func applier(_ results: ResultCoder) -> any AnyObject & Sendable {
+    let canFail = Failure.self != Never.self
+    return OperationApplier<State> { operation, state, context in
+      let (operation, step) = (unwrap(operation, as: Self.self), Step<State>(context))
+      guard canFail, context.actions?.isUnderTest == true else {
+        return operation.result(on: &state, in: step, results) { _, _ in }
       }
-      let before = step.context.actions?.isUnderTest == true && canFail ? state : nil
-      let result: Result<Response, Failure>
-      do throws(Failure) { result = .success(try operation.apply(to: &state, in: step)) } catch {
-        step.context.actions?.discard(because: error)
-        if let before, before.canonicalBytes != state.canonicalBytes {
-          step.context.actions?.note(
-            mistake:
-              "\(Self.self) has changed the state and then thrown \(error), which keeps that "
-              + "change: check first, or return the failure as a response")
-        }
-        result = .failure(error)
-      }
-      return OperationResult(result, encode)
+      return operation.checkedResult(on: &state, in: step, results)
+    }
+  }
+
+  @inline(__always)
+  private func result(
+    on state: inout State, in step: Step<State>, _ results: ResultCoder,
+    ifFailed: (Failure, State) -> Void
+  ) -> OperationResult {
+    do throws(Failure) {
+      return OperationResult(response: try self.apply(to: &state, in: step), results)
+    } catch {
+      step.context.actions?.discard(because: error)
+      ifFailed(error, state)
+      return OperationResult(failure: error, results)
+    }
+  }
+
+  /// Also notes the mistake of changing the state and then throwing.
+  @inline(never)
+  private func checkedResult(on state: inout State, in step: Step<State>, _ results: ResultCoder)
+    -> OperationResult
+  {
+    let before = state
+    return self.result(on: &state, in: step, results) { error, after in
+      guard before.canonicalBytes != after.canonicalBytes else { return }
+      step.context.actions?.note(
+        mistake:
+          "\(Self.self) has changed the state and then thrown \(error), which keeps that "
+          + "change: check first, or return the failure as a response")
     }
   }
 }

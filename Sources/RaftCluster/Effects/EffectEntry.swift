@@ -67,7 +67,9 @@ package struct EffectEntry: Hashable, Sendable {
 
   /// Reads an entry; `nil` for a placeholder.
   package init?(from reader: inout PayloadReader) throws {
-    let unknown = ClusterError(.unsupported, "the entry with an effect has an unknown form")
+    var unknown: ClusterError {
+      .init(.unsupported, "the entry with an effect has an unknown form")
+    }
     guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,
       try reader.read(UInt8.self) == Self.flag
     else { throw unknown }
@@ -96,7 +98,8 @@ package struct EffectEntry: Hashable, Sendable {
   }
 
   package var bytes: [UInt8] {
-    var writer = PayloadWriter()
+    var writer = PayloadWriter(
+      capacity: 64 + self.part.count + self.responses.count + 32 * self.writes.count)
     writer.write(Self.placeholder)
     writer.write(self.number)
     writer.write(self.previous)

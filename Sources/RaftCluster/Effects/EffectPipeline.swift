@@ -30,7 +30,7 @@ final class EffectPipeline<Machine: StateMachine>: Sendable {
       _ commands: [[UInt8]], version: Int, as leadership: LeaderID,
       completion: @escaping @Sendable (Result<AppliedCommands, WriteError>) -> Void
     ) -> WriteError? {
-      var job = EffectJob(.commands(commands), version: version, as: leadership, completion)
+      var job = EffectJob(.commands(.init(commands)), version: version, as: leadership, completion)
       job.mayCopyBase = self.store.status.baseVersion == 1
       defer { self.pipeline?.wake() }
       return self.queue.add(job)

@@ -6,9 +6,9 @@ import RaftConcurrency
 package struct EffectJob: Sendable {
   package enum Work: Sendable {
     /// The envelopes of a forwarded batch, with their commands.
-    case envelopes([[UInt8]])
+    case envelopes(EncodedEntries)
     /// The commands of a writer at the node itself.
-    case commands([[UInt8]])
+    case commands(EncodedEntries)
     /// Returns an effect that replaces the whole state, or `nil`; it is called while no effect is pending.
     case replacement(@Sendable () throws(StorageError) -> (any Effect)?)
   }
@@ -32,7 +32,7 @@ package struct EffectJob: Sendable {
     )
     self.byteCount =
       switch work {
-      case .envelopes(let items), .commands(let items): items.reduce(0) { $0 + $1.count + 64 }
+      case .envelopes(let items), .commands(let items): items.bytes.count + 64 * items.count
       case .replacement: 0
       }
   }

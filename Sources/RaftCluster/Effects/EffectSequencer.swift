@@ -21,9 +21,9 @@ final class EffectSequencer: @unchecked Sendable {
     /// Set when it is known to have had no effect here: with the reason, unless it was skipped.
     let failure = Guarded<WriteError??>(nil)
 
-    init(_ entries: [[UInt8]], number: UInt64?, _ group: JobGroup, isLast: Bool) {
+    init(_ entries: EncodedEntries, number: UInt64?, _ group: JobGroup, isLast: Bool) {
       (self.number, self.group, self.isLast) = (number, group, isLast)
-      self.byteCount = entries.reduce(0) { $0 + $1.count }
+      self.byteCount = entries.bytes.count
     }
 
     var hasFailed: Bool { self.failure.withLock { $0 != nil } }
@@ -213,9 +213,10 @@ final class EffectSequencer: @unchecked Sendable {
     guard self.queue.first != nil, self.store.takesEffects || self.inDoubt == leadership else {
       return nil
     }
-    let barrier = Proposal([EffectEntry.placeholder], number: 0, JobGroup(), isLast: true)
+    let entries = EncodedEntries([EffectEntry.placeholder])
+    let barrier = Proposal(entries, number: 0, JobGroup(), isLast: true)
     self.barrier = barrier
-    return (PreparedEntries(.init([EffectEntry.placeholder]), version: 1, as: leadership), barrier)
+    return (PreparedEntries(entries, version: 1, as: leadership), barrier)
   }
 
   /// Returns `false` while a barrier is in flight.
@@ -293,13 +294,13 @@ final class EffectSequencer: @unchecked Sendable {
         job.complete(.failure(.noQuorum))
         continue
       }
-      guard !envelopes.isEmpty else {
+      guard envelopes.count > 0 else {
         job.complete(.failure(.invalid("the batch is empty")))
         continue
       }
       return (
         PreparedEntries(
-          .init(envelopes), version: job.version, as: leadership, forwarders: job.forwarders),
+          envelopes, version: job.version, as: leadership, forwarders: job.forwarders),
         Proposal(envelopes, number: nil, JobGroup([job]), isLast: true)
       )
     }
@@ -371,10 +372,10 @@ final class EffectSequencer: @unchecked Sendable {
       (entry.part, isLast) = try effect.nextPart(bytes: self.partBytes)
       self.isDraining = effect.needsAppliedLog
     }
-    var entries: [[UInt8]] = []
+    var entries = EncodedEntries()
     if isLast {
       entry.writes = rest.writes
-      entries = Array(repeating: EffectEntry.placeholder, count: max(0, rest.writes.count - 1))
+      for _ in rest.writes.indices.dropFirst() { entries.append(EffectEntry.placeholder) }
       entry.number += UInt64(entries.count)
       self.evaluator.noteProposed(as: entry.number)
     }
@@ -385,7 +386,7 @@ final class EffectSequencer: @unchecked Sendable {
     (self.lastNumber, self.remainder) = (entry.number, isLast ? nil : rest)
     self.queue.noteUnfinished(self.remainder?.group)
     let prepared = PreparedEntries(
-      .init(entries), version: rest.version, as: context.logID.leader,
+      entries, version: rest.version, as: context.logID.leader,
       forwarders: isLast ? rest.group.forwarders : [])
     return (prepared, proposal)
   }

@@ -56,8 +56,8 @@ final class WriteEvaluator {
       guard case .commands = job.work else { return false }
       return true
     }
-    return envelopes.allSatisfy { bytes in
-      var reader = PayloadReader(bytes)
+    return (0..<envelopes.count).allSatisfy { index in
+      var reader = envelopes[index]
       guard WriteEnvelope.readPlain(from: &reader) == nil,
         let envelope = try? WriteEnvelope(from: &reader)
       else { return true }
@@ -111,10 +111,11 @@ final class WriteEvaluator {
       switch job.work {
       case .envelopes(let items): (items, true)
       case .commands(let items): (items, false)
-      case .replacement: ([], false)
+      case .replacement: (EncodedEntries(), false)
       }
-    for bytes in items {
-      var reader = PayloadReader(bytes)
+    let buffer = self.applier.actions
+    for index in 0..<items.count {
+      var reader = items[index]
       // The envelopes were checked before they were accepted.
       guard let envelope = hasEnvelopes ? try? WriteEnvelope(from: &reader) : WriteEnvelope() else {
         continue
@@ -130,14 +131,15 @@ final class WriteEvaluator {
       let context = ApplyContext(
         logID: LogID(leader: first.logID.leader, index: first.logID.index + batch.writes.count),
         timestamp: self.time, version: self.version, featureLevel: first.featureLevel,
-        actions: self.applier.actions)
+        actions: buffer)
       // What a failed command has left must not count for the next one.
-      defer { _ = self.applier.actions?.take() }
+      defer { _ = buffer?.take() }
       let (kind, response) = try self.run(reader, in: envelope, context)
       let actions = kind == .ran ? self.takeActions(reader, context, of: timer, envelope) : []
       batch.writes.append(.init(envelope, kind, responseLength: response.count))
       batch.writes[batch.writes.count - 1].actionsLength = actions.count
-      batch.responses += response + actions
+      batch.responses += response
+      batch.responses += actions
       batch.byteCount += response.count + actions.count
       if !hasEnvelopes { batch.group.add(response: response) }
     }
@@ -168,6 +170,7 @@ final class WriteEvaluator {
   ) -> [UInt8] {
     guard let application = self.applier.application else { return [] }
     let actions = application.takeActions(at: context, of: timer?.id ?? envelope.timer?.text)
+    guard !actions.isEmpty else { return [] }
     if application.fillsBacklog(actions), let name = try? application.buffer.name(of: command) {
       application.buffer.noteAsksForEffects(name)
     }

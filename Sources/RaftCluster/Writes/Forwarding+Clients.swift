@@ -54,7 +54,8 @@ extension Forwarding {
     let keysMax = hasKeys ? await self.keys?.limit(for: self.applier.gauge) : nil
     let rejections = await self.rejections(of: writes, within: deadline.remaining)
     var (calls, positions) = ([EncodedCall](), [Int]())
-    for (position, write) in writes.enumerated() {
+    for position in writes.indices {
+      let write = writes[position]
       do throws(ClusterError) {
         if let error = rejections[position] { throw self.counting(error) }
         calls.append(
@@ -93,9 +94,10 @@ extension Forwarding {
   {
     guard let application else { return [:] }
     var errors: [Int: ClusterError] = [:]
-    for (position, write) in writes.enumerated() {
-      errors[position] = application.rejection(areOfClient: true) {
-        [commandName(of: write.command)]
+    for position in writes.indices {
+      let names = { [commandName(of: writes[position].command)] }
+      if let error = application.rejection(areOfClient: true, of: names) {
+        errors[position] = error
       }
     }
     let keys = errors.keys.compactMap { writes[$0].key }

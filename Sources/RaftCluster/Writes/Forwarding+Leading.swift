@@ -62,7 +62,7 @@ extension Forwarding {
       }
       if let pipeline {
         try await pipeline.perform(
-          .envelopes(batch.envelopes.payloads), version: batch.version, as: batch.leadership,
+          .envelopes(batch.envelopes), version: batch.version, as: batch.leadership,
           forwarders: forwarders, mayCopyBase: await self.mayCopyBase(pipeline))
       } else {
         var entries = batch.entries

@@ -46,6 +46,8 @@ extension ResponseCoder {
     self.init(encode: encoding, decode: decoding, isKnown: isKnown)
   }
 
+  /// Begins the bytes of a `Result` that is a success.
+  static var successTag: UInt8 { 3 }
   /// Begins the bytes of a `Result` that is a failure.
   package static var failureTag: UInt8 { 4 }
 

@@ -6,34 +6,23 @@ import Raft
 ///
 /// Calls throw ``SQLiteError`` for what the SQL causes, and `StorageError` for what the disk does.
 final class Connection {
-  /// What a statement would do.
-  struct Action {
-    let code: Int32
-    let first: String
-    let second: String
-    /// The second text as it is written, if there is one.
-    let argument: String?
-    let isInTrigger: Bool
-  }
-
-  /// What the rules found out while a statement was compiled.
-  struct Traits {
-    var changesSchema = false
-    var isRecursive = false
-    var createsTable = false
-    var altersTable = false
-    var isPragma = false
-    /// Whether it can bring a trigger and a shadow table together.
-    var needsTriggerCheck = false
-    var control: CommandScript.Control?
-    /// Why it is not allowed.
-    var rejectionReason: String?
-  }
-
   private struct Statement {
     let pointer: OpaquePointer
     let traits: Traits
     let isLarge: Bool
+  }
+
+  /// A statement of the library that each command needs, and that has neither parameters nor rows.
+  enum Routine: Int, CaseIterable {
+    case begin, forgetChanges, commit
+
+    fileprivate var text: String {
+      switch self {
+      case .begin: "BEGIN"
+      case .forgetChanges: "DELETE FROM _raft_notes WHERE 0"
+      case .commit: "COMMIT"
+      }
+    }
   }
 
   /// A text by its bytes, since equal strings can differ in them.
@@ -78,6 +67,7 @@ final class Connection {
   private var traits = Traits()
   private(set) var isCompiling = false
   private var cache: [Key: Statement] = [:]
+  private var routines = [OpaquePointer?](repeating: nil, count: Routine.allCases.count)
   /// Counts how often the cache was emptied.
   private var generation = 0
 
@@ -147,6 +137,7 @@ final class Connection {
   /// Drops the compiled statements.
   func clearCache() {
     for statement in self.cache.values { sqlite3_finalize(statement.pointer) }
+    for index in self.routines.indices { sqlite3_finalize(self.routines[index].take()) }
     self.cache = [:]
     self.generation += 1
   }
@@ -177,6 +168,21 @@ final class Connection {
         ?? StorageError(.io, "\(self.path): '\(sql.text)' failed: \(error)")
     }
     return rows
+  }
+
+  /// Runs a routine between the statements of the application, at a fraction of their cost.
+  func run(_ routine: Routine) throws {
+    assert(self.rules == nil, "a statement is running")
+    if let failure { throw failure }
+    if self.routines[routine.rawValue] == nil {
+      var (text, offset) = (routine.text, 0)
+      self.routines[routine.rawValue] = try self.compile(&text, &offset)?.pointer
+    }
+    let statement = self.routines[routine.rawValue]
+    self.traits.rejectionReason = nil
+    defer { sqlite3_reset(statement) }
+    guard case let code = sqlite3_step(statement), code != SQLITE_DONE else { return }
+    throw self.error(code)
   }
 
   /// Runs each statement, and passes on the names of its columns with each row.

@@ -1,4 +1,30 @@
 #if SQLite
+extension Connection {
+  /// What a statement would do.
+  struct Action {
+    let code: Int32
+    let first: String
+    let second: String
+    /// The second text as it is written, if there is one.
+    let argument: String?
+    let isInTrigger: Bool
+  }
+
+  /// What the rules found out while a statement was compiled.
+  struct Traits {
+    var changesSchema = false
+    var isRecursive = false
+    var createsTable = false
+    var altersTable = false
+    var isPragma = false
+    /// Whether it can bring a trigger and a shadow table together.
+    var needsTriggerCheck = false
+    var control: CommandScript.Control?
+    /// Why it is not allowed.
+    var rejectionReason: String?
+  }
+}
+
 /// Watches the statements of an application on a connection.
 protocol StatementRules: AnyObject {
   /// Judges an action of a statement that is being compiled, with a result of SQLite's authorizer.

@@ -9,12 +9,13 @@ import RaftConcurrency
 /// never in a statement without a loop.
 enum Watchdog {
   private struct Watch: @unchecked Sendable {
+    let number: Int
     let handle: OpaquePointer
     let limits: any LocalLimits
     let lowersLimits: Bool
   }
 
-  private static let state = Monitor((watches: [Int: Watch](), count: 0, hasThread: false))
+  private static let state = Monitor((watches: [Watch](), count: 0, hasThread: false))
 
   /// Interrupts the body's statements when they are overdue.
   ///
@@ -24,10 +25,10 @@ enum Watchdog {
     _ handle: OpaquePointer, _ limits: any LocalLimits, lowersLimits: Bool,
     _ body: () throws -> Value
   ) rethrows -> Value {
-    let watch = Watch(handle: handle, limits: limits, lowersLimits: lowersLimits)
     let (number, hasThread) = Self.state.withLock { state in
       state.count += 1
-      state.watches[state.count] = watch
+      state.watches.append(
+        Watch(number: state.count, handle: handle, limits: limits, lowersLimits: lowersLimits))
       return (state.count, exchange(&state.hasThread, with: true))
     }
     if !hasThread, (try? SystemThread.start(named: "raft-watchdog") { Self.run() }.detach()) == nil
@@ -36,7 +37,7 @@ enum Watchdog {
       Self.state.withLock { $0.hasThread = false }
     }
     defer {
-      Self.state.withLock { $0.watches[number] = nil }
+      Self.state.withLock { $0.watches.removeAll { $0.number == number } }
       sqlite3_limit(handle, SQLITE_LIMIT_LENGTH, Connection.lengthMax)
       sqlite3_limit(handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, .max)
     }
@@ -48,7 +49,7 @@ enum Watchdog {
     while isNeeded {
       _ = Self.state.wait(atMost: 200_000_000) { _ in Bool?.none }
       Self.state.withLock { state in
-        for watch in state.watches.values where watch.limits.isOverdue {
+        for watch in state.watches where watch.limits.isOverdue {
           sqlite3_interrupt(watch.handle)
           guard watch.lowersLimits else { continue }
           // Each call only stores an integer, which SQLite reads anew for each value.

@@ -98,12 +98,10 @@ final class Evaluator {
     rules.begin(workLimit: workLimit)
     let writeCount = self.files.database.writeCount
     let result = try self.attempt(on: connection) {
-      try connection.runInternal("BEGIN")
+      try connection.run(.begin)
       // A command must not see what the one before it has changed.
       sqlite3_set_last_insert_rowid(connection.handle, 0)
-      if sqlite3_changes(connection.handle) != 0 {
-        try connection.runInternal("DELETE FROM _raft_notes WHERE 0")
-      }
+      if sqlite3_changes(connection.handle) != 0 { try connection.run(.forgetChanges) }
       let output: Output
       do { output = try body(SQLiteDatabase(connection: connection, rules: rules)) } catch {
         throw rules.verdict ?? error
@@ -120,7 +118,7 @@ final class Evaluator {
           throw SQLiteError(.rejected, Sandbox.reserved)
         }
         // This checks the deferred foreign keys.
-        _ = try connection.run("COMMIT", under: nil) { _, _ in }
+        try connection.run(.commit)
       }
       return output
     }

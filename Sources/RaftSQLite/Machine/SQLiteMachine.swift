@@ -163,8 +163,9 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   public static func decode(_ payload: PayloadReader) throws -> Command {
     var payload = payload
     if Command.conversionVersion == nil { SQLiteVersions.note(try payload.read()) }
-    let direct = Command.self == SQLCommand.self ? DirectCoding.command(from: payload.bytes) : nil
-    return try (direct as? Command ?? Coding.decode(payload)).admitted()
+    guard Command.self == SQLCommand.self, let direct = DirectCoding.command(from: payload.bytes)
+    else { return try Coding.decode(payload).admitted() }
+    return try unwrap(direct, as: Command.self).admitted()
   }
 
   /// Opens the database.

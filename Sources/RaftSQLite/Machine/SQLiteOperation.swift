@@ -1,6 +1,7 @@
 #if SQLite
 public import Raft
 public import RaftCluster
+import Synchronization
 
 /// An application whose state is a SQLite database, which ``SQLiteOperation``s change.
 ///
@@ -50,19 +51,41 @@ extension SQLiteOperation {
   /// A hundred million.
   public var workLimit: Int { 100_000_000 }
 
-  fileprivate func result(
-    in database: SQLiteDatabase, _ context: ApplyContext,
-    encodedBy encode: @escaping OperationResult.Encode
-  ) throws -> OperationResult {
-    typealias Outcome = Result<Response, Failure>
-    do {
-      return OperationResult(
-        Outcome.success(try self.apply(to: database, in: Step(context))), encode)
-    } catch let failure as Failure {
-      var error = SQLiteError(.application, "\(failure)")
-      error.result = try OperationResult(Outcome.failure(failure), encode).bytes()
-      throw error
+  fileprivate static func runner(_ coder: ResultCoder) -> OperationRunner {
+    OperationRunner {
+      unwrap($0, as: Self.self).workLimit
+    } apply: { operation, database, context in
+      do {
+        let response = try unwrap(operation, as: Self.self).apply(to: database, in: Step(context))
+        return OperationResult(response: response, coder)
+      } catch let failure as Failure {
+        var error = SQLiteError(.application, "\(failure)")
+        error.result = try OperationResult(failure: failure, coder).bytes()
+        throw error
+      }
     }
+  }
+}
+
+/// Runs the operations of one type without a cast to their protocol, which would be slow.
+private final class OperationRunner {
+  typealias Apply = (any WriteOperation, SQLiteDatabase, ApplyContext) throws -> OperationResult
+
+  let workLimit: (any WriteOperation) -> Int
+  let apply: Apply
+
+  init(workLimit: @escaping (any WriteOperation) -> Int, apply: @escaping Apply) {
+    (self.workLimit, self.apply) = (workLimit, apply)
+  }
+
+  /// `nil` unless the type is a ``SQLiteOperation``.
+  static func of(_ entry: ListedOperation) -> OperationRunner? {
+    let runner =
+      entry.runner.load()
+      ?? (entry.type as? any SQLiteOperation.Type).map {
+        entry.runner.storeIfNil($0.runner(entry.results))
+      }
+    return runner.map { unsafeDowncast($0, to: OperationRunner.self) }
   }
 }
 
@@ -76,7 +99,10 @@ extension AnyOperation: SQLiteCommand where Application: SQLiteApplication {
   /// The version that the operation requires.
   public var requiredVersion: Int { self.operation.requiredVersion }
   /// The limit of the operation.
-  public var workLimit: Int { (self.operation as? any SQLiteOperation)?.workLimit ?? 0 }
+  public var workLimit: Int {
+    self.entry.flatMap(OperationRunner.of)?.workLimit(self.operation)
+      ?? (self.operation as? any SQLiteOperation)?.workLimit ?? 0
+  }
 
   /// Checks that the operation is listed, and lets it check itself.
   public func validate() throws { try self.check() }
@@ -84,10 +110,10 @@ extension AnyOperation: SQLiteCommand where Application: SQLiteApplication {
   /// Applies the operation.
   public func apply(to database: SQLiteDatabase, in context: ApplyContext) throws -> OperationResult
   {
-    guard let operation = self.operation as? any SQLiteOperation, let entry else {
+    guard let runner = self.entry.flatMap(OperationRunner.of) else {
       throw SQLiteError(.rejected, "\(type(of: self.operation)) is no listed SQLiteOperation")
     }
-    return try operation.result(in: database, context, encodedBy: entry.encodeResult)
+    return try runner.apply(self.operation, database, context)
   }
 }
 

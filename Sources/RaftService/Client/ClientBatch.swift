@@ -28,8 +28,10 @@ struct ClientBatch: Hashable, Sendable {
 }
 
 extension ClientBatch {
-  init(_ bytes: [UInt8]) throws {
-    var reader = PayloadReader(bytes)
+  init(_ bytes: [UInt8]) throws { try self.init(PayloadReader(bytes)) }
+
+  init(_ reader: PayloadReader) throws {
+    var reader = reader
     while !reader.isAtEnd {
       guard self.writes.count < Self.countMax else {
         throw ClusterError(.invalid, "a batch has at most \(Self.countMax) writes")
@@ -40,7 +42,7 @@ extension ClientBatch {
   }
 
   var bytes: [UInt8] {
-    var writer = PayloadWriter()
+    var writer = PayloadWriter(capacity: self.writes.reduce(0) { $0 + $1.byteCount })
     for write in self.writes {
       writer.write(UInt8(write.key == nil ? 0 : 1))
       if let key = write.key { writer.write(key) }

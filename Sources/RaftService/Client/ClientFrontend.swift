@@ -22,7 +22,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
   /// A request whose header is decoded.
   struct Call {
     let header: ClientRequest
-    let payload: ArraySlice<UInt8>
+    let payload: PayloadReader
     let application: String?
   }
 
@@ -61,15 +61,15 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
       throw ClusterError(
         .unsupported, "the server does not allow clients: set ServerOptions.allowsClients")
     }
-    let start = body.prefix(ClientRequest.bytesMax)
-    let head = self.decoding { try? ClientMessage<ClientRequest>(Array(start)) }
-    guard let head else {
+    var start = PayloadReader(body, 0..<min(body.count, ClientRequest.bytesMax))
+    let length = start.count
+    guard let header = self.decoding({ try? start.decode(ClientRequest.self) }) else {
       throw ClusterError(
         .unsupported,
         "the server cannot decode the request: upgrade it, or keep keys and names below 64 KiB")
     }
     let call = Call(
-      header: head.header, payload: body.dropFirst(start.count - head.payload.count),
+      header: header, payload: PayloadReader(body, length - start.count..<body.count),
       application: application)
     try self.checkFilters(.connect, of: call)
     if case .rest(let token) = call.header.action, let rest = self.heldResponses.take(token) {
@@ -152,10 +152,10 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
       }
       return [UInt8](encoding: greeting)
     case .write(let key, let sentAt, let keyLifetime):
-      let write = ClientBatch.Write(key: key, command: Array(call.payload))
+      let write = ClientBatch.Write(key: key, command: call.payload.bytes)
       return try await self.write([write], of: call, at: replica, (sentAt, keyLifetime))[0].get()
     case .writes(let sentAt, let keyLifetime):
-      let batch = try self.decode(Array(call.payload)) { try ClientBatch($0.bytes) }
+      let batch = try self.decode(call.payload, by: ClientBatch.init)
       let results = await self.write(batch.writes, of: call, at: replica, (sentAt, keyLifetime))
       var reply = self.heldResponses.reply(with: results[...], on: self.clock)
       if case let metrics = replica.node.metrics, let id = metrics.leader, id != metrics.id {
@@ -188,7 +188,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
       writes.map { write in
         Result { () throws(ClusterError) in
           try replica.checkLength(of: write.command.count)
-          return try self.decode(write.command, by: Machine.decode)
+          return try self.decode(PayloadReader(write.command), by: Machine.decode)
         }
       }
     }
@@ -225,7 +225,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     try replica.checkLength(of: call.payload.count)
     let read = try self.machine.reader(ofQuery: name)
     let query = try self.decoding(for: replica) { () throws(ClusterError) in
-      try self.decode(Array(call.payload), by: read)
+      try self.decode(call.payload, by: read)
     }
     try self.checkFilters(.query(query), of: call)
     let result = try await self.machine.run(query, named: name, at: replica, consistency, limit)
@@ -251,11 +251,11 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
   }
 
   /// Decodes a command or query, which must have no field that this build would ignore.
-  private func decode<Value>(_ bytes: [UInt8], by read: (PayloadReader) throws -> Value)
+  private func decode<Value>(_ payload: PayloadReader, by read: (PayloadReader) throws -> Value)
     throws(ClusterError) -> Value
   {
     do {
-      return try read(PayloadReader(bytes).rejectingUnknownFields(of: Machine.self))
+      return try read(payload.rejectingUnknownFields(of: Machine.self))
     } catch let error as ClusterError where error.kind == .invalid {
       throw error
     } catch {

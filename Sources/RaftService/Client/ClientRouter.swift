@@ -46,6 +46,7 @@ final class ClientRouter: Sendable {
   static let firstPollLimit = Duration.seconds(4)
 
   let clock: any NodeClock
+  private let isUnderTest: Bool
   private let caller: any ServiceCaller
   private let target: ClientRequest.Target
   let servers: Guarded<ServerList>
@@ -66,7 +67,7 @@ final class ClientRouter: Sendable {
     clock: any NodeClock
   ) {
     (self.target, self.caller, self.clock) = (target, caller, clock)
-    self.servers = Guarded(ServerList(peers))
+    (self.servers, self.isUnderTest) = (Guarded(ServerList(peers)), clock.executing != nil)
     self.transport = caller as? TCPTransport
     self.outbox = ClientOutbox(clock: clock, on: self.transport?.executor)
   }
@@ -79,7 +80,10 @@ final class ClientRouter: Sendable {
     async throws(ClusterError) -> [UInt8]
   {
     // A subscriber beside a test must not keep the test's clock running.
-    if case .read(.events) = job { return try await self.retry(job, payload, within: limit) }
+    let isPoll = if case .read(.events) = job { true } else { false }
+    guard self.isUnderTest, !isPoll else {
+      return try await self.retry(job, payload, within: limit)
+    }
     return try await self.clock.attending { () throws(ClusterError) in
       try await self.retry(job, payload, within: limit)
     }

@@ -1,0 +1,181 @@
+import Raft
+
+/// The response or the error of an operation: the response of its state machine.
+public struct OperationResult: Codable, Sendable {
+  private enum Content {
+    case response(any Sendable, ResultCoder)
+    case failure(any Error, ResultCoder)
+    case encoded([UInt8])
+    /// The operation took effect, but not completely.
+    case fault(String)
+  }
+
+  /// Begins the encoding of a fault; ``ResponseCoder`` has the lower tags.
+  private static let faultTag: UInt8 = 9
+
+  private let content: Content
+
+  /// The response must have the type of the coder's operation, as must the error below.
+  package init(response: any Sendable, _ coder: ResultCoder) {
+    self.content = .response(response, coder)
+  }
+
+  package init(failure: any Error, _ coder: ResultCoder) { self.content = .failure(failure, coder) }
+
+  package init(encoded bytes: [UInt8]) { self.content = .encoded(bytes) }
+
+  init(fault: String) { self.content = .fault(fault) }
+
+  /// Reads a result whose type is not known yet.
+  public init(from decoder: any Decoder) throws {
+    self.content = .encoded(try decoder.singleValueContainer().decode([UInt8].self))
+  }
+
+  /// Writes the result as bytes.
+  public func encode(to encoder: any Encoder) throws {
+    var container = encoder.singleValueContainer()
+    try container.encode(self.bytes())
+  }
+
+  package func bytes() throws -> [UInt8] {
+    switch self.content {
+    case .encoded(let bytes): bytes
+    case .response(let response, let coder): try coder.bytes(of: response)
+    case .failure(let error, let coder): try coder.bytes(ofFailure: error)
+    case .fault(let text): [Self.faultTag] + text.utf8
+    }
+  }
+
+  /// Returns the response of an operation of this type, or throws its error.
+  ///
+  /// - Throws: Also a ``ClusterError``: `unsupported` for an error that this build cannot decode, and
+  ///   `responseDiscarded` for such a response.
+  public func get<Operation: RaftOperation>(as _: Operation.Type) throws -> Operation.Response {
+    switch self.content {
+    case .response(let response, let coder) where coder.type == Operation.self:
+      return unwrap(response, as: Operation.Response.self)
+    case .failure(let error, let coder) where coder.type == Operation.self: throw error
+    default: return unwrap(try self.decoded(as: Operation.self), as: Operation.Response.self)
+    }
+  }
+
+  private func decoded<Operation: RaftOperation>(as type: Operation.Type) throws -> any Sendable {
+    let bytes = (try? self.bytes()) ?? []
+    let listed = Operation.State.operations.byType[ObjectIdentifier(type)]
+    if let result = (listed?.results ?? ResultCoder(of: type)).result(in: bytes) {
+      return try result.get()
+    }
+    guard bytes.first != ResponseCoder<Self>.failureTag else { throw ClusterError.unknownFailure }
+    let reason =
+      bytes.first == Self.faultTag
+      ? String(decoding: bytes.dropFirst(), as: UTF8.self) : "its response has another type"
+    throw ClusterError(.responseDiscarded, "the operation took effect, but \(reason)")
+  }
+}
+
+/// Writes and reads the results of one type of operation, in the layout of a `Result`.
+///
+/// It is not generic, and never forms that `Result`, since each use would look up the metadata of its type.
+package final class ResultCoder: Sendable {
+  /// The operation.
+  let type: Any.Type
+  /// The part of the response's type that is not `Codable`.
+  let uncodable: Any.Type?
+  private let writeResponse: @Sendable (any Sendable, inout PayloadWriter) -> Bool
+  private let writeFailure: @Sendable (any Error, inout PayloadWriter) -> Bool
+  private let readResponse: @Sendable (inout PayloadReader) throws -> (any Sendable)?
+  private let readFailure: @Sendable (inout PayloadReader) throws -> (any Error)?
+
+  init<Operation: RaftOperation>(of type: Operation.Type) {
+    let response = ResponseCoder<Operation.Response>.make()
+    let failure = ResponseCoder<Operation.Failure>.make()
+    nonisolated(unsafe) let (write, read) = (response.encode, response.decode)
+    (self.type, self.uncodable) = (type, response.uncodable ?? failure.uncodable)
+    self.writeResponse = { write(unwrap($0, as: Operation.Response.self), &$1) }
+    self.writeFailure = { error, writer in
+      (error as? Operation.Failure).map { failure.encode($0, &writer) } ?? false
+    }
+    self.readResponse = { reader in
+      guard let value = try read(&reader) else { return nil }
+      return .some(value)
+    }
+    self.readFailure = { try failure.decode(&$0) }
+  }
+
+  fileprivate func bytes(of response: any Sendable) throws -> [UInt8] {
+    try self.bytes(after: ResponseCoder<Void>.successTag) { self.writeResponse(response, &$0) }
+  }
+
+  fileprivate func bytes(ofFailure error: any Error) throws -> [UInt8] {
+    try self.bytes(after: ResponseCoder<Void>.failureTag) { self.writeFailure(error, &$0) }
+  }
+
+  private func bytes(after tag: UInt8, _ write: (inout PayloadWriter) -> Bool) throws -> [UInt8] {
+    var writer = PayloadWriter(capacity: 24)
+    writer.write(tag)
+    if !write(&writer) {
+      writer.rejection = writer.rejection ?? "the response of \(self.type) cannot be encoded"
+    }
+    return try writer.checked()
+  }
+
+  /// `nil` if the bytes are those of no result.
+  fileprivate func result(in bytes: [UInt8]) -> Result<any Sendable, any Error>? {
+    var reader = PayloadReader(bytes)
+    switch try? reader.read(UInt8.self) {
+    case ResponseCoder<Void>.successTag:
+      return (try? self.readResponse(&reader)).map { .success($0) }
+    case ResponseCoder<Void>.failureTag:
+      return (try? self.readFailure(&reader)).map { .failure($0) }
+    default: return nil
+    }
+  }
+}
+
+/// Returns a value that is known to have this type, without the cost of a cast.
+package func unwrap<Given, Value>(_ value: Given, as type: Value.Type) -> Value {
+  precondition(Given.self == type, "the value has another type")
+  return unsafeBitCast(value, to: type)
+}
+
+extension ClusterError {
+  package static let unknownFailure = ClusterError(
+    .unsupported, "the operation has failed with an error that this build cannot decode")
+}
+
+extension ResponseCoder<OperationResult> {
+  /// Writes and reads the bytes of the `Codable` form, without an encoder.
+  static var direct: Self {
+    Self(
+      encode: { result, writer in
+        // The encoder also states why a response cannot be encoded.
+        if let bytes = try? result.bytes() { writer.encode(bytes) } else { writer.encode(result) }
+        return writer.rejection == nil
+      }, decode: { try OperationResult(encoded: $0.decode([UInt8].self)) })
+  }
+}
+
+/// The response of a machine whose commands are operations.
+package protocol OperationResponse {
+  /// Returns the result, or throws an error that is not the operation's own.
+  func operationResult() throws -> OperationResult
+}
+
+extension OperationResult: OperationResponse {
+  package func operationResult() -> OperationResult { self }
+
+  /// Returns what a machine's response has for an operation of this type, or throws its error.
+  package static func get<Operation: RaftOperation, Response: Sendable>(
+    _ type: Operation.Type, from response: Response
+  ) throws -> Operation.Response {
+    if Response.self == Self.self { return try unwrap(response, as: Self.self).get(as: type) }
+    guard let result = try (response as? any OperationResponse)?.operationResult() else {
+      throw ClusterError(.responseDiscarded, "the machine's response is no OperationResult")
+    }
+    return try result.get(as: type)
+  }
+}
+
+extension RaftOperation {
+  package static var resultCoder: ResponseCoder<Result<Response, Failure>> { .make() }
+}
