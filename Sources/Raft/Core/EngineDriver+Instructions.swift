@@ -82,7 +82,9 @@ extension EngineDriver {
     if run.kind == .command {
       var writes = self.takeBatch()
       // The source learns the outcome from the envelopes.
-      if !writes.bounds.isEmpty { writes.writers.removeAll { $0.form == .batch } }
+      if !writes.bounds.isEmpty {
+        writes.writers.removeAll { $0.form == .batch || $0.form == .fireAndForget }
+      }
       chunk = EntryChunk(run: run, bytes: writes.payloads.buffer.compact, ends: writes.ends.compact)
       writers = writes.writers
       opened = writes.opened

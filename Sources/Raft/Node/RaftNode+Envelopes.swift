@@ -53,6 +53,11 @@ extension RaftNode {
     }
   }
 
+  /// Proposes envelopes whose outcome nobody waits for.
+  package func submit(_ entries: PreparedEntries) {
+    _ = self.core.propose(entries, form: .fireAndForget, token: .none)
+  }
+
   /// Appends all envelopes or none, and waits until they are applied here.
   ///
   /// They must be readable, and ``allowEnvelopes(as:)`` must have succeeded for this leadership.

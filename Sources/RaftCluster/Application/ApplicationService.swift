@@ -41,6 +41,7 @@ package final class ApplicationService: Sendable {
   let fireTimers = Guarded<@Sendable () -> Task<Void, Never>?>({ nil })
   /// The index of the last command that this replica has run.
   let lastCommand = Atomic<UInt64>(0)
+  let recordSchedule = RecordSchedule()
   /// Whether actions wait for a ``Confirmation``.
   let isConfirming = Atomic(false)
   /// Set when an operator removes one, for which others may wait.

@@ -10,8 +10,6 @@ import Synchronization
 struct TimerTask<Machine: StateMachine> {
   private typealias Timers = [(key: Stamp, value: ApplicationState.Timer)]
 
-  /// After how long commands that ask for nothing are confirmed.
-  private static var recordDelay: Duration { .milliseconds(500) }
   /// So many rounds in a row that leave due timers behind make it begin ``ApplicationState/checksOrder``.
   private static var lagMax: Int { 64 }
 
@@ -23,7 +21,6 @@ struct TimerTask<Machine: StateMachine> {
   private var waiting: (last: Stamp, since: Instant)?
   /// All commands from before this time are applied.
   private var settled = Timestamp.epoch
-  private var nextRecord: Instant?
   /// It falls when timers get in each other's way, down to the one that the log rejects.
   private var batchCount: Int
   /// How many rounds in a row have found due timers with different times.
@@ -53,12 +50,13 @@ struct TimerTask<Machine: StateMachine> {
           self.application.isRecordBehind(in: $0)
         )
       }
-      self.nextRecord = isBehind ? self.nextRecord ?? instant + Self.recordDelay : nil
+      if !isBehind { self.application.recordSchedule.reset() }
+      let nextRecord = isBehind ? self.application.recordSchedule.deadline(at: instant) : nil
       let due = first.flatMap { $0 <= now ? $0 : nil }
       let isBarrier = due.map { $0 > self.settled } ?? false
       let needsRecord =
         isBarrier || self.application.hasUnconfirmedActions
-        || self.nextRecord.map { due != nil || $0 <= instant } == true
+        || nextRecord.map { due != nil || $0 <= instant } == true
       var isMoving = true
       if needsRecord { isMoving = await self.record(at: now, isBarrier: isBarrier, as: leadership) }
       if isMoving, due != nil { isMoving = await self.fireDueTimers(as: leadership) }
@@ -69,12 +67,13 @@ struct TimerTask<Machine: StateMachine> {
       }
       self.backoff.reset()
       guard !needsRecord, due == nil else { continue }
-      let pauses = [self.held.next, self.nextRecord].compactMap { $0.map { $0 - instant } }
+      let pauses = [self.held.next, nextRecord].compactMap { $0.map { $0 - instant } }
       var time: Timestamp? =
         now + (pauses + [.seconds(room > 0 ? 60 : 1)]).reduce(.seconds(60), min)
       time.lower(to: first)
       await self.runner.wait(for: signal, until: time)
     }
+    self.application.recordSchedule.reset()
   }
 
   private mutating func endPauses(at now: Instant) {
@@ -103,7 +102,8 @@ struct TimerTask<Machine: StateMachine> {
         return false
       }
     }
-    (self.settled, self.nextRecord) = (now, nil)
+    self.settled = now
+    self.application.recordSchedule.reset()
     if !exchange(&self.hasInherited, with: true) {
       self.held.hold(self.application.read { Array($0.failingTimers.keys) })
     }

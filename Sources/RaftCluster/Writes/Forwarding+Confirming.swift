@@ -35,6 +35,20 @@ extension Forwarding {
     return await self.propose(ForwardedBatch(first, as: leadership))
   }
 
+  /// Proposes the record of commands that have asked for nothing, if the next writes should take it along.
+  func shareRecord(as leadership: LeaderID) {
+    guard let application, self.pipeline == nil,
+      application.recordSchedule.takeShared(at: self.node.clock.now()),
+      // It is read first, so that the state has the actions of that command.
+      case let last = LogIndex(application.lastCommand.load(ordering: .acquiring)),
+      let record = application.read({
+        $0.unconfirmed.causes.isEmpty ? $0.confirmation(through: last, bytesMax: 0) : nil
+      })
+    else { return }
+    let batch = ForwardedBatch([WriteEnvelope(entry: .confirmation(record))], as: leadership)
+    self.node.submit(batch.entries)
+  }
+
   /// Notices raises until confirmations have begun; every turn of the node wakes this task.
   func watchVersion() async {
     for await _ in self.node.metricsUpdates {

@@ -65,6 +65,7 @@ extension Forwarding {
           .envelopes(batch.envelopes), version: batch.version, as: batch.leadership,
           forwarders: forwarders, mayCopyBase: await self.mayCopyBase(pipeline))
       } else {
+        if !forwarders.isEmpty { self.shareRecord(as: batch.leadership) }
         var entries = batch.entries
         entries.forwarders = forwarders
         try await self.node.append(entries)

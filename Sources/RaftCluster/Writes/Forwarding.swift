@@ -222,6 +222,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   private func sendWrites(to leadership: LeaderID, isFull: Bool) {
     guard leadership.node == self.node.id, self.isReadyToAppend else { return self.startSender() }
+    self.shareRecord(as: leadership)
     self.node.offerWrites(isFull: isFull)
   }
 
