@@ -7,7 +7,7 @@ import Synchronization
 struct RecordSchedule: ~Copyable, Sendable {
   /// After how long a write takes the record along, and after how long it goes alone.
   private static let delays: (shared: Duration, alone: Duration) = (
-    .milliseconds(100), .milliseconds(500)
+    .milliseconds(100), .milliseconds(900)
   )
   private static let never = Int64.max
 
@@ -23,10 +23,13 @@ struct RecordSchedule: ~Copyable, Sendable {
   /// Ends the wait.
   func reset() { self.since.store(Self.never, ordering: .relaxed) }
 
-  /// Ends the wait if it has been long enough for a write to take the record along.
+  /// Begins the wait anew if it has been long enough for a write to take the record along.
   func takeShared(at now: @autoclosure () -> Instant) -> Bool {
     let since = self.since.load(ordering: .relaxed)
-    return since != Self.never && Instant(nanoseconds: since) + Self.delays.shared <= now()
-      && self.since.compareExchange(expected: since, desired: Self.never, ordering: .relaxed).exchanged
+    guard since != Self.never, case let now = now(),
+      Instant(nanoseconds: since) + Self.delays.shared <= now
+    else { return false }
+    return self.since.compareExchange(expected: since, desired: now.nanoseconds, ordering: .relaxed)
+      .exchanged
   }
 }
