@@ -247,11 +247,12 @@ bench-check:
 bench-costs:
 	@.ci/timed bench-costs .ci/check-bench-costs --renew
 
+bench-embedded: export SWIFT_RAFT_TRAITS ?= SQLite
 bench-embedded:
 	$(SWIFT) build -c release --product raft-bench
 	rm -f .build/libraft
 	$(CC) -O2 .ci/libraft.c -o .build/libraft -lraft -luv || echo "libraft needs libraft-dev and libuv1-dev"
-	.build/release/raft-bench embedded --clients 1,64,256 --directory .build --plot .build/embedded.svg \
+	.build/release/raft-bench embedded --clients 1,4,64,256 --directory .build --plot .build/embedded.svg \
 	  $$([ ! -e .build/libraft ] || echo --libraft .build/libraft)
 
 bench-curves:

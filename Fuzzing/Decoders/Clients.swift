@@ -55,11 +55,25 @@ extension Decoder {
         "operations", [AnyOperation<Total>(Add(step: 2))], write: { [UInt8](encoding: $0) },
         read: { bytes in
           _ = try? OperationResult(encoded: bytes).get(as: Add.self)
+          Self.compareWithDecoder(bytes, as: Bool.self)
+          Self.compareWithDecoder(bytes, as: Int.self)
+          Self.compareWithDecoder(bytes, as: Int64.self)
+          Self.compareWithDecoder(bytes, as: [UInt8].self)
           return try bytes.decoded()
         }, isSame: { $0.operation as? Add == $1.operation as? Add }),
       // Nothing reads the JSON back, so the bytes stay as they are.
       Decoder("states-as-json", Self.printedStates, write: { $0 }, read: Self.printed),
     ]
+  }
+
+  /// A plain value that is read without a decoder must be what that reads.
+  private static func compareWithDecoder<Value: Decodable & Equatable>(
+    _ bytes: [UInt8], as type: Value.Type
+  ) {
+    var (direct, general) = (PayloadReader(bytes), PayloadReader(bytes))
+    let value = try? direct.decode(type)
+    precondition(value == (try? general.decode(type, droppingFieldsOf: nil)))
+    precondition(direct.count == general.count)
   }
 
   private typealias Request = RaftService.ClientRequest

@@ -1,5 +1,6 @@
 #if SQLite
 import Raft
+import RaftCluster
 import RaftConcurrency
 @testable import RaftSQLite
 
@@ -70,7 +71,10 @@ extension Decoder {
     let values: [SQLValue] = [.null, .integer(-300), .real(0.5), .text("é"), .blob([1, 2])]
     let result = SQLResult(columns: ["a"], rows: [values], changes: 1, lastInsertedRowID: 70_000)
     let command = SQLCommand([SQL(text: "SELECT ?", parameters: values)])
-    let samples = [DirectCoding.bytes(of: command) ?? [], DirectCoding.bytes(of: [result])]
+    let samples = [
+      DirectCoding.bytes(of: command) ?? [], DirectCoding.bytes(of: [result]),
+      DirectCoding.bytes(of: OperationResult(encoded: [3, 1, 7])) ?? [],
+    ]
     return Decoder(
       "sql-commands", samples, write: { $0 },
       read: { bytes in
@@ -80,6 +84,9 @@ extension Decoder {
         } else if let results = DirectCoding.results(from: bytes) {
           let general = try? reader.decode(SQLMachine.Response.self).get()
           precondition(general.map(DirectCoding.bytes) == DirectCoding.bytes(of: results))
+        } else if let result = DirectCoding.operationResult(from: bytes) {
+          let general = try? reader.decode(SQLiteResponse<OperationResult>.self).get()
+          precondition((try? general?.bytes()) == (try? result.bytes()))
         } else {
           throw Rejected()
         }

@@ -50,6 +50,11 @@ struct TypePropertyTests {
       #expect(DirectCoding.command(from: bytes.0) == command)
       #expect(DirectCoding.results(from: bytes.1) == results)
       #expect(DirectCoding.command(from: bytes.0.dropLast(number & 15 + 1)) == nil)
+      let result = OperationResult(encoded: Array(bytes.0.prefix(number & 511)))
+      let response = general(SQLiteResponse.success(result))
+      #expect(DirectCoding.bytes(of: result) == response)
+      #expect(try DirectCoding.operationResult(from: response)?.bytes() == result.bytes())
+      #expect(DirectCoding.operationResult(from: response.dropLast(number & 3 + 1)) == nil)
     }
   }
 

@@ -54,7 +54,8 @@ public struct Configuration: Hashable, Sendable {
   ///
   /// Writers get their responses at once in any case. The delay saves a busy leader two messages
   /// for each commit and member; followers of an idle leader apply the last commands that much
-  /// later. There is no delay for a follower that forwards writes. At most ``heartbeatInterval``.
+  /// later. There is no delay for forwarded writes, linearizable reads, events and grants of locks. At
+  /// most ``heartbeatInterval``.
   public var commitNoticeDelay: Duration = .milliseconds(1)
   /// For how long each append asks its receiver neither to vote for other nodes nor to campaign.
   ///

@@ -1,0 +1,58 @@
+import RaftTesting
+import Testing
+
+@testable import RaftCluster
+
+private enum Problem: Error, Codable, Equatable { case no }
+
+/// Responds with its value, or throws.
+private struct Echo<Value: Codable & Sendable>: ReplicatedOperation {
+  let value: Value
+  var fails = false
+
+  func apply(to _: inout Empty, in _: Step<Empty>) throws(Problem) -> Value {
+    if self.fails { throw .no }
+    return self.value
+  }
+}
+
+private struct Empty: ReplicatedState {
+  static let operations: Operations<Empty> = [:]
+}
+
+@Suite("The results of operations")
+struct ResultTests {
+  @Test("They have the bytes of a Result, and are read as their values")
+  func bytes() throws {
+    func check<Value: Codable & Equatable & Sendable>(_ values: [Value]) throws {
+      let (coder, general) = (ResultCoder(of: Echo<Value>.self), Echo<Value>.resultCoder)
+      for value in values {
+        let result = OperationResult(response: value, coder)
+        #expect(try result.bytes() == general.bytes(of: .success(value)))
+        for form in [result, OperationResult(encoded: try result.bytes())] {
+          #expect(try form.get(as: Echo<Value>.self) == value)
+        }
+      }
+      let failure = OperationResult(failure: Problem.no, coder)
+      #expect(try failure.bytes() == general.bytes(of: .failure(.no)))
+      for form in [failure, OperationResult(encoded: try failure.bytes())] {
+        #expect(throws: Problem.no) { try form.get(as: Echo<Value>.self) }
+      }
+    }
+    try check([true, false])
+    try check([Int.min, -1, 0, 23, 24, 256, 1 << 32, .max])
+    try check([Int64.min, -1, 0, 24, .max])
+    try check([[], [UInt8](0...255)])
+    try check([nil, "", "text"] as [String?])
+    try check([nil, .some(nil), 1] as [Int??])
+  }
+
+  @Test("One of another type is reported as such")
+  func otherType() {
+    let result = OperationResult(response: UInt64.max, ResultCoder(of: Echo<UInt64>.self))
+    let error = #expect(throws: ClusterError.self) { try result.get(as: Echo<Int>.self) }
+    #expect(error?.kind == .responseDiscarded)
+    #expect(throws: ClusterError.self) { try result.get(as: Echo<Bool>.self) }
+    #expect(throws: ClusterError.self) { try result.get(as: Echo<[UInt8]>.self) }
+  }
+}
