@@ -1,3 +1,5 @@
+import RaftCollections
+
 /// A value that is set once, and for which tasks can wait.
 package final class Promise<Value: Sendable>: Sendable {
   private let waiters = Waiters()
@@ -64,13 +66,31 @@ package final class Promise<Value: Sendable>: Sendable {
 
 /// The tasks that wait for a promise; it is not generic, so that its code is specialized.
 private struct Waiters: Sendable {
-  private typealias Waiter = (number: Int, continuation: UnsafeContinuation<Bool, Never>)
+  /// It has no continuation once it is cancelled.
+  private typealias Waiter = (number: Int, continuation: UnsafeContinuation<Bool, Never>?)
 
   private struct State {
     var isReleased = false
-    /// In their order, so that simulated runs are deterministic.
+    /// In the order of their numbers, so that simulated runs are deterministic.
     var waiting: [Waiter] = []
+    var cancelledCount = 0
     var lastNumber = 0
+
+    func index(for number: Int) -> Int {
+      self.waiting.indices.partitioningIndex { self.waiting[$0].number >= number }
+    }
+
+    mutating func cancel(_ number: Int) -> UnsafeContinuation<Bool, Never>? {
+      let index = self.index(for: number)
+      guard index < self.waiting.count, self.waiting[index].number == number else { return nil }
+      let continuation = self.waiting[index].continuation.take()
+      self.cancelledCount += 1
+      if 2 * self.cancelledCount > self.waiting.count {
+        self.waiting.removeAll { $0.continuation == nil }
+        self.cancelledCount = 0
+      }
+      return continuation
+    }
   }
 
   private let state = Guarded(State())
@@ -84,7 +104,7 @@ private struct Waiters: Sendable {
       body()
       return exchange(&state.waiting, with: [])
     }
-    for waiter in waiting { waiter.continuation.resume(returning: true) }
+    for waiter in waiting { waiter.continuation?.resume(returning: true) }
   }
 
   func nextNumber() -> Int {
@@ -100,10 +120,7 @@ private struct Waiters: Sendable {
     return await withTaskCancellationHandler {
       await self.wait(as: number, isCancellable: true)
     } onCancel: {
-      let waiter = self.state.withLock { state in
-        state.waiting.lastIndex { $0.number == number }.map { state.waiting.remove(at: $0) }
-      }
-      waiter?.continuation.resume(returning: false)
+      self.state.withLock { $0.cancel(number) }?.resume(returning: false)
     }
   }
 
@@ -115,7 +132,7 @@ private struct Waiters: Sendable {
         if state.isReleased { return true }
         // The task may have been cancelled before the wait began.
         if isCancellable, Task.isCancelled { return false }
-        state.waiting.append((number, continuation))
+        state.waiting.insert((number, continuation), at: state.index(for: number))
         return nil
       }
       if let isReleased { continuation.resume(returning: isReleased) }

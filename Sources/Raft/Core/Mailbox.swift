@@ -361,9 +361,8 @@ final class Mailbox: Sendable {
   func leave(under load: Load, isTaskNeeded: Bool, isSlow: Bool) {
     self.state.withLock { state -> Wake in
       (state.hasGuest, state.load) = (false, load)
-      // On a host, the task would run on the same thread.
-      if state.hasLoop, !isTaskNeeded { return state.wake() }
       if isSlow { state.taskOnlyTurns = Self.taskOnlyTurnsAfterSlowTurn }
+      if state.hasLoop, !isTaskNeeded { return state.wake() }
       guard isTaskNeeded || state.hasPendingWork else { return .nobody }
       return state.waiter.take().map(Wake.task) ?? .nobody
     }.perform()

@@ -60,10 +60,12 @@ final class TurnRunner: @unchecked Sendable {
   /// Runs one turn in place of the core's waiting task, and wakes the task if there is more to do.
   ///
   /// The mailbox must have admitted the calling thread.
-  func runTurnOnCaller() {
+  ///
+  /// - Parameter isOnLoop: Whether that is the thread of the task too, which a slow turn would not relieve.
+  func runTurnOnCaller(isOnLoop: Bool = false) {
     let hasWork = self.driver.pointee.take(by: self, of: self.core)
     if hasWork { self.driver.pointee.turn(of: self.core) }
-    self.leave(isSlow: hasWork && self.driver.pointee.isSlow())
+    self.leave(isSlow: hasWork && !isOnLoop && self.driver.pointee.isSlow())
   }
 
   /// Has the event loop of the node's host run a turn, for which the mailbox has admitted a guest.
@@ -72,7 +74,7 @@ final class TurnRunner: @unchecked Sendable {
     let isAccepted = self.core.hosting?.host.submit {
       // The turns of other groups have displaced the driver.
       raft_prefetch(self.driver, MemoryLayout<EngineDriver>.size)
-      self.runTurnOnCaller()
+      self.runTurnOnCaller(isOnLoop: true)
     }
     if isAccepted != true { self.leave(isSlow: false, isTaskNeeded: true) }
   }

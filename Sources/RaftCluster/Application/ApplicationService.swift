@@ -382,8 +382,10 @@ package final class ApplicationService: Sendable {
   func nextRound() -> LeaderID? {
     self.state.withLock { state in
       let leadership = self.hasLeaderWork(in: state) ? state.leadership : nil
-      if leadership == nil { state.timerTask = nil }
-      return leadership
+      guard leadership == nil else { return leadership }
+      self.recordSchedule.reset()
+      state.timerTask = nil
+      return nil
     }
   }
 

@@ -75,7 +75,7 @@ public struct OperationResult: Codable, Sendable {
 
 /// Writes and reads the results of one type of operation, in the layout of a `Result`.
 ///
-/// It is not generic, and never forms that `Result`, since each use would look up the metadata of its type.
+/// It is not generic, and forms no `Result` of a response, since each use would look up the metadata of its type.
 package final class ResultCoder: Sendable {
   /// The operation.
   let type: Any.Type
@@ -83,36 +83,54 @@ package final class ResultCoder: Sendable {
   let uncodable: Any.Type?
   private let writeResponse: @Sendable (any Sendable, inout PayloadWriter) -> Bool
   private let writeFailure: @Sendable (any Error, inout PayloadWriter) -> Bool
-  private let readResponse: @Sendable (inout PayloadReader) throws -> (any Sendable)?
-  private let readFailure: @Sendable (inout PayloadReader) throws -> (any Error)?
+  private let read: @Sendable (inout PayloadReader) throws -> Result<any Sendable, any Error>?
 
   init<Operation: RaftOperation>(of type: Operation.Type) {
-    let response = ResponseCoder<Operation.Response>.make()
-    let failure = ResponseCoder<Operation.Failure>.make()
-    nonisolated(unsafe) let (write, read) = (response.encode, response.decode)
-    (self.type, self.uncodable) = (type, response.uncodable ?? failure.uncodable)
-    self.writeResponse = { write(unwrap($0, as: Operation.Response.self), &$1) }
+    typealias Response = Operation.Response
+    let whole = Operation.resultCoder
+    (self.type, self.uncodable) = (type, whole.uncodable)
     self.writeFailure = { error, writer in
-      (error as? Operation.Failure).map { failure.encode($0, &writer) } ?? false
+      (error as? Operation.Failure).map { whole.encode(.failure($0), &writer) } ?? false
     }
-    self.readResponse = { reader in
-      guard let value = try read(&reader) else { return nil }
-      return .some(value)
+    @Sendable func readWhole(_ reader: inout PayloadReader) throws -> Result<
+      any Sendable, any Error
+    >? {
+      switch try whole.decode(&reader) {
+      case .success(let response)?: .success(response)
+      case .failure(let error)?: .failure(error)
+      case nil: nil
+      }
     }
-    self.readFailure = { try failure.decode(&$0) }
+    // An application that makes `Result` conform to `Codable` has chosen its layout.
+    guard !(Result<Response, Operation.Failure>.self is any Codable.Type) else {
+      self.writeResponse = { whole.encode(.success(unwrap($0, as: Response.self)), &$1) }
+      self.read = readWhole
+      return
+    }
+    let (response, tag) = (ResponseCoder<Response>.make(), ResponseCoder<Response>.successTag)
+    nonisolated(unsafe) let (write, read) = (response.encode, response.decode)
+    self.writeResponse = { value, writer in
+      writer.write(tag)
+      return write(unwrap(value, as: Response.self), &writer)
+    }
+    self.read = { reader in
+      var rest = reader
+      guard try rest.read(UInt8.self) == tag else { return try readWhole(&reader) }
+      guard let value = try read(&rest) else { return nil }
+      return .success(value)
+    }
   }
 
   fileprivate func bytes(of response: any Sendable) throws -> [UInt8] {
-    try self.bytes(after: ResponseCoder<Void>.successTag) { self.writeResponse(response, &$0) }
+    try self.bytes { self.writeResponse(response, &$0) }
   }
 
   fileprivate func bytes(ofFailure error: any Error) throws -> [UInt8] {
-    try self.bytes(after: ResponseCoder<Void>.failureTag) { self.writeFailure(error, &$0) }
+    try self.bytes { self.writeFailure(error, &$0) }
   }
 
-  private func bytes(after tag: UInt8, _ write: (inout PayloadWriter) -> Bool) throws -> [UInt8] {
+  private func bytes(by write: (inout PayloadWriter) -> Bool) throws -> [UInt8] {
     var writer = PayloadWriter(capacity: 24)
-    writer.write(tag)
     if !write(&writer) {
       writer.rejection = writer.rejection ?? "the response of \(self.type) cannot be encoded"
     }
@@ -122,13 +140,7 @@ package final class ResultCoder: Sendable {
   /// `nil` if the bytes are those of no result.
   fileprivate func result(in bytes: [UInt8]) -> Result<any Sendable, any Error>? {
     var reader = PayloadReader(bytes)
-    switch try? reader.read(UInt8.self) {
-    case ResponseCoder<Void>.successTag:
-      return (try? self.readResponse(&reader)).map { .success($0) }
-    case ResponseCoder<Void>.failureTag:
-      return (try? self.readFailure(&reader)).map { .failure($0) }
-    default: return nil
-    }
+    return try? self.read(&reader)
   }
 }
 

@@ -73,7 +73,6 @@ struct TimerTask<Machine: StateMachine> {
       time.lower(to: first)
       await self.runner.wait(for: signal, until: time)
     }
-    self.application.recordSchedule.reset()
   }
 
   private mutating func endPauses(at now: Instant) {

@@ -28,8 +28,8 @@ extension Forwarding {
 
   /// Writes commands of which each succeeds or fails by itself, and returns their encoded responses.
   ///
-  /// A key is stored with the hash of this build's encoding, so it does not matter which build of a client
-  /// retries, or whether a server does.
+  /// A key is stored with the hash of this build's encoding, so it does not matter here which build of a
+  /// client retries, or whether the server itself does.
   package func write(ofClient writes: [ClientWrite<Machine.Command>], within limit: Duration) async
     -> [Result<[UInt8], ClusterError>]
   {

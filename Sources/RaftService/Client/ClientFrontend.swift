@@ -142,6 +142,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
   private func serve(
     _ call: Call, at replica: RaftServer<Machine>, in cluster: String, within limit: Duration
   ) async throws(ClusterError) -> [UInt8] {
+    // The writes of a batch are checked one by one.
+    if case .writes = call.header.action {} else { try replica.checkLength(of: call.payload.count) }
     switch call.header.action {
     case .greet:
       var greeting = try await replica.greeting(of: cluster, at: self.owner)
@@ -222,7 +224,6 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     _ name: String, _ call: Call, at replica: RaftServer<Machine>, _ consistency: ReadConsistency,
     _ limit: Duration
   ) async throws(ClusterError) -> [UInt8] {
-    try replica.checkLength(of: call.payload.count)
     let read = try self.machine.reader(ofQuery: name)
     let query = try self.decoding(for: replica) { () throws(ClusterError) in
       try self.decode(call.payload, by: read)

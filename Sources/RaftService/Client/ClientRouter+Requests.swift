@@ -9,8 +9,9 @@ extension ClientRouter {
   static func makeKey() -> String {
     let length = 15
     return String(unsafeUninitializedCapacity: length) { text in
-      precondition(
-        raft_fill_random(text.baseAddress, length) == 0, "the system has no random bytes")
+      guard raft_fill_random(text.baseAddress, length) == 0 else {
+        fatalError("the system has no random bytes")
+      }
       for index in 0..<length { text[index] = UInt8(ascii: "0") + text[index] & 63 }
       return length
     }

@@ -16,6 +16,20 @@ private struct Echo<Value: Codable & Sendable>: ReplicatedOperation {
   }
 }
 
+enum CodableProblem: Error, Codable { case no }
+
+extension Result: @retroactive Codable where Success == Int, Failure == CodableProblem {
+  public init(from decoder: any Decoder) throws {
+    self = try Int?(from: decoder).map { .success($0) } ?? .failure(.no)
+  }
+
+  public func encode(to encoder: any Encoder) throws { try (try? self.get()).encode(to: encoder) }
+}
+
+private struct Draw: ReplicatedOperation {
+  func apply(to _: inout Empty, in _: Step<Empty>) throws(CodableProblem) -> Int { 7 }
+}
+
 private struct Empty: ReplicatedState {
   static let operations: Operations<Empty> = [:]
 }
@@ -45,6 +59,15 @@ struct ResultTests {
     try check([[], [UInt8](0...255)])
     try check([nil, "", "text"] as [String?])
     try check([nil, .some(nil), 1] as [Int??])
+  }
+
+  @Test("A Result that the application has made Codable keeps its own layout")
+  func ownLayout() throws {
+    #expect(try OperationResult(response: 7, ResultCoder(of: Draw.self)).bytes() == [1, 7])
+    #expect(try OperationResult(encoded: [1, 7]).get(as: Draw.self) == 7)
+    let failure = try OperationResult(failure: CodableProblem.no, ResultCoder(of: Draw.self))
+      .bytes()
+    #expect(throws: CodableProblem.no) { try OperationResult(encoded: failure).get(as: Draw.self) }
   }
 
   @Test("One of another type is reported as such")
