@@ -16,13 +16,16 @@ private struct Echo<Value: Codable & Sendable>: ReplicatedOperation {
   }
 }
 
-enum CodableProblem: Error, Codable { case no }
+/// The error of a `Result` that is `Codable`.
+public enum CodableProblem: Error, Codable { case no }
 
 extension Result: @retroactive Codable where Success == Int, Failure == CodableProblem {
+  /// Reads a failure from `nil`.
   public init(from decoder: any Decoder) throws {
     self = try Int?(from: decoder).map { .success($0) } ?? .failure(.no)
   }
 
+  /// Writes a failure as `nil`.
   public func encode(to encoder: any Encoder) throws { try (try? self.get()).encode(to: encoder) }
 }
 
