@@ -151,7 +151,7 @@ where Machine.Event == Int, Machine.Effect == Int {
 
 @Suite("No call waits for a timer in a healthy cluster")
 struct PromptnessTests {
-  private static let seeds: ClosedRange<UInt64> = 1...6
+  private static let seeds: ClosedRange<UInt64> = 1...9
 
   private static var inMemory: Callers<Notes> {
     Callers {
@@ -173,7 +173,8 @@ struct PromptnessTests {
   @Test(arguments: Self.seeds) func hostsInMemory(seed: UInt64) async throws {
     let callers = Self.inMemory
     try await TestCluster.runHosts(
-      machine: { _ in Notes() }, configure: Self.restore, prepare: Self.prepare(callers)
+      machine: { _ in Notes() }, servers: Self.hostCount(seed), configure: Self.restore,
+      prepare: Self.prepare(callers)
     ) { try await Self.check(callers, onHosts: $0, seed: seed) }
   }
 
@@ -198,11 +199,15 @@ struct PromptnessTests {
   @Test(arguments: Self.seeds) func hostsOnSQLite(seed: UInt64) async throws {
     let callers = Self.onSQLite
     try await TestCluster.runHosts(
-      machine: { Rows.Machine(in: $0.directory) }, configure: Self.restore,
+      machine: { Rows.Machine(in: $0.directory) }, servers: Self.hostCount(seed),
+      configure: Self.restore,
       prepare: Self.prepare(callers)
     ) { try await Self.check(callers, onHosts: $0, seed: seed) }
   }
   #endif
+
+  /// With two hosts, each response to a leader is the last one, so no later event hides a missing wakeup.
+  private static func hostCount(_ seed: UInt64) -> Int { seed % 3 == 0 ? 2 : 3 }
 
   // A test cluster has no delays of its own, so these restore the real ones.
   @Sendable private static func restore(_: NodeID, _ options: inout ServerOptions) {
@@ -236,6 +241,7 @@ struct PromptnessTests {
     var replicas: [RaftServer<Machine>] = []
     for id in cluster.ids { replicas.append(try await cluster[id].group("a")) }
     let client = cluster.client(group: "a")
-    #expect(try await callers.run(in: cluster, at: replicas, through: client, seed: seed) == [])
+    let late = try await callers.run(in: cluster, at: replicas, through: client, seed: seed)
+    #expect(late == [])
   }
 }
