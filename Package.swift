@@ -386,7 +386,9 @@ let package = Package(
         "RaftCoordination", "RaftCluster",
       ],
       besides: ["Transcripts"]),
-    tests(of: "RaftTesting", with: ["RaftConcurrency", "RaftFiles", .sqlite("RaftSQLite")]),
+    tests(
+      of: "RaftTesting",
+      with: ["RaftConcurrency", "RaftFiles", "RaftMemoryStore", .sqlite("RaftSQLite")]),
     tests(of: "RaftCommandLine", with: ["RaftConcurrency"]),
     tests(
       of: "RaftServing",

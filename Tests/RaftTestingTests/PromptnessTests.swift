@@ -1,6 +1,8 @@
 import RaftConcurrency
-import RaftTesting
+import RaftMemoryStore
 import Testing
+
+@testable import RaftTesting
 
 #if SQLite
 import RaftSQLite
@@ -163,19 +165,42 @@ struct PromptnessTests {
     }
   }
 
+  // These two start their servers as an application does, which knows that its machine is synchronous. The
+  // reports of a machine's worker would wake the core, and so hide a missing wakeup.
   @Test(arguments: Self.seeds) func serversInMemory(seed: UInt64) async throws {
     let callers = Self.inMemory
-    try await TestCluster.run(Notes(), configure: Self.restore, alongside: callers.performEffects) {
+    try await TestCluster<RaftServer<Notes>>.run(3) { start in
+      var options = ServerOptions(address: start.address)
+      start.prepare(&options)
+      Self.restore(start.id, &options)
+      start.complete(&options)
+      let server = try await RaftServer(
+        id: start.id, machine: Notes(), logStore: MemoryLogStore(),
+        snapshotStore: MemorySnapshotStore(), options: options)
+      return (server, { try await callers.performEffects(at: server) })
+    } _: {
       try await Self.check(callers, onServers: $0, seed: seed)
     }
   }
 
   @Test(arguments: Self.seeds) func hostsInMemory(seed: UInt64) async throws {
     let callers = Self.inMemory
-    try await TestCluster.runHosts(
-      machine: { _ in Notes() }, servers: Self.hostCount(seed), configure: Self.restore,
-      prepare: Self.prepare(callers)
-    ) { try await Self.check(callers, onHosts: $0, seed: seed) }
+    try await TestCluster<RaftHost<Notes>>.run(Self.hostCount(seed)) { start in
+      let host = try await RaftHost(
+        at: start.address, in: start.site.directory(of: start.id), peers: start.site.peers
+      ) { _ in
+        Notes()
+      } configure: { options in
+        start.prepare(&options.server)
+        start.complete(&options.server)
+        (options.store, options.registryStore) = (start.store, start.store)
+        options.fileSystem = start.disk
+      }
+      Self.prepare(callers)(host)
+      return (host, {})
+    } _: {
+      try await Self.check(callers, onHosts: $0, seed: seed)
+    }
   }
 
   #if SQLite
