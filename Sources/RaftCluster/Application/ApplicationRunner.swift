@@ -71,7 +71,7 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
   func confirmActions(as leadership: LeaderID, isBarrier: Bool = false) async -> Bool {
     // It is read first, so that the state has the actions of that command.
     guard let application = self.forwarding.application,
-      case let last = LogIndex(application.lastCommand.load(ordering: .acquiring)),
+      case let last = application.beginRecord(at: self.node.clock.now()),
       var confirmation = application.read({
         $0.confirmation(through: last, bytesMax: self.partBytes)
       }) ?? (isBarrier ? .first : nil)

@@ -1,35 +1,63 @@
 import Raft
+import RaftConcurrency
 import Synchronization
 
 /// Decides when the leader logs a ``Confirmation`` of commands that have asked for nothing.
 ///
 /// If a write comes in time, the record shares its append, since a round of its own costs as much as a write.
-struct RecordSchedule: ~Copyable, Sendable {
+struct RecordSchedule: Sendable {
+  private struct State {
+    /// No command without a record was applied before this; `nil` if there is none.
+    var since: Instant?
+    /// The last record that was proposed; it counts only once it is applied.
+    var proposed: (through: LogIndex, at: Instant)?
+
+    mutating func note(confirmed: LogIndex?) {
+      guard let proposed, proposed.through <= confirmed ?? 0 else { return }
+      (self.since, self.proposed) = (proposed.at, nil)
+    }
+  }
+
   /// After how long a write takes the record along, and after how long it goes alone.
   private static let delays: (shared: Duration, alone: Duration) = (
     .milliseconds(100), .milliseconds(900)
   )
-  private static let never = Int64.max
 
-  /// Since when the leader's task has known of a command without a record.
-  private let since = Atomic(Self.never)
+  private let state = Guarded(State())
 
   /// When the record goes alone; the wait begins now unless it has begun.
-  func deadline(at now: Instant) -> Instant {
-    let since = self.since.min(now.nanoseconds, ordering: .relaxed).newValue
-    return Instant(nanoseconds: since) + Self.delays.alone
+  func deadline(at now: Instant, confirmed: LogIndex?) -> Instant {
+    self.state.withLock { state in
+      state.note(confirmed: confirmed)
+      let since = state.since ?? now
+      state.since = since
+      return since + Self.delays.alone
+    }
+  }
+
+  /// Whether a write should take a record along.
+  func isShared(at now: @autoclosure () -> Instant) -> Bool {
+    self.state.withLock { $0.proposed?.at ?? $0.since }.map { $0 + Self.delays.shared <= now() }
+      ?? false
+  }
+
+  /// Notes a record of all commands that were applied by now.
+  func noteProposed(through last: LogIndex, at now: Instant, confirmed: LogIndex?) {
+    self.state.withLock { state in
+      state.note(confirmed: confirmed)
+      if state.since != nil { state.proposed = (last, now) }
+    }
   }
 
   /// Ends the wait.
-  func reset() { self.since.store(Self.never, ordering: .relaxed) }
+  func reset() { self.state.withLock { $0 = State() } }
+}
 
-  /// Begins the wait anew if it has been long enough for a write to take the record along.
-  func takeShared(at now: @autoclosure () -> Instant) -> Bool {
-    let since = self.since.load(ordering: .relaxed)
-    guard since != Self.never, case let now = now(),
-      Instant(nanoseconds: since) + Self.delays.shared <= now
-    else { return false }
-    return self.since.compareExchange(expected: since, desired: now.nanoseconds, ordering: .relaxed)
-      .exchanged
+extension ApplicationService {
+  /// Returns the last applied command, and notes that a record through it is about to be proposed.
+  func beginRecord(at now: Instant) -> LogIndex {
+    let last = LogIndex(self.lastCommand.load(ordering: .acquiring))
+    self.recordSchedule.noteProposed(through: last, at: now, confirmed: self.read(\.confirmed))
+    return last
   }
 }

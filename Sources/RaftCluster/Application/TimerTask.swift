@@ -44,14 +44,15 @@ struct TimerTask<Machine: StateMachine> {
       self.settled = min(self.settled, now)
       self.endPauses(at: instant)
       let room = self.application.effectRoom
-      let (first, isBehind) = self.application.read {
+      let (first, isBehind, confirmed) = self.application.read {
         (
           self.candidates(in: $0, room: room).first { _ in true }?.key.time,
-          self.application.isRecordBehind(in: $0)
+          self.application.isRecordBehind(in: $0), $0.confirmed
         )
       }
       if !isBehind { self.application.recordSchedule.reset() }
-      let nextRecord = isBehind ? self.application.recordSchedule.deadline(at: instant) : nil
+      let nextRecord =
+        isBehind ? self.application.recordSchedule.deadline(at: instant, confirmed: confirmed) : nil
       let due = first.flatMap { $0 <= now ? $0 : nil }
       let isBarrier = due.map { $0 > self.settled } ?? false
       let needsRecord =
@@ -102,7 +103,6 @@ struct TimerTask<Machine: StateMachine> {
       }
     }
     self.settled = now
-    self.application.recordSchedule.reset()
     if !exchange(&self.hasInherited, with: true) {
       self.held.hold(self.application.read { Array($0.failingTimers.keys) })
     }

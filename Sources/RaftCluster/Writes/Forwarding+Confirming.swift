@@ -38,9 +38,9 @@ extension Forwarding {
   /// Proposes the record of commands that have asked for nothing, if the next writes should take it along.
   func shareRecord(as leadership: LeaderID) {
     guard let application, self.pipeline == nil,
-      application.recordSchedule.takeShared(at: self.node.clock.now()),
+      application.recordSchedule.isShared(at: self.node.clock.now()),
       // It is read first, so that the state has the actions of that command.
-      case let last = LogIndex(application.lastCommand.load(ordering: .acquiring)),
+      case let last = application.beginRecord(at: self.node.clock.now()),
       let record = application.read({
         $0.unconfirmed.causes.isEmpty ? $0.confirmation(through: last, bytesMax: 0) : nil
       })

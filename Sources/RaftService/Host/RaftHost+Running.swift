@@ -181,6 +181,7 @@ extension RaftHost {
   private func close() async {
     self.network.close()
     self.registry.host = nil
+    self.registry.serveClients(by: nil)
     await self.store.close()
   }
 }

@@ -33,4 +33,17 @@ struct RecordTests {
       #expect(application.read(\.confirmed) == last)
     }
   }
+
+  @Test("Only a record that is applied postpones the next one, and from when it was proposed")
+  func schedule() {
+    let (schedule, start) = (RecordSchedule(), Instant(nanoseconds: 0))
+    func at(_ milliseconds: Int) -> Instant { start + .milliseconds(milliseconds) }
+    #expect(!schedule.isShared(at: at(500)))
+    #expect(schedule.deadline(at: at(0), confirmed: 1) == at(900))
+    #expect(!schedule.isShared(at: at(99)) && schedule.isShared(at: at(100)))
+    schedule.noteProposed(through: 5, at: at(890), confirmed: 1)
+    #expect(!schedule.isShared(at: at(900)))
+    #expect(schedule.deadline(at: at(900), confirmed: 1) == at(900))
+    #expect(schedule.deadline(at: at(950), confirmed: 5) == at(1790))
+  }
 }
