@@ -252,7 +252,7 @@ bench-embedded:
 	$(SWIFT) build -c release --product raft-bench
 	rm -f .build/libraft
 	$(CC) -O2 .ci/libraft.c -o .build/libraft -lraft -luv || echo "libraft needs libraft-dev and libuv1-dev"
-	.build/release/raft-bench embedded --clients 1,4,64,256 --directory .build --plot .build/embedded.svg \
+	.build/release/raft-bench embedded --clients 1,4,64,256 --groups 100 --directory .build --plot .build/embedded.svg \
 	  $$([ ! -e .build/libraft ] || echo --libraft .build/libraft)
 
 bench-curves:
