@@ -217,17 +217,16 @@ struct PromptnessTests {
   @Test(arguments: Self.seeds) func serversOnSQLite(seed: UInt64) async throws {
     let callers = Self.onSQLite
     try await TestCluster.run(
-      machine: { Rows.Machine(in: $0) }, configure: Self.restore, alongside: callers.performEffects
-    ) { try await Self.check(callers, onServers: $0, seed: seed) }
+      machine: { Rows.Machine(in: $0) }, configure: Self.restore, alongside: callers.performEffects,
+      body: { try await Self.check(callers, onServers: $0, seed: seed) })
   }
 
   @Test(arguments: Self.seeds) func hostsOnSQLite(seed: UInt64) async throws {
     let callers = Self.onSQLite
     try await TestCluster.runHosts(
       machine: { Rows.Machine(in: $0.directory) }, servers: Self.hostCount(seed),
-      configure: Self.restore,
-      prepare: Self.prepare(callers)
-    ) { try await Self.check(callers, onHosts: $0, seed: seed) }
+      configure: Self.restore, prepare: Self.prepare(callers),
+      body: { try await Self.check(callers, onHosts: $0, seed: seed) })
   }
   #endif
 

@@ -19,6 +19,7 @@ private struct Echo<Value: Codable & Sendable>: ReplicatedOperation {
 /// The error of a `Result` that is `Codable`.
 public enum CodableProblem: Error, Codable { case no }
 
+// swift-format-ignore: AvoidRetroactiveConformances
 extension Result: @retroactive Codable where Success == Int, Failure == CodableProblem {
   /// Reads a failure from `nil`.
   public init(from decoder: any Decoder) throws {
