@@ -133,24 +133,27 @@ extension Decoder {
     let key = WriteEnvelope.Key(text: "order-1", fingerprint: 3, lifetime: 4)
     let fence = WriteEnvelope.Fence(name: "job", token: 5)
     return [
-      WriteEnvelope(origin: 1, serial: 2), WriteEnvelope(key: key), WriteEnvelope(fence: fence),
-      WriteEnvelope(key: key, fence: fence),
-      WriteEnvelope(key: .init(text: "order-2", fingerprint: 3, lifetime: 4, keysMax: 5)),
-      WriteEnvelope(coordination: .release(name: "job", claim: 6)),
-      WriteEnvelope(timer: Stamp(time: .epoch, number: 7)),
-      WriteEnvelope(report: EffectReport(Stamp(time: .epoch, number: 8), failure: "no")),
-      WriteEnvelope(entry: .part(ConfirmationPart(offset: 2, isLast: true, bytes: [1]))),
-      WriteEnvelope(entry: .attempt(Stamp(time: .epoch, number: 8))),
+      WriteEnvelope(origin: 1, serial: 2), WriteEnvelope(.command(key: key)),
+      WriteEnvelope(.command(fence: fence)),
+      WriteEnvelope(.command(key: key, fence: fence)),
+      WriteEnvelope(.command(key: .init(text: "order-2", fingerprint: 3, lifetime: 4, keysMax: 5))),
+      WriteEnvelope(.coordination(.release(name: "job", claim: 6))),
+      WriteEnvelope(.timer(Stamp(time: .epoch, number: 7))),
+      WriteEnvelope(.report(EffectReport(Stamp(time: .epoch, number: 8), failure: "no"))),
+      WriteEnvelope(.application(.part(ConfirmationPart(offset: 2, isLast: true, bytes: [1])))),
+      WriteEnvelope(.application(.attempt(Stamp(time: .epoch, number: 8)))),
       WriteEnvelope(
-        entry: .confirmation(
-          Confirmation(
-            after: 1, through: 3, lastNumber: 4,
-            causes: [
-              Cause(index: 2, time: .epoch, actions: nil),
-              Cause(
-                index: 3, time: .epoch, timer: Stamp(time: .epoch, number: 7), actions: Self.actions
-              ),
-            ]))),
+        .application(
+          .confirmation(
+            Confirmation(
+              after: 1, through: 3, lastNumber: 4,
+              causes: [
+                Cause(index: 2, time: .epoch, actions: nil),
+                Cause(
+                  index: 3, time: .epoch, timer: Stamp(time: .epoch, number: 7),
+                  actions: Self.actions
+                ),
+              ])))),
     ]
   }
 

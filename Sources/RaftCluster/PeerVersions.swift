@@ -7,7 +7,9 @@ import RaftConcurrency
 /// a new format takes no feature away from a cluster during its rolling upgrade.
 package final class PeerVersions: Sendable {
   /// What may enter the log only if all replicas can apply it; the raw value is the version that it needs.
-  enum Feature: UInt8 {
+  enum Feature: UInt8, Comparable {
+    /// Locks and idempotency keys.
+    case keys = 1
     /// Envelopes with a limit of idempotency keys.
     case keyLimit = 2
     /// Entries with the results of commands that ran only on the leader.
@@ -21,6 +23,8 @@ package final class PeerVersions: Sendable {
 
     /// Each ``LeaseExtension``.
     static let leaseExtensions = Feature.confirmations
+
+    static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
   }
 
   private struct State {

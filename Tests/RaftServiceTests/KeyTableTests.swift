@@ -162,7 +162,8 @@ struct KeyTableTests {
           """)
     }
     let envelope = WriteEnvelope(
-      origin: 1, serial: 2, key: .init(text: "k", fingerprint: 3, lifetime: 4, keysMax: 5))
+      .command(key: .init(text: "k", fingerprint: 3, lifetime: 4, keysMax: 5)), origin: 1, serial: 2
+    )
     var (writer, reader) = (PayloadWriter(), PayloadReader(bytes(flags: "09", limit: "05000000")))
     envelope.write(to: &writer)
     #expect(writer.bytes == reader.bytes)

@@ -20,8 +20,9 @@ struct ServiceFormatTests {
         01000000 6b 0300000000000000 0400000000000000 01000000 6c 0500000000000000
         """)
     let envelope = WriteEnvelope(
-      origin: 1, serial: 2, key: .init(text: "k", fingerprint: 3, lifetime: 4),
-      fence: .init(name: "l", token: 5))
+      .command(
+        key: .init(text: "k", fingerprint: 3, lifetime: 4), fence: .init(name: "l", token: 5)),
+      origin: 1, serial: 2)
     var (writer, reader) = (PayloadWriter(), PayloadReader(golden))
     envelope.write(to: &writer)
     #expect(writer.bytes == golden)
@@ -32,6 +33,29 @@ struct ServiceFormatTests {
     }
   }
 
+  @Test(
+    "Eleven values of the byte after the mark are envelopes, and each is written as it was read")
+  func forms() throws {
+    let (key, limit) = ("01000000 6b 0300000000000000 0400000000000000", "05000000")
+    let (fence, stamp) = ("01000000 6c 0500000000000000", "0700000000000000 0200000000000000")
+    let renewal =
+      "01 bf6572656e6577bf646e616d65616c65636c61696d09656c656173659f001b0de0b6b3a7640000ffffff"
+    let bodies: [UInt8: String] = [
+      0: "", 1: key, 2: fence, 3: key + fence, 4: renewal, 9: key + limit, 11: key + limit + fence,
+      12: renewal, 32: stamp, 64: stamp + "00", 128: "02" + stamp,
+    ]
+    for form in UInt8.min...UInt8.max {
+      for body in bodies[form].map({ [$0] }) ?? Array(bodies.values) {
+        let bytes =
+          [UInt8](hex: "f69d454e564c50c1") + [form]
+          + [UInt8](hex: "0100000000000000 0200000000000000" + body)
+        var (reader, writer) = (PayloadReader(bytes), PayloadWriter())
+        (try? WriteEnvelope(from: &reader))?.write(to: &writer)
+        #expect(writer.bytes == (bodies[form] == nil ? [] : bytes), "form \(form)")
+      }
+    }
+  }
+
   @Test("The extension of a lease has the bytes of version 1")
   func leaseExtension() throws {
     let golden = [UInt8](
@@ -39,8 +63,7 @@ struct ServiceFormatTests {
         f69d454e564c50c1 0c 0000000000000000 0000000000000000
         01 bf6572656e6577bf646e616d65616c65636c61696d09656c656173659f001b0de0b6b3a7640000ffffff
         """)
-    let envelope = WriteEnvelope(
-      coordination: .renew(name: "l", claim: 9, lease: .seconds(1)), isExtension: true)
+    let envelope = WriteEnvelope(.leaseExtension(.renew(name: "l", claim: 9, lease: .seconds(1))))
     var (writer, reader) = (PayloadWriter(), PayloadReader(golden))
     envelope.write(to: &writer)
     #expect(writer.bytes == golden)

@@ -110,7 +110,7 @@ extension ApplicationRunner {
   {
     guard let stamp = try self.requireApplication().stamp(ofEffect: id) else { return false }
     if let error = await self.forwarding.olderReleaseError() { throw error }
-    let envelope = WriteEnvelope(report: EffectReport(stamp, failure: nil))
+    let envelope = WriteEnvelope(.report(EffectReport(stamp, failure: nil)))
     return try await self.forwarding.write(envelope, within: limit)
   }
 
@@ -158,6 +158,6 @@ extension ApplicationRunner {
       throw ClusterError(.unsupported, "this needs this release of the library on all members")
     }
     let rest = max(.zero, deadline.remaining)
-    return try await self.forwarding.write(WriteEnvelope(entry: entry), within: rest)
+    return try await self.forwarding.write(WriteEnvelope(.application(entry)), within: rest)
   }
 }

@@ -169,7 +169,7 @@ extension ApplicationRunner {
         for report in reports {
           group.addTask {
             let _: Bool? = try? await self.forwarding.write(
-              WriteEnvelope(report: report), within: .seconds(isStopping ? 1 : 5))
+              WriteEnvelope(.report(report)), within: .seconds(isStopping ? 1 : 5))
           }
         }
       }
@@ -187,7 +187,7 @@ extension ApplicationRunner {
     let new = due.filter { !$0.effect.isBegun }.map(\.stamp)
     for start in stride(from: 0, to: new.count, by: self.batchCountMax) {
       let entries = new[start...].prefix(self.batchCountMax).map {
-        WriteEnvelope(entry: .attempt($0))
+        WriteEnvelope(.application(.attempt($0)))
       }
       _ = await self.append(entries, as: leadership)
     }
@@ -251,7 +251,7 @@ extension ApplicationRunner {
     }
     let envelopes = reports.map {
       $0.failure == EffectReport.interruption
-        ? WriteEnvelope(entry: .interruption($0.effect)) : WriteEnvelope(report: $0)
+        ? WriteEnvelope(.application(.interruption($0.effect))) : WriteEnvelope(.report($0))
     }
     var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
     while !Task.isCancelled, await self.append(envelopes, as: leadership) != nil {

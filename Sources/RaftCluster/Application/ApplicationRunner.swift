@@ -104,7 +104,8 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
   }
 
   private func log(_ entry: ApplicationEntry, as leadership: LeaderID) async -> Bool {
-    await self.forwarding.propose(ForwardedBatch([WriteEnvelope(entry: entry)], as: leadership))
+    await self.forwarding.propose(
+      ForwardedBatch([WriteEnvelope(.application(entry))], as: leadership))
       == nil
   }
 }

@@ -6,6 +6,31 @@ import RaftCollections
 private let unknownForm = ClusterError(
   .unsupported, "timers, events or effects have an unknown form")
 
+private enum ActionTag: UInt8 {
+  case schedule = 1
+  case cancel, publish, perform
+}
+
+private enum EntryTag: UInt8 {
+  case confirmation = 1
+  case attempt, interruption, removal, retry, part, lastPart
+}
+
+/// The optional parts of a ``Cause``; one without actions has their hash.
+private struct CauseParts: OptionSet {
+  static let timer = Self(rawValue: 1)
+  static let actions = Self(rawValue: 2)
+
+  let rawValue: UInt8
+}
+
+/// The byte that says whether an effect is begun, and above that bit how often it was interrupted.
+private enum AttemptsByte {
+  static let isBegun: UInt8 = 1
+  static let interruptionsShift: UInt8 = 1
+  static let interruptionsMax: UInt8 = 4
+}
+
 extension PayloadWriter {
   mutating func write(_ stamp: Stamp) {
     self.write(stamp.time.nanoseconds)
@@ -51,14 +76,14 @@ extension [Action] {
     self = []
     var reader = PayloadReader(bytes)
     while !reader.isAtEnd {
-      switch try reader.read(UInt8.self) {
-      case 1:
+      switch ActionTag(rawValue: try reader.read()) {
+      case .schedule:
         try self.append(
           .schedule(reader.readCounted(), at: reader.readTime(), id: reader.readOptionalText()))
-      case 2: try self.append(.cancel(id: reader.read()))
-      case 3: try self.append(.publish(reader.readCounted()))
-      case 4: try self.append(.perform(reader.readCounted()))
-      default: throw unknownForm
+      case .cancel: try self.append(.cancel(id: reader.read()))
+      case .publish: try self.append(.publish(reader.readCounted()))
+      case .perform: try self.append(.perform(reader.readCounted()))
+      case nil: throw unknownForm
       }
     }
   }
@@ -68,18 +93,18 @@ extension [Action] {
     for action in self {
       switch action {
       case .schedule(let command, let time, let id):
-        writer.write(UInt8(1))
+        writer.write(ActionTag.schedule.rawValue)
         writer.write(counted: command)
         writer.write(time.nanoseconds)
         writer.write(optional: id)
       case .cancel(let id):
-        writer.write(UInt8(2))
+        writer.write(ActionTag.cancel.rawValue)
         writer.write(id)
       case .publish(let bytes):
-        writer.write(UInt8(3))
+        writer.write(ActionTag.publish.rawValue)
         writer.write(counted: bytes)
       case .perform(let bytes):
-        writer.write(UInt8(4))
+        writer.write(ActionTag.perform.rawValue)
         writer.write(counted: bytes)
       }
     }
@@ -91,7 +116,10 @@ extension PayloadWriter {
   fileprivate mutating func write(_ cause: Cause) {
     self.write(cause.index.rawValue)
     self.write(cause.time.nanoseconds)
-    self.write(UInt8((cause.timer == nil ? 0 : 1) | (cause.actions == nil ? 0 : 2)))
+    let parts: CauseParts = [
+      cause.timer == nil ? [] : .timer, cause.actions == nil ? [] : .actions,
+    ]
+    self.write(parts.rawValue)
     if let timer = cause.timer { self.write(timer) }
     if let actions = cause.actions {
       self.write(counted: actions.bytes)
@@ -110,21 +138,21 @@ extension PayloadWriter {
   mutating func write(_ entry: ApplicationEntry) {
     switch entry {
     case .confirmation(let confirmation):
-      self.write(UInt8(1))
+      self.write(EntryTag.confirmation.rawValue)
       self.write(confirmation)
     case .part(let part):
-      self.write(UInt8(part.isLast ? 7 : 6))
+      self.write((part.isLast ? EntryTag.lastPart : .part).rawValue)
       self.write(part.offset)
       self.write(counted: part.bytes)
-    case .attempt(let stamp): self.write(2, stamp)
-    case .interruption(let stamp): self.write(3, stamp)
-    case .removal(let stamp): self.write(4, stamp)
-    case .retry(let stamp): self.write(5, stamp)
+    case .attempt(let stamp): self.write(.attempt, stamp)
+    case .interruption(let stamp): self.write(.interruption, stamp)
+    case .removal(let stamp): self.write(.removal, stamp)
+    case .retry(let stamp): self.write(.retry, stamp)
     }
   }
 
-  private mutating func write(_ kind: UInt8, _ stamp: Stamp) {
-    self.write(kind)
+  private mutating func write(_ tag: EntryTag, _ stamp: Stamp) {
+    self.write(tag.rawValue)
     self.write(stamp)
   }
 }
@@ -134,9 +162,10 @@ extension PayloadReader {
 
   fileprivate mutating func readCause() throws -> Cause {
     var cause = try Cause(index: self.readIndex(), time: self.readTime(), actions: nil)
-    guard case let flags = try self.read(UInt8.self), flags <= 3 else { throw unknownForm }
-    if flags & 1 != 0 { cause.timer = try self.readStamp() }
-    if flags & 2 != 0 {
+    let parts = CauseParts(rawValue: try self.read())
+    guard parts.isSubset(of: [.timer, .actions]) else { throw unknownForm }
+    if parts.contains(.timer) { cause.timer = try self.readStamp() }
+    if parts.contains(.actions) {
       cause.actions = try [Action](decoding: self.readCounted())
     } else {
       cause.hash = try self.read()
@@ -152,28 +181,31 @@ extension PayloadReader {
   }
 
   mutating func readApplicationEntry() throws -> ApplicationEntry {
-    switch try self.read(UInt8.self) {
-    case 1: return .confirmation(try self.readConfirmation())
-    case 2: return .attempt(try self.readStamp())
-    case 3: return .interruption(try self.readStamp())
-    case 4: return .removal(try self.readStamp())
-    case 5: return .retry(try self.readStamp())
-    case let kind where kind == 6 || kind == 7:
+    guard let tag = EntryTag(rawValue: try self.read()) else { throw unknownForm }
+    switch tag {
+    case .confirmation: return .confirmation(try self.readConfirmation())
+    case .attempt: return .attempt(try self.readStamp())
+    case .interruption: return .interruption(try self.readStamp())
+    case .removal: return .removal(try self.readStamp())
+    case .retry: return .retry(try self.readStamp())
+    case .part, .lastPart:
       return .part(
-        try ConfirmationPart(offset: self.read(), isLast: kind == 7, bytes: self.readCounted()))
-    default: throw unknownForm
+        try ConfirmationPart(
+          offset: self.read(), isLast: tag == .lastPart, bytes: self.readCounted()))
     }
   }
 }
 
 extension ApplicationState {
   /// The lowest version of the ``ServiceState`` that can hold it.
-  var version: UInt8 { self.confirmed == nil ? 4 : self.parts == nil ? 5 : 6 }
+  var version: ServiceState.Version {
+    self.confirmed == nil ? .actions : self.parts == nil ? .confirmations : .confirmationParts
+  }
 
   /// Reads what ``write(to:)`` wrote.
-  init(from reader: PiecewiseReader, version: UInt8) async throws {
+  init(from reader: PiecewiseReader, version: ServiceState.Version) async throws {
     self.init()
-    let isConfirming = version >= 5
+    let isConfirming = version >= .confirmations
     var head = PayloadReader(try await reader.read(24))
     self.lastNumber = try head.read()
     self.events = EventBuffer(after: EventPosition(try head.readStamp()))
@@ -195,8 +227,10 @@ extension ApplicationState {
           lastFailure: piece.read(), nextAttempt: piece.readTime())
         if isConfirming {
           effect.order = try piece.read()
-          guard case let flags = try piece.read(UInt8.self), flags < 10 else { throw unknownForm }
-          (effect.isBegun, effect.interruptions) = (flags & 1 != 0, flags >> 1)
+          let attempts = try piece.read(UInt8.self)
+          effect.isBegun = attempts & AttemptsByte.isBegun != 0
+          effect.interruptions = attempts >> AttemptsByte.interruptionsShift
+          guard effect.interruptions <= AttemptsByte.interruptionsMax else { throw unknownForm }
         }
         self.add(effect, as: stamp)
       }
@@ -210,7 +244,7 @@ extension ApplicationState {
     while var piece = try await reader.nextPiece() {
       while !piece.isAtEnd { try self.unconfirmed.append(piece.readCause()) }
     }
-    guard version >= 6 else { return }
+    guard version >= .confirmationParts else { return }
     let parts = try await ConfirmationParts(bytes: reader.nextPiece()?.bytes ?? [])
     (self.parts, self.foreseen.parts) = (parts, parts)
   }
@@ -234,7 +268,9 @@ extension ApplicationState {
       writer.write(effect.value.nextAttempt.nanoseconds)
       guard self.confirmed != nil else { return }
       writer.write(effect.value.order)
-      writer.write(effect.value.interruptions << 1 | (effect.value.isBegun ? 1 : 0))
+      writer.write(
+        effect.value.interruptions << AttemptsByte.interruptionsShift
+          | (effect.value.isBegun ? AttemptsByte.isBegun : 0))
     }
     try await sink.write(piecesOf: self.events.events) { writer, event in
       writer.write(counted: event.bytes)

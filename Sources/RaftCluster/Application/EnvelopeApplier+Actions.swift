@@ -65,8 +65,8 @@ extension EnvelopeApplier {
 
   func preview(_ envelope: PayloadReader) {
     var reader = envelope
-    guard WriteEnvelope.hasEntry(reader), self.journal == nil,
-      let entry = try? WriteEnvelope(from: &reader).entry
+    guard WriteEnvelope.Form.application.isNext(in: reader), self.journal == nil,
+      case .application(let entry) = try? WriteEnvelope(from: &reader).body
     else { return }
     self.application?.foresee(entry)
   }

@@ -216,7 +216,7 @@ struct TimerTask<Machine: StateMachine> {
       }
       count += 1
     }
-    let envelopes = batch.map { WriteEnvelope(timer: $0) }
+    let envelopes = batch.map { WriteEnvelope(.timer($0)) }
     guard !batch.isEmpty,
       let error = await self.runner.append(envelopes, version: version, as: leadership)
     else { return count }

@@ -29,9 +29,6 @@ package struct EffectEntry: Hashable, Sendable {
     }
   }
 
-  /// Takes the place of an envelope's flags.
-  private static let flag: UInt8 = 16
-
   /// Takes the place of the kind `ran` for a write that has actions.
   private static let actionsTag: UInt8 = 0x80
 
@@ -39,7 +36,7 @@ package struct EffectEntry: Hashable, Sendable {
   static let placeholder: [UInt8] = {
     var writer = PayloadWriter()
     writer.write(PayloadReader.envelopeMark)
-    writer.write(Self.flag)
+    writer.write(WriteEnvelope.Form.effect.rawValue)
     return writer.bytes
   }()
 
@@ -62,7 +59,7 @@ package struct EffectEntry: Hashable, Sendable {
 
   /// Whether an envelope is such an entry, or a placeholder.
   package static func isNext(in reader: PayloadReader) -> Bool {
-    reader.withUnsafeBytes { $0.count > 8 && $0[8] == Self.flag }
+    WriteEnvelope.Form.effect.isNext(in: reader)
   }
 
   /// Reads an entry; `nil` for a placeholder.
@@ -71,7 +68,7 @@ package struct EffectEntry: Hashable, Sendable {
       .init(.unsupported, "the entry with an effect has an unknown form")
     }
     guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,
-      try reader.read(UInt8.self) == Self.flag
+      try reader.read(UInt8.self) == WriteEnvelope.Form.effect.rawValue
     else { throw unknown }
     guard !reader.isAtEnd else { return nil }
     try self.init(number: reader.read(), previous: reader.read())

@@ -44,7 +44,7 @@ extension EnvelopeApplier {
           isLogged: true)
       }
       let isOwn = envelope.origin == self.outbox.origin
-      guard isOwn || envelope.flags != 0 else { continue }
+      guard isOwn || envelope.form != .plain else { continue }
       let context = ApplyContext(
         logID: LogID(leader: last.logID.leader, index: LogIndex(index)), timestamp: last.timestamp,
         version: last.version, featureLevel: last.featureLevel)
@@ -59,9 +59,7 @@ extension EnvelopeApplier {
   private func finish(_ write: EffectEntry.Write, with response: [UInt8], in context: ApplyContext)
     throws -> Outbox.Outcome
   {
-    if let outcome = try self.applyLibraryCommand(of: write.envelope, in: context) {
-      return outcome
-    }
+    if let outcome = try self.applyLibraryCommand(write.envelope, in: context) { return outcome }
     if let key = write.envelope.key {
       if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
       if write.kind == .ran { self.keep(response, nil, for: key, in: context) }

@@ -120,14 +120,19 @@ final class WriteEvaluator {
       guard let envelope = hasEnvelopes ? try? WriteEnvelope(from: &reader) : WriteEnvelope() else {
         continue
       }
-      guard !envelope.isForLibrary else {
+      var timer: ApplicationState.Timer?
+      switch envelope.body {
+      case .command: break
+      case .timer(let due):
+        guard let fired = self.fire(due) else { continue }
+        (timer, reader) = (fired, PayloadReader(fired.command))
+      case .coordination, .leaseExtension:
+        self.unproposed.hasCoordination = true
+        fallthrough
+      case .report, .application:
         batch.coordination.append(.init(envelope, .coordination))
-        if envelope.coordination != nil { self.unproposed.hasCoordination = true }
         continue
       }
-      let timer = envelope.timer.flatMap { self.fire($0) }
-      guard timer != nil || envelope.timer == nil else { continue }
-      if let timer { reader = PayloadReader(timer.command) }
       let context = ApplyContext(
         logID: LogID(leader: first.logID.leader, index: first.logID.index + batch.writes.count),
         timestamp: self.time, version: self.version, featureLevel: first.featureLevel,

@@ -102,7 +102,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private func outcomeWithoutMachine(of envelope: WriteEnvelope, in context: ApplyContext)
     throws -> Outbox.Outcome?
   {
-    if let outcome = try self.applyLibraryCommand(of: envelope, in: context) { return outcome }
+    if let outcome = try self.applyLibraryCommand(envelope, in: context) { return outcome }
     if let key = envelope.key {
       if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
       if let earlier = self.state.keys.record(of: key.text, at: context.timestamp) {
@@ -115,29 +115,29 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     return self.rejection(of: envelope, at: context.timestamp).map { .failed($0) }
   }
 
-  /// Applies a report of a side effect, or a command of locks or configuration; `nil` for others.
-  func applyLibraryCommand(of envelope: WriteEnvelope, in context: ApplyContext) throws
+  /// Applies a command of the library; `nil` for an envelope whose command is the machine's.
+  func applyLibraryCommand(_ envelope: WriteEnvelope, in context: ApplyContext) throws
     -> Outbox.Outcome?
   {
-    if let report = envelope.report {
+    switch envelope.body {
+    case .command, .timer: return nil
+    case .report(let report):
       let application = try self.requireApplication()
       // A writer can name any effect.
       if envelope.origin == 0 { try application.checkNumber(of: report.effect) }
       return .applied(application.apply(report, at: context.timestamp))
-    }
-    if let entry = envelope.entry {
+    case .application(let entry):
       if entry.confirmsActions { self.announceCommit(context.logID) }
       return .applied(try self.apply(entry, at: context.timestamp))
-    }
-    guard let command = envelope.coordination else { return nil }
-    guard !envelope.isExtension else {
+    case .leaseExtension(let command):
       return .applied(self.state.coordination.extend(command, at: context.timestamp))
+    case .coordination(let command):
+      let response = self.state.coordination.apply(command, in: context)
+      if self.signals.noteApplied(response, to: self.state.coordination) {
+        self.announceCommit(context.logID)
+      }
+      return .applied(response)
     }
-    let response = self.state.coordination.apply(command, in: context)
-    if self.signals.noteApplied(response, to: self.state.coordination) {
-      self.announceCommit(context.logID)
-    }
-    return .applied(response)
   }
 
   /// The record of a key that has not expired by the time of the last applied envelope.
@@ -199,11 +199,12 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
 
   func command(in envelope: PayloadReader) -> PayloadReader? {
     var reader = envelope
-    guard let envelope = try? WriteEnvelope(from: &reader), !envelope.isForLibrary else {
-      return nil
+    switch try? WriteEnvelope(from: &reader).body {
+    case .command: return reader
+    case .timer(let due):
+      return self.application?.read { $0.timers[due]?.command }.map { PayloadReader($0) }
+    case .coordination, .leaseExtension, .report, .application, nil: return nil
     }
-    guard let due = envelope.timer else { return reader }
-    return self.application?.read { $0.timers[due]?.command }.map { PayloadReader($0) }
   }
 
   func keep(

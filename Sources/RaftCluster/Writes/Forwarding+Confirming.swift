@@ -31,7 +31,7 @@ extension Forwarding {
       }
       guard application.read(\.isUnused) else { return nil }
     }
-    let first = [WriteEnvelope(entry: .confirmation(.first))]
+    let first = [WriteEnvelope(.application(.confirmation(.first)))]
     return await self.propose(ForwardedBatch(first, as: leadership))
   }
 
@@ -45,7 +45,7 @@ extension Forwarding {
         $0.unconfirmed.causes.isEmpty ? $0.confirmation(through: last, bytesMax: 0) : nil
       })
     else { return }
-    let batch = ForwardedBatch([WriteEnvelope(entry: .confirmation(record))], as: leadership)
+    let batch = ForwardedBatch([WriteEnvelope(.application(.confirmation(record)))], as: leadership)
     self.node.submit(batch.entries)
   }
 

@@ -25,7 +25,7 @@ extension Forwarding {
 
   /// Whether the applied entries leave this grant in force; the caller has the machine.
   package func isGranted(_ fence: WriteEnvelope.Fence) -> Bool {
-    self.applier.rejection(of: WriteEnvelope(fence: fence), at: .epoch) == nil
+    self.applier.rejection(of: WriteEnvelope(.command(fence: fence)), at: .epoch) == nil
   }
 
   func warnOfUncodableResponse() {
@@ -84,7 +84,7 @@ extension Forwarding {
   /// Makes a write that changes nothing, but puts a version of the machine into force.
   package func writeNothing(version: Int, within limit: Duration) async throws(ClusterError) {
     // No lock has this claim, and every release with envelopes can apply the command.
-    let idle = WriteEnvelope(coordination: .release(name: "", claim: 0))
+    let idle = WriteEnvelope(.coordination(.release(name: "", claim: 0)))
     let _: Coordination.Response = try await self.write(idle, version: version, within: limit)
   }
 

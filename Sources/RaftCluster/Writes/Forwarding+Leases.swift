@@ -48,7 +48,7 @@ extension Forwarding {
     }
     let renewal = Coordination.Command.renew(
       name: request.name, claim: request.claim, lease: request.lease)
-    let envelope = WriteEnvelope(coordination: renewal, isExtension: true)
+    let envelope = WriteEnvelope(.leaseExtension(renewal))
     guard await self.node.commit(ForwardedBatch([envelope], as: leadership).entries) else {
       return false
     }

@@ -131,8 +131,8 @@ extension Forwarding {
     decodedFrom source: [UInt8]? = nil, fingerprint: UInt64? = nil
   ) throws(ClusterError) -> EncodedCall {
     let version = try self.admit(command)
-    var envelope = WriteEnvelope(fence: fence)
     guard let text else {
+      let envelope = WriteEnvelope(.command(fence: fence))
       return try self.encode(1, in: envelope, version: version) { writer, _ in
         writer.encode(command, of: Machine.self)
       }
@@ -146,9 +146,10 @@ extension Forwarding {
     }
     self.warnOfUncodableResponse()
     let canonical = Self.canonicalForm(of: command, decodedFrom: source)
-    envelope.key = WriteEnvelope.Key(
+    let key = WriteEnvelope.Key(
       text: text, fingerprint: fingerprint ?? canonical.bytes.withUnsafeBytes(Fingerprint.of),
       lifetime: self.keyLifetime, keysMax: keysMax)
+    let envelope = WriteEnvelope(.command(key: key, fence: fence))
     // The canonical form of a SQL command lacks the version of SQLite, which its replicas compare.
     let isComplete = self.pipeline == nil || !self.runsCommandsOnEveryReplica
     return try self.encode(1, in: envelope, version: version) { writer, _ in
@@ -181,7 +182,7 @@ extension Forwarding {
         envelope.write(to: &writer)
         command(&writer, number)
       }
-      return EncodedCall(entries: entries, version: version, needsState: envelope.flags != 0)
+      return EncodedCall(entries: entries, version: version, needsState: envelope.form != .plain)
     } catch {
       throw ClusterError(error)
     }

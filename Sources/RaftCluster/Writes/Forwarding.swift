@@ -174,7 +174,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   package var coordination: CoordinationClient {
     var client = CoordinationClient(clock: self.node.clock) { command, limit throws(SessionError) in
       do throws(ClusterError) {
-        return try await self.write(WriteEnvelope(coordination: command), within: limit)
+        return try await self.write(WriteEnvelope(.coordination(command)), within: limit)
       } catch {
         throw error.mayHaveTakenEffect ? .outcomeUnknown(error.message) : .notWritten(error.message)
       }

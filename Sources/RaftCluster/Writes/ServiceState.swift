@@ -14,8 +14,10 @@ package struct ServiceState: Sendable {
   /// Only on the way to and from a snapshot; otherwise the ``ApplicationService`` has it, if there is one.
   var application: ApplicationState?
 
+  typealias Version = PeerVersions.Feature
+
   /// The newest version of the state in snapshots.
-  package static let version: UInt8 = 6
+  package static let version: UInt8 = Version.confirmationParts.rawValue
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws
@@ -26,13 +28,15 @@ package struct ServiceState: Sendable {
     let reader = PiecewiseReader(content)
     // Commands without an envelope can set timers too.
     guard let head = try await reader.peek(9), PayloadReader(head).isEnvelope,
-      hasEnvelopes || head[8] == 4
+      hasEnvelopes || head[8] == Version.actions.rawValue
     else { return (state, reader) }
-    let version = try await reader.read(9)[8]
-    if version == 2 {
+    let unknown = ApplyPause(
+      at: snapshot.lastLogID.index, reason: "the snapshot has locks and keys in an unknown form")
+    guard let version = Version(rawValue: try await reader.read(9)[8]) else { throw unknown }
+    if version == .keyLimit {
       var limit = PayloadReader(try await reader.read(4))
       state.keys.keysMax = Int(try limit.read(UInt32.self))
-    } else if (3...Self.version).contains(version) {
+    } else if version >= .effectEntries {
       var fields = PayloadReader(try await reader.read(28))
       if case let limit = Int(try fields.read(UInt32.self)), limit > 0 {
         state.keys.keysMax = limit
@@ -41,13 +45,10 @@ package struct ServiceState: Sendable {
       state.effectTime = Timestamp(nanoseconds: try fields.read())
       state.responses = try await reader.read(Int(clamping: fields.read(UInt64.self)))
     }
-    guard (1...Self.version).contains(version), var locks = try await reader.nextPiece() else {
-      throw ApplyPause(
-        at: snapshot.lastLogID.index, reason: "the snapshot has locks and keys in an unknown form")
-    }
+    guard var locks = try await reader.nextPiece() else { throw unknown }
     state.coordination = try locks.decode()
     try await state.keys.read(from: reader)
-    if version >= 4 {
+    if version >= .actions {
       state.application = try await ApplicationState(from: reader, version: version)
     }
     return (state, reader)
@@ -75,12 +76,12 @@ package struct ServiceState: Sendable {
       try await sink.write {
         $0.write(PayloadReader.envelopeMark)
         // The lowest version that suffices, so that older releases can read it for longer.
-        let version: UInt8 =
+        let version: Version =
           self.application?.version
-          ?? (self.lastEffect != 0 ? 3 : self.keys.keysMax != nil ? 2 : 1)
-        $0.write(version)
-        if version >= 2 { $0.write(UInt32(self.keys.keysMax ?? 0)) }
-        guard version >= 3 else { return }
+          ?? (self.lastEffect != 0 ? .effectEntries : self.keys.keysMax != nil ? .keyLimit : .keys)
+        $0.write(version.rawValue)
+        if version >= .keyLimit { $0.write(UInt32(self.keys.keysMax ?? 0)) }
+        guard version >= .effectEntries else { return }
         $0.write(self.lastEffect)
         $0.write(self.effectTime.nanoseconds)
         $0.write(UInt64(self.responses.count))

@@ -27,107 +27,177 @@ package struct WriteEnvelope: Hashable, Sendable {
     }
   }
 
-  /// Where the serial is in the bytes.
+  /// What the envelope asks for; only a command of the application has bytes behind it.
+  package enum Body: Hashable, Sendable {
+    case command(key: Key? = nil, fence: Fence? = nil)
+    case coordination(Coordination.Command)
+    /// A renewal that ends no other claim, and so grants no lock.
+    case leaseExtension(Coordination.Command)
+    /// This timer fires, and has the command.
+    case timer(Stamp)
+    case report(EffectReport)
+    case application(ApplicationEntry)
+  }
+
+  /// The byte after the mark.
+  enum Form: UInt8 {
+    case plain = 0
+    case key = 1
+    case fence = 2
+    case keyAndFence = 3
+    case coordination = 4
+    case keyWithLimit = 9
+    case keyWithLimitAndFence = 11
+    case leaseExtension = 12
+    /// No envelope, but an ``EffectEntry``.
+    case effect = 16
+    case timer = 32
+    case report = 64
+    case application = 128
+
+    /// Whether the envelope at the reader's position has this form.
+    func isNext(in reader: PayloadReader) -> Bool {
+      reader.withUnsafeBytes {
+        $0.count > WriteEnvelope.formOffset && $0[WriteEnvelope.formOffset] == self.rawValue
+      }
+    }
+  }
+
+  private static var formOffset: Int { 8 }
+  private static var originOffset: Int { 9 }
   static var serialOffset: Int { 17 }
+  /// The length of a plain envelope, with which all others begin.
+  private static var plainLength: Int { 25 }
 
   /// A random number of the run of the server at which the writer waits.
-  package var origin: UInt64 = 0
+  package var origin: UInt64
   /// The number of the write at its origin.
-  package var serial: UInt64 = 0
-  package var key: Key?
-  package var fence: Fence?
-  /// Takes the place of the application's command.
-  package var coordination: Coordination.Command?
-  /// Whether that is a renewal which ends no other claim, and so grants no lock.
-  package var isExtension = false
-  /// Takes the place of the application's command: this timer fires, and has the command.
-  package var timer: Stamp?
-  /// Takes the place of the application's command.
-  package var report: EffectReport?
-  /// Takes the place of the application's command.
-  package var entry: ApplicationEntry?
+  package var serial: UInt64
+  package let body: Body
+
+  package init(_ body: Body = .command(), origin: UInt64 = 0, serial: UInt64 = 0) {
+    (self.body, self.origin, self.serial) = (body, origin, serial)
+  }
+
+  package var key: Key? { if case .command(let key, _) = self.body { key } else { nil } }
+  package var fence: Fence? { if case .command(_, let fence) = self.body { fence } else { nil } }
+  var timer: Stamp? { if case .timer(let due) = self.body { due } else { nil } }
 
   /// Whether it has a command of the library, which the machine never sees.
-  var isForLibrary: Bool { self.coordination != nil || self.report != nil || self.entry != nil }
+  var isForLibrary: Bool {
+    switch self.body {
+    case .command, .timer: false
+    case .coordination, .leaseExtension, .report, .application: true
+    }
+  }
 
-  /// One bit for each part that needs the state beside the machine.
-  var flags: UInt8 {
-    (self.key == nil ? 0 : 1) | (self.fence == nil ? 0 : 2) | (self.coordination == nil ? 0 : 4)
-      | (self.key?.keysMax != nil || self.isExtension ? 8 : 0) | (self.timer == nil ? 0 : 32)
-      | (self.report == nil ? 0 : 64) | (self.entry == nil ? 0 : 128)
+  /// All forms but the plain one need the state beside the machine.
+  var form: Form {
+    switch self.body {
+    case .command(nil, let fence): fence == nil ? .plain : .fence
+    case .command(let key?, nil): key.keysMax == nil ? .key : .keyWithLimit
+    case .command(let key?, _?): key.keysMax == nil ? .keyAndFence : .keyWithLimitAndFence
+    case .coordination: .coordination
+    case .leaseExtension: .leaseExtension
+    case .timer: .timer
+    case .report: .report
+    case .application: .application
+    }
   }
 }
 
 extension WriteEnvelope {
   /// Reads the envelope, and leaves the reader before the command.
   package init(from reader: inout PayloadReader) throws {
+    var unknown: ClusterError { .init(.unsupported, "the envelope has an unknown form") }
     guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,
-      case let flags = try reader.read(UInt8.self),
-      flags <= 4 || [9, 11, 12, 32, 64, 128].contains(flags)
-    else { throw ClusterError(.unsupported, "the envelope has an unknown form") }
+      let form = Form(rawValue: try reader.read())
+    else { throw unknown }
     self.origin = try reader.read()
     self.serial = try reader.read()
-    if flags & 1 != 0 {
-      self.key = try Key(text: reader.read(), fingerprint: reader.read(), lifetime: reader.read())
-    }
-    self.isExtension = flags == 12
-    if flags & 9 == 9 {
-      let keysMax = Int(try reader.read(UInt32.self))
-      guard KeyTable.keysMaxRange.contains(keysMax) else {
-        throw ClusterError(.unsupported, "the envelope has a limit of \(keysMax) keys")
-      }
-      self.key?.keysMax = keysMax
-    }
-    if flags & 2 != 0 { self.fence = try Fence(name: reader.read(), token: reader.read()) }
-    if flags & 4 != 0 { self.coordination = try Coordination.decode(reader) }
-    if flags == 32 { self.timer = try reader.readStamp() }
-    if flags == 128 { self.entry = try reader.readApplicationEntry() }
-    if flags == 64 {
-      self.report = try EffectReport(reader.readStamp(), failure: reader.readOptionalText())
+    switch form {
+    case .plain: self.body = .command()
+    case .fence: self.body = try .command(fence: Fence(from: &reader))
+    case .key, .keyWithLimit:
+      self.body = try .command(key: Key(from: &reader, hasLimit: form == .keyWithLimit))
+    case .keyAndFence, .keyWithLimitAndFence:
+      let key = try Key(from: &reader, hasLimit: form == .keyWithLimitAndFence)
+      self.body = try .command(key: key, fence: Fence(from: &reader))
+    case .coordination: self.body = try .coordination(Coordination.decode(reader))
+    case .leaseExtension: self.body = try .leaseExtension(Coordination.decode(reader))
+    case .timer: self.body = try .timer(reader.readStamp())
+    case .report:
+      self.body = try .report(EffectReport(reader.readStamp(), failure: reader.readOptionalText()))
+    case .application: self.body = try .application(reader.readApplicationEntry())
+    case .effect: throw unknown
     }
   }
 
-  /// Reads the most frequent envelope quickly: one without flags; `nil`, reading nothing, for others.
+  /// Reads the most frequent envelope quickly, the plain one; `nil`, reading nothing, for others.
   static func readPlain(from reader: inout PayloadReader) -> (origin: UInt64, serial: UInt64)? {
     let plain = reader.withUnsafeBytes { bytes -> (UInt64, UInt64)? in
-      guard bytes.count >= 25, bytes[8] == 0 else { return nil }
-      let (origin, serial) = bytes.loadUnaligned(fromByteOffset: 9, as: (UInt64, UInt64).self)
+      guard bytes.count >= Self.plainLength, bytes[Self.formOffset] == Form.plain.rawValue else {
+        return nil
+      }
+      let (origin, serial) = bytes.loadUnaligned(
+        fromByteOffset: Self.originOffset, as: (UInt64, UInt64).self)
       return (UInt64(littleEndian: origin), UInt64(littleEndian: serial))
     }
-    if plain != nil { _ = try? reader.take(25) }
+    if plain != nil { _ = try? reader.take(Self.plainLength) }
     return plain
   }
 
-  /// Whether the envelope has an ``ApplicationEntry``.
-  static func hasEntry(_ reader: PayloadReader) -> Bool {
-    reader.withUnsafeBytes { $0.count > 8 && $0[8] == 128 }
-  }
-
   func write(to writer: inout PayloadWriter) {
-    withUnsafeTemporaryAllocation(byteCount: Self.serialOffset + 8, alignment: 8) { head in
+    withUnsafeTemporaryAllocation(byteCount: Self.plainLength, alignment: 8) { head in
       head.storeBytes(of: PayloadReader.envelopeMark.littleEndian, as: UInt64.self)
-      head[8] = self.flags
-      head.storeBytes(of: self.origin.littleEndian, toByteOffset: 9, as: UInt64.self)
+      head[Self.formOffset] = self.form.rawValue
+      head.storeBytes(
+        of: self.origin.littleEndian, toByteOffset: Self.originOffset, as: UInt64.self)
       head.storeBytes(
         of: self.serial.littleEndian, toByteOffset: Self.serialOffset, as: UInt64.self)
       writer.write(UnsafeRawBufferPointer(head))
     }
-    if let key {
-      writer.write(key.text)
-      writer.write(key.fingerprint)
-      writer.write(key.lifetime)
-      if let keysMax = key.keysMax { writer.write(UInt32(keysMax)) }
-    }
-    if let fence {
-      writer.write(fence.name)
-      writer.write(fence.token)
-    }
-    if let coordination { Coordination.encode(coordination, into: &writer) }
-    if let timer { writer.write(timer) }
-    if let entry { writer.write(entry) }
-    if let report {
+    switch self.body {
+    case .command(let key, let fence):
+      key?.write(to: &writer)
+      fence?.write(to: &writer)
+    case .coordination(let command), .leaseExtension(let command):
+      Coordination.encode(command, into: &writer)
+    case .timer(let due): writer.write(due)
+    case .report(let report):
       writer.write(report.effect)
       writer.write(optional: report.failure)
+    case .application(let entry): writer.write(entry)
     }
+  }
+}
+
+extension WriteEnvelope.Key {
+  fileprivate init(from reader: inout PayloadReader, hasLimit: Bool) throws {
+    try self.init(text: reader.read(), fingerprint: reader.read(), lifetime: reader.read())
+    guard hasLimit else { return }
+    let keysMax = Int(try reader.read(UInt32.self))
+    guard KeyTable.keysMaxRange.contains(keysMax) else {
+      throw ClusterError(.unsupported, "the envelope has a limit of \(keysMax) keys")
+    }
+    self.keysMax = keysMax
+  }
+
+  fileprivate func write(to writer: inout PayloadWriter) {
+    writer.write(self.text)
+    writer.write(self.fingerprint)
+    writer.write(self.lifetime)
+    if let keysMax { writer.write(UInt32(keysMax)) }
+  }
+}
+
+extension WriteEnvelope.Fence {
+  fileprivate init(from reader: inout PayloadReader) throws {
+    try self.init(name: reader.read(), token: reader.read())
+  }
+
+  fileprivate func write(to writer: inout PayloadWriter) {
+    writer.write(self.name)
+    writer.write(self.token)
   }
 }

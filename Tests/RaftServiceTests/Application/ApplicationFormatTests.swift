@@ -29,10 +29,10 @@ struct ApplicationFormatTests {
   @Test(
     "The envelopes of timers and reports have the bytes of version 1",
     arguments: [
-      ("20", "", WriteEnvelope(timer: Stamp(time: Self.time(7), number: 2))),
+      ("20", "", WriteEnvelope(.timer(Stamp(time: Self.time(7), number: 2)))),
       (
         "40", "01 02000000 6e6f",
-        WriteEnvelope(report: EffectReport(Stamp(time: Self.time(7), number: 2), failure: "no"))
+        WriteEnvelope(.report(EffectReport(Stamp(time: Self.time(7), number: 2), failure: "no")))
       ),
     ])
   func envelopes(flags: String, end: String, envelope: WriteEnvelope) throws {

@@ -145,8 +145,9 @@ struct NewBuildTests {
     ] {
       let golden = [UInt8](hex: "f69d454e564c50c1 80 \(zero) \(zero) \(text)")
       var (writer, reader) = (PayloadWriter(), PayloadReader(golden))
-      WriteEnvelope(entry: entry).write(to: &writer)
-      #expect(try writer.bytes == golden && WriteEnvelope(from: &reader).entry == entry)
+      WriteEnvelope(.application(entry)).write(to: &writer)
+      #expect(
+        try writer.bytes == golden && WriteEnvelope(from: &reader).body == .application(entry))
     }
     var (state, application) = (ServiceState(), ApplicationState())
     #expect(try application.apply(confirmation)?.hasPrefix("entry 4 ") == true)

@@ -178,8 +178,10 @@ struct ReplayTests {
     for (part, text) in zip(parts, texts) {
       let golden = [UInt8](hex: "f69d454e564c50c1 80 \(zero) \(zero) \(text)")
       var (writer, reader) = (PayloadWriter(), PayloadReader(golden))
-      WriteEnvelope(entry: .part(part)).write(to: &writer)
-      #expect(try writer.bytes == golden && WriteEnvelope(from: &reader).entry == .part(part))
+      WriteEnvelope(.application(.part(part))).write(to: &writer)
+      #expect(
+        try writer.bytes == golden && WriteEnvelope(from: &reader).body == .application(.part(part))
+      )
     }
     var (state, application) = (ServiceState(), ApplicationState())
     for part in [parts[1], ConfirmationPart(offset: 0, isLast: false, bytes: [1]), parts[0]] {

@@ -19,8 +19,13 @@ enum CommandText {
       // Envelopes are not nested, however the command begins.
       let command = payload.suffix(wrapper.count)
       let text = Self.unwrapped(command, byteLimit, other) ?? other(command)
+      let kind =
+        switch envelope.body {
+        case .coordination, .leaseExtension: "coordination"
+        case .command, .timer, .report, .application: "forwarded"
+        }
       let parts = [
-        envelope.coordination == nil ? "forwarded" : "coordination",
+        kind,
         envelope.key.map { "key \(other(Array($0.text.utf8)[...]))" },
         envelope.fence.map { "lock \(other(Array($0.name.utf8)[...])), token \($0.token)" },
       ]
