@@ -100,7 +100,9 @@ struct BusyDatabaseTests {
   func cancelledInQueue() async throws {
     let (threads, isFree) = (try ThreadPool(named: "commands", threadsMax: 1), Monitor(false))
     threads.submit { _ = isFree.wait { $0 ? true : nil } }
-    let (loan, hasRun) = (MachineLoan(machineThreads: nil) {}, Guarded(false))
+    let (loan, hasRun) = (
+      MachineLoan(from: MachineHolder(), machineThreads: nil) {}, Guarded(false)
+    )
     #expect(!loan.start(on: threads) { hasRun.withLock { $0 = true } })
     loan.cancel()
     #expect(loan.lend())

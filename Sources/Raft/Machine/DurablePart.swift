@@ -28,7 +28,7 @@ final class DurablePart: @unchecked Sendable {
   let snapshot = Guarded<LogIndex?>(nil)
   /// The same store if it shares the budget of a host; set before it is opened.
   var shared: (store: any SleepingStore, account: DatabaseAccount)?
-  private let journal = ResponseJournal()
+  let journal = ResponseJournal()
   private let finishBatch: () throws -> Void
   private let envelopes: () -> (any EnvelopeHandler)?
   private let hasEnvelopes: () -> Bool

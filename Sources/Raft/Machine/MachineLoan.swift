@@ -9,31 +9,48 @@ package typealias CommandThreads = (commands: ThreadPool, machines: ThreadPool?)
 /// a few milliseconds, as soon as the work is in ``withoutMachine(_:)``. When the work needs the machine
 /// again, it asks for another turn.
 package final class MachineLoan: Sendable {
+  private enum Work {
+    /// It waits for a thread.
+    case queued
+    case usingMachine
+    /// It runs without the machine.
+    case computing
+    /// It needs the machine, and has asked for a turn.
+    case waiting
+    case done
+  }
+
   private struct State {
+    var work = Work.queued
+    /// Whether the machine's thread waits, so that the work may take the machine.
     var isLent = true
-    /// Whether the work uses the machine, or waits for it.
-    var (isUsing, isWaiting) = (false, false)
-    var (hasStarted, wasInterrupted, isCancelled, isDone) = (false, false, false, false)
+    var (wasInterrupted, isCancelled) = (false, false)
     /// How long the work has waited for the machine, and since when it does now.
     var waited = Duration.zero
     var waitingSince: ContinuousClock.Instant?
 
     mutating func grant() {
-      (self.isLent, self.isUsing, self.isWaiting) = (true, self.isUsing || self.isWaiting, false)
+      self.isLent = true
+      if self.work == .waiting { self.work = .usingMachine }
     }
   }
 
   private static let turnNanoseconds: Int64 = 5_000_000
 
   private let state = Monitor(State())
+  private let holder: MachineHolder
   private let machineThreads: ThreadPool?
   private let requestTurn: @Sendable () -> Void
 
   /// - Parameters:
+  ///   - holder: The record of who has the machine.
   ///   - machineThreads: Those that the machine shares with others.
   ///   - requestTurn: Must lead to ``lend()`` or ``cancel()``.
-  package init(machineThreads: ThreadPool?, requestTurn: @escaping @Sendable () -> Void) {
-    (self.machineThreads, self.requestTurn) = (machineThreads, requestTurn)
+  package init(
+    from holder: MachineHolder, machineThreads: ThreadPool?,
+    requestTurn: @escaping @Sendable () -> Void
+  ) {
+    (self.holder, self.machineThreads, self.requestTurn) = (holder, machineThreads, requestTurn)
   }
 
   // MARK: For whoever has the machine
@@ -42,13 +59,14 @@ package final class MachineLoan: Sendable {
   package func start(on threads: ThreadPool, _ work: @escaping @Sendable () -> Void) -> Bool {
     threads.submit {
       let isWanted = self.state.withLock { state in
-        state.hasStarted = true
-        return !state.isDone
+        if state.work == .queued { state.work = .computing }
+        return state.work != .done
       }
       guard isWanted else { return }
       self.take()
       if !self.isCancelled { work() }
-      self.state.withLock { ($0.isUsing, $0.isDone) = (false, true) }
+      self.holder.endLoan()
+      self.state.withLock { $0.work = .done }
       self.state.wake()
     }
     return self.awaitTurn()
@@ -56,11 +74,11 @@ package final class MachineLoan: Sendable {
 
   /// Gives the work another turn if it waits for one; returns whether it is done.
   package func lend() -> Bool {
-    let (isWaiting, isDone) = self.state.withLock { state in
-      defer { if state.isWaiting { state.grant() } }
-      return (state.isWaiting, state.isDone)
+    let work = self.state.withLock { state in
+      defer { if state.work == .waiting { state.grant() } }
+      return state.work
     }
-    guard isWaiting else { return isDone }
+    guard work == .waiting else { return work == .done }
     self.state.wake()
     return self.awaitTurn()
   }
@@ -70,22 +88,23 @@ package final class MachineLoan: Sendable {
     self.state.withLock { state in
       state.isCancelled = true
       // The threads that it waits for may need this one in order to finish.
-      if !state.hasStarted { state.isDone = true }
+      if state.work == .queued { state.work = .done }
       state.grant()
     }
     self.state.wake()
     self.machineThreads?.changeLimit(by: 1)
-    _ = self.state.wait { $0.isDone ? true : nil }
+    _ = self.state.wait { $0.work == .done ? true : nil }
     self.machineThreads?.changeLimit(by: -1)
     self.requestTurn()
   }
 
   private func awaitTurn() -> Bool {
-    if self.state.wait(atMost: Self.turnNanoseconds, for: { $0.isDone ? true : nil }) != nil {
+    if self.state.wait(atMost: Self.turnNanoseconds, for: { $0.work == .done ? true : nil }) != nil
+    {
       return true
     }
     self.state.withLock { ($0.isLent, $0.wasInterrupted) = (false, true) }
-    return self.state.wait { $0.isUsing ? nil : $0.isDone } == true
+    return self.state.wait { $0.work == .usingMachine ? nil : $0.work == .done } == true
   }
 
   // MARK: For the work
@@ -120,20 +139,25 @@ package final class MachineLoan: Sendable {
   }
 
   private func take() {
+    defer { self.holder.beginLoan() }
     let isLent = self.state.withLock { state in
-      (state.isUsing, state.isWaiting) = (state.isLent, !state.isLent)
-      if state.isWaiting { state.waitingSince = .now }
+      assert(state.work == .computing, "the work takes the machine while it is \(state.work)")
+      state.work = state.isLent ? .usingMachine : .waiting
+      if !state.isLent { state.waitingSince = .now }
       return state.isLent
     }
     guard !isLent else { return }
     self.requestTurn()
-    _ = self.state.wait { $0.isWaiting ? nil : true }
+    _ = self.state.wait { $0.work == .waiting ? nil : true }
     self.state.withLock { $0.waited += $0.waitingSince.take()?.duration(to: .now) ?? .zero }
   }
 
   private func giveBack() {
+    self.holder.endLoan()
     let isAwaited = self.state.withLock { state in
-      state.isUsing = false
+      assert(
+        state.work == .usingMachine, "the work gives the machine back while it is \(state.work)")
+      state.work = .computing
       return !state.isLent
     }
     if isAwaited { self.state.wake() }

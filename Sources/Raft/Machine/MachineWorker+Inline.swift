@@ -44,10 +44,11 @@ extension MachineWorker {
       self.queue.leave()
       return false
     }
+    self.holder.take()
     return true
   }
 
-  /// Lets the calling thread read the machine until it leaves the queue; `false` unless the worker
+  /// Lets the calling thread read the machine until ``leave()``; `false` unless the worker
   /// is idle, and the machine in memory.
   func enterForReading() -> Bool {
     guard self.durability == nil, self.queue.enter() else { return false }
@@ -55,6 +56,7 @@ extension MachineWorker {
       self.queue.leave()
       return false
     }
+    self.holder.take()
     return true
   }
 
@@ -65,6 +67,12 @@ extension MachineWorker {
   func leave(_ applied: inout Applied) {
     applied.last = self.workerState.position.applied
     applied.workerByteCount = self.workerState.byteCount
+    self.leave()
+  }
+
+  /// Returns the machine to the worker.
+  func leave() {
+    self.holder.release()
     self.queue.leave()
   }
 

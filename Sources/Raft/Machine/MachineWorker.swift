@@ -73,6 +73,7 @@ final class MachineWorker: Sendable {
   /// The newest version of the state machine under which entries are applied.
   let versionMax: Int
   let queue = JobQueue<Job>()
+  let holder = MachineHolder()
   let initialStates = InitialStates()
   /// Takes the digests of a `Codable` machine that has none; set before the node runs.
   @exclusivity(unchecked) nonisolated(unsafe) var comparison: StateComparison?
@@ -114,6 +115,7 @@ final class MachineWorker: Sendable {
     self.durability = durability
     self.logStore = logStore
     self.snapshotStore = snapshotStore
+    durability?.journal.holder = self.holder
   }
 
   var backlogBytes: Int { self.backlog.load(ordering: .relaxed) }
@@ -185,6 +187,7 @@ final class MachineWorker: Sendable {
     }
     self.workerState.position = start
     if self.workerState.failure == nil { self.reportDigest(start, report) }
+    self.holder.endStart()
     guard self.hosting != nil else { return await self.serve(report) }
     self.endUse(for: nil)
     self.startComparisonOnDemand(report)
@@ -209,6 +212,8 @@ final class MachineWorker: Sendable {
         || self.builds.load(ordering: .acquiring) > 0, let job = await self.queue.next()
       {
         if case .rest = job { continue }
+        self.holder.take()
+        defer { self.holder.release() }
         guard self.workerState.failure == nil else {
           self.reject(job)
           if self.workerState.pause != nil { self.skip(job, report) }

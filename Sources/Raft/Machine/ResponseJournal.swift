@@ -3,7 +3,7 @@
 ///
 /// After a restart, keys and sessions are rebuilt from the last mark and the log, but the machine
 /// does not apply those commands again. So their responses are stored with each batch, as its
-/// notes. Only the thread that has access to the machine may use it.
+/// notes.
 @usableFromInline
 package final class ResponseJournal: @unchecked Sendable {
   /// What a response is stored for; an entry can have one of each kind.
@@ -26,6 +26,8 @@ package final class ResponseJournal: @unchecked Sendable {
   /// Between two marks, responses beyond this many bytes are left out unless they are short.
   private static let bytesMax = 32 << 20
 
+  /// Set before the node runs.
+  var holder = MachineHolder()
   private var batch = PayloadWriter()
   private var bytesSinceMark = 0
   /// The notes that replay has not reached, with the last index of each; the oldest is last.
@@ -38,6 +40,7 @@ package final class ResponseJournal: @unchecked Sendable {
 
   /// Adds an encoded response to the notes of the present batch.
   package func add(_ response: [UInt8], of keeper: Keeper, at index: LogIndex) {
+    self.holder.check()
     guard keeper == .actions || response.count <= max(128, Self.bytesMax - self.bytesSinceMark)
     else { return }
     self.bytesSinceMark += response.count
@@ -51,6 +54,7 @@ package final class ResponseJournal: @unchecked Sendable {
   ///
   /// The index must not decrease from one call to the next.
   package func take(of keeper: Keeper, at index: LogIndex) -> [UInt8]? {
+    self.holder.check()
     while self.storedThrough.map({ $0 < index.rawValue }) ?? true, let next = self.unread.popLast()
     {
       (self.stored, self.storedThrough) = ([:], next.last)
@@ -62,6 +66,7 @@ package final class ResponseJournal: @unchecked Sendable {
 
   /// Ends the batch and returns its notes; replay is complete by then, so its notes are dropped.
   func takeNotes() -> [UInt8] {
+    self.holder.check()
     if !self.stored.isEmpty || !self.unread.isEmpty { (self.stored, self.unread) = ([:], []) }
     return exchange(&self.batch, with: PayloadWriter()).bytes
   }

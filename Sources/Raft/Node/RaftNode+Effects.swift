@@ -77,7 +77,7 @@ extension RaftNode {
   package func append<Tag: Sendable>(
     prepared prepare: @escaping @Sendable (ApplyContext?) -> (entries: PreparedEntries, tag: Tag)?
   ) async throws(WriteError) -> (tag: Tag, result: Result<LogID, WriteError>)? {
-    let (core, prepared) = (self.core, Guarded<Tag??>(nil))
+    let (core, prepared) = (self.core, Guarded(Preparation<Tag>.notRun))
     let result = await withUnsafeContinuation { (reply: Reply<LogID, WriteError>) in
       let reject: @Sendable () -> Void = { reply.resume(returning: .failure(.stopped(.shutdown))) }
       let lend: @Sendable () -> Void = {
@@ -87,14 +87,17 @@ extension RaftNode {
           position.applied.map {
             ApplyContext(logID: $0, timestamp: position.timestamp, version: version)
           })
-        prepared.withLock { $0 = .some(next?.tag) }
+        prepared.withLock { $0 = next.map { .proposed($0.tag) } ?? .nothing }
         if let next { core.propose(next.entries, reply) } else { reject() }
       }
       let access = MachineWorker.MachineAccess(lend: lend, reject: reject, needsDatabase: true)
       if !core.worker.add(.lend(access)) { reject() }
     }
-    guard let tag = prepared.withLock({ $0 }) else { throw .stopped(.shutdown) }
-    return tag.map { ($0, result) }
+    switch prepared.withLock({ $0 }) {
+    case .notRun: throw .stopped(.shutdown)
+    case .nothing: return nil
+    case .proposed(let tag): return (tag, result)
+    }
   }
 
   /// Passes valid commands to the diversion, and responds to their writer as the machine would.
@@ -124,6 +127,12 @@ extension RaftNode {
       box.complete(form, token, with: result)
     }
   }
+}
+
+private enum Preparation<Tag: Sendable> {
+  case notRun
+  case nothing
+  case proposed(Tag)
 }
 
 extension MachineBox {

@@ -10,6 +10,9 @@ extension RaftNode {
   /// The node's source of time.
   package var clock: any NodeClock { self.core.clock }
 
+  /// Who has the node's machine.
+  package var machineHolder: MachineHolder { self.core.worker.holder }
+
   /// Sets the handler of envelopes; call it before the node runs.
   package func handleEnvelopes(
     with handler: any EnvelopeHandler, from source: (any WriteSource)? = nil

@@ -14,7 +14,7 @@ extension RaftNode {
   ) async throws(ReadError) -> Value {
     let box = self.box
     if self.configuration.role == .replica, self.core.worker.enterForReading() {
-      defer { self.core.worker.queue.leave() }
+      defer { self.core.worker.leave() }
       return body(box.machine)
     }
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
@@ -28,7 +28,7 @@ extension RaftNode {
   ) async throws(ReadError) -> Value? {
     let box = self.box
     if self.core.worker.enterForReading() {
-      defer { self.core.worker.queue.leave() }
+      defer { self.core.worker.leave() }
       return body(box.machine)
     }
     guard !self.isRepairingAtStart else { throw .noQuorum(heard: []) }

@@ -1,53 +1,13 @@
 import Raft
 import RaftCollections
 import RaftConcurrency
-import Synchronization
 
 /// Decides what a leader proposes next: it runs waiting commands, and cuts their effect into entries.
 ///
 /// Commands run on the applied state and the effects in flight. If a proposal fails, those after it are
 /// skipped by all replicas, so the sequencer waits for them, discards what is pending, and runs their
-/// commands again. Use it only with exclusive access to the node's machine.
+/// commands again.
 final class EffectSequencer: @unchecked Sendable {
-  /// Entries that were proposed together.
-  final class Proposal: Sendable {
-    /// The number of its ``EffectEntry``; 0 for a barrier, `nil` if it has the commands themselves.
-    let number: UInt64?
-    let group: JobGroup
-    /// Whether it completes the effect of its group.
-    let isLast: Bool
-    let byteCount: Int
-    let isApplied = Atomic(false)
-    /// Set when it is known to have had no effect here: with the reason, unless it was skipped.
-    let failure = Guarded<WriteError??>(nil)
-
-    init(_ entries: EncodedEntries, number: UInt64?, _ group: JobGroup, isLast: Bool) {
-      (self.number, self.group, self.isLast) = (number, group, isLast)
-      self.byteCount = entries.bytes.count
-    }
-
-    var hasFailed: Bool { self.failure.withLock { $0 != nil } }
-    var error: WriteError? { self.failure.withLock { $0 ?? nil } }
-
-    /// Takes the node's result; returns whether the sequencer has to learn of it.
-    func finish(with result: Result<LogID, WriteError>, _ queue: EffectQueue) -> Bool {
-      guard !self.isApplied.load(ordering: .acquiring) else { return false }
-      guard self.number != nil else {
-        self.group.complete(with: result)
-        return false
-      }
-      var error: WriteError?
-      if case .failure(let reason) = result {
-        error = reason
-        self.group.complete(with: result)
-      } else if !self.group.isPreparatory {
-        queue.noteSkipped(self.group)
-      }
-      self.failure.withLock { $0 = .some(error) }
-      return true
-    }
-  }
-
   /// An effect and its writes, as far as they are not proposed yet.
   private struct Remainder {
     var effect: (any Effect)?
@@ -65,9 +25,10 @@ final class EffectSequencer: @unchecked Sendable {
   /// Runs and times a batch of commands; set before the node runs.
   var timing: @Sendable (() -> Void) -> Void = { $0() }
   /// Asks the peers, and requests a call when it has the result; set before the node runs.
-  var checkSpace: SpaceCheck.Start = { $1.fulfill(nil) }
+  var checkSpace: SpaceCheck.Start = { $1.fulfill(.granted) }
   private let queue: EffectQueue
   private let store: any EffectStore
+  private let holder: MachineHolder
   let evaluator: WriteEvaluator
   private let makeThreads: () -> CommandThreads?
   private lazy var threads = self.makeThreads()
@@ -84,7 +45,6 @@ final class EffectSequencer: @unchecked Sendable {
   private var remainder: Remainder?
   /// The leadership whose log may have effects that are neither applied nor in flight.
   private var inDoubt: LeaderID?
-  /// A placeholder in flight; once it is applied, so is the log before it.
   private var barrier: Proposal?
   /// Whether nothing may be computed until all proposals are applied.
   private var isDraining = false
@@ -99,21 +59,39 @@ final class EffectSequencer: @unchecked Sendable {
     (self.queue, self.store, self.partBytes, self.makeThreads) = (
       queue, store, partBytes, makeThreads
     )
-    self.evaluator = WriteEvaluator(store, applier)
+    (self.evaluator, self.holder) = (WriteEvaluator(store, applier), applier.holder)
+  }
+
+  /// Traps in debug builds unless the caller has the machine, and the state is consistent.
+  private func check() {
+    #if DEBUG
+    self.holder.check()
+    let numbers = self.inFlight.compactMap(\.number)
+    assert(numbers.count == self.inFlight.count, "a proposal outside the chain is in flight")
+    assert(zip(numbers, numbers.dropFirst()).allSatisfy(<), "the chain is out of order: \(numbers)")
+    assert(
+      numbers.last ?? self.lastNumber == self.lastNumber,
+      "the chain does not end with the last entry")
+    assert(self.lastNumber == 0 || self.lastNumber < self.nextIndex.rawValue, "a number is reused")
+    assert(!self.inFlight.contains { $0.outcome == .applied }, "an applied entry is in flight")
+    assert(self.running == nil || self.remainder == nil, "commands run within an effect")
+    assert(self.leadership != nil || numbers.isEmpty && !self.isUnfinished, "a follower has work")
+    assert(self.isUnfinished || !self.queue.hasUnfinished, "nothing will finish a group of jobs")
+    #endif
   }
 
   // MARK: Applying
 
   /// Notes that an entry of the chain has taken effect.
   func noteApplied(_ number: UInt64, at logID: LogID) {
+    defer { self.check() }
     guard logID.leader == self.leadership, let proposal = self.inFlight.first,
       proposal.number == number
     else { return }
     self.inFlight.removeFirst()
-    proposal.isApplied.store(true, ordering: .releasing)
-    if proposal.isLast { proposal.group.complete(with: .success(logID)) }
+    proposal.noteApplied(at: logID)
     self.evaluator.forget(through: number)
-    if self.hasWork || self.inFlight.first?.hasFailed == true { self.wake() }
+    if self.hasWork || self.inFlight.first?.isLost == true { self.wake() }
   }
 
   private var isUnfinished: Bool { self.remainder != nil || self.running != nil }
@@ -121,6 +99,7 @@ final class EffectSequencer: @unchecked Sendable {
 
   /// Notes that the machine has reached a leadership; `nil` if a snapshot replaces its state.
   func reach(_ leadership: LeaderID?) {
+    defer { self.check() }
     if let own = self.leadership, own != leadership {
       for group in self.reset() { group.complete(with: .failure(.outcomeUnknown)) }
       self.leadership = nil
@@ -154,6 +133,7 @@ final class EffectSequencer: @unchecked Sendable {
   func prepare(after applied: ApplyContext?, as leadership: LeaderID?, at time: Timestamp?)
     -> Prepared?
   {
+    defer { self.check() }
     self.queue.beginTurn()
     guard self.recoverFromFailure(), self.rejectMisplacedJobs(leadership), let leadership,
       self.finishBarrier(), let applied
@@ -194,8 +174,8 @@ final class EffectSequencer: @unchecked Sendable {
 
   /// Returns `false` while proposals after a failed one are still in flight.
   private func recoverFromFailure() -> Bool {
-    guard self.inFlight.contains(where: \.hasFailed) else { return true }
-    guard self.inFlight.allSatisfy(\.hasFailed) else { return false }
+    guard self.inFlight.contains(where: \.isLost) else { return true }
+    guard self.inFlight.allSatisfy(\.isLost) else { return false }
     let cause = self.inFlight.first { $0.error != nil }
     // A leader without a quorum gives its writes up, but keeps their entries.
     if self.inFlight.contains(where: { $0.error == .outcomeUnknown }) {
@@ -214,17 +194,21 @@ final class EffectSequencer: @unchecked Sendable {
       return nil
     }
     let entries = EncodedEntries([EffectEntry.placeholder])
-    let barrier = Proposal(entries, number: 0, JobGroup(), isLast: true)
+    let barrier = Proposal(entries, .barrier)
     self.barrier = barrier
     return (PreparedEntries(entries, version: 1, as: leadership), barrier)
   }
 
   /// Returns `false` while a barrier is in flight.
   private func finishBarrier() -> Bool {
-    guard let barrier else { return true }
-    guard barrier.hasFailed else { return false }
+    switch self.barrier?.outcome {
+    case nil: return true
+    case .pending: return false
+    case .applied: self.inDoubt = nil
+    case .failed(let error): self.queue.rejectAll(error)
+    case .skipped: preconditionFailure("a barrier is in no chain")
+    }
     self.barrier = nil
-    if let error = barrier.error { self.queue.rejectAll(error) } else { self.inDoubt = nil }
     return true
   }
 
@@ -301,7 +285,7 @@ final class EffectSequencer: @unchecked Sendable {
       return (
         PreparedEntries(
           envelopes, version: job.version, as: leadership, forwarders: job.forwarders),
-        Proposal(envelopes, number: nil, JobGroup([job]), isLast: true)
+        Proposal(envelopes, .commands, JobGroup([job]))
       )
     }
     return nil
@@ -318,7 +302,8 @@ final class EffectSequencer: @unchecked Sendable {
       return
     }
     let batch = WriteEvaluator.Batch()
-    let loan = MachineLoan(machineThreads: self.threads?.machines, requestTurn: self.wake)
+    let loan = MachineLoan(
+      from: self.holder, machineThreads: self.threads?.machines, requestTurn: self.wake)
     let work: @Sendable () -> Void = {
       self.timing {
         self.evaluator.runJobs(of: self.queue, into: batch, bytesMax: self.partBytes, from: context)
@@ -354,13 +339,14 @@ final class EffectSequencer: @unchecked Sendable {
   /// Proposes the next piece of the remainder: first long responses, then the parts of the effect.
   private func nextEntry(in context: ApplyContext) throws(StorageError) -> Prepared? {
     guard var rest = self.remainder else { return nil }
-    guard let rejection = rest.space.result(for: rest.effect, self.checkSpace) else {
+    switch rest.space.verdict(on: rest.effect, self.checkSpace) {
+    case .granted: break
+    case .pending:
       self.remainder = rest
       self.queue.noteUnfinished(rest.group)
       return nil
-    }
-    if let rejection {
-      rest.group.complete(with: .failure(rejection))
+    case .rejected(let error):
+      rest.group.complete(with: .failure(error))
       throw StorageError(.full, "no majority has room for the effect")
     }
     var entry = EffectEntry(number: context.logID.index.rawValue, previous: self.lastNumber)
@@ -380,7 +366,7 @@ final class EffectSequencer: @unchecked Sendable {
       self.evaluator.noteProposed(as: entry.number)
     }
     entries.append(entry.bytes)
-    let proposal = Proposal(entries, number: entry.number, rest.group, isLast: isLast)
+    let proposal = Proposal(entries, .entry(number: entry.number, isLast: isLast), rest.group)
     self.inFlight.append(proposal)
     self.nextIndex = context.logID.index + entries.count
     (self.lastNumber, self.remainder) = (entry.number, isLast ? nil : rest)

@@ -5,40 +5,63 @@ import RaftConcurrency
 ///
 /// Entries that no majority can store would hold up all later writes.
 struct SpaceCheck {
-  typealias Start = @Sendable (_ byteCount: Int, _ result: Promise<WriteError?>) -> Void
+  enum Verdict: Sendable {
+    /// The peers are being asked.
+    case pending
+    case granted
+    case rejected(WriteError)
+  }
+
+  private enum Event {
+    /// The free bytes of a peer; `nil` if it does not respond.
+    case response(NodeID, free: Int?)
+    case timeout
+  }
+
+  typealias Start = @Sendable (_ byteCount: Int, _ result: Promise<Verdict>) -> Void
 
   /// The reserves of the logs cover so much.
   private static let uncheckedMax = 16 << 20
 
-  private var hasBegun = false
-  private var pending: Promise<WriteError?>?
+  private enum Phase {
+    case unchecked
+    case small
+    case asked(Promise<Verdict>)
+  }
 
-  /// The reason to reject the effect, if there is one; `nil` while the peers are asked.
-  mutating func result(for effect: (any Effect)?, _ start: Start) -> WriteError?? {
-    if !exchange(&self.hasBegun, with: true), let space = effect?.space, space > Self.uncheckedMax {
-      let result = Promise<WriteError?>()
-      self.pending = result
+  private var phase = Phase.unchecked
+
+  /// Begins the check, or says how it stands.
+  mutating func verdict(on effect: (any Effect)?, _ start: Start) -> Verdict {
+    switch self.phase {
+    case .small: return .granted
+    case .asked(let result): return result.current ?? .pending
+    case .unchecked:
+      guard let space = effect?.space, space > Self.uncheckedMax else {
+        self.phase = .small
+        return .granted
+      }
+      let result = Promise<Verdict>()
+      self.phase = .asked(result)
       start(space, result)
+      return result.current ?? .pending
     }
-    guard let pending else { return .some(nil) }
-    return pending.current
   }
 
   /// Asks the other voters until a majority has room; one that cannot tell, as an older release, counts.
   static func ask(
     for byteCount: Int, peersOf node: RaftNode<some StateMachine>, by caller: any ServiceCaller,
-    _ result: (WriteError?) -> Void
+    _ result: (Verdict) -> Void
   ) async {
     guard let membership = node.metrics.effectiveMembership.membership else {
-      return result(.noQuorum)
+      return result(.rejected(.noQuorum))
     }
-    await withTaskGroup(of: (id: NodeID, free: Int?)?.self) { group in
+    await withTaskGroup(of: Event.self) { group in
       defer { group.cancelAll() }
       let peers = membership.members.filter { $0.id != node.id && membership.isVoter($0.id) }
       for peer in peers {
         group.addTask {
-          let free = await caller.freeBytes(of: peer, within: .seconds(5))
-          return (peer.id, free)
+          .response(peer.id, free: await caller.freeBytes(of: peer, within: .seconds(5)))
         }
       }
       var roomy: Set<NodeID> = [node.id]
@@ -46,9 +69,9 @@ struct SpaceCheck {
       var open = peers.count
       while !membership.isQuorum(where: { roomy.contains($0) }) {
         defer { open -= 1 }
-        guard open > 0, let (id, free) = await group.next() ?? nil else {
+        guard open > 0, case .response(let id, let free) = await group.next() else {
           for peer in full { node.logLackOfSpace(at: peer.id, needed: byteCount, free: peer.free) }
-          return result(full.isEmpty ? .noQuorum : .storageFull)
+          return result(.rejected(full.isEmpty ? .noQuorum : .storageFull))
         }
         guard let free else { continue }
         guard free < byteCount else {
@@ -59,10 +82,10 @@ struct SpaceCheck {
         // All writes wait meanwhile, so a silent voter gets little more time.
         group.addTask {
           await node.clock.sleep(for: node.configuration.electionTimeoutMin / 2)
-          return nil
+          return .timeout
         }
       }
-      result(nil)
+      result(.granted)
     }
   }
 }

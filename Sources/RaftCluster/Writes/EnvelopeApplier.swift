@@ -3,9 +3,8 @@ import RaftCoordination
 import Synchronization
 
 /// Applies envelopes to the ``ServiceState``, and returns the results to this server's writers.
-///
-/// Use it only with exclusive access to the node's machine.
 final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
+  let holder: MachineHolder
   @exclusivity(unchecked) var state = ServiceState()
   let gauge = KeyService.Gauge()
   let signals = CoordinationSignals()
@@ -37,14 +36,23 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private static let skipped: UInt64 = 0
 
   init(
-    _ outbox: Outbox, application: ApplicationService? = nil,
+    _ outbox: Outbox, application: ApplicationService?, holder: MachineHolder,
     encode: @escaping (any Sendable) -> ([UInt8], (any Sendable)?)
   ) {
     (self.outbox, self.application, self.encode) = (outbox, application, encode)
+    self.holder = holder
+    self.state.keys.holder = holder
+  }
+
+  /// The locks and the shared configuration, for readers.
+  var coordination: Coordination {
+    self.holder.check()
+    return self.state.coordination
   }
 
   /// Publishes the size of the table of keys.
   func measureKeys() {
+    self.holder.check()
     let keys = self.state.keys
     self.gauge.keysMax.store(keys.keysMax ?? 0, ordering: .relaxed)
     let wasEmpty = self.gauge.count.load(ordering: .relaxed) == 0
@@ -62,6 +70,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction {
+    self.holder.check()
     self.time = context.timestamp
     if case let count = self.state.keys.count, count > 0 {
       self.state.keys.expire(at: context.timestamp)
@@ -159,10 +168,11 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   func holds(_ fence: WriteEnvelope.Fence, at time: Timestamp) -> Bool {
-    self.state.coordination.holders(of: fence.name, at: time).contains { $0.token == fence.token }
+    self.coordination.holders(of: fence.name, at: time).contains { $0.token == fence.token }
   }
 
   func finish(with response: any Sendable) {
+    self.holder.check()
     if let serial = self.plain.take() {
       return self.outbox.complete(serial, with: .applied(response))
     }
@@ -221,11 +231,13 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   func reach(_ leadership: LeaderID) {
+    self.holder.check()
     self.outbox.advanceLeadership(leadership)
     self.effects?.sequencer.reach(leadership)
   }
 
   func freeze(before machine: any FrozenState, hasEnvelopes: Bool) -> any FrozenState {
+    self.holder.check()
     var state = self.state
     if let application {
       state.application = application.read { $0.isUnused && $0.confirmed == nil ? nil : $0 }
@@ -237,6 +249,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async throws
     -> any SnapshotReader
   {
+    self.holder.check()
     self.outbox.skipEntries(through: snapshot.lastLogID.leader)
     self.effects?.sequencer.reach(nil)
     (self.state, self.hasUnrecordedCommand) = (ServiceState(), false)
@@ -244,6 +257,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     guard state.application?.isUnused != false || self.application != nil else {
       throw ApplyPause(at: snapshot.lastLogID.index, reason: ClusterError.noApplication.message)
     }
+    state.keys.holder = self.holder
     self.state = state
     self.application?.restore(self.state.application.take() ?? ApplicationState())
     self.signals.noteRestored()

@@ -23,7 +23,7 @@ extension Forwarding {
     return ([], coder.keepsErrors && writer.rejection == nil ? response : nil)
   }
 
-  /// Whether the applied entries leave this grant in force; the caller has the machine.
+  /// Whether the applied entries leave this grant in force.
   package func isGranted(_ fence: WriteEnvelope.Fence) -> Bool {
     self.applier.rejection(of: WriteEnvelope(.command(fence: fence)), at: .epoch) == nil
   }
@@ -38,8 +38,9 @@ extension Forwarding {
       "\(type) is not Codable")
   }
 
-  /// Starts the sweeper unless it runs; the caller has the machine.
+  /// Starts the sweeper unless it runs.
   func startSweeping() {
+    self.applier.holder.check()
     self.sweeper.withLock { sweeper in
       guard sweeper.task == nil, !sweeper.isClosed else { return }
       self.keys?.add(self.applier.gauge)

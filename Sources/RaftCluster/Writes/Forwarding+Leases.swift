@@ -54,7 +54,7 @@ extension Forwarding {
     }
     // The machine gets the entry before this read.
     let holders = try? await self.node.read(waitingAtMost: .milliseconds(250)) { _ in
-      self.applier.state.coordination.holders(of: request.name, at: self.applier.time)
+      self.applier.coordination.holders(of: request.name, at: self.applier.time)
     }
     // The holder accepts the response only within its lease, so the entry was in time.
     return holders?.contains { $0.claim == request.claim } ?? self.isApplyingLargeEffect

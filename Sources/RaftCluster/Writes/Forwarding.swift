@@ -82,7 +82,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       ApplicationService($0, for: node, limits: limits)
     }
     // Weak, since the service holds the node, which holds the applier.
-    self.applier = EnvelopeApplier(self.outbox, application: self.application) {
+    self.applier = EnvelopeApplier(
+      self.outbox, application: self.application, holder: node.machineHolder
+    ) {
       [coder, weak keys] in Self.encode($0, coder, keys)
     }
     self.pipeline = node.takeEffectStore().map { [applier] in
@@ -180,7 +182,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       }
     } read: { query in
       try await self.node.read(query.consistency, retryingFor: .seconds(10)) { _ in
-        self.applier.state.coordination.answer(query)
+        self.applier.coordination.answer(query)
       }
     }
     client.replica = LocalReplica(self.node, self.applier.signals)

@@ -5,7 +5,7 @@ import RaftCollections
 ///
 /// Which keys are live, and whether the table is full, depends on the log alone, and not on when expired
 /// keys are removed. Which responses it has may differ between builds, and changes only the
-/// response to a retry. Use it only with exclusive access to the node's machine.
+/// response to a retry.
 final class KeyTable: @unchecked Sendable {
   struct Record: Sendable {
     let expiry: Expiry
@@ -43,6 +43,8 @@ final class KeyTable: @unchecked Sendable {
   static var responseBytesMax: Int { 16 << 20 }
   private static var smallBytesMax: Int { 128 }
 
+  /// That of the node whose state it is part of.
+  var holder = MachineHolder()
   /// The limit that the log has named last; from the first one on, the state has version 2.
   var keysMax: Int?
   /// Beyond this many bytes of large responses, the oldest are discarded.
@@ -81,6 +83,7 @@ final class KeyTable: @unchecked Sendable {
   }
 
   func record(of key: String, at now: Timestamp) -> Record? {
+    self.holder.check()
     var key = key
     return key.withUTF8 { text in
       // A long key may have been stored before the state had version 2.
@@ -99,6 +102,7 @@ final class KeyTable: @unchecked Sendable {
   /// Removes keys that have expired by the time of the log; returns whether there were that many.
   @discardableResult
   func removeExpired(atMost count: Int) -> Bool {
+    self.holder.check()
     for _ in 0..<count {
       guard let lane = self.lanes.firstIndex(where: { $0.firstTime <= self.now }) else {
         return false
@@ -116,6 +120,7 @@ final class KeyTable: @unchecked Sendable {
 
   /// Adds a key that is not live, by its text or its digest.
   func add(_ record: Record, for key: UnsafeRawBufferPointer) {
+    self.holder.check()
     if let digest = self.digest(of: key) {
       return digest.withUnsafeBytes { self.add(record, for: $0) }
     }
