@@ -50,7 +50,7 @@ extension FileSystem {
 
   /// Removes a directory and its contents, if it exists; of a symbolic link, only the link.
   package func removeAll(_ path: String) throws(FileError) {
-    guard (self as? SystemFileSystem)?.isLink(path) != true else { return try self.remove(path) }
+    guard !self.isLink(path) else { return try self.remove(path) }
     guard try self.status(of: path) != nil else { return }
     for name in try self.names(in: path) {
       let inner = FilePath.joining(path, name)

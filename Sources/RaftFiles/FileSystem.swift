@@ -61,9 +61,23 @@ public protocol FileSystem: Sendable {
 
   /// How many bytes this process may still write to the device of this path.
   func availableBytes(at path: String) throws(FileError) -> Int
+
+  /// Whether the path itself is a symbolic link.
+  func isLink(_ path: String) -> Bool
+
+  /// The path without symbolic links; `nil` if the file system cannot tell.
+  ///
+  /// A host replaces a corrupt directory only on a file system that can, since it must not rename a link.
+  func resolve(_ path: String) -> String?
 }
 
 extension FileSystem {
+  /// Returns `false`, for file systems without symbolic links.
+  public func isLink(_ path: String) -> Bool { false }
+
+  /// Returns `nil`, for file systems that do not support it.
+  public func resolve(_ path: String) -> String? { nil }
+
   /// Throws `ENOSYS`, for file systems that do not support it.
   public func renameDirectory(_ path: String, to newPath: String) throws(FileError) {
     throw FileError(.rename, path, .other(errno: ENOSYS))

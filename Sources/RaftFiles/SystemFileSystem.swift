@@ -105,9 +105,16 @@ public struct SystemFileSystem: FileSystem {
   }
 
   /// Whether the path itself is a symbolic link.
-  package func isLink(_ path: String) -> Bool {
+  public func isLink(_ path: String) -> Bool {
     var record = stat()
     return lstat(path, &record) == 0 && record.st_mode & S_IFMT == S_IFLNK
+  }
+
+  /// The absolute path without symbolic links; the path as it is if it does not exist.
+  public func resolve(_ path: String) -> String? {
+    guard let resolved = realpath(path, nil) else { return path }
+    defer { free(resolved) }
+    return String(cString: resolved)
   }
 
   /// Locks a file, which is created if it is missing; does not wait.

@@ -19,6 +19,9 @@ final class Lifecycle: Sendable {
   /// Who handles the calls of clients, while the server or its host runs.
   let clients = Guarded<(any ClientResponder)?>(nil)
   let measures = MetricsCollector()
+  let directory: DataDirectory?
+
+  init(directory: DataDirectory?) { self.directory = directory }
 
   /// Enters this phase if the server has neither run nor been closed; returns the previous phase.
   func begin(_ next: Phase) -> Phase {

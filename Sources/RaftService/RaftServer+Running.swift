@@ -160,7 +160,7 @@ extension RaftServer {
     }
     await self.close(lifecycle)
     guard let failure = failure.current else { return }
-    self.options.rebuilder?.note(failure)
+    lifecycle.directory?.note(failure)
     throw failure
   }
 
@@ -213,7 +213,9 @@ extension RaftServer {
         }
       }
       group.addTask { await self.settleRelocation() }
-      group.addTask { await self.options.rebuilder?.rejoin(self) }
+      group.addTask {
+        await self.directory?.rejoin(logger: self.logger) { try await self.waitUntilReady() }
+      }
       group.addTask {
         var watch = LossWatch()
         while !Task.isCancelled {

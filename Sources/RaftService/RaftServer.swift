@@ -57,12 +57,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     _ machine: Machine, id: NodeID? = nil, at address: String, in directory: String,
     peers: [String], configure: (inout ServerOptions) throws -> Void = { _ in }
   ) async throws {
-    var options = try ServerOptions(address, directory, peers: peers, configure)
-    let id = try id ?? options.nodeID(in: directory)
-    let store = try await FileStore.open(directory, of: id, for: &options)
-    try await self.init(
-      id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
-      options: options)
+    try await self.init(machine, ServerStart(id, address, directory, peers: peers, configure))
   }
 
   /// Opens the directory and the port of a server with peers, whose machine applies its commands
@@ -72,12 +67,28 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     _ machine: Machine, id: NodeID? = nil, at address: String, in directory: String,
     peers: [String], configure: (inout ServerOptions) throws -> Void = { _ in }
   ) async throws where Machine: SynchronousStateMachine {
-    var options = try ServerOptions(address, directory, peers: peers, configure)
-    let id = try id ?? options.nodeID(in: directory)
-    let store = try await FileStore.open(directory, of: id, for: &options)
-    try await self.init(
-      id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
-      options: options)
+    try await self.init(machine, ServerStart(id, address, directory, peers: peers, configure))
+  }
+
+  @inlinable
+  package convenience init(_ machine: Machine, _ start: ServerStart) async throws {
+    try await self.init(start.id, start.store.log, start.options, in: start.directory) {
+      try RaftNode(
+        id: start.id, machine: machine, logStore: start.store.log,
+        snapshotStore: start.store.snapshots, transport: $0,
+        configuration: start.options.configuration, clock: start.options.clock)
+    }
+  }
+
+  @inlinable
+  package convenience init(_ machine: Machine, _ start: ServerStart) async throws
+  where Machine: SynchronousStateMachine {
+    try await self.init(start.id, start.store.log, start.options, in: start.directory) {
+      try RaftNode(
+        id: start.id, machine: machine, logStore: start.store.log,
+        snapshotStore: start.store.snapshots, transport: $0,
+        configuration: start.options.configuration, clock: start.options.clock)
+    }
   }
 
   /// Opens the port for a node with these stores; ``run()`` starts the node.
@@ -115,11 +126,12 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   @usableFromInline
   init(
     _ id: NodeID, _ logStore: any LogStore, _ options: ServerOptions,
+    in directory: DataDirectory? = nil,
     _ makeNode: (any Transport) throws -> RaftNode<Machine>
   ) async throws {
     let logger = options.logger.of(id)
     if options.raisesDescriptorLimit { raft_raise_descriptor_limit() }
-    let lifecycle = Lifecycle()
+    let lifecycle = Lifecycle(directory: directory)
     let formation: Formation<Machine>
     var opened: (any ServerTransport)?
     do {
@@ -195,6 +207,11 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   var transport: any ServerTransport { self.shared.transport }
   package var forwarding: Forwarding<Machine> { self.replica.forwarding }
   var formation: Formation<Machine>? { self.replica.formation }
+
+  /// The directory of a server that has opened it itself, and can be rebuilt from its peers.
+  var directory: DataDirectory? {
+    if case .standalone(let lifecycle) = self.role { lifecycle.directory } else { nil }
+  }
 
   /// The host whose directory this server runs, while it does.
   var host: (any GroupHost)? {

@@ -1,7 +1,5 @@
 public import Raft
 import RaftConcurrency
-import RaftFileStore
-import RaftFiles
 
 /// Replaces the corrupt file store of a server with a copy from the cluster, without an operator.
 ///
@@ -25,11 +23,9 @@ import RaftFiles
 /// majority. The corrupt data then moves to `DIR.damaged-1`, or to `DIR/damaged-1` if the directory
 /// cannot be renamed. If the majority is lost, ``Salvage`` takes what is intact.
 public struct Rebuilder: Sendable {
-  private let directory: CorruptDirectory
+  private let directory: DataDirectory
   private let logger: NodeLogger
   private let state: Guarded<State>
-  /// The host, if the directory has its shared log.
-  var host: NodeID?
 
   private struct State {
     var options: ServerOptions?
@@ -39,7 +35,7 @@ public struct Rebuilder: Sendable {
 
   /// Creates a rebuilder for the directory of a file store.
   public init(directory: String, logger: NodeLogger = .standardError()) {
-    self.directory = CorruptDirectory(path: directory)
+    self.directory = DataDirectory(path: directory)
     self.logger = logger
     self.state = Guarded(State(hasStaleMarker: self.directory.hasStaleMarker))
   }
@@ -52,7 +48,7 @@ public struct Rebuilder: Sendable {
   /// Whether the server still has to rejoin its cluster, also after a restart of the process.
   ///
   /// Such a server must not bootstrap: it would start a second cluster.
-  public var isRebuilding: Bool { self.directory.isBeingRebuilt }
+  public var isRebuilding: Bool { self.directory.condition == .rebuilding }
 
   /// Opens the store and serves; whenever the store or the node finds corruption, waits for a majority
   /// of the others, moves the data aside and starts again.
@@ -100,112 +96,25 @@ public struct Rebuilder: Sendable {
         try await waiting { [error] in
           guard try await self.waitForMajority(asking: $0) else { throw error }
         }
-        try self.setAside()
+        self.state.withLock { $0.hasStaleMarker = false }
+        try self.directory.setAside(logger: self.logger)
       }
     }
   }
-
-  /// Opens the store of a server that cannot start again within its process, and so waits only briefly.
-  ///
-  /// Without a majority, corruption that the former process has noted is given another chance of a repair.
-  func openReplacingCorruption<Store>(
-    for options: inout ServerOptions, by open: () async throws -> Store,
-    closing close: (Store) async -> Void
-  ) async throws -> Store {
-    func replace(after cause: StorageError) async throws -> Bool {
-      // A bad disk must not fill up with copies.
-      if case let copies = self.directory.setAsidePaths, copies.count >= 3 {
-        let reason =
-          "three copies of corrupt data exist: check the disk, and delete them to allow a rebuild"
-        self.logger.log(.error, "corrupt data stays", ["reason": reason, "copy": copies[0]])
-        return false
-      }
-      self.logger.log(.error, "rebuilding after corruption", ["reason": cause])
-      guard try await self.waitForMajority(asking: nil, until: .now + .seconds(15)) else {
-        return false
-      }
-      try self.setAside()
-      return true
-    }
-    let stops = options.stopsOnCorruption
-    self.prepare(&options)
-    defer {
-      self.prepare(&options)
-      (options.stopsOnCorruption, options.rebuilder) = (stops, self)
-    }
-    do {
-      let store = try await open()
-      guard let cause = self.directory.takeNote() else { return store }
-      await close(store)
-      _ = try await replace(after: cause)
-    } catch let error as StorageError where error.kind == .corrupted {
-      guard try await replace(after: error) else { throw error }
-    }
-    return try await open()
-  }
-
-  /// Lets the next start replace the data if corruption has stopped the server.
-  func note(_ failure: NodeFailure) {
-    guard case .storage(let error) = failure, error.kind == .corrupted,
-      !self.isMendedByStart(error)
-    else { return }
-    self.directory.note(error)
-  }
-
-  /// Records that the server needs nothing more in order to rejoin.
-  func end() { self.directory.endRebuilding() }
 
   private func isMendedByStart(_ error: StorageError) -> Bool {
     error.isOfDatabase && self.state.withLock { $0.options?.repairsCorruption == true }
   }
 
-  private func setAside() throws {
-    self.state.withLock { $0.hasStaleMarker = false }
-    let path = try self.directory.setAside()
-    self.logger.log(.warning, "corrupt data moved aside", ["directory": path])
-  }
-
-  /// Returns `false` if the task is cancelled or the time is over first.
-  private func waitForMajority(
-    asking further: (@Sendable () async -> [String])?, until end: ContinuousClock.Instant? = nil
-  ) async throws -> Bool {
-    var check = MajorityCheck(
-      directory: self.directory.path, options: self.state.withLock { $0.options })
-    check.host = self.host
-    var lock: (any FileLock)?
-    defer {
-      lock?.release()
-      self.state.withLock { $0.waitReason = nil }
+  /// Returns `false` if the task is cancelled first.
+  private func waitForMajority(asking further: (@Sendable () async -> [String])?) async throws
+    -> Bool
+  {
+    var check = MajorityCheck(self.directory, options: self.state.withLock { $0.options })
+    defer { self.state.withLock { $0.waitReason = nil } }
+    return try await check.wait(asking: further, logger: self.logger) { reason in
+      self.state.withLock { $0.waitReason = reason }
     }
-    while !Task.isCancelled, end.map({ $0 > .now }) ?? true {
-      switch try await check.run(asking: further?()) {
-      case .confirmed: return true
-      case .impossible:
-        let reason =
-          "the other servers cannot be asked: call Rebuilder.prepare before the store opens"
-        self.logger.log(.warning, "majority is not confirmed", ["reason": reason])
-        return true
-      case .unconfirmed(let reason):
-        // No recovery may begin while this process can still move the data.
-        lock = lock ?? (try? self.directory.lock())
-        self.report(reason)
-      }
-      await SystemTimers.sleep(for: .milliseconds(500))
-    }
-    return false
-  }
-
-  private func report(_ reason: String) {
-    let waitReason = """
-      the data in \(self.directory.path) is corrupt, and stays until the other voters are a working \
-      majority (\(reason)): start them with their data. If the majority is lost for good, stop all \
-      servers, and either begin an unsafe recovery with 'raftctl recover --id ID --data \
-      \(self.directory.path)', or empty all directories and restore a backup
-      """
-    guard self.state.withLock({ exchange(&$0.waitReason, with: waitReason) }) != waitReason,
-      !Task.isCancelled
-    else { return }
-    self.logger.log(.error, "waiting for a majority", ["reason": waitReason])
   }
 
   /// Prepares the options of a server; call it before the store is opened, at each start.
@@ -221,10 +130,7 @@ public struct Rebuilder: Sendable {
     // Only a server without peers needs the marker in order to rejoin.
     if isStale, !options.peers.isEmpty || options.restore != nil { self.directory.endRebuilding() }
     options.stopsOnCorruption = true
-    options.isRebuilding = self.isRebuilding
-    guard let marker = self.directory.marker, let path = options.restore.take() else { return }
-    let reason = "the server is being rebuilt: to restore, stop it and delete \(marker)"
-    self.logger.log(.warning, "backup is ignored", ["path": path, "reason": reason])
+    options.adopt(self.directory.condition, of: self.directory, logger: self.logger)
   }
 
   /// If a server with ``ServerOptions/peers`` is being rebuilt, waits until it has rejoined by itself.
@@ -237,19 +143,6 @@ public struct Rebuilder: Sendable {
   ///
   /// - Parameter join: Makes the leader call `addVoter` with this server's ``RaftServer/member``.
   public func rejoin(by join: () async throws -> Void) async {
-    var reason = ""
-    while self.isRebuilding, !Task.isCancelled {
-      do {
-        try await join()
-        self.end()
-        return self.logger.log(.notice, "rebuilt, and a voter again")
-      } catch {
-        if "\(error)" != reason, !Task.isCancelled {
-          reason = "\(error)"
-          self.logger.log(.warning, "rejoining failed", ["reason": reason])
-        }
-      }
-      await SystemTimers.sleep(for: .seconds(1))
-    }
+    await self.directory.rejoin(logger: self.logger, by: join)
   }
 }

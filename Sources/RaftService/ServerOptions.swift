@@ -138,10 +138,8 @@ public struct ServerOptions: Sendable {
   public var stopsOnCorruption = false
   /// Whether the server raises the process's limit of open files to the hard limit.
   public var raisesDescriptorLimit = true
-  /// Whether the server is empty only because a ``Rebuilder`` has moved its data aside.
+  /// Whether the server is empty only because its corrupt data was moved aside.
   var isRebuilding = false
-  /// That of a server which has opened its directory itself, and has peers.
-  var rebuilder: Rebuilder?
 
   /// The default settings for a server that listens at this `host:port`.
   public init(address: String) {
@@ -167,7 +165,6 @@ public struct ServerOptions: Sendable {
   }
 
   /// The settings of a server that is created from a directory and peers.
-  @usableFromInline
   init(
     _ address: String, _ directory: String, peers: [String],
     _ configure: (inout ServerOptions) throws -> Void
@@ -198,7 +195,6 @@ public struct ServerOptions: Sendable {
   ///
   /// A directory keeps its ID, whatever becomes of the list. A new one gets the server's position in
   /// ``peers``, from 1, and a further server a number that depends only on its address.
-  @usableFromInline
   package func nodeID(in directory: String? = nil) throws(TCPTransportError) -> NodeID {
     let own = "\(try self.announcedAddress())".lowercased()
     let position = try self.peerAddresses().firstIndex(of: own)

@@ -14,8 +14,9 @@ final class Site: Sendable {
     let site: Site
     let id: NodeID
     let disk: SimulatedFileSystem
-    let transport: InProcessTransport
     let variation: Variation?
+    /// The transports that it has made: one to serve, and before that some to ask its peers.
+    let transports = Guarded<[InProcessTransport]>([])
   }
 
   /// How a start differs from the cluster's usual ones.
@@ -32,7 +33,7 @@ final class Site: Sendable {
 
   struct Running: Sendable {
     let process: any Process
-    let transport: InProcessTransport
+    let start: Start
     /// Kept when the server has stopped, with its error if it has one.
     let ended: Promise<(any Error)?>
   }
@@ -143,23 +144,23 @@ final class Site: Sendable {
     guard server.running == nil else {
       throw TestClusterError("server \(id) is running: crash or stop it first")
     }
-    let start = Start(
-      site: self, id: id, disk: server.disk, transport: self.network.makeTransport(on: self.clock),
-      variation: server.variation)
+    let start = Start(site: self, id: id, disk: server.disk, variation: server.variation)
     // The server's tasks keep the test's task-local values, but are not the test's.
-    try await Task(executorPreference: self.clock) {
+    let task = Task(executorPreference: self.clock) {
       try await VirtualClock.owner.withValue(nil) {
         try await NodeLogger.ofTest.withValue(self.logger) {
           try await self.launch(server.program, start)
         }
       }
-    }.value
+    }
+    // A server with corrupt data waits for its peers.
+    try await self.clock.attend { await task.result }.get()
     await self.clock.settle()
   }
 
   private func launch(_ program: Program, _ start: Start) async throws {
     let (process, work) = try await program(start)
-    let running = Running(process: process, transport: start.transport, ended: Promise())
+    let running = Running(process: process, start: start, ended: Promise())
     self.servers.withLock { $0[start.id]?.running = running }
     Task(executorPreference: self.clock) {
       do {
@@ -178,7 +179,7 @@ final class Site: Sendable {
   func crash(_ id: NodeID, _ mode: CrashMode = .dropUnsynced) async throws {
     let (running, disk) = try (self.running(id), self.server(id).disk)
     self.collectMistakes()
-    running.transport.disconnect()
+    running.start.disconnect()
     // The old process keeps a disk that takes no more changes.
     disk.failEverything(with: .crashed)
     let rest = disk.copy()
@@ -243,7 +244,7 @@ final class Site: Sendable {
 
   /// Ends all servers, and removes their files.
   func close() async {
-    for server in self.running { server.running.transport.disconnect() }
+    for server in self.running { server.running.start.disconnect() }
     for server in self.running { try? await self.crash(server.id) }
     self.servers.withLock { $0 = [:] }
     if let root = self.root.withLock({ $0 }) { try? SystemFileSystem().removeAll(root) }
@@ -253,13 +254,19 @@ final class Site: Sendable {
 extension Site.Start {
   var address: String { Site.address(of: self.id) }
 
+  func disconnect() { for transport in self.transports.withLock({ $0 }) { transport.disconnect() } }
+
   /// Sets the defaults of a test, before its own changes.
   func prepare(_ options: inout ServerOptions) {
     options.peers = self.site.peers
     options.raisesDescriptorLimit = false
     options.allowsClients = true
     options.logger = self.site.logger
-    options.makeTransport = { [transport] in transport }
+    options.makeTransport = { [network = self.site.network, clock = self.site.clock, transports] in
+      let transport = network.makeTransport(on: clock)
+      transports.withLock { $0.append(transport) }
+      return transport
+    }
     Self.prepare(&options.configuration)
   }
 

@@ -69,10 +69,8 @@ extension Site {
     _ work: (@Sendable (RaftHost<Machine>) async throws -> Void)?
   ) -> Program {
     { start in
-      let host = try await RaftHost(
-        id: start.node, at: start.address, in: start.site.directory(of: start.id),
-        peers: start.site.peers, machine: machine
-      ) { options in
+      let (path, peers) = (try start.site.directory(of: start.id), start.site.peers)
+      func set(_ options: inout RaftHostOptions) throws {
         start.prepare(&options.server)
         Start.prepare(&options.configuration)
         (options.store, options.registryStore) = (start.store, start.store)
@@ -80,6 +78,21 @@ extension Site {
         start.complete(&options.server)
         options.fileSystem = start.disk
       }
+      func synchronous<Same: SynchronousStateMachine>(_: Same.Type) async throws -> Any {
+        try await RaftHost(
+          id: start.node, at: start.address, in: path, peers: peers,
+          machine: { unsafeBitCast(try machine($0), to: Same.self) }, configure: set)
+      }
+      var made: RaftHost<Machine>?
+      if let type = Machine.self as? any SynchronousStateMachine.Type {
+        made = try await synchronous(type) as? RaftHost<Machine>
+      }
+      let host =
+        if let made { made } else {
+          try await RaftHost(
+            id: start.node, at: start.address, in: path, peers: peers, machine: machine,
+            configure: set)
+        }
       prepare?(host)
       return (host, { try await work?(host) })
     }

@@ -1,7 +1,7 @@
 public import Raft
-import RaftFileStore
 import RaftFiles
 public import RaftService
+import RaftStoreTesting
 
 extension TestCluster {
   /// Runs a test on a cluster of servers, and then compares their replicas.
@@ -108,15 +108,31 @@ extension Site {
       try configure?(start.id, &options)
       start.complete(&options)
       let machine = try makeMachine(start)
-      let id = try start.node ?? FileStore.node(in: "/data", of: start.disk) ?? options.nodeID()
-      var configuration = start.store
-      configuration.correctsIdentity = options.repairsCorruption
-      let store = try await FileStore.open(
-        directory: "/data", node: id, fileSystem: start.disk, configuration: configuration)
-      let server = try await RaftServer(
-        id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
-        options: options)
-      return (server, { try await work?(server) })
+      let opened = try await ServerStart(
+        start.node, in: "/data", on: start.disk, start.store, options)
+      try start.followRebuilds()
+      func synchronous(_ machine: some SynchronousStateMachine) async throws -> Any {
+        try await RaftServer(machine, opened)
+      }
+      var server: RaftServer<Machine>?
+      if let machine = machine as? any SynchronousStateMachine {
+        server = try await synchronous(machine) as? RaftServer<Machine>
+      }
+      let process = if let server { server } else { try await RaftServer(machine, opened) }
+      return (process, { try await work?(process) })
+    }
+  }
+}
+
+extension Site.Start {
+  /// Takes a machine's real files away with the simulated directory, in which a real server has them.
+  fileprivate func followRebuilds() throws {
+    for path in DataDirectory(path: "/data", files: self.disk).setAsidePaths
+    where self.disk.lacks(path + "/FOLLOWED") {
+      let (files, directory) = (SystemFileSystem(), try self.site.directory(of: self.id))
+      try files.removeAll(directory)
+      try files.createDirectory(directory)
+      try self.disk.replaceFile(at: path + "/FOLLOWED", with: [])
     }
   }
 }

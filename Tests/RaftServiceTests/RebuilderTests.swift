@@ -66,7 +66,7 @@ struct RebuilderTests {
     #expect(mkdir(disk + "/n1", 0o700) == 0)
     #expect(Output.write("1", toFile: disk + "/n1/IDENTITY"))
     #expect(symlink(disk + "/n1", link) == 0)
-    let corrupt = CorruptDirectory(path: link)
+    let corrupt = DataDirectory(path: link)
     let evidence = try corrupt.setAside()
     #expect(evidence.hasSuffix("/disk/n1.damaged-1"))
     #expect(FileContent.bytes(of: evidence + "/IDENTITY") == [UInt8(ascii: "1")])
@@ -79,18 +79,18 @@ struct RebuilderTests {
     let directory = try TemporaryDirectory(prefix: "raft-service-tests-")
     defer { directory.remove() }
     let names = ["IDENTITY", "LOCK", "RESERVE", "damaged-1", "log", "lost+found", "snapshots"]
-    #expect(CorruptDirectory.order(names) == ["RESERVE", "snapshots", "log", "IDENTITY"])
-    #expect(CorruptDirectory.order(["IDENTITY", "snapshots"]) == ["snapshots", "IDENTITY"])
+    #expect(DataDirectory.order(names) == ["RESERVE", "snapshots", "log", "IDENTITY"])
+    #expect(DataDirectory.order(["IDENTITY", "snapshots"]) == ["snapshots", "IDENTITY"])
     for name in ["log", "snapshots"] { #expect(mkdir("\(directory.path)/\(name)", 0o700) == 0) }
     #expect(Output.write("1", toFile: directory.path + "/IDENTITY"))
-    let corrupt = CorruptDirectory(path: directory.path)
+    let corrupt = DataDirectory(path: directory.path)
     #expect(try corrupt.moveContentsAside() == directory.path + "/damaged-1")
-    #expect(corrupt.isBeingRebuilt)
+    #expect(corrupt.condition == .rebuilding)
     for name in ["log", "snapshots", "IDENTITY"] {
       #expect(access("\(directory.path)/\(name)", F_OK) != 0)
       #expect(access("\(directory.path)/damaged-1/\(name)", F_OK) == 0)
     }
     corrupt.endRebuilding()
-    #expect(!corrupt.isBeingRebuilt)
+    #expect(corrupt.condition == .intact)
   }
 }

@@ -211,7 +211,7 @@ struct SalvageTests {
     let path = "\(directory.path)/data"
     try await self.write(to: path, snapshot: "T2-N1.4", through: 9)
     try self.corrupt([record], at: 64, in: path)
-    _ = try CorruptDirectory(path: path).setAside()
+    try DataDirectory(path: path).setAside()
     try await self.write(to: path, snapshot: "T2-N1.4", through: 7)
     // Intact data of the server's own directory needs no copy.
     guard record == 1 else {

@@ -88,7 +88,7 @@ package enum Backup {
   ) async throws -> BackupInfo {
     let volume = volume ?? .of(path)
     guard !path.isEmpty, try await volume.run({ try $0.status(of: path) })?.kind ?? .file == .file,
-      try await !volume.run({ ($0 as? SystemFileSystem)?.isLink(path) == true })
+      try await !volume.run({ $0.isLink(path) })
     else {
       throw StorageError(.io, "cannot write the backup to '\(path)': it is not a regular file")
     }

@@ -95,20 +95,10 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       throw StorageError(
         .foreign, "\(root) holds the data of a single group: correct the directory")
     }
-    let id = try id ?? FileStore.node(in: path, of: options.fileSystem) ?? options.server.nodeID()
-    var files = options.registryStore
-    files.correctsIdentity = options.server.repairsCorruption
-    // Only the registry's rebuild concerns the server, which then must rejoin.
-    var forGroups = options.server
-    let disk = options.fileSystem
-    let own = try await options.server.open(path, of: id, on: disk) {
-      try await FileStore.open(directory: path, node: id, fileSystem: disk, configuration: files)
-    } closing: {
-      await $0.close()
-    }
-    let registry = try await RaftServer(
-      id: id, machine: GroupRegistry(), logStore: own.log, snapshotStore: own.snapshots,
-      options: options.server)
+    let start = try await ServerStart(
+      id, in: path, on: options.fileSystem, options.registryStore, options.server)
+    options.server = start.options
+    let (id, registry) = (start.id, try await RaftServer(GroupRegistry(), start))
     do {
       self.nodes = try NodeHost(
         id: id, on: registry.executor, clock: options.server.clock,
@@ -117,16 +107,23 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
         markers: options.server.configuration.applyMarker.flatMap {
           MarkerFile(path: $0 + "-GROUPS")
         })
-      let groups = FilePath.joining(root, "groups")
-      self.store = try await forGroups.open(groups, of: id, on: disk) {
+      let groups = DataDirectory(
+        path: FilePath.joining(root, "groups"), files: options.fileSystem,
+        clock: options.server.clock)
+      let (store, condition) = try await groups.open(of: id, for: options.server) {
         try await SharedStore.open(
-          directory: groups, node: id, sizeMax: options.logBytesMax, configuration: options.store,
-          fileSystem: disk, clock: options.server.clock)
+          directory: groups.path, node: id, sizeMax: options.logBytesMax,
+          configuration: options.store,
+          fileSystem: groups.files, clock: groups.clock)
       } closing: {
         await $0.close()
       }
-      if forGroups.isRebuilding { registry.shared.repairs.note("its groups", by: "by a rebuild") }
-      forGroups.rebuilder?.end()
+      self.store = store
+      // The registry refills the groups, so the server need not rejoin.
+      if condition == .rebuilding {
+        registry.shared.repairs.note("its groups", by: "by a rebuild")
+        groups.endRebuilding()
+      }
     } catch {
       await registry.shutdown()
       throw error

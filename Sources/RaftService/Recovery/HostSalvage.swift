@@ -107,7 +107,7 @@ package struct HostSalvage: Sendable {
   ///
   /// - Returns: The copy of each group, and where the store is now.
   package func setAside(machine: MakeMachine) async throws -> (copies: [Copy], rest: String) {
-    let directory = CorruptDirectory(path: self.store.path)
+    let directory = DataDirectory(path: self.store.path)
     var copies: [Copy] = []
     for group in self.groups {
       let path = try SetAsideReplica.freePath(

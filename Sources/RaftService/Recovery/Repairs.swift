@@ -2,7 +2,6 @@ public import Raft
 import RaftCluster
 import RaftConcurrency
 public import RaftFileStore
-import RaftFiles
 
 extension FileStore {
   /// Opens the directory of a server; its identity file is read before the node can allow repairs.
@@ -13,35 +12,6 @@ extension FileStore {
     var configuration = FileStoreConfiguration()
     configuration.correctsIdentity = repairs
     return try await self.open(directory: directory, node: node, configuration: configuration)
-  }
-
-  /// Opens the directory of a server that can be rebuilt from its peers.
-  @usableFromInline
-  static func open(_ directory: String, of node: NodeID, for options: inout ServerOptions)
-    async throws -> FileStore
-  {
-    let repairs = options.repairsCorruption
-    return try await options.open(directory, of: node) {
-      try await self.open(directory, of: node, repairs: repairs)
-    } closing: {
-      await $0.close()
-    }
-  }
-}
-
-extension ServerOptions {
-  /// Opens a store; if it is corrupt and the other peers are a working majority, an empty one.
-  mutating func open<Store>(
-    _ directory: String, of node: NodeID, on files: any FileSystem = SystemFileSystem(),
-    by open: () async throws -> Store, closing close: (Store) async -> Void
-  ) async throws -> Store {
-    let own = "\(try self.announcedAddress())".lowercased()
-    guard self.repairsCorruption, files is SystemFileSystem,
-      try self.peerAddresses().contains(where: { $0 != own })
-    else { return try await open() }
-    var rebuilder = Rebuilder(directory: directory, logger: self.logger.of(node))
-    if Store.self == SharedStore.self { rebuilder.host = node }
-    return try await rebuilder.openReplacingCorruption(for: &self, by: open, closing: close)
   }
 }
 
@@ -63,7 +33,7 @@ struct LossWatch {
     let (now, metrics, options) = (server.node.clock.now(), server.node.metrics, server.options)
     self.since = lost == nil ? nil : self.since ?? now
     guard let lost, let since, since + Self.delay <= now, metrics.removedAt == nil,
-      options.rebuilder != nil || options.stopsOnCorruption
+      server.directory != nil || options.stopsOnCorruption
     else { return nil }
     guard !self.isOfSharedLog else {
       let mayStop = (try? await server.canStop(metrics.id))?.passes == true

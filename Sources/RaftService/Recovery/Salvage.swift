@@ -31,7 +31,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
   /// What is corrupt, and what the copy lacks therefore.
   public private(set) var losses: [String]
 
-  private let target: CorruptDirectory
+  private let target: DataDirectory
   /// Keeps servers out of the directory.
   private let lock: any FileLock
 
@@ -61,7 +61,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
     directory: String, node: NodeID, merging others: [String],
     machine: (String) throws -> (any DurableStateMachine)? = { _ in nil }
   ) async throws -> Salvage? {
-    let target = CorruptDirectory(path: directory)
+    let target = DataDirectory(path: directory)
     try Self.completeInstallation(in: target)
     guard let view = try Self.bestView(of: target) else { return nil }
     defer { view.close() }
@@ -117,7 +117,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
 
   // MARK: Reading
 
-  private static func bestView(of target: CorruptDirectory) throws(StorageError) -> FileStoreView? {
+  private static func bestView(of target: DataDirectory) throws(StorageError) -> FileStoreView? {
     func open(_ path: String) throws(StorageError) -> FileStoreView? {
       do { return try FileStoreView.open(directory: path) } catch {
         guard error.kind == .missing else { throw error }
@@ -126,7 +126,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
     }
     var best = try open(target.path)
     // What a completed rebuild has left may be of a cluster that ended long ago.
-    guard target.isBeingRebuilt else { return best }
+    guard target.condition == .rebuilding else { return best }
     for path in target.setAsidePaths.reversed() {
       guard let view = try open(path), view.membership != nil else { continue }
       // Older data may be of a former cluster, whose positions say nothing here.
@@ -138,7 +138,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
   }
 
   private static func log(in directory: String, of cluster: ClusterID?) throws -> IntactLog {
-    guard let view = try Self.bestView(of: CorruptDirectory(path: directory)),
+    guard let view = try Self.bestView(of: DataDirectory(path: directory)),
       view.cluster == cluster
     else { throw StorageError(.foreign, "\(directory) has no data of this cluster: omit it") }
     defer { view.close() }
@@ -170,7 +170,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
     try Backup.onDisk {
       try Self.files.removeAll(self.directory)
       try Self.files.createDirectoryDurably(self.directory)
-      for name in CorruptDirectory.order(try Self.files.names(in: self.source))
+      for name in DataDirectory.order(try Self.files.names(in: self.source))
       where !["log", "snapshots", "IDENTITY", "RESERVE", "SYNCED", "CORRUPT"].contains(name) {
         try Self.files.copy("\(self.source)/\(name)", to: "\(self.directory)/\(name)")
       }
@@ -265,13 +265,13 @@ public struct Salvage: Sendable, CustomStringConvertible {
   // MARK: Installing
 
   /// Moves a recovered copy into its directory, in an order in which no part passes for a store.
-  private static func completeInstallation(in target: CorruptDirectory) throws(StorageError) {
+  private static func completeInstallation(in target: DataDirectory) throws(StorageError) {
     let copy = target.path + "/salvage.done"
     guard let names = try? Self.files.names(in: copy) else { return }
     // Release 0.4.0 moves the log first.
     if names.contains("IDENTITY"), names.contains("log") { _ = try target.moveContentsAside() }
     try Backup.onDisk {
-      let moved = CorruptDirectory.order(names)
+      let moved = DataDirectory.order(names)
       for name in moved.filter({ $0 == "IDENTITY" }) + moved.filter({ $0 != "IDENTITY" }) {
         try Self.files.renameDirectory("\(copy)/\(name)", to: "\(target.path)/\(name)")
         try Self.files.syncDirectory(target.path)

@@ -92,6 +92,9 @@ public final class SimulatedFileSystem: FileSystem {
     try self.disk.withLock { (disk) throws(FileError) in try disk.status(of: DiskPath(path)) }
   }
 
+  /// Returns the path, since the disk has no symbolic links.
+  public func resolve(_ path: String) -> String? { path }
+
   /// Locks a file, which is created if it is missing; errors name ``processID``.
   public func lock(_ path: String) throws(FileError) -> any FileLock {
     let handle = try self.disk.withLock { (disk) throws(FileError) in

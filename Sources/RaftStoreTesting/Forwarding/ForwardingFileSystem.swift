@@ -53,6 +53,9 @@ extension ForwardingFileSystem {
   package func availableBytes(at path: String) throws(FileError) -> Int {
     try self.base.availableBytes(at: path)
   }
+
+  package func isLink(_ path: String) -> Bool { self.base.isLink(path) }
+  package func resolve(_ path: String) -> String? { self.base.resolve(path) }
 }
 
 /// A file that forwards every call that it does not implement to another one.
