@@ -28,7 +28,7 @@ struct HostRetryTests {
           #expect(try await hosts.read("a", at: id) == Array(0...round))
         }
       }
-      try await hosts.wait { try hosts[1].replicas.withLock { $0.retries.isEmpty } }
+      try await hosts.wait { try hosts[1].replicas.records.values.allSatisfy { $0.retry == nil } }
       try await hosts.wait { hosts.count(ofMessage: "replica works again") >= 3 }
     }
   }
@@ -69,13 +69,13 @@ struct HostRetryTests {
     try await Hosts.with(1) { hosts in
       try await hosts[1].createGroup("broken at 1")
       try await hosts.wait {
-        try hosts[1].replicas.withLock { $0.retries.values.first?.count ?? 0 >= 3 }
+        try hosts[1].replicas.records.values.contains { $0.retry?.count ?? 0 >= 3 }
       }
       try await hosts[1].createGroup("a")
       try await hosts.write(1, to: "a", at: 1)
       #expect(try hosts[1].liveness.passes && hosts.count(ofMessage: "replica stopped") == 1)
       try await hosts[1].removeGroup("broken at 1")
-      #expect(try hosts[1].replicas.withLock { $0.retries.isEmpty && $0.all.count == 1 })
+      #expect(try hosts[1].replicas.records.values.map { $0.retry == nil } == [true])
     }
   }
 

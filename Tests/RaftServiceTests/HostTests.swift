@@ -221,7 +221,7 @@ struct HostTests {
         try await hosts[1].moveGroup("a", to: [2], within: .seconds(1))
       }
       try await hosts.wait {
-        try hosts[2].replicas.withLock { $0.running["a"] }?.node.hosting?.isOutsider == true
+        try hosts[2].replicas["a"]?.node?.hosting?.isOutsider == true
       }
       await expectError(.misdirected) { _ = try await hosts[2].group("a") }
       try await hosts.abandon()

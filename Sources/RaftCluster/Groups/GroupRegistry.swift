@@ -30,7 +30,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     /// The revision of the registry that last changed the assignments.
     package var revision: UInt64
     /// While the group is being removed: how many replicas could not commit any more.
-    package var harmlessCount: Int?
+    var harmlessCount: Int?
     /// The servers whose replicas were lost, until their successors vote.
     package var lost: [NodeID] = []
     /// The servers that moves have given a replica since the group was settled; it may still be
@@ -39,6 +39,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     /// The version to which its machine is raised.
     package var machineVersion: Int?
 
+    package var isBeingRemoved: Bool { self.harmlessCount != nil }
     package var servers: [NodeID] { self.assignments.map(\.server) }
     /// Whether the assigned replicas that were not lost are too few to refill the others.
     package var hasLostMajority: Bool {
@@ -193,7 +194,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
       guard let known = self.groups[name] else {
         return try self.create(name, on: chosen, count: count, avoiding: avoided, isRestored)
       }
-      guard known.harmlessCount == nil else { throw Self.isBeingRemoved(name) }
+      guard !known.isBeingRemoved else { throw Self.isBeingRemoved(name) }
       return false
     case .move(let name, let servers):
       let group = try self.group(name)
@@ -201,7 +202,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
       guard Set(servers) != Set(group.assignments.map(\.server)) else { return false }
       self.move(group, named: name, to: servers)
     case .remove(let name, let number):
-      guard var group = self.groups[name], group.harmlessCount == nil,
+      guard var group = self.groups[name], !group.isBeingRemoved,
         number ?? group.number == group.number
       else { return false }
       // In the middle of a move, the voters are not known here.
@@ -235,7 +236,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
       guard self.groups[name]?.revision == revision else { return false }
       self.groups[name]?.lost = []
     case .leave(let name, let assignment):
-      guard let group = self.groups[name], group.harmlessCount != nil,
+      guard let group = self.groups[name], group.isBeingRemoved,
         group.leaving.contains(assignment)
       else { return false }
       self.replace(assignment.server, in: group, named: name)
@@ -256,7 +257,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
 
   /// The group with this name, unless it is being removed.
   package func group(_ name: String) throws(ClusterError) -> Group {
-    guard let group = self.groups[name], group.harmlessCount == nil else {
+    guard let group = self.groups[name], !group.isBeingRemoved else {
       throw ClusterError(.notFound, "there is no group '\(name)'")
     }
     return group
@@ -357,7 +358,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     group.assignments = group.assignments.map {
       $0.server == server ? self.newAssignment(on: server) : $0
     }
-    self.put(group, named: name, isSettled: group.harmlessCount != nil)
+    self.put(group, named: name, isSettled: group.isBeingRemoved)
   }
 
   /// The incarnation differs from all earlier ones, since each ``put`` raises the revision.

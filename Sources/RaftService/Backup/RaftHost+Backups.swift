@@ -83,7 +83,7 @@ extension RaftHost: BackedUpHost {
   private func perform(_ step: HostBackupCall.Step, in group: UInt64) async throws
     -> HostBackupCall.Response
   {
-    let replica = self.replicas.withLock { $0.all[group] }
+    let replica = self.replicas[group]?.replica
     guard let replica, let server = replica.server, replica.failure == nil else {
       let state = replica?.failure.map { "has stopped: \($0)" } ?? "is not running"
       throw ClusterError(.unavailable, "the replica on server \(self.member.id) \(state)")

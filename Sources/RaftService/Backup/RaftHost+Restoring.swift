@@ -65,7 +65,7 @@ extension RaftHost {
         throw ClusterError(.unavailable, "the group '\(name)' was removed while it was restored")
       }
       try await server.readSeed(from: path)?.bootstrap(
-        self.members(of: group.assignments, supporting: group.machineVersion))
+        self.replicas.factory.members(of: group.assignments, supporting: group.machineVersion))
     } catch {
       // The name may belong to another group by now.
       let removal = Task(executorPreference: self.clock.taskExecutor) {
@@ -222,7 +222,8 @@ extension RaftHost {
         first.incarnation == log.identity?.incarnation
       else { throw ClusterError(.unavailable, "its replicas have changed") }
       try await server.readSeed(from: "\(Self.uploads(of: log))/\(checksum)")?
-        .bootstrap(self.members(of: group.assignments, supporting: group.machineVersion))
+        .bootstrap(
+          self.replicas.factory.members(of: group.assignments, supporting: group.machineVersion))
     }
     try await server.read { _ in }
   }

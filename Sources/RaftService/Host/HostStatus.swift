@@ -65,18 +65,15 @@ extension RaftHost {
   private var currentStatus: HostStatus {
     get async {
       let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
-      let (present, replicas) = (self.nodes.present, self.replicas.withLock { $0.all })
-      let unprepared = self.replicas.withLock { $0.unprepared }
+      let (present, records) = (self.nodes.present, self.replicas.records)
       let stalled = self.health.stall == nil ? nil : self.member.id
       var groups: [HostStatus.Group] = []
       for (name, group) in registry.groups {
         var status = HostStatus.Group(name: name, servers: group.assignments.map(\.server).sorted())
         await status.describe(
-          replicas[group.number], of: group,
+          records[group.number]?.replica, of: group,
           isMoving: registry.unsettled[name] != nil, present: present, stalled: stalled)
-        if status.problem == nil, let server = replicas[group.number]?.server,
-          let error = unprepared[ObjectIdentifier(server)], !error.isEmpty
-        {
+        if status.problem == nil, case .preparing(let error?) = records[group.number]?.phase {
           status.problem = "its preparation fails: \(error)"
         }
         if status.problem == nil,
@@ -89,7 +86,8 @@ extension RaftHost {
       return HostStatus(
         id: self.member.id, readiness: await self.readiness,
         isDraining: registry.isDraining(self.member.id),
-        present: present, groupCount: groups.count, replicaCount: replicas.count,
+        present: present, groupCount: groups.count,
+        replicaCount: records.values.count { $0.replica != nil },
         leaderCount: self.nodes.leaderCount, awakeCount: self.nodes.awakeCount,
         problemCount: groups.count { $0.problem != nil },
         groups: groups.sorted { $0.rank < $1.rank })
@@ -120,7 +118,7 @@ extension RaftHost {
       page.gauge(
         "raft_groups_memory_bytes", self.nodes.memory.size - self.nodes.memory.free,
         "Memory of waiting writes and recent entries.")
-      let replicas = self.replicas.withLock { Array($0.all.values) }
+      let replicas = self.replicas.all
       let problems = replicas.flatMap { $0.server?.node.problems.map(\.kind) ?? [.failed] }
       page.gauge(
         "raft_groups_problems", counting: problems, "Replicas here that have this problem.")
@@ -136,7 +134,7 @@ extension RaftHost {
       let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
       let count = self.replicaCount(in: registry)
       return registry.groups.count {
-        $1.harmlessCount == nil && registry.saferServers(than: $1.servers, count: count) != nil
+        !$1.isBeingRemoved && registry.saferServers(than: $1.servers, count: count) != nil
       }
     }
   }
@@ -156,7 +154,7 @@ extension RaftHost {
   }
 
   func name(of group: UInt64) -> String? {
-    self.replicas.withLock { $0.all[group]?.log.identity?.name }
+    self.replicas[group]?.replica?.log.identity?.name
   }
 
   /// A summary for each kind of problem, which names the first group that has it.
@@ -167,7 +165,7 @@ extension RaftHost {
     var problems: [ServerHealth.Problem] = []
     if self.health.stall != nil { problems.append(.init(.diskStalled, "the disk has stalled")) }
     if let error = self.store.shortage { problems.append(.init(.diskFull, error.message)) }
-    let replicas = self.replicas.withLock { $0.all }.sorted { $0.key < $1.key }.map(\.value)
+    let replicas = self.replicas.all.sorted { $0.log.group < $1.log.group }
     let found = replicas.flatMap { replica in
       (replica.server?.node.problems ?? []).map { (name: replica.log.identity?.name, problem: $0) }
     }
@@ -202,10 +200,10 @@ extension RaftHost {
 
 extension HostStatus.Group {
   fileprivate mutating func describe<Machine>(
-    _ replica: ReplicaTable<Machine>.Replica?, of group: GroupRegistry.Group, isMoving: Bool,
+    _ replica: GroupReplica<Machine>?, of group: GroupRegistry.Group, isMoving: Bool,
     present: [NodeID], stalled: NodeID?
   ) async {
-    guard group.harmlessCount == nil else {
+    guard !group.isBeingRemoved else {
       self.problem = "it is being removed"
       return
     }

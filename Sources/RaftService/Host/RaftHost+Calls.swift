@@ -25,12 +25,14 @@ extension RaftHost: GroupHost {
   /// Begins to handle the calls for groups, and those of operators.
   func serveCalls() {
     var table = ReplicaService<Machine>.calls { group in
-      guard let server = self.replicas.withLock({ $0.all[group]?.server }) else {
+      guard let server = self.replicas[group]?.replica?.server else {
         throw ClusterError(.unavailable, "there is no group \(group) here")
       }
       return server.replica
     }
-    table.handle(Calls.writes) { [table] in try await self.forwarding.respond(to: $0, by: table) }
+    table.handle(Calls.writes) { [table] in
+      try await self.replicas.factory.forwarding.respond(to: $0, by: table)
+    }
     table.handle(Calls.replica) { try await self.report(on: $1.group, $0) }
     self.heartbeats.register(in: &table)
     self.network.serve(GroupCalls(table, self.heartbeats))
@@ -71,7 +73,7 @@ extension RaftHost: GroupHost {
       name, limit throws(ClusterError) in
       try await self.operated(name, within: limit)
     } all: {
-      self.replicas.withLock { $0.running.sorted { $0.key < $1.key }.map(\.value) }
+      self.replicas.running.sorted { $0.name < $1.name }.map(\.server)
     }
     // The registry seldom writes, and so may not notice what is wrong with the disk.
     table.handle(Calls.fitness) { id, _ in

@@ -7,29 +7,14 @@ import RaftFileStore
 // A stored replica that is the only voter of its group needs nobody's vote. On an old copy of the disk,
 // it would lead a group that has been moved or has grown since.
 extension RaftHost {
-  /// Keeps the node out of elections if it is the only voter, and its group is not confirmed yet.
-  func requireConfirmation(of node: RaftNode<Machine>, in group: UInt64) {
-    guard self.replicas.withLock({ $0.unconfirmed.contains(group) }) else { return }
-    var supervision = Supervision(refillsRolledBackPeers: true) { _, _ in nil }
-    supervision.needsConfirmation = { [weak self, id = node.id] logged, _ in
-      self?.replicas.withLock { table in
-        if logged.membership?.voters != [id] { table.unconfirmed.remove(group) }
-        return table.unconfirmed.contains(group)
-      } ?? false
-    }
-    node.supervise(supervision)
-  }
-
   /// Lets these replicas lead when the registry and the other replicas agree; ends when none is left.
   func confirmReplicas() async {
     var hasLogged = false
     while !Task.isCancelled {
-      let replicas = self.replicas.withLock { table in
-        table.unconfirmed.sorted().compactMap { table.all[$0] }
-      }
+      let replicas = self.replicas.flagged.compactMap { $1.isUnconfirmed ? $1.replica : nil }
       guard !replicas.isEmpty else { return }
       let running = replicas.filter { $0.failure == nil && $0.server?.node.identity != nil }
-      let names = running.map { $0.log.identity?.name ?? "" }
+      let names = running.map(\.name)
       if !running.isEmpty {
         if let groups = try? await self.registry.read({ all in names.map { all.groups[$0] } }) {
           await Array(zip(running, groups)).forEach(atOnce: 64) { await self.confirm($0, in: $1) }
@@ -42,7 +27,7 @@ extension RaftHost {
     }
   }
 
-  private func confirm(_ replica: ReplicaTable<Machine>.Replica, in group: GroupRegistry.Group?)
+  private func confirm(_ replica: GroupReplica<Machine>, in group: GroupRegistry.Group?)
     async
   {
     let (id, number) = (self.member.id, replica.log.group)
@@ -65,11 +50,7 @@ extension RaftHost {
       guard !isOutdated, voters.allSatisfy({ reports[$0] != nil }) else { return }
     }
     // A replica that has been restarted meanwhile is confirmed in the next round.
-    self.replicas.withLock { table in
-      if table.all[number]?.server === replica.server, replica.failure == nil {
-        table.unconfirmed.remove(number)
-      }
-    }
+    self.replicas.noteConfirmed(replica)
     node.confirmMembership()
   }
 }

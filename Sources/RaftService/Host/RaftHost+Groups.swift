@@ -2,6 +2,7 @@ public import Raft
 public import RaftCluster
 import RaftCollections
 import RaftConcurrency
+import RaftFileStore
 
 // Changes of the directory. Each can be requested at any server, and repeated after an error.
 extension RaftHost {
@@ -33,7 +34,7 @@ extension RaftHost {
   ) async throws(ClusterError) -> UInt64? {
     try Self.check(name)
     var registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
-    if registry.groups[name] == nil || registry.groups[name]?.harmlessCount != nil {
+    if registry.groups[name]?.isBeingRemoved ?? true {
       registry = try await self.registeredState(until: deadline)
       try await self.raiseNewGroups(in: registry, until: deadline)
     }
@@ -44,12 +45,14 @@ extension RaftHost {
     }
     // This server may still run the replica of a former group with the name.
     let number = try await self.readAfterChange { $0.groups[name]?.number }
-    while let former = self.replicas.withLock({ $0.running[name]?.node.hosting?.group }),
-      former < number ?? 0
-    {
-      try await self.pause(
-        until: deadline, "a former group '\(name)' is still running here", .outcomeUnknown)
+    func awaitsFormer(_ change: Promise<Void>) async throws(ClusterError) -> Bool {
+      guard self.replicas[name]?.replica?.log.group ?? .max < number ?? 0 else { return false }
+      try await self.wait(
+        for: change, until: deadline, "a former group '\(name)' is still running here",
+        .outcomeUnknown)
+      return true
     }
+    while try await self.replicas.watching(name, awaitsFormer) {}
     return if case .created(let number) = response { number } else { nil }
   }
 
@@ -83,7 +86,7 @@ extension RaftHost {
     let isNew =
       try await self.writeToRegistry(.remove(name, number: number), until: deadline) == .done
     try await self.wait(until: deadline, GroupRegistry.isBeingRemoved(name).message) {
-      $0.groups[name]?.harmlessCount == nil
+      $0.groups[name]?.isBeingRemoved != true
     }
     return isNew
   }

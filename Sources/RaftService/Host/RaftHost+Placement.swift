@@ -34,8 +34,7 @@ extension RaftHost {
   /// The directory is read after the memberships, and a step is bound to its membership. So a server that
   /// was slow cannot undo a later move.
   private func step(_ numbers: [UInt64], _ busy: Guarded<Set<UInt64>>) async {
-    let nodes = self.replicas.withLock { table in numbers.compactMap { table.all[$0]?.server?.node }
-    }
+    let nodes = numbers.compactMap { self.replicas[$0]?.node }
     let states = Dictionary(
       uniqueKeysWithValues: nodes.map { ($0.hosting?.group, ($0, $0.metrics)) })
     let groups = try? await self.registry.read { registry in
@@ -52,7 +51,7 @@ extension RaftHost {
     for (name, group) in groups ?? [] {
       guard let (node, metrics) = states[group.number] else { continue }
       var change: MembershipChange?
-      let wanted = self.members(of: group.assignments)
+      let wanted = self.replicas.factory.members(of: group.assignments)
       let step = MoveStep(towards: wanted, metrics, present: present, lost: group.lost)
       switch step {
       case .wait: continue
@@ -146,7 +145,7 @@ extension RaftHost {
       let leaders = self.nodes.nodes.filter(\.isLeader).map { ($0, $0.isQuiescent) }
       for (hosted, _) in leaders.filter(\.1) + leaders.filter({ !$0.1 }) {
         guard transfers.count < Self.transfersMax, !balance.isSettled || broken > 0 else { break }
-        guard let node = self.replicas.withLock({ $0.all[hosted.group]?.server?.node }),
+        guard let node = self.replicas[hosted.group]?.node,
           let successor = balance.successor(in: node.metrics, over: links)
         else { continue }
         transfers.append((node, successor))

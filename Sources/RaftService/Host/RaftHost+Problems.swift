@@ -17,11 +17,11 @@ extension RaftHost {
       if let error = await watch.check(shared.map(StorageError.lostFile), at: self.registry) {
         return self.failure.fulfill(error)
       }
-      if due.isEmpty || shared != nil { due = self.replicas.withLock { $0.all.keys.sorted() } }
+      if due.isEmpty || shared != nil { due = self.replicas.all.map(\.log.group).sorted() }
       let next = due.suffix(shared == nil ? Self.fileChecksMax : .max)
       due.removeLast(next.count)
       for group in Set(lacking.keys).union(next).sorted() {
-        let node = self.replicas.withLock { $0.all[group]?.server?.node }
+        let node = self.replicas[group]?.node
         // A quiescent replica would go on reporting a disk that has space again.
         if case .short? = node?.metrics.storageTrouble, self.store.shortage == nil {
           node?.hosting?.wake()
@@ -32,7 +32,7 @@ extension RaftHost {
         if isLacking, shared == nil, let since, since + LossWatch.delay <= now,
           self.options.server.repairsCorruption
         {
-          self.replicas.withLock { _ = $0.corrupt.insert(group) }
+          self.replicas.noteLostFiles(of: group)
         }
         guard isLacking != (since != nil), let node, node.metrics.failure == nil else { continue }
         // The followers of a quiescent leader would not notice that it has stepped down.
@@ -46,7 +46,7 @@ extension RaftHost {
     let problems = self.registry.node.watch(\.reportedProblems)
     while await problems.contains(where: { $0[.rivalCluster] != nil }) {
       var nodes: [RaftNode<Machine>] {
-        self.replicas.withLock { $0.all.values.compactMap { $0.server?.node } }
+        self.replicas.all.compactMap { $0.server?.node }
       }
       // A replica may start meanwhile. Only the registry keeps the evidence, and so stores it.
       while let rival = problems.latest[.rivalCluster] {

@@ -4,17 +4,8 @@ import RaftCollections
 import RaftConcurrency
 import RaftFileStore
 
-/// What the leaders of groups have said about replicas that cannot show that they are current.
-///
-/// A quiescent replica gets no message after a restart, and an empty one cannot tell a group that
-/// will fill it from one that is broken.
-struct ReplicaChecks {
-  /// The replicas that have had all that their leaders had applied.
-  var confirmed: [UInt64: Incarnation] = [:]
-  /// The groups that no server leads, and from when on they count as broken.
-  var leaderless: [UInt64: Instant] = [:]
-}
-
+// A quiescent replica gets no message after a restart, and an empty one cannot tell a group that will fill
+// it from one that is broken. So their leaders are asked.
 extension RaftHost {
   /// A replica that may not be a current voter.
   private struct Suspect {
@@ -44,7 +35,7 @@ extension RaftHost {
     let deadline = self.clock.deadline(in: limit)
     while let reason = await self.notReadyReason() {
       // Each look at many groups takes time from their start.
-      let time = Duration.milliseconds(10 + self.replicas.withLock { $0.all.count } / 20)
+      let time = Duration.milliseconds(10 + self.replicas.records.count / 20)
       try await self.pause(until: deadline, reason, for: time)
     }
   }
@@ -97,8 +88,7 @@ extension RaftHost {
   }
 
   private func hasWorkingGroup() async -> Bool {
-    for server in self.replicas.withLock({ Array($0.running.values) })
-    where await server.node.hasLeaderContact {
+    for (_, server) in self.replicas.running where await server.node.hasLeaderContact {
       return true
     }
     return false
@@ -106,13 +96,7 @@ extension RaftHost {
 
   private func suspects(in registry: GroupRegistry, since revision: UInt64?) -> [Suspect] {
     let id = self.member.id
-    let (replicas, retries) = self.replicas.withLock { ($0.all, $0.retries) }
-    let confirmed = self.checks.withLock { checks in
-      if checks.confirmed.count > replicas.count {
-        checks.confirmed = checks.confirmed.filter { replicas[$0.key] != nil }
-      }
-      return checks.confirmed
-    }
+    let records = self.replicas.records
     return registry.groups.compactMap { name, group in
       // The group does not rely on a replica that a move is still filling. Only its leader shows
       // whether it has a majority, since the registry learns late that a lost replica votes again.
@@ -124,9 +108,10 @@ extension RaftHost {
           name: name, group: group, notCurrentReason: shortfall, applied: applied,
           incarnation: assignment.incarnation, isStuck: isStuck)
       }
-      let replica = replicas[group.number]
+      let record = records[group.number]
+      let replica = record?.replica
       let applied = (replica?.server?.node.metrics.applied).nextIndex.rawValue
-      if let failure = retries[group.number]?.failure, case .stateMachine = failure {
+      if let failure = record?.retry?.failure, case .stateMachine = failure {
         let hasRecovered =
           replica?.failure == nil && replica?.server?.node.metrics.hasCaughtUp == true
         if !hasRecovered {
@@ -152,7 +137,7 @@ extension RaftHost {
       guard !isNew || metrics?.hasCaughtUp == true else { return nil }
       guard let metrics else { return suspect("is starting") }
       let shortfall = metrics.notCurrentReason(as: assignment.incarnation, mustVote: true)
-      let isKnown = metrics.hasCaughtUp || confirmed[group.number] == assignment.incarnation
+      let isKnown = metrics.hasCaughtUp || record?.isKnownCurrent == true
       guard shortfall != nil || !isKnown else { return nil }
       return suspect(
         metrics.lastLogID == nil ? "is being filled" : shortfall,
@@ -163,7 +148,7 @@ extension RaftHost {
   /// Asks the leaders, and returns a replica that is not current although its group may work.
   private func findLaggingReplica(among suspects: [Suspect]) async -> Suspect? {
     guard !suspects.isEmpty else {
-      self.checks.withLock { $0.leaderless = [:] }
+      self.leaderless.withLock { $0 = [:] }
       return nil
     }
     let present = self.nodes.present
@@ -174,10 +159,16 @@ extension RaftHost {
       responses.values.flatMap { zip($0?.led ?? [], $0?.applied ?? []) }, uniquingKeysWith: max)
     let running = Set(present + responses.values.flatMap { $0?.present ?? [] })
     let now = self.clock.now()
-    return self.checks.withLock { checks in
+    var current: [Suspect] = []
+    defer {
+      for suspect in current {
+        self.replicas.noteCurrent(suspect.group.number, as: suspect.incarnation)
+      }
+    }
+    return self.leaderless.withLock { leaderless in
       // While elections make progress, the other groups get more time for theirs.
-      let hasProgress = checks.leaderless.keys.contains { leaders[$0] != nil }
-      let former = exchange(&checks.leaderless, with: [:])
+      let hasProgress = leaderless.keys.contains { leaders[$0] != nil }
+      let former = exchange(&leaderless, with: [:])
       let lacking = suspects.filter { suspect in
         let (number, servers) = (suspect.group.number, suspect.group.assignments.map(\.server))
         // Only a group that has gone on without it shows that the cause is on this server.
@@ -185,11 +176,11 @@ extension RaftHost {
         let isOlder = servers.contains { responses[$0] == .some(nil) }
         if let applied = leaders[number] ?? (isOlder ? 0 : nil) {
           guard suspect.notCurrentReason == nil, suspect.applied >= applied else { return true }
-          checks.confirmed[number] = suspect.incarnation
+          current.append(suspect)
           return false
         }
         let end = former[number].flatMap { hasProgress && now < $0 ? nil : $0 }
-        checks.leaderless[number] = end ?? now + self.electionLimit
+        leaderless[number] = end ?? now + self.electionLimit
         // A server that runs, but did not respond, may be the leader.
         let isUnknown = servers.contains { responses[$0] == nil && running.contains($0) }
         return isUnknown || end.map { now < $0 } ?? true
@@ -201,8 +192,7 @@ extension RaftHost {
   // MARK: For the other servers
 
   var groupFailuresTolerated: Int? {
-    let led = self.replicas.withLock { $0.running.values.map(\.node) }
-      .filter { $0.hosting?.isLeader == true }
+    let led = self.replicas.running.map(\.server.node).filter { $0.hosting?.isLeader == true }
     return led.map { Redundancy(of: $0)?.failuresTolerated ?? 0 }.min()
   }
 
@@ -210,15 +200,15 @@ extension RaftHost {
     let groups = try? await self.registry.node.read { $0.groups }
     return (groups ?? SortedMap()).compactMap { name, group in
       let isThere = (group.assignments + group.leaving).contains { $0.server == server }
-      return isThere && group.harmlessCount == nil ? (group.number, "the group '\(name)'") : nil
+      return isThere && !group.isBeingRemoved ? (group.number, "the group '\(name)'") : nil
     }
   }
 
   func describeGroups(of survey: Survey, in response: inout Survey.Response) {
-    let replicas = self.replicas.withLock { $0.all }
+    let records = self.replicas.records
     response.present = self.nodes.present
     for number in survey.groups {
-      guard let node = replicas[number]?.server?.node, node.hosting?.isLeader == true else {
+      guard let node = records[number]?.node, node.hosting?.isLeader == true else {
         continue
       }
       survey.describe(node, as: number, in: &response)

@@ -58,7 +58,7 @@ extension RaftHost {
         group.addTask { await self.followRegistry() }
         group.addTask { await self.confirmReplicas() }
         group.addTask { await self.restoreAtStart() }
-        group.addTask { await self.retryReplicas() }
+        group.addTask { await self.replicas.retryReplicas() }
         group.addTask { await self.checkFiles() }
         group.addTask { await self.followRival() }
         group.addTask { await self.placeReplicas() }
@@ -150,32 +150,11 @@ extension RaftHost {
     return next
   }
 
-  /// Ends locks and writes, and then the nodes: leaders first, so that they can hand over.
   private func stopReplicas() async {
     self.health.state.withLock { $0.isStopping = true }
-    while !self.replicas.withLock({ $0.pendingDirectives.isEmpty }) {
-      await self.clock.sleep(for: .milliseconds(5))
-    }
-    let replicas = self.replicas.withLock { Array($0.all.values) }
-    let services = replicas.compactMap { $0.server?.replica }
-    let deadline = self.clock.deadline(in: self.options.server.drainTimeout)
-    // Hooks end first, since they still write, for example the outcomes of effects.
-    for service in services {
-      service.stopping.fulfill(())
-      service.releasing.fulfill(())
-    }
-    while self.hooks.withLock({ $0.runningCount > 0 }), !deadline.isOver {
-      await self.clock.sleep(for: .milliseconds(5))
-    }
-    let rest = deadline.allowing(.seconds(1))
-    await ReplicaService.drain(services) { !rest.isOver && self.failure.current == nil }
-    // A hook that ignores its cancellation must not cost the groups their handover.
-    let handover = deadline.allowing(self.options.configuration.electionTimeoutMax)
-    let leaders = services.filter { $0.node.hosting?.isLeader == true }
-    await leaders.forEach(atOnce: 256) { if !handover.isOver { await $0.stop() } }
+    await self.replicas.drain()
     self.health.state.withLock { $0.isOpen = false }
-    await replicas.forEach(atOnce: 1024) { await $0.stop() }
-    self.replicas.withLock { $0 = ReplicaTable() }
+    await self.replicas.close()
   }
 
   private func close() async {

@@ -175,7 +175,7 @@ extension RaftHost {
       let others = Redundancy(ofEach: [former, group.servers].filter { $0.contains(id) }) {
         $0 != id && present.contains($0) && !group.lost.contains($0)
       }
-      return group.harmlessCount == nil && !others.works()
+      return !group.isBeingRemoved && !others.works()
     }
     return needing.map { "the group '\($0.key)' has no majority without it" }
   }

@@ -60,7 +60,7 @@ extension RaftHost {
     async throws(ClusterError)
   {
     guard registry.machineVersion ?? 1 < Self.machineVersionMax(self.options) else { return }
-    let all = self.replicas.withLock { $0.running.values.map(\.node) }.map(\.metrics)
+    let all = self.replicas.running.map(\.server.node.metrics)
     guard let version = all.map(\.machineVersion).max(), version > registry.machineVersion ?? 1
     else {
       return
@@ -80,33 +80,13 @@ extension RaftHost {
     }
   }
 
-  /// Notes the versions of the registry's groups, before their replicas start.
-  func noteVersions(of orders: [ReplicaDirective]) {
-    self.replicas.withLock { table in
-      for order in orders {
-        let group = order.record?.group
-        let isHere = group?.harmlessCount == nil && group?.servers.contains(self.member.id) == true
-        table.unraised[order.number] = isHere ? group?.machineVersion : nil
-        guard let version = group?.machineVersion else { continue }
-        table.all[order.number]?.server?.forwarding.requireVersion(version)
-      }
-    }
-  }
-
   /// Raises the groups that this server leads, until the task is cancelled.
   func raiseGroups() async {
     let busy = Guarded<Set<UInt64>>([])
     while !Task.isCancelled {
       let change = self.registryChange.withLock { $0 }
       let revision = self.health.state.withLock { $0.revision }
-      let (nodes, isDone) = self.replicas.withLock { table in
-        table.unraised = table.unraised.filter {
-          table.all[$0]?.server?.node.metrics.machineVersion ?? 1 < $1
-        }
-        return (
-          table.unraised.map { ($0, $1, table.all[$0]?.server?.node) }, table.unraised.isEmpty
-        )
-      }
+      let nodes = self.replicas.unraised()
       for case (let number, let version, let node?) in nodes where node.hosting?.isLeader == true {
         guard busy.withLock({ $0.count < 256 && $0.insert(number).inserted }) else { continue }
         // It can wait for a change of the membership as long as the node runs.
@@ -117,7 +97,7 @@ extension RaftHost {
           busy.withLock { _ = $0.remove(number) }
         }
       }
-      if isDone {
+      if nodes.isEmpty {
         self.health.state.withLock { $0.raisedRevision = revision }
         _ = await change.value()
       }

@@ -25,19 +25,16 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     )
     throws -> RaftNode<Machine>
 
-  let options: RaftHostOptions
   /// The server of the registry, which also has the port.
   package let registry: RaftServer<GroupRegistry>
   let store: SharedStore
   let nodes: NodeHost
   let network: GroupNetwork
   let heartbeats: HostHeartbeats
-  let forwarding: SharedForwarding
   let health: HostHealth
-  let makeNode: MakeNode
-  let replicas = Guarded(ReplicaTable<Machine>())
-  let hooks = Guarded(ReplicaHooks<Machine>())
-  let checks = Guarded(ReplicaChecks())
+  let replicas: ReplicaSupervisor<Machine>
+  /// The groups that no server leads, and from when on they count as broken.
+  let leaderless = Guarded<[UInt64: Instant]>([:])
   /// The restores of replicas that are under way, or whose error nobody has asked for yet.
   let fills = Guarded<[UInt64: Promise<(any Error)?>]>([:])
   /// Kept, and replaced, when the replicas have followed the next change of the registry.
@@ -128,7 +125,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       await registry.shutdown()
       throw error
     }
-    (self.options, self.registry, self.makeNode) = (options, registry, makeNode)
+    self.registry = registry
     self.network = GroupNetwork(
       over: registry.transport, at: registry.shared.endpoint, as: registry.member, for: self.nodes)
     self.health = HostHealth(
@@ -138,18 +135,16 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       self.nodes, caller: self.network.view(of: GroupNetwork.hostGroup),
       timeout: options.configuration.electionTimeoutMax
     ) { [health] in health.beat }
-    self.forwarding = SharedForwarding(
-      caller: self.network.view(of: GroupNetwork.allGroups), clock: registry.node.clock,
-      on: registry.executor, timeout: options.configuration.appendTimeout * 2)
+    self.replicas = ReplicaSupervisor(
+      ReplicaFactory(options, registry, self.nodes, self.network, self.heartbeats, makeNode),
+      self.store, failure: self.failure)
   }
 
   /// This server, with the address at which the others reach it.
   public var member: Member { self.registry.member }
 
   /// All servers that have joined, as far as this one knows.
-  public var servers: [Member] {
-    self.registry.node.metrics.effectiveMembership.membership?.members ?? []
-  }
+  public var servers: [Member] { self.registry.members }
 
   /// The thread that serves the sockets and runs all nodes; see ``RaftServer/executor``.
   public var executor: any TaskExecutor { self.registry.executor }
@@ -158,11 +153,10 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   package var startedReplicas:
     [(group: String, server: RaftServer<Machine>?, failure: NodeFailure?)]
   {
-    self.replicas.withLock {
-      $0.all.values.map { ($0.log.identity?.name ?? "", $0.server, $0.failure) }
-    }
+    self.replicas.all.map { ($0.name, $0.server, $0.failure) }
   }
 
+  var options: RaftHostOptions { self.replicas.factory.options }
   var logger: NodeLogger { self.registry.logger }
   var clock: any NodeClock { self.nodes.clock }
 
@@ -177,19 +171,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   public func group(_ name: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> RaftServer<Machine>
   {
-    var deadline: Deadline?
-    while true {
-      let server = try await self.replica(
-        of: name, within: deadline?.remaining ?? limit)
-      guard let reason = self.replicas.withLock({ $0.unprepared[ObjectIdentifier(server)] }) else {
-        return server
-      }
-      let end = deadline ?? self.clock.deadline(in: limit)
-      deadline = end
-      try await self.pause(
-        until: end,
-        "the replica of '\(name)' is not prepared\(reason.isEmpty ? " yet" : ": \(reason)")")
-    }
+    try await self.replica(of: name, mustBePrepared: true, within: limit)
   }
 
   /// The names of all groups of the cluster, sorted, with all changes that any server has acknowledged.
@@ -197,43 +179,57 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     -> [String]
   {
     try await self.registry.read(within: limit) { $0 }.groups.compactMap {
-      $1.harmlessCount == nil ? $0 : nil
+      $1.isBeingRemoved ? nil : $0
     }
   }
 
-  /// This server's replica of a group, even if the application has not prepared it yet.
-  func replica(of name: String, within limit: Duration = .seconds(10))
+  /// This server's replica of a group, by default even if the application has not prepared it yet.
+  func replica(of name: String, mustBePrepared: Bool = false, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> RaftServer<Machine>
   {
-    if let server = try await self.runningReplica(of: name) { return server }
+    if case (let server, .running)? = try await self.runningReplica(of: name) { return server }
     let deadline = self.clock.deadline(in: limit)
-    var (group, change): (GroupRegistry.Group?, Promise<Void>?)
-    while true {
-      if let server = try await self.runningReplica(of: name) { return server }
+    var (group, registryChange): (GroupRegistry.Group?, Promise<Void>?)
+    func look(before change: Promise<Void>) async throws(ClusterError) -> RaftServer<Machine>? {
+      if let (server, phase) = try await self.runningReplica(of: name) {
+        guard mustBePrepared, case .preparing(let error) = phase else { return server }
+        let reason = "the replica of '\(name)' is not prepared\(error.map { ": \($0)" } ?? " yet")"
+        try await self.wait(for: change, until: deadline, reason)
+        return nil
+      }
       // Stored replicas need no directory.
-      if change.map({ $0.current != nil }) ?? true, self.opened.current != nil {
-        change = self.registryChange.withLock { $0 }
+      if registryChange.map({ $0.current != nil }) ?? true, self.opened.current != nil {
+        registryChange = self.registryChange.withLock { $0 }
         group = try await self.lookUp(name, within: deadline.remaining)
       }
       if let group {
-        guard group.assignments.contains(where: { $0.server == self.member.id }) else {
+        guard group.servers.contains(self.member.id) else {
           throw await self.redirection(to: group, named: name)
         }
-        if let failure = self.replicas.withLock({ $0.all[group.number]?.failure }) {
+        if let failure = self.replicas[group.number]?.replica?.failure {
           throw ClusterError(.unavailable, "the replica of '\(name)' has stopped: \(failure)")
         }
       }
-      try await self.pause(until: deadline, "the replica of '\(name)' is not running yet")
+      try await self.wait(
+        for: change, until: deadline, "the replica of '\(name)' is not running yet")
+      return nil
+    }
+    while true {
+      if let server = try await self.replicas.watching(name, look) { return server }
     }
   }
 
   /// Throws if a move has not added the replica to its group yet, or has removed it already.
-  private func runningReplica(of name: String) async throws(ClusterError) -> RaftServer<Machine>? {
-    let (server, id) = (self.replicas.withLock { $0.running[name] }, self.member.id)
-    guard server?.node.hosting?.isOutsider == true,
+  private func runningReplica(of name: String) async throws(ClusterError)
+    -> (server: RaftServer<Machine>, phase: ReplicaRecord<Machine>.Phase)?
+  {
+    guard let record = self.replicas[name], let server = record.replica?.server else { return nil }
+    let id = self.member.id
+    // Before its first turn, a node does not say that it is an outsider.
+    guard server.node.hosting?.isOutsider == true || server.node.identity == nil,
       let group = try? await self.registry.node.read({ try? $0.group(name) }),
       group.arriving.contains(id) || group.leaving.contains(where: { $0.server == id })
-    else { return server }
+    else { return (server, record.phase) }
     throw await self.redirection(to: group, named: name)
   }
 
@@ -297,11 +293,28 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     until deadline: Deadline? = nil, _ reason: @autoclosure () -> String = "",
     _ kind: ClusterError.Kind = .unavailable, for time: Duration = .milliseconds(5)
   ) async throws(ClusterError) {
+    try self.checkMayWait(until: deadline, reason, kind)
+    await self.clock.sleep(for: time)
+  }
+
+  /// Waits for a change before something is checked again, unless the time is over.
+  func wait(
+    for change: Promise<Void>, until deadline: Deadline, _ reason: @autoclosure () -> String,
+    _ kind: ClusterError.Kind = .unavailable
+  ) async throws(ClusterError) {
+    try self.checkMayWait(until: deadline, reason, kind)
+    _ = await self.registry.replica.stopped.race {
+      await change.race { await self.clock.sleep(until: deadline.end) }
+    }
+  }
+
+  private func checkMayWait(
+    until deadline: Deadline?, _ reason: () -> String, _ kind: ClusterError.Kind
+  ) throws(ClusterError) {
     guard self.registry.replica.stopped.current == nil, !Task.isCancelled else {
       throw ClusterError(
         kind, Task.isCancelled ? "the task was cancelled" : "this server has stopped")
     }
     guard deadline?.isOver != true else { throw ClusterError(kind, "timeout: \(reason())") }
-    await self.clock.sleep(for: time)
   }
 }

@@ -75,7 +75,10 @@ extension RaftHost {
     .prefix(max(group.assignments.count, reports[id]?.configurations.last?.count ?? 0))
     try await self.writeToRegistry(.move(name, to: kept.isEmpty ? [id] : kept), until: deadline)
     do {
-      try await self.continueReplica(of: group.number, acknowledgement, reason, until: deadline)
+      try await self.replicas.recover(group.number, until: deadline) { log in
+        try await UnsafeRecovery.examineBackup(id, logStore: log, snapshotStore: log.snapshots)
+          .perform(acknowledging: acknowledgement, reason: reason, at: self.clock.timestamp())
+      }
       self.logger.log(.warning, "group recovered", ["group": name, "reason": reason])
       if Set(servers) != Set(kept) {
         try await self.wait(until: deadline, "it has not settled") { $0.unsettled[name] == nil }
@@ -156,7 +159,7 @@ extension RaftHost {
   /// Reads the replica's whole database, if it has one, before the other replicas are given up.
   private func verifyDatabase(of number: UInt64) async throws(ClusterError) {
     guard Machine.self is any DurableStateMachine.Type,
-      let node = self.replicas.withLock({ $0.all[number] })?.server?.node
+      let node = self.replicas[number]?.node
     else { return }
     do { _ = try await node.currentSnapshot() } catch {
       guard error.kind == .corrupted else { return }
@@ -164,54 +167,13 @@ extension RaftHost {
     }
   }
 
-  /// Stops the replica, makes it the only voter, and starts it again; the directory's orders wait.
-  private func continueReplica(
-    of number: UInt64, _ acknowledgement: UnsafeRecovery.Acknowledgement, _ reason: String,
-    until deadline: Deadline
-  ) async throws {
-    while !self.replicas.withLock({ table in
-      table.pendingDirectives[number] == nil
-        && table.pendingDirectives.updateValue(nil, forKey: number) == nil
-    }) {
-      try await self.pause(until: deadline, "the replica is busy")
-    }
-    // A cancellation must not leave the replica stopped.
-    let task = Task(executorPreference: self.clock.taskExecutor) {
-      guard !self.health.state.withLock({ $0.isStopping }),
-        let replica = self.replicas.withLock({ $0.all[number] })
-      else { throw ClusterError(.unavailable, "the replica has stopped") }
-      await replica.stop()
-      let log = replica.log
-      var failure: (any Error)?
-      do {
-        log.reopen()
-        try await UnsafeRecovery
-          .examineBackup(self.member.id, logStore: log, snapshotStore: log.snapshots)
-          .perform(acknowledging: acknowledgement, reason: reason, at: self.clock.timestamp())
-        self.replicas.withLock { _ = $0.unconfirmed.remove(number) }
-      } catch {
-        failure = error
-        await log.close()
-      }
-      log.reopen()
-      await self.start(log)
-      if let failure { throw failure }
-    }
-    let result = await self.clock.attending { await task.result }
-    if let order = self.replicas.withLock({
-      $0.pendingDirectives.removeValue(forKey: number) ?? nil
-    }) {
-      await self.submit(order)
-    }
-    try result.get()
-  }
-
   // MARK: Corrupt replicas
 
   /// Asks for a successor of each corrupt replica whose group works without it; its leader fills
   /// that.
   func replaceCorruptReplicas() async {
-    let (id, numbers) = (self.member.id, self.replicas.withLock { $0.corrupt })
+    let id = self.member.id
+    let numbers = Set(self.replicas.flagged.filter(\.record.needsReplacement).map(\.number))
     guard !numbers.isEmpty,
       let groups = try? await self.registry.read({ registry in
         // A move that is under way must end first.
@@ -222,26 +184,23 @@ extension RaftHost {
     else { return }
     await groups.forEach(atOnce: 64) { name, group in
       guard let assignment = group.assignments.first(where: { $0.server == id }),
-        let replica = self.replicas.withLock({ $0.all[group.number] }),
+        let replica = self.replicas[group.number]?.replica,
         replica.isCorrupt || replica.server?.node.problems[.filesMissing] != nil,
-        self.replicas.withLock({ $0.incarnation(of: replica, at: assignment) })
-          == assignment.incarnation
+        self.replicas.replica(replica, is: assignment)
       else { return }
       let others = group.assignments.filter {
         $0 != assignment && self.nodes.present.contains($0.server)
       }
       guard await self.reports(of: others, in: group.number).values.contains(where: \.hasMajority)
       else {
-        guard self.replicas.withLock({ $0.waiting.insert(assignment.incarnation).inserted }) else {
-          return
-        }
+        guard self.replicas.noteReplacement(of: group.number, waits: true) else { return }
         let reason =
           "the corrupt replica stays until the others are a working majority: start them, with this "
           + "release. If the majority is lost for good, recover the group, or remove and restore it"
         return self.logger.log(.error, "waiting for a majority", ["group": name, "reason": reason])
       }
       guard (try? await self.registry.write(.renew(name, assignment))) == .done else { return }
-      self.replicas.withLock { _ = $0.waiting.remove(assignment.incarnation) }
+      self.replicas.noteReplacement(of: group.number, waits: false)
       self.logger.log(.warning, "rebuilding after corruption", ["group": name])
       self.registry.shared.repairs.note("the replica of '\(name)'", by: "by a rebuild")
     }
@@ -268,7 +227,7 @@ extension RaftHost {
     guard query.registry == self.registry.node.metrics.cluster, self.opened.current != nil
     else { throw ClusterError(.unavailable, "the server is starting, or of another cluster") }
     var report = ReplicaReport(incarnation: query.incarnation)
-    guard let replica = self.replicas.withLock({ $0.all[number] }),
+    guard let replica = self.replicas[number]?.replica,
       replica.log.identity?.incarnation ?? query.incarnation == query.incarnation
     else { return report }
     guard !replica.isCorrupt, replica.server?.node.isRepairingAtStart != true else {

@@ -38,27 +38,18 @@ extension RaftHost {
       in: self.store.incarnation, isContinuous: isContinuous)
   }
 
-  /// The stored replicas that may run; beside a replaced registry, it waits to learn which it knows.
-  ///
-  /// The others stay stopped, since they could pass for members of new groups with their numbers.
-  func logsToStart() async -> [GroupLog] {
-    let logs = self.store.groups
-    guard !logs.isEmpty, await !self.registry.node.mustRepairFirst,
+  /// The stored groups that must not run; beside a replaced registry, it waits to learn which it knows.
+  func unknownGroups() async -> Set<UInt64> {
+    guard !self.store.groups.isEmpty, await !self.registry.node.mustRepairFirst,
       await !self.compareRegistry().isContinuous
-    else { return logs }
+    else { return [] }
     while !Task.isCancelled {
       if let registry = try? await self.registry.read({ $0 }) {
-        let unknown = Set(self.groups(unknownTo: registry, isContinuous: false))
-        for log in logs where unknown.contains(log.group) {
-          let replica = ReplicaTable<Machine>.Replica(log: log, server: nil)
-          replica.ended.fulfill(.shutdown)
-          self.replicas.withLock { $0.all[log.group] = replica }
-        }
-        return logs.filter { !unknown.contains($0.group) }
+        return Set(self.groups(unknownTo: registry, isContinuous: false))
       }
       await self.clock.sleep(for: .milliseconds(20))
     }
-    return []
+    return Set(self.store.groups.map(\.group))
   }
 
   /// Sets the replicas aside that the registry may never have known; `false` if the task is cancelled.
@@ -69,13 +60,11 @@ extension RaftHost {
     var unknown = self.groups(unknownTo: registry, isContinuous: isContinuous)
     while !unknown.isEmpty, !Task.isCancelled {
       for number in unknown where !Task.isCancelled {
-        await self.submit(ReplicaDirective(number: number, isUnknown: true))
-        while self.replicas.withLock({ $0.pendingDirectives[number] != nil }), !Task.isCancelled {
-          await self.clock.sleep(for: .milliseconds(20))
-        }
+        await self.replicas.submit(.setAside { await self.setAside($0) }, for: number)
+        await self.replicas.finishDirectives(for: number)
       }
       if !self.store.hasLeftovers {
-        unknown.removeAll { number in self.replicas.withLock { $0.all[number] == nil } }
+        unknown.removeAll { self.replicas[$0]?.replica == nil }
       }
       if !unknown.isEmpty { await self.clock.sleep(for: .seconds(10)) }
     }
@@ -87,8 +76,8 @@ extension RaftHost {
   }
 
   /// Copies a stopped replica; `false` if that fails, so that it must stay.
-  func setAside(_ replica: ReplicaTable<Machine>.Replica) async -> Bool {
-    let (log, name) = (replica.log, replica.log.identity?.name ?? "")
+  private func setAside(_ replica: GroupReplica<Machine>) async -> Bool {
+    let (log, name) = (replica.log, replica.name)
     do {
       let deadline = self.clock.deadline(in: .seconds(10))
       while replica.server?.node.hosting?.hasReleasedMachine == false {
@@ -137,7 +126,7 @@ extension RaftHost {
       decoding: try await self.options.withFiles { try $0.readFile(at: copy.nameFile) },
       as: UTF8.self)
     func makeNode(on store: FileStore) throws -> RaftNode<Machine> {
-      try self.makeNode(
+      try self.replicas.factory.makeNode(
         HostedReplica(group: name, directory: copy.machine), copy.node, store.log, store.snapshots,
         Unconnected(), self.options)
     }

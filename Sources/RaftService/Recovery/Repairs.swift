@@ -80,26 +80,6 @@ extension RaftServer {
   }
 }
 
-extension RaftHost {
-  /// Lets the node of a group repair its data from the other replicas.
-  func allowRepairs(of node: RaftNode<Machine>, on log: GroupLog, by caller: any ServiceCaller) {
-    let (group, name) = (log.group, log.identity?.name ?? "")
-    var repair = RepairOptions(caller: caller, history: self.registry.shared.repairs)
-    repair.isEnabled = self.options.server.repairsCorruption
-    repair.peers = { [weak self, id = node.id] members in
-      // The group may have moved, and its only membership may be the corrupt entry.
-      let current = (try? await self?.registry.node.read { $0.groups[name]?.servers }) ?? []
-      let known = members.map(\.id) + [id]
-      let others = (self?.servers ?? []).filter {
-        !known.contains($0.id) && (members.isEmpty || current.contains($0.id))
-      }
-      return (members + others).map { ($0.address, $0.id) }
-    }
-    repair.onWaiting = { [heartbeats] in heartbeats.note(group, hasFailed: $0) }
-    node.allowRepairs(repair)
-  }
-}
-
 extension RepairHistory {
   /// The counters of repairs, in the text format of Prometheus.
   var prometheusText: String {

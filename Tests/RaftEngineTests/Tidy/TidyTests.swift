@@ -18,10 +18,16 @@ struct TidyTests {
       try SourceTree.files(in: "Sources/RaftPlatform").contains { $0.imports.contains("Glibc") })
   }
 
-  @Test("No source file is longer than 400 lines")
+  @Test("No source file is longer than 400 lines, or 600 if it is one type with private state")
   func fileLengths() throws {
     for file in try Self.everything() where !file.name.hasSuffix(".md") {
-      #expect(file.lines.count <= 401, "\(file) has \(file.lines.count - 1) lines: split it")
+      // Extensions in other files could not reach that state.
+      let isOneType =
+        file.lines.count { $0 == "}" } == 1
+        && file.lines.contains { $0.hasPrefix("  private let state") }
+      #expect(
+        file.lines.count <= (isOneType ? 601 : 401),
+        "\(file) has \(file.lines.count - 1) lines: split it")
     }
   }
 

@@ -1,0 +1,130 @@
+import Raft
+import RaftCluster
+import RaftCollections
+import RaftConcurrency
+import RaftFileStore
+
+// Tells the supervisor of the replicas what the registry says.
+extension RaftHost {
+  /// The registry's record of a group; `nil` if it has none.
+  private typealias Change = (number: UInt64, record: (name: String, group: GroupRegistry.Group)?)
+
+  /// Starts the stored replicas, which work even while the directory has no majority.
+  func openReplicas() async {
+    let areUnconfirmed =
+      self.servers.map(\.id) != [self.member.id] || self.registry.node.metrics.isRolledBack
+    await self.replicas.open(except: self.unknownGroups(), areUnconfirmed: areUnconfirmed)
+    self.health.state.withLock { ($0.isOpen, $0.openedAt) = (true, self.clock.now()) }
+    self.opened.fulfill(())
+    self.replicas.wakeWatchers()
+  }
+
+  /// Keeps the replicas in line with the directory, until the task is cancelled.
+  func followRegistry() async {
+    guard await self.register() else { return }
+    let id = self.member.id
+    var revision: UInt64?
+    let (signals, comparison) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    async let _: Void = self.backUpSetAsideReplicas(at: signals)
+    for await _ in self.registry.node.watch(\.applied) {
+      guard let registry = try? await self.registry.node.read({ $0 }) else { continue }
+      if revision.flatMap(registry.changes(after:)) == nil {
+        guard await self.setAsideReplicas(unknownTo: registry) else { return }
+        comparison.yield()
+      }
+      let changes = self.changes(in: registry, after: revision)
+      let (next, version) = (registry.revision, registry.machineVersion ?? 1)
+      let isDraining = registry.isDraining(id) || registry.profile(of: id).isExcluded
+      let store = registry.store(of: id)
+      // A copy that is held would make the next command copy the whole registry.
+      _ = consume registry
+      await self.follow(changes)
+      revision = next
+      self.health.state.withLock {
+        ($0.firstRevision, $0.revision) = ($0.firstRevision ?? next, next)
+        $0.machineVersion = version
+        $0.firstFollowedAt = $0.firstFollowedAt ?? self.clock.now()
+        ($0.isDraining, $0.isForgotten) = (isDraining, store == nil)
+      }
+      self.registryChange.withLock { exchange(&$0, with: Promise()) }.fulfill(())
+      self.replicas.wakeWatchers()
+    }
+  }
+
+  /// Makes sure that the directory knows this store, and is at least as new here as in any earlier
+  /// process.
+  ///
+  /// An older state could order a replica that was removed since to be created again.
+  private func register() async -> Bool {
+    let (id, store) = (self.member.id, self.store.incarnation)
+    while !Task.isCancelled {
+      if let registry = try? await self.registry.read({ $0 }) {
+        guard registry.store(of: id) != store else { return true }
+        guard self.store.groups.isEmpty || self.isOldCopy(in: registry) else {
+          // Following this directory would delete all replicas.
+          let reason =
+            "the cluster does not know the groups of this server: they belong to another one"
+          let remedy = "to add it as a new server, move its whole directory aside"
+          // It has joined in this process or an earlier one, and would stay as a voter that is down.
+          if registry.store(of: id) == nil { try? await self.registry.removeMember(id) }
+          self.failure.fulfill(
+            StorageError(.foreign, "\(reason), or the server was removed; \(remedy)"))
+          return false
+        }
+        // Placement must know the server's zone and role as soon as it knows the server.
+        if await self.describeSelf(to: registry) {
+          _ = try? await self.registry.write(.register(id, store: store.rawValue))
+        }
+      }
+      await self.clock.sleep(for: .milliseconds(20))
+    }
+    return false
+  }
+
+  /// Whether this disk is a copy from before its replacement, and no group needs what it has.
+  private func isOldCopy(in registry: GroupRegistry) -> Bool {
+    let (id, stored) = (self.member.id, Set(self.store.groups.map(\.group)))
+    guard self.registry.node.identity?.wasMember == true, registry.store(of: id) != nil else {
+      return false
+    }
+    return registry.groups.allSatisfy { _, group in
+      let others = Redundancy(of: group.servers) { $0 != id && !group.lost.contains($0) }
+      return !stored.contains(group.number) || others.works()
+        || group.assignments.isEmpty
+    }
+  }
+
+  private func changes(in registry: GroupRegistry, after revision: UInt64?) -> [Change] {
+    var all: [UInt64: Change] = [:]
+    func note(_ name: String, _ group: GroupRegistry.Group) {
+      all[group.number] = (group.number, (name, group))
+    }
+    if let changes = revision.flatMap(registry.changes(after:)) {
+      for change in changes { all[change.number] = (change.number, nil) }
+      for change in changes {
+        if let group = registry.groups[change.name] { note(change.name, group) }
+      }
+    } else {
+      for replica in self.replicas.all { all[replica.log.group] = (replica.log.group, nil) }
+      for (name, group) in registry.groups { note(name, group) }
+    }
+    return all.values.sorted { $0.number < $1.number }
+  }
+
+  private func follow(_ changes: [Change]) async {
+    for (number, record) in changes {
+      let group = record?.group
+      let isHere = group?.isBeingRemoved == false && group?.servers.contains(self.member.id) == true
+      self.replicas.require(version: isHere ? group?.machineVersion : nil, of: number)
+      guard let version = group?.machineVersion else { continue }
+      self.replicas[number]?.replica?.server?.forwarding.requireVersion(version)
+    }
+    // A name may pass from a removed group to a new one.
+    await changes.filter { $0.record == nil }.forEach(atOnce: 256) {
+      await self.replicas.submit(.delete, for: $0.number)
+    }
+    await changes.compactMap(\.record).forEach(atOnce: 256) { name, group in
+      await self.replicas.submit(.follow(name: name, group), for: group.number)
+    }
+  }
+}

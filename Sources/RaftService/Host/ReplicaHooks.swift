@@ -1,0 +1,61 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+
+/// The application's work for each replica of a host.
+struct ReplicaHooks<Machine: StateMachine>: Sendable {
+  typealias Hook = RaftHost<Machine>.ReplicaHook
+
+  var preparations: [Hook] = []
+  var jobs: [Hook] = []
+
+  var isEmpty: Bool { self.preparations.isEmpty && self.jobs.isEmpty }
+
+  /// Runs the hooks of a replica until they are done, or it stops.
+  ///
+  /// - Parameter report: Gets each error of a preparation, and `nil` when all have succeeded.
+  func run(
+    for server: RaftServer<Machine>, named name: String,
+    report: @escaping @Sendable ((any Error)?) -> Void
+  ) async {
+    _ = await server.replica.releasing.race {
+      // Until a move or a restore makes it a member, a replica can neither read nor write.
+      let id = server.member.id
+      guard
+        await server.node.watch(\.effectiveMembership).contains(where: {
+          $0.membership?.isMember(id) == true
+        })
+      else { return }
+      for step in self.preparations {
+        guard await Self.retry(step, name, server, onError: report) else { return }
+      }
+      report(nil)
+      await self.jobs.forEach(atOnce: .max) { _ = await Self.retry($0, name, server) }
+    }
+  }
+
+  /// Returns whether the hook has succeeded.
+  private static func retry(
+    _ hook: @escaping Hook, _ name: String, _ server: RaftServer<Machine>,
+    onError: (any Error) -> Void = { _ in }
+  ) async -> Bool {
+    let clock = server.node.clock
+    var backoff = Backoff(from: .milliseconds(100), upTo: .seconds(30))
+    while !Task.isCancelled {
+      let start = clock.now()
+      do {
+        try await clock.asApplication { try await hook(name, server) }
+        return true
+      } catch {
+        guard !Task.isCancelled, server.replica.stopping.current == nil else { break }
+        let isPassing = (error as? ClusterError)?.isTransient
+        onError(error)
+        server.logger.log(isPassing == true ? .info : .error, "hook failed", ["reason": error])
+        // A wait for a leader, or a long run, is no reason for a longer pause.
+        if clock.now() - start > .seconds(5) { backoff.reset() }
+      }
+      await clock.sleep(for: backoff.next())
+    }
+    return false
+  }
+}

@@ -1,0 +1,528 @@
+import Raft
+import RaftCluster
+import RaftCollections
+import RaftConcurrency
+import RaftFileStore
+
+/// Starts, restarts and deletes the replicas of a host, and keeps the one record of each.
+///
+/// The directives for a group are carried out one after the other, so a replica that is slow to stop delays
+/// no other.
+final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
+  typealias Record = ReplicaRecord<Machine>
+  typealias Replica = GroupReplica<Machine>
+
+  private enum Stage {
+    /// Hooks can still be added.
+    case created
+    case running
+    case stopping
+  }
+
+  private struct State {
+    var stage = Stage.created
+    var hooks = ReplicaHooks<Machine>()
+    /// For how many replicas hooks are running.
+    var hookCount = 0
+    /// By the numbers of their groups.
+    var records: [UInt64: Record] = [:]
+    /// The groups whose replicas take requests, by their names.
+    var numbers: [String: UInt64] = [:]
+    /// The groups whose records need attention, so that periodic tasks need not search for them.
+    var flagged: Set<UInt64> = []
+    /// Who waits for the next change of a name's record, or with `nil` for that of any.
+    var watchers: [String?: [Promise<Void>]] = [:]
+
+    mutating func withdraw(_ replica: Replica) {
+      if self.numbers[replica.name] == replica.log.group { self.numbers[replica.name] = nil }
+    }
+  }
+
+  /// How long a restarted replica must run before its failures are forgotten.
+  private static var retryResetInterval: Duration { .seconds(10) }
+  /// How long a restart waits for a machine that hangs.
+  private static var releaseTimeout: Duration { .seconds(60) }
+
+  let factory: ReplicaFactory<Machine>
+  private let store: SharedStore
+  /// Kept with the reason if the host cannot go on.
+  private let failure: Promise<StorageError>
+  private let state = Guarded(State())
+
+  init(_ factory: ReplicaFactory<Machine>, _ store: SharedStore, failure: Promise<StorageError>) {
+    (self.factory, self.store, self.failure) = (factory, store, failure)
+  }
+
+  private var id: NodeID { self.factory.registry.member.id }
+  private var clock: any NodeClock { self.factory.clock }
+  private var logger: NodeLogger { self.factory.registry.logger }
+  private var isStopping: Bool { self.state.withLock { $0.stage == .stopping } }
+
+  // MARK: Reading
+
+  subscript(number: UInt64) -> Record? { self.state.withLock { $0.records[number] } }
+
+  /// The record of the replica that takes the requests for a name.
+  subscript(name: String) -> Record? {
+    self.state.withLock { state in state.numbers[name].flatMap { state.records[$0] } }
+  }
+
+  var records: [UInt64: Record] { self.state.withLock { $0.records } }
+  var all: [Replica] { self.state.withLock { $0.records.values.compactMap(\.replica) } }
+
+  /// The replicas that take requests.
+  var running: [(name: String, server: RaftServer<Machine>)] {
+    self.state.withLock { state in
+      state.numbers.compactMap { name, number in
+        state.records[number]?.replica?.server.map { (name, $0) }
+      }
+    }
+  }
+
+  /// The records that need attention, in the order of their groups.
+  var flagged: [(number: UInt64, record: Record)] {
+    self.state.withLock { state in
+      state.flagged.sorted().compactMap { number in state.records[number].map { (number, $0) } }
+    }
+  }
+
+  /// Runs the body with a promise that is kept at the next change for this name, or with `nil` for any.
+  func watching<Value, Failure>(
+    _ name: String?, _ body: (Promise<Void>) async throws(Failure) -> Value
+  ) async throws(Failure) -> Value {
+    let change = Promise<Void>()
+    self.state.withLock { $0.watchers[name, default: []].append(change) }
+    defer {
+      self.state.withLock { state in
+        state.watchers[name]?.removeAll { $0 === change }
+        if state.watchers[name]?.isEmpty == true { state.watchers[name] = nil }
+      }
+    }
+    return try await body(change)
+  }
+
+  /// Wakes all watchers, since the registry has changed or the replicas have been opened.
+  func wakeWatchers() {
+    let watchers = self.state.withLock { exchange(&$0.watchers, with: [:]) }
+    for watcher in watchers.values.joined() { watcher.fulfill(()) }
+  }
+
+  /// Returns whether the condition holds before the deadline, and before the task is cancelled.
+  @discardableResult
+  private func wait(until deadline: Deadline? = nil, for condition: () -> Bool) async -> Bool {
+    while !Task.isCancelled, deadline?.isOver != true {
+      let holds = await self.watching(nil) { change in
+        guard !condition() else { return true }
+        _ = await change.value(within: deadline?.remaining ?? .seconds(3600), on: self.clock)
+        return false
+      }
+      if holds { return true }
+    }
+    return condition()
+  }
+
+  /// The only way to change a record.
+  @discardableResult
+  private func change<Value>(_ number: UInt64, _ body: (inout Record, inout State) -> Value)
+    -> Value
+  {
+    let (value, watchers) = self.state.withLock { state in
+      var record = state.records[number] ?? Record()
+      let former = record.replica?.name
+      let value = body(&record, &state)
+      record.check()
+      state.records[number] = record.isEmpty ? nil : record
+      if record.needsAttention {
+        state.flagged.insert(number)
+      } else {
+        state.flagged.remove(number)
+      }
+      let names = [nil, record.replica?.name ?? former]
+      return (value, names.flatMap { state.watchers.removeValue(forKey: $0) ?? [] })
+    }
+    for watcher in watchers { watcher.fulfill(()) }
+    return value
+  }
+
+  // MARK: What the host finds out
+
+  /// Notes the version that the registry demands of a group here, before its replica starts.
+  func require(version: Int?, of number: UInt64) {
+    self.change(number) { record, _ in record.requiredVersion = version }
+  }
+
+  /// Forgets the demands that are met, and returns the others.
+  func unraised() -> [(number: UInt64, version: Int, node: RaftNode<Machine>?)] {
+    self.flagged.compactMap { number, record in
+      guard let version = record.requiredVersion else { return nil }
+      guard record.node?.metrics.machineVersion ?? 1 >= version else {
+        return (number, version, record.node)
+      }
+      self.change(number) { record, _ in
+        if record.requiredVersion == version { record.requiredVersion = nil }
+      }
+      return nil
+    }
+  }
+
+  /// Lets the replica lead alone, unless it has been restarted meanwhile.
+  func noteConfirmed(_ replica: Replica) {
+    self.change(replica.log.group) { record, _ in
+      if record.replica?.ended === replica.ended, replica.failure == nil {
+        record.isUnconfirmed = false
+      }
+    }
+  }
+
+  func noteCurrent(_ number: UInt64, as incarnation: Incarnation) {
+    self.change(number) { record, _ in
+      if record.replica?.log.identity?.incarnation == incarnation { record.isKnownCurrent = true }
+    }
+  }
+
+  func noteLostFiles(of number: UInt64) {
+    self.change(number) { record, _ in record.hasLostFiles = record.replica != nil }
+  }
+
+  /// Notes whether a replacement waits for a majority; returns whether that is news.
+  @discardableResult
+  func noteReplacement(of number: UInt64, waits: Bool) -> Bool {
+    self.change(number) { record, _ in exchange(&record.isKnownToWait, with: waits) != waits }
+  }
+
+  /// Whether the replica is the assigned one; an unknown incarnation may be, and must not be reused.
+  func replica(_ replica: Replica, is assignment: GroupRegistry.ReplicaAssignment) -> Bool {
+    if let known = replica.log.identity?.incarnation { return known == assignment.incarnation }
+    return self.change(replica.log.group) { record, _ in
+      record.assumedIncarnation = record.assumedIncarnation ?? assignment.incarnation
+      return record.assumedIncarnation == assignment.incarnation
+    }
+  }
+
+  // MARK: Starting
+
+  func addHook(_ add: (inout ReplicaHooks<Machine>) -> Void) {
+    self.state.withLock { state in
+      precondition(state.stage == .created, "add the hooks of replicas before the host runs")
+      add(&state.hooks)
+    }
+  }
+
+  /// Starts the stored replicas.
+  ///
+  /// - Parameters:
+  ///   - unknown: These stay stopped, since they could pass for members of new groups with their numbers.
+  ///   - areUnconfirmed: Whether those that are their groups' only voters must wait for ``noteConfirmed(_:)``.
+  func open(except unknown: Set<UInt64>, areUnconfirmed: Bool) async {
+    self.state.withLock { $0.stage = .running }
+    let logs = self.store.groups
+    for log in logs {
+      self.change(log.group) { record, _ in
+        record.isUnconfirmed = areUnconfirmed
+        guard unknown.contains(log.group) else { return }
+        record.replica = Replica(log: log, server: nil)
+        record.replica?.ended.fulfill(.shutdown)
+        record.noteStopped()
+      }
+    }
+    await logs.filter { !unknown.contains($0.group) }.forEach(atOnce: 64) {
+      if !Task.isCancelled { await self.start($0) }
+    }
+  }
+
+  private func start(_ log: GroupLog) async {
+    let server: RaftServer<Machine>
+    do {
+      server = try self.factory.makeServer(on: log, supervision: self.supervision(of: log.group))
+    } catch {
+      return self.end(
+        Replica(log: log, server: nil),
+        (error as? StorageError).map(NodeFailure.storage) ?? .stateMachine("\(error)"))
+    }
+    let (replica, number) = (Replica(log: log, server: server), log.group)
+    let hooks = self.change(number) { record, state in
+      record.replica = replica
+      record.phase = state.hooks.preparations.isEmpty ? .running : .preparing(error: nil)
+      server.forwarding.requireVersion(record.requiredVersion ?? 1)
+      // The name of a replica that is restarted may have passed to a newer group.
+      state.numbers[replica.name] = max(state.numbers[replica.name] ?? 0, number)
+      if !state.hooks.isEmpty { state.hookCount += 1 }
+      return state.hooks
+    }
+    await server.node.hosting?.start { self.end(replica, $0) }
+    guard !hooks.isEmpty else { return }
+    Task.detached(executorPreference: self.clock.taskExecutor) {
+      await hooks.run(for: server, named: replica.name) { error in
+        self.change(number) { record, _ in
+          guard record.replica?.server === server, case .preparing = record.phase else { return }
+          record.phase = error.map { .preparing(error: "\($0)") } ?? .running
+        }
+      }
+      self.change(number) { _, state in state.hookCount -= 1 }
+    }
+  }
+
+  /// Keeps a node out of elections if it is the only voter, and its group is not confirmed yet.
+  private func supervision(of number: UInt64) -> Supervision? {
+    guard self[number]?.isUnconfirmed == true else { return nil }
+    var supervision = Supervision(refillsRolledBackPeers: true) { _, _ in nil }
+    supervision.needsConfirmation = { [weak self, id = self.id] logged, _ in
+      self?.change(number) { record, _ in
+        if logged.membership?.voters != [id] { record.isUnconfirmed = false }
+        return record.isUnconfirmed
+      } ?? false
+    }
+    return supervision
+  }
+
+  private func end(_ replica: Replica, _ failure: NodeFailure) {
+    replica.server?.replica.close()
+    let (number, now) = (replica.log.group, self.clock.now())
+    let isFailure = failure != .shutdown && !self.store.hasFailed
+    // Before the replica counts as ended, since its deletion or restart withdraws this.
+    if isFailure { self.factory.heartbeats.note(number, hasFailed: true) }
+    let hasRun = replica.server?.node.identity != nil
+    let voters = replica.server?.node.voterIDs ?? []
+    let others = self.factory.nodes.present.filter { $0 != self.id }
+    let awaitsPeers = voters.count > 1 && !Redundancy(of: voters, where: others.contains).works()
+    let retry = self.change(number) { record, state in
+      state.withdraw(replica)
+      replica.ended.fulfill(failure)
+      record.replica = replica
+      record.retry = ReplicaRetry(
+        after: failure, hasRun: hasRun, repairs: self.factory.options.server.repairsCorruption,
+        awaitsPeers: awaitsPeers, previous: record.retry, at: now)
+      if record.phase != .removing { record.noteStopped() }
+      return record.retry
+    }
+    guard isFailure, retry?.count ?? 1 == 1 else { return }
+    self.logger.log(
+      .error, "replica stopped",
+      ["group": replica.name, "reason": failure, "retried": retry != nil])
+  }
+
+  // MARK: Directives
+
+  /// Carries a directive out, or lets it wait behind another; a retry gives way to any.
+  ///
+  /// It waits only briefly for a replica that exists.
+  func submit(_ directive: Record.Directive, for number: UInt64) async {
+    let (wasBusy, exists) = self.change(number) { record, _ in
+      if case .retry = directive, record.isBusy {} else { record.next = directive }
+      return (exchange(&record.isBusy, with: true), record.replica != nil)
+    }
+    guard !wasBusy else { return }
+    let done = self.work(on: number)
+    _ = await exists ? done.value(within: .milliseconds(250), on: self.clock) : done.value()
+  }
+
+  /// Waits until a group has no directive left, or the task is cancelled.
+  func finishDirectives(for number: UInt64) async {
+    await self.wait { self[number]?.isBusy != true }
+  }
+
+  /// Carries out the directives of a group that the caller has made busy.
+  private func work(on number: UInt64) -> Promise<Void> {
+    let done = Promise<Void>()
+    Task(executorPreference: self.clock.taskExecutor) {
+      while let next = self.change(
+        number,
+        { record, _ in
+          record.isBusy = record.next != nil
+          return record.next.take()
+        })
+      {
+        if !self.isStopping { await self.execute(next, for: number) }
+      }
+      done.fulfill(())
+    }
+    return done
+  }
+
+  private func execute(_ directive: Record.Directive, for number: UInt64) async {
+    switch directive {
+    case .follow(let name, let group): await self.follow(group, named: name)
+    case .delete: await self.delete(number)
+    case .setAside(let copy): await self.delete(number, after: copy)
+    case .retry: await self.restart(number)
+    }
+  }
+
+  private func follow(_ group: GroupRegistry.Group, named name: String) async {
+    let number = group.number
+    guard
+      let assignment = (group.assignments + group.leaving).first(where: { $0.server == self.id })
+    else { return await self.delete(number) }
+    if let replica = self[number]?.replica,
+      group.isBeingRemoved || !self.replica(replica, is: assignment)
+    {
+      await self.delete(number)
+    }
+    guard !group.isBeingRemoved else {
+      if self[number]?.replica == nil { self.leave(name, assignment) }
+      return
+    }
+    if self[number]?.replica == nil {
+      // An error is a failure of the whole store, which ends the host.
+      guard
+        let log = try? await self.store.create(
+          number, named: name, incarnation: assignment.incarnation)
+      else { return }
+      await self.start(log)
+    }
+    self.factory.scheduleBootstrap(of: group, at: assignment, by: self[number]?.node)
+  }
+
+  /// Tells the registry that the replica of a group which is being removed is gone.
+  private func leave(_ name: String, _ assignment: GroupRegistry.ReplicaAssignment) {
+    Task(executorPreference: self.clock.taskExecutor) { [registry = self.factory.registry] in
+      // A leader's lease may rest on this replica's promise, and must end before the name is free.
+      await self.clock.sleep(for: self.factory.options.configuration.effectivePromise)
+      while (try? await registry.write(.leave(name, assignment))) == nil,
+        registry.replica.stopping.current == nil
+      {
+        await self.clock.sleep(for: .milliseconds(100))
+      }
+    }
+  }
+
+  private func delete(_ number: UInt64, after copy: ((Replica) async -> Bool)? = nil) async {
+    guard let replica = self[number]?.replica else { return }
+    defer { self.factory.nodes.markers?.remove(number) }
+    self.change(number) { record, state in
+      record.phase = .removing
+      state.withdraw(replica)
+    }
+    await replica.stop()
+    guard await copy?(replica) != false, (try? await self.store.remove(replica.log)) != nil else {
+      return self.change(number) { record, _ in record.noteStopped() }
+    }
+    if copy == nil { self.logger.log(.notice, "replica deleted", ["group": replica.name]) }
+    self.factory.heartbeats.note(number, hasFailed: false)
+    self.change(number) { record, _ in record.noteDeleted() }
+  }
+
+  /// Stops a replica, lets the body make it the only voter, and starts it again; directives wait meanwhile.
+  func recover(
+    _ number: UInt64, until deadline: Deadline,
+    by body: @escaping @Sendable (GroupLog) async throws -> Void
+  ) async throws {
+    let isOwn = await self.wait(until: deadline) {
+      self[number]?.isBusy != true
+        && !self.change(number) { record, _ in exchange(&record.isBusy, with: true) }
+    }
+    guard isOwn else { throw ClusterError(.unavailable, "timeout: the replica is busy") }
+    // A cancellation must not leave the replica stopped.
+    let task = Task(executorPreference: self.clock.taskExecutor) {
+      defer { _ = self.work(on: number) }
+      guard !self.isStopping, let replica = self[number]?.replica else {
+        throw ClusterError(.unavailable, "the replica has stopped")
+      }
+      await replica.stop()
+      var failure: (any Error)?
+      do {
+        replica.log.reopen()
+        try await body(replica.log)
+        self.change(number) { record, _ in record.isUnconfirmed = false }
+      } catch {
+        failure = error
+        await replica.log.close()
+      }
+      replica.log.reopen()
+      await self.start(replica.log)
+      if let failure { throw failure }
+    }
+    try await self.clock.attending { try await task.value }
+  }
+
+  // MARK: Retrying
+
+  /// Starts failed replicas again, since a shortage of descriptors, memory, space or threads passes.
+  ///
+  /// It also removes leftover files, until the task is cancelled.
+  func retryReplicas() async {
+    var cleaned = self.clock.now()
+    while !Task.isCancelled {
+      await self.clock.sleep(for: .milliseconds(250))
+      let now = self.clock.now()
+      let due = self.flagged.filter { $0.record.retry?.due ?? .distantFuture <= now }.map(\.number)
+      await due.forEach(atOnce: 16) { if !Task.isCancelled { await self.submit(.retry, for: $0) } }
+      guard cleaned + .seconds(5) <= now else { continue }
+      await self.store.removeLeftovers()
+      cleaned = self.clock.now()
+    }
+  }
+
+  /// Starts a failed replica again, or ends the retries of one that works.
+  private func restart(_ number: UInt64) async {
+    let now = self.clock.now()
+    guard let record = self[number], let replica = record.replica, let retry = record.retry,
+      retry.due <= now, let (name, incarnation) = replica.log.identity
+    else { return }
+    guard let failure = replica.failure else {
+      if retry.due + Self.retryResetInterval <= now { self.endRetries(of: replica) }
+      return
+    }
+    // Two machines must not use the same files.
+    guard record.node?.hosting?.hasReleasedMachine ?? true else {
+      guard retry.due + Self.releaseTimeout <= now else { return }
+      let reason = "the machine of '\(name)' hangs since its replica stopped (\(failure))"
+      return self.failure.fulfill(StorageError(.application, "\(reason): restart the server"))
+    }
+    replica.log.reopen()
+    self.change(number) { record, _ in record.isKnownCurrent = false }
+    self.factory.heartbeats.note(number, hasFailed: false)
+    await self.start(replica.log)
+    // A follower starts silent, and its leader has given it up.
+    self.factory.nodes.wake([number])
+    guard let group = try? await self.factory.registry.node.read({ try? $0.group(name) }),
+      group.number == number,
+      let assignment = group.assignments.first(where: {
+        $0.server == self.id && $0.incarnation == incarnation
+      })
+    else { return }
+    self.factory.scheduleBootstrap(of: group, at: assignment, by: self[number]?.node)
+  }
+
+  private func endRetries(of replica: Replica) {
+    guard let metrics = replica.server?.node.metrics, metrics.leader != nil,
+      metrics.applied.nextIndex >= metrics.committed.nextIndex,
+      let retry = self.change(
+        replica.log.group,
+        { record, _ in
+          replica.failure == nil ? record.retry.take() : nil
+        })
+    else { return }
+    self.logger.log(
+      .notice, "replica works again", ["group": replica.name, "failures": retry.count])
+  }
+
+  // MARK: Stopping
+
+  /// Ends hooks, locks and writes, and then the leaders, so that they can hand over.
+  func drain() async {
+    self.state.withLock { $0.stage = .stopping }
+    await self.wait { !self.records.values.contains(where: \.isBusy) }
+    let (options, services) = (self.factory.options, self.all.compactMap { $0.server?.replica })
+    let deadline = self.clock.deadline(in: options.server.drainTimeout)
+    // Hooks end first, since they still write, for example the outcomes of effects.
+    for service in services {
+      service.stopping.fulfill(())
+      service.releasing.fulfill(())
+    }
+    await self.wait(until: deadline) { self.state.withLock { $0.hookCount == 0 } }
+    let rest = deadline.allowing(.seconds(1))
+    await ReplicaService.drain(services) { !rest.isOver && self.failure.current == nil }
+    // A hook that ignores its cancellation must not cost the groups their handover.
+    let handover = deadline.allowing(options.configuration.electionTimeoutMax)
+    let leaders = services.filter { $0.node.hosting?.isLeader == true }
+    await leaders.forEach(atOnce: 256) { if !handover.isOver { await $0.stop() } }
+  }
+
+  /// Stops the remaining replicas after ``drain()``, and forgets all.
+  func close() async {
+    await self.all.forEach(atOnce: 1024) { await $0.stop() }
+    self.state.withLock { ($0.records, $0.numbers, $0.flagged) = ([:], [:], []) }
+    self.wakeWatchers()
+  }
+}
