@@ -33,7 +33,8 @@ PART_simulator := RaftSimulatorTests
 PART_programs := RaftCommandLineTests RaftKVTests RaftControlTests RaftBenchTests RaftChaosTests
 PART_programs += raft-sim sensor-fleet CRaftFaults
 PART_fleet := SensorFleetModelTests SensorFleetTests CRaftFaults
-PARTS := $(addprefix test-,engine core storage network server simulator programs fleet)
+PART_library := $(PART_engine) $(PART_core) $(PART_storage) $(PART_network) $(PART_server)
+PARTS := $(addprefix test-,library engine core storage network server simulator programs fleet)
 comma := ,
 space := $() $()
 
@@ -52,6 +53,7 @@ INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/
 .NOTPARALLEL:
 
 help:
+	@echo "make test-library  builds and runs the tests of the library, without programs and simulator"
 	@echo "make test-engine  builds and runs a part of the tests; so do test-core, test-storage, test-network,"
 	@echo "               test-server, test-simulator, test-programs and test-fleet"
 	@echo "make test-times  the CPU time and the duration of each suite, or of those that match FILTER"

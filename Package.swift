@@ -171,7 +171,8 @@ let package = Package(
     // Formats.
     module("RaftCodec", on: ["RaftCollections", "RaftEngine", "CRaftChecksum"]),
     // Stores and transports.
-    module("RaftMemoryStore", on: ["Raft", "RaftCodec", "RaftConcurrency"]),
+    module(
+      "RaftMemoryStore", on: ["RaftPlatform", "Raft", "RaftCodec", "RaftConcurrency", "RaftFiles"]),
     module(
       "RaftFileStore", on: ["RaftCollections", "Raft", "RaftCodec", "RaftFiles", "RaftConcurrency"]),
     // Empty unless the trait is on.
@@ -212,7 +213,7 @@ let package = Package(
       "RaftTesting",
       on: [
         "RaftPlatform", "Raft", "RaftService", "RaftCluster", "RaftCollections", "RaftConcurrency",
-        "RaftFiles", "RaftFileStore", "RaftMemoryStore", "RaftStoreTesting",
+        "RaftFiles", "RaftFileStore", "RaftMemoryStore",
       ]),
     module(
       "RaftStoreTesting",
@@ -251,7 +252,7 @@ let package = Package(
       "RaftFaultRun",
       on: [
         "RaftConcurrency", "RaftFiles", "RaftFileStore", "RaftMemoryStore", "RaftService",
-        "RaftStoreTesting", "RaftTesting", .sqlite("RaftSQLite"),
+        "RaftTesting", .sqlite("RaftSQLite"),
       ], in: "Tools"),
     program(
       "raft-sim",

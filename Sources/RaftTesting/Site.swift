@@ -5,7 +5,6 @@ import RaftFiles
 import RaftMemoryStore
 import RaftPlatform
 import RaftService
-import RaftStoreTesting
 
 /// The servers of a test cluster with their disks, their network and their clock, whatever they run.
 final class Site: Sendable {

@@ -1,7 +1,7 @@
 public import Raft
 import RaftFiles
+import RaftMemoryStore
 public import RaftService
-import RaftStoreTesting
 
 extension TestCluster {
   /// Runs a test on a cluster of servers, and then compares their replicas.

@@ -3,7 +3,6 @@ import RaftConcurrency
 package import RaftFileStore
 package import RaftMemoryStore
 package import RaftService
-package import RaftStoreTesting
 
 // For the library's own tests, whose subjects are formation, identity and corrupt disks. They start
 // each server themselves, and know it by the number in its address, which need not be its node ID.

@@ -1,6 +1,6 @@
 import RaftFiles
+import RaftMemoryStore
 import RaftService
-import RaftStoreTesting
 import RaftTesting
 
 // Lost blocks and files. The servers of a test cluster cannot move their directories aside, so the run

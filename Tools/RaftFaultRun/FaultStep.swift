@@ -2,7 +2,6 @@ import RaftConcurrency
 import RaftFiles
 import RaftMemoryStore
 import RaftService
-import RaftStoreTesting
 import RaftTesting
 
 /// A fault of a machine or the network, or an act of the operator.

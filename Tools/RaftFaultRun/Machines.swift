@@ -3,7 +3,6 @@ import RaftFileStore
 import RaftFiles
 import RaftMemoryStore
 import RaftService
-import RaftStoreTesting
 import RaftTesting
 
 /// Starts the servers of a run, and keeps the faults of their machines until ``endFaults()``.
