@@ -13,7 +13,7 @@ DECODERS ?=
 TRAITS ?=
 VERSION ?=
 JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
-SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Examples Fuzzing $(wildcard .ci/*.swift)
+SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Examples Fuzzing .ci/programs
 # The releases before the newest one, which .ci/build-released names.
 OLDER_RELEASES := dbaefe8 9d37ca0 7dc0d24 971217d
 # Options of `make build`; .ci/run sets them.
@@ -253,7 +253,7 @@ bench-embedded: export SWIFT_RAFT_TRAITS ?= SQLite
 bench-embedded:
 	$(SWIFT) build -c release --product raft-bench
 	rm -f .build/libraft
-	$(CC) -O2 .ci/libraft.c -o .build/libraft -lraft -luv || echo "libraft needs libraft-dev and libuv1-dev"
+	$(CC) -O2 .ci/programs/libraft.c -o .build/libraft -lraft -luv || echo "libraft needs libraft-dev and libuv1-dev"
 	.build/release/raft-bench embedded --clients 1,4,64,256 --groups 100 --directory .build --plot .build/embedded.svg \
 	  $$([ ! -e .build/libraft ] || echo --libraft .build/libraft)
 

@@ -58,7 +58,7 @@ extension Help {
     options: Self.embeddedLoad + [
       Option("calls", "LIST", "The rows to measure. Default: all."),
       Option("rounds", "N", "Report the medians of N alternating runs. Default: 3."),
-      Option("libraft", "PATH", "Also measure this program, built from .ci/libraft.c."),
+      Option("libraft", "PATH", "Also measure this program, built from .ci/programs/libraft.c."),
       Option("plot", "FILE", "Draw the rates of the main rows as SVG."),
       Option("directory", "DIR", "Where temporary data goes. Default: the working directory."),
       Option(

@@ -25,7 +25,7 @@ struct EmbeddedBench: Sendable {
   let options: ClusterOptions
   private let calls: [Call]
   private let groupCount: Int
-  /// The program that `.ci/libraft.c` was compiled to.
+  /// The program that `.ci/programs/libraft.c` was compiled to.
   private let libraft: String?
   /// The number of writes whose instructions are counted; `nil` to measure rates.
   private let operations: Int?

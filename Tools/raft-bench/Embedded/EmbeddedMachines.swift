@@ -88,7 +88,7 @@ struct Workload: Sendable {
   #endif
 }
 
-/// The machine of `.ci/libraft.c`: a command is a key of eight bytes and a value, and a hash
+/// The machine of `.ci/programs/libraft.c`: a command is a key of eight bytes and a value, and a hash
 /// table keeps the last command of each key.
 struct ByteMap: StateMachine, FrozenState {
   private var commands: [UInt64: [UInt8]] = [:]

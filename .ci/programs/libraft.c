@@ -1,6 +1,6 @@
 // One server of the rows of libraft in `raft-bench embedded`; it takes the options of `raft-bench serve-embedded`.
 //
-//   cc -O2 .ci/libraft.c -o libraft -lraft -luv
+//   cc -O2 .ci/programs/libraft.c -o libraft -lraft -luv
 //
 // It shows libraft, the C library under dqlite, at its best: commands are raw bytes, and snapshots are
 // uncompressed and as rare as those of a RaftServer. In the row libraft, all writes in flight are one call of
