@@ -31,7 +31,7 @@ extension Decoder {
         read: { try? RowDecoder(columns: ["c"], values: [.text($0)]).decode(Column.self) }),
     ]
     return [
-      Decoder("sql-columns", oneOf: choices), Self.effects, Self.commands, Self.pageRequests,
+      Decoder("sql-columns", oneOf: choices), Self.changes, Self.commands, Self.pageRequests,
       Self.pageHashes,
     ]
   }
@@ -94,22 +94,22 @@ extension Decoder {
       })
   }
 
-  /// Only a leader writes the parts of effects, so the bytes stay as they are.
-  private static var effects: Decoder {
+  /// Only a leader writes the parts of changes, so the bytes stay as they are.
+  private static var changes: Decoder {
     let page = Page()
     var records: [UInt8] = []
     page.setHasLog(true)
-    EffectPart.appendRecord(of: 1, from: Page(), to: page, isRequired: true, to: &records)
-    let end = EffectPart.End(
+    ChangePart.appendRecord(of: 1, from: Page(), to: page, isRequired: true, to: &records)
+    let end = ChangePart.End(
       checksumBefore: 1, state: PageState(pageCount: 4, statePage: 2, checksum: 3))
     let parts = [
-      EffectPart.bytes([.base, .seal], number: 0),
-      EffectPart.bytes(.schema, number: 1, end: end, records: records),
+      ChangePart.bytes([.base, .seal], number: 0),
+      ChangePart.bytes(.schema, number: 1, end: end, records: records),
     ]
     return Decoder(
-      "sql-effects", parts, write: { $0 },
+      "sql-changes", parts, write: { $0 },
       read: { bytes in
-        try EffectPart(PayloadReader(bytes)).forEachPage(
+        try ChangePart(PayloadReader(bytes)).forEachPage(
           using: page, load: { _ in }, store: { _ in })
         return bytes
       })

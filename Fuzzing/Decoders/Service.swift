@@ -27,10 +27,10 @@ extension Decoder {
           return try WriteEnvelope(from: &reader)
         }),
       Decoder(
-        "effect-entries", effectEntries, write: { $0?.bytes ?? EffectEntry.placeholder },
+        "change-entries", changeEntries, write: { $0?.bytes ?? ChangeEntry.placeholder },
         read: { bytes in
           var reader = PayloadReader(bytes)
-          return try EffectEntry(from: &reader)
+          return try ChangeEntry(from: &reader)
         }),
       Decoder(
         "forwarded-batches",
@@ -186,14 +186,14 @@ extension Decoder {
     return state.bytes
   }
 
-  private static var effectEntries: [EffectEntry?] {
-    var entry = EffectEntry(number: 9, previous: 7)
+  private static var changeEntries: [ChangeEntry?] {
+    var entry = ChangeEntry(number: 9, previous: 7)
     (entry.part, entry.responses) = ([1, 2], [3, 4, 5])
     entry.writes = Self.envelopes.map {
       $0.isForLibrary ? .init($0, .coordination) : .init($0, .ran, responseLength: 1)
     }
     entry.writes[0].actionsLength = 2
-    return [nil, EffectEntry(number: 1, previous: 0), entry]
+    return [nil, ChangeEntry(number: 1, previous: 0), entry]
   }
 
   private static func bytes(of envelope: WriteEnvelope) -> [UInt8] {

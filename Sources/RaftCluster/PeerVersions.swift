@@ -13,7 +13,7 @@ package final class PeerVersions: Sendable {
     /// Envelopes with a limit of idempotency keys.
     case keyLimit = 2
     /// Entries with the results of commands that ran only on the leader.
-    case effectEntries = 3
+    case changeEntries = 3
     /// The timers, side effects and events of a ``RaftApplication``.
     case actions = 4
     /// Each ``ApplicationEntry`` but the following.

@@ -23,7 +23,7 @@ public struct Scenario: Hashable, Sendable {
     case cluster
     /// Nodes on hosts, which are quiescent while no client calls.
     case hosted
-    /// The servers of ``cluster``, whose commands run only on the leader, which logs their effects.
+    /// The servers of ``cluster``, whose commands run only on the leader, which logs their changes.
     case effects
     /// Nodes whose entries and snapshots become corrupt, and are repaired from their peers.
     case repairs

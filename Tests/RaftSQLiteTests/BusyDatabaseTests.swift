@@ -114,7 +114,7 @@ struct BusyDatabaseTests {
 
   @Test("A snapshot leaves a query alone, and a replaced database repeats none of its rows")
   func rowsOnce() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t AS \(numbers(3)) SELECT x FROM n")
     let store = log.follower.machine.store
     for isReplaced in [false, true] {

@@ -321,14 +321,14 @@ struct ConversionTests {
       return ApplyContext(logID: logID, timestamp: .epoch, version: 2)
     }
     let machine = Counters.converting(in: directory.path, logger)
-    let (store, effects) = try (#require(machine.durableStore), #require(machine.effects))
+    let (store, changes) = try (#require(machine.durableStore), #require(machine.changes))
     #expect(try await machine.recover() == nil)
     try store.commit(through: next().logID, notes: [1, 2])
-    let effect = try effects.copyBase()
+    let change = try changes.copyBase()
     var (isLast, partCount) = (false, 0)
     while !isLast {
-      let part = try effect.nextPart(bytes: 1 << 17)
-      try effects.apply(PayloadReader(part.bytes), in: next())
+      let part = try change.nextPart(bytes: 1 << 17)
+      try changes.apply(PayloadReader(part.bytes), in: next())
       (isLast, partCount) = (part.isLast, partCount + 1)
       guard partCount == 2 else { continue }
       try store.commit(through: logID, notes: [])
@@ -339,7 +339,7 @@ struct ConversionTests {
       try store.commit(through: first, notes: [])
       _ = try await machine.freeze()
     }
-    #expect(partCount > 2 && effects.takesEffects == ["crash", "commit"].contains(event))
+    #expect(partCount > 2 && changes.takesChanges == ["crash", "commit"].contains(event))
     if event != "crash" { try store.commit(through: logID, notes: [3]) }
     store.close()
     let restarted = Counters.converting(in: directory.path, logger)

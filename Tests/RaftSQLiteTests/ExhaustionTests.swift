@@ -42,7 +42,7 @@ struct ExhaustionTests {
 
   @Test("A few instructions on long values cannot exceed the limit of memory")
   func longValues() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t (x)")
     let values = (0..<12).map { "zeroblob(60000000) || \($0)" }.joined(separator: ", ")
     let select = SQL(text: "SELECT length(max(\(values)))")
@@ -58,7 +58,7 @@ struct ExhaustionTests {
     // SQLite copies the text into each place where a column is used, which doubles with each table.
     let text = String(repeating: "x", count: 100_000)
     let tables = (1...13).map { ", c\($0) AS (SELECT a + a AS a FROM c\($0 - 1))" }.joined()
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t (x)")
     let error = try log.error(
       SQL(text: "WITH c0 AS (SELECT '\(text)' AS a FROM t)\(tables) SELECT * FROM c13"))

@@ -14,7 +14,7 @@ struct FullDiskTests {
 
   @Test("A checkpoint that does not fit is put off")
   func checkpoint() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     let store = log.follower.machine.store
     try log.execute("CREATE TABLE t AS SELECT randomblob(100000) AS x")
     let size = store.byteCount

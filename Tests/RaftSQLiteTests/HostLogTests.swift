@@ -95,7 +95,7 @@ struct HostLogTests {
     }
   }
 
-  @Test("A release in an entry with effects wakes the waiter")
+  @Test("A release in an entry with changes wakes the waiter")
   func waiter() async throws {
     try await Self.withHosts { hosts in
       try await hosts[1].createGroup("a")

@@ -12,10 +12,10 @@ struct LogIndexTests {
   private static let select: SQL = "SELECT sum(n) FROM t"
 
   /// A follower whose newest change is only in its write-ahead log, and its index from before that.
-  private func log(inFormat format: Int) async throws -> (EffectLog, former: [UInt8]) {
+  private func log(inFormat format: Int) async throws -> (ChangeLog, former: [UInt8]) {
     let setUp: SQL =
       "CREATE TABLE t (n, x); \(numbers(8)) INSERT INTO t SELECT 1, zeroblob(3000) FROM n"
-    let log = try EffectLog(before: format == 1 ? [setUp] : [])
+    let log = try ChangeLog(before: format == 1 ? [setUp] : [])
     if format == 2 { try log.execute(setUp) }
     try log.follower.reopen()
     #expect(try await log.follower.query(Self.select, as: Int.self) == [8])

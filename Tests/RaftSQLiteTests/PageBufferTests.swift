@@ -7,19 +7,19 @@ import Testing
 
 @testable import RaftSQLite
 
-@Suite("Effects that follow each other closely", .realTime, .serialized, .timeLimit(.minutes(5)))
+@Suite("Changes that follow each other closely", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct PageBufferTests {
   private static let insert: SQL = "INSERT INTO t VALUES (hex(randomblob(8)), zeroblob(300))"
   private static let count: SQL = "SELECT count(*) FROM t"
 
-  private static func log() throws -> EffectLog {
-    let log = try EffectLog()
+  private static func log() throws -> ChangeLog {
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t (key TEXT PRIMARY KEY, body)")
     return log
   }
 
   /// Inserts rows until a copy of the follower's files lacks the last; returns that copy and the count.
-  private static func insertUntilBuffered(_ log: EffectLog) async throws -> (Replica, rows: Int) {
+  private static func insertUntilBuffered(_ log: ChangeLog) async throws -> (Replica, rows: Int) {
     var (copy, rows) = (log.follower, 0)
     try await LoopbackSite.until {
       for _ in 0..<20 { try log.execute(Self.insert) }
@@ -58,14 +58,14 @@ struct PageBufferTests {
     #expect(try await log.rows(Self.count) == [[.integer(Int64(rows))]])
   }
 
-  @Test("The files get the last effect without a query")
+  @Test("The files get the last change without a query")
   func flushedAfterPause() async throws {
     let log = try Self.log()
     _ = try await Self.insertUntilBuffered(log)
     try await LoopbackSite.until { try log.follower.crashed().position == log.leader.position }
   }
 
-  @Test("The files get the last effect although all threads for queries are busy")
+  @Test("The files get the last change although all threads for queries are busy")
   func flushedBesideQueries() async throws {
     let log = try Self.log()
     let (store, running, isDone) = (log.follower.machine.store, Guarded(0), Monitor(false))
@@ -96,7 +96,7 @@ struct PageBufferTests {
     let buffer = try #require(store.writer?.pages?.buffer)
     try await LoopbackSite.until {
       try log.execute(Self.insert)
-      // An error in the middle of an effect leaves pages that must never be written.
+      // An error in the middle of a change leaves pages that must never be written.
       return (try? buffer.change { _ in throw StorageError(.io, "injected") }) == nil
     }
     await #expect(throws: StorageError.self) { try await store.query { _ in } }
@@ -118,7 +118,7 @@ struct PageBufferTests {
     #expect(size ?? .max < 40_000_000)
   }
 
-  @Test("Large effects, changes of the schema and a VACUUM may follow pages in memory")
+  @Test("Large changes, changes of the schema and a VACUUM may follow pages in memory")
   func mixed() async throws {
     let log = try Self.log()
     let others: [SQL] = [
@@ -135,7 +135,7 @@ struct PageBufferTests {
     #expect(try await log.rows(Self.count) == [[.integer(Int64(rows + others.count))]])
   }
 
-  @Test("A query beside the writer sees whole effects, and all that were applied before it")
+  @Test("A query beside the writer sees whole changes, and all that were applied before it")
   func concurrent() async throws {
     let log = try Self.log()
     let (store, applied) = (log.follower.machine.store, Guarded<Int?>(0))

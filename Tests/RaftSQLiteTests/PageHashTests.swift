@@ -36,20 +36,20 @@ struct PageHashTests {
 
   private let files = SystemFileSystem()
 
-  private func log(inFormat format: Int) throws -> EffectLog {
+  private func log(inFormat format: Int) throws -> ChangeLog {
     let setUp: SQL = """
       CREATE TABLE t (n, x); \(numbers(8)) INSERT INTO t SELECT 0, printf('%.6000c', x) FROM n
       """
-    let log = try EffectLog(before: format == 1 ? [setUp] : [])
+    let log = try ChangeLog(before: format == 1 ? [setUp] : [])
     if format == 2 { try log.execute(setUp) }
     return log
   }
 
   /// Changes a row, of which a part is on a page that SQLite itself cannot check.
-  private func change(_ log: EffectLog, row: Int) throws {
+  private func change(_ log: ChangeLog, row: Int) throws {
     let sql: SQL =
       "UPDATE t SET n = n + 1, x = printf('%.6000c', char(65 + n)) WHERE rowid = \(row)"
-    if log.leader.machine.store.takesEffects == true {
+    if log.leader.machine.store.takesChanges == true {
       try log.execute(sql)
     } else {
       try log.append(.command(sql))

@@ -18,11 +18,11 @@ struct PageRepairTests {
   private let repairs = Guarded<[Int]>([])
 
   /// Runs the body on a thread that may block, with replicas that are each other's peers.
-  private func run(rows: Int = 10, _ body: @escaping @Sendable (EffectLog) async throws -> Void)
+  private func run(rows: Int = 10, _ body: @escaping @Sendable (ChangeLog) async throws -> Void)
     async throws
   {
     try await Task(executorPreference: ThreadPool(named: "test", threadsMax: 1)) {
-      let log = try EffectLog()
+      let log = try ChangeLog()
       try log.execute("CREATE TABLE t (n, x); CREATE TABLE other (x)")
       try log.execute("\(numbers(rows)) INSERT INTO t SELECT 2, randomblob(3000) FROM n")
       for (replica, peer) in [(log.leader, log.follower), (log.follower, log.leader)] {

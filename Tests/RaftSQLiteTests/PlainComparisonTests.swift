@@ -39,7 +39,7 @@ final class PlainDatabase {
   }
 }
 
-extension EffectLog {
+extension ChangeLog {
   /// Replaces the databases by that of a script.
   func importDump(_ text: String) throws {
     let path = self.leader.directory.path + "/dump"
@@ -96,7 +96,7 @@ struct PlainComparisonTests {
     arguments: ["NONE", "FULL", "INCREMENTAL"], 1...8 as ClosedRange<UInt64>)
   func seeded(autoVacuum: String, seed: UInt64) async throws {
     var random = SeededGenerator(seed: seed)
-    let (log, plain) = (try EffectLog(), PlainDatabase())
+    let (log, plain) = (try ChangeLog(), PlainDatabase())
     let dump = """
       PRAGMA auto_vacuum = \(autoVacuum); CREATE TABLE kept (x);
       \(Self.tables.map { "CREATE TABLE \($0) (x, y);" }.joined())
@@ -137,7 +137,7 @@ struct PlainComparisonTests {
 
   @Test("A statement that did nothing when it was compiled can move the library's table")
   func movedState() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     let tables = Self.tables.map { "CREATE TABLE \($0) (x);" }.joined()
     try log.importDump("PRAGMA auto_vacuum = FULL; \(tables)")
     try log.execute("\(numbers(50)) INSERT INTO a SELECT zeroblob(900) FROM n")
@@ -152,7 +152,7 @@ struct PlainComparisonTests {
 
   @Test("Nor can such a statement leave a temporary table behind")
   func temporaryTable() throws {
-    let (log, create) = (try EffectLog(), "CREATE TEMP TABLE IF NOT EXISTS t (x)" as SQL)
+    let (log, create) = (try ChangeLog(), "CREATE TEMP TABLE IF NOT EXISTS t (x)" as SQL)
     try log.run([create, create, "SELECT * FROM missing"])
     #expect(try log.error(create)?.kind == .rejected)
   }
@@ -163,11 +163,11 @@ struct PlainComparisonTests {
       "CREATE TABLE log_raft_trips (x DEFAULT '_raft_')", "; VACUUM -- into less space",
       "PRAGMA foreign_keys = 00; CREATE TABLE c (p PRIMARY KEY, q REFERENCES c); INSERT INTO c VALUES (1, 2)",
     ])
-  func words(text: String) throws { #expect(try EffectLog().error(SQL(text: text)) == nil) }
+  func words(text: String) throws { #expect(try ChangeLog().error(SQL(text: text)) == nil) }
 
   @Test("Functions with a limit of cost have SQLite's own results")
   func functions() throws {
-    let (log, plain) = (try EffectLog(), PlainDatabase())
+    let (log, plain) = (try ChangeLog(), PlainDatabase())
     let values = [
       "NULL", "''", "x''", "1.5", "51", "'äb1ä'", "'ä'", "x'6200ff'", "'%5d%.2c'", "'{}'",
     ]

@@ -62,7 +62,7 @@ final class Replica: @unchecked Sendable {
   func apply(part: [UInt8]) throws {
     self.index += 1
     let context = ApplyContext(logID: self.position, timestamp: Self.time)
-    try self.machine.effects?.apply(PayloadReader(part), in: context)
+    try self.machine.changes?.apply(PayloadReader(part), in: context)
   }
 
   func commit() throws { try self.machine.store.commit(through: self.position, notes: []) }

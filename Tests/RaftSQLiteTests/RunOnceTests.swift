@@ -40,7 +40,7 @@ struct RunOnceTests {
       ("CREATE TABLE u (x); INSERT INTO u VALUES (1); /* now */ vacuum", "SELECT x FROM u"),
     ])
   func feature(command: String, query: String) async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute(SQL(text: command))
     #expect(try await log.rows(SQL(text: query)) == [[.integer(1)]])
   }
@@ -55,7 +55,7 @@ struct RunOnceTests {
       "ROLLBACK",
     ])
   func rejected(statement: String) async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t (x)")
     #expect(try log.error(SQL(text: "INSERT INTO t VALUES (1); " + statement))?.kind == .rejected)
     try log.execute("INSERT INTO t VALUES (2)")
@@ -64,7 +64,7 @@ struct RunOnceTests {
 
   @Test("A command that fails has no effect, and the others of its batch keep theirs")
   func failures() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute(
       """
       CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, x UNIQUE);
@@ -94,7 +94,7 @@ struct RunOnceTests {
 
   @Test("A command sees no count, rowid or setting of the one before it")
   func isolation() throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE TABLE c (p REFERENCES p)")
     try log.execute("PRAGMA foreign_keys = OFF; INSERT INTO c VALUES (7)")
     let result = try log.execute("SELECT changes(), last_insert_rowid()")
@@ -102,9 +102,9 @@ struct RunOnceTests {
     #expect(try log.error("INSERT INTO c VALUES (8)")?.kind == .constraint)
   }
 
-  @Test("Later commands see pending effects, but queries and snapshots do not")
+  @Test("Later commands see pending changes, but queries and snapshots do not")
   func pending() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t (x UNIQUE)")
     var parts: [[UInt8]] = []
     for sql in ["INSERT INTO t VALUES (1)", "VACUUM", "INSERT INTO t SELECT x + 1 FROM t"] as [SQL]
@@ -120,14 +120,14 @@ struct RunOnceTests {
     _ = try log.run(["INSERT INTO t VALUES (3)"]).get()
     _ = try log.takeParts()
     #expect(throws: SQLiteError.self) { try log.run(["INSERT INTO t VALUES (3)"]).get() }
-    try log.leader.effects.discardPending()
+    try log.leader.changes.discardPending()
     try log.execute("INSERT INTO t VALUES (3)")
     #expect(try await log.rows("SELECT sum(x) FROM t") == [[.integer(6)]])
   }
 
   @Test("A small change takes a few bytes, and a read none")
   func size() throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute(
       "CREATE TABLE t (x, y); \(numbers(2000)) INSERT INTO t SELECT 1000, zeroblob(200) FROM n")
     try log.run(["UPDATE t SET x = x + 1 WHERE rowid = 777"])
@@ -137,11 +137,11 @@ struct RunOnceTests {
   }
 
   @Test(
-    "Random commands, with effects in flight and restarts, equal those on one plain database",
+    "Random commands, with changes in flight and restarts, equal those on one plain database",
     arguments: 1...3)
   func random(seed: UInt64) async throws {
     var random = SeededGenerator(seed: seed)
-    let (log, plain) = try (EffectLog(), Replica())
+    let (log, plain) = try (ChangeLog(), Replica())
     log.partBytes = 20_000
     let schema: SQL = "CREATE TABLE t (id INTEGER PRIMARY KEY, a UNIQUE, b)"
     try log.execute(schema)

@@ -73,7 +73,7 @@ struct SQLiteGuaranteeTests {
 
   @Test("A query sees one state in all its statements, although a write comes between them")
   func oneState() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t AS SELECT 1 AS x")
     let (store, begun, gate) = (log.follower.machine.store, Promise<Void>(), Monitor(false))
     let query = Task {

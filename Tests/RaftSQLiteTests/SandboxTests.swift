@@ -23,7 +23,7 @@ struct SandboxTests {
       "CREATE TABLE _raft_migrations (number, sql); CREATE TRIGGER t INSERT ON _raft_migrations BEGIN SELECT 1; END",
     ])
   func reach(text: String) async throws {
-    let (log, sql) = (try EffectLog(), SQL(text: text))
+    let (log, sql) = (try ChangeLog(), SQL(text: text))
     #expect(try log.error(sql) != nil)
     #expect(try Replica().error(sql) != nil)
     await #expect(throws: SQLiteError.self) {
@@ -42,7 +42,7 @@ struct SandboxTests {
       "CREATE TABLE t (x); CREATE TRIGGER g INSERT ON t BEGIN DELETE FROM _raft_state; END; INSERT INTO t VALUES (1)",
     ])
   func internals(text: String) async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE VIRTUAL TABLE f USING fts5(x)")
     #expect(try log.error(SQL(text: text)) != nil)
     try await log.rows()
@@ -50,7 +50,7 @@ struct SandboxTests {
 
   @Test("EXPLAIN shows no address")
   func explain() throws {
-    let rows = try EffectLog().execute("EXPLAIN SELECT * FROM json_each('1')").rows
+    let rows = try ChangeLog().execute("EXPLAIN SELECT * FROM json_each('1')").rows
     #expect(!rows.isEmpty && !rows.joined().contains { $0.text?.hasPrefix("vtab:") == true })
   }
 
@@ -67,7 +67,7 @@ struct SandboxTests {
       "\(long) GLOB '*' || hex(zeroblob(20000)) || 1",
     ])
   func costlyCall(call: String) async throws {
-    let (log, sql) = (try EffectLog(), SQL(text: "SELECT \(call)"))
+    let (log, sql) = (try ChangeLog(), SQL(text: "SELECT \(call)"))
     let kind: SQLiteError.Kind = call.hasPrefix(Self.long) ? .invalid : .limit
     let error = try log.error(sql)
     #expect(error?.kind == kind && error?.message.contains("longer than") == false)
@@ -99,7 +99,7 @@ struct SandboxTests {
     await #expect(processExitsWith: .success) {
       #expect(sqlite3_initialize() == SQLITE_OK)
       let sql: SQL = "SELECT hex(zeroblob(4000000)) LIKE '1' || hex(zeroblob(20000))"
-      let error = try EffectLog().error(sql)
+      let error = try ChangeLog().error(sql)
       #expect(error?.kind == .invalid)
     }
   }
@@ -118,7 +118,7 @@ struct SandboxTests {
 
   @Test("Results count before they are copied, as do names and temporary tables")
   func copies() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     let columns = Array(repeating: "?1", count: 2000).joined(separator: ",")
     let wide = SQL(
       text: "SELECT \(columns)", parameters: [.blob(.init(repeating: 1, count: 15 << 20))])
@@ -135,7 +135,7 @@ struct SandboxTests {
 
   @Test("A compilation within a step has the limit of memory, and its command rolls back")
   func innerCompilation() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     let views = (1...13).map {
       "CREATE VIEW v\($0) AS SELECT a FROM v\($0 - 1) UNION ALL SELECT a FROM v\($0 - 1);"
     }
@@ -151,7 +151,7 @@ struct SandboxTests {
 
   @Test("Full-text searches end in time")
   func fullText() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute(
       """
       CREATE VIRTUAL TABLE g USING fts4(v); CREATE VIRTUAL TABLE f USING fts5(v);
@@ -168,13 +168,13 @@ struct SandboxTests {
 
   @Test("The check of foreign keys has the limits of its command, except that of work")
   func keyCheck() throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     func migrate(_ steps: String...) throws {
       var writer = PayloadWriter()
       SQLMachine.encode(SQLCommand([], migrations: steps, workLimit: 50_000), into: &writer)
       let context = ApplyContext(logID: log.leader.position, timestamp: Replica.time)
       var reader = PayloadReader(
-        try log.leader.effects.run(PayloadReader(writer.bytes), in: context))
+        try log.leader.changes.run(PayloadReader(writer.bytes), in: context))
       _ = try (reader.decode() as SQLiteResponse<[SQLResult]>).get()
     }
     try log.execute(
@@ -201,20 +201,20 @@ struct SandboxTests {
       "SELECT 1; CREATE TABLE f_stat (a); CREATE TRIGGER t INSERT ON f_stat BEGIN SELECT 1; END",
     ])
   func ordinary(text: String) throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE VIRTUAL TABLE g USING fts4(v); CREATE VIRTUAL TABLE f USING fts5(v)")
     try log.execute("\(numbers(45_000)) \(SQL(text: text))")
   }
 
   @Test("More time allows costlier calls, and an import allows all")
   func lifting() async throws {
-    let (log, text) = (try EffectLog(), "SELECT ltrim(hex(zeroblob(20000)), hex(zeroblob(20000)));")
+    let (log, text) = (try ChangeLog(), "SELECT ltrim(hex(zeroblob(20000)), hex(zeroblob(20000)));")
     #expect(try log.error(SQL(text: text))?.kind == .limit)
     #expect(try log.error(SQL(text: text), workLimit: .max) == nil)
     _ = try await log.leader.machine.store.query(within: .seconds(300)) {
       try $0.execute(SQL(text: text))
     }
-    _ = try EffectLog().importDump("CREATE TABLE t AS " + text)
+    _ = try ChangeLog().importDump("CREATE TABLE t AS " + text)
   }
 
   @Test("Short calls have the results of SQLite")
@@ -227,13 +227,13 @@ struct SandboxTests {
         hex(replace(a.x, b.x, 'ö')), typeof(printf(a.x, b.x, c.x)), hex(printf(a.x, b.x, c.x))
       FROM v a, v b, (SELECT * FROM v LIMIT 5) c
       """
-    let isEqual = try EffectLog().execute(sql).rows == Connection(":memory:").runInternal(sql)
+    let isEqual = try ChangeLog().execute(sql).rows == Connection(":memory:").runInternal(sql)
     #expect(isEqual)
   }
 
   @Test("Deeply nested SQL fails before the stack ends")
   func nesting() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO f VALUES ('a')")
     let tables = (1...8000).map { ", c\($0) AS (SELECT * FROM c\($0 - 1))" }.joined()
     for sql in [

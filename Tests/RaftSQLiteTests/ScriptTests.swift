@@ -17,13 +17,13 @@ struct ScriptTests {
     INSERT INTO users VALUES (1, 'a'), (2, 'b'); INSERT INTO orders VALUES (1, 'open'), (2, 'paid');
     """
 
-  private static func log(_ dump: String = Self.shop) throws -> EffectLog {
-    let log = try EffectLog()
+  private static func log(_ dump: String = Self.shop) throws -> ChangeLog {
+    let log = try ChangeLog()
     try log.importDump(dump)
     return log
   }
 
-  private static func migrate(_ log: EffectLog, _ steps: [String]) throws -> SQLiteError? {
+  private static func migrate(_ log: ChangeLog, _ steps: [String]) throws -> SQLiteError? {
     let response = try log.run(SQLCommand([], migrations: steps))
     for part in try log.takeParts() { try log.append(.part(part)) }
     if case .failure(let error) = response { return error }
@@ -215,9 +215,9 @@ struct ScriptTests {
     #expect(try await log.rows("PRAGMA secure_delete") == [[.integer(2)]])
   }
 
-  @Test("A short effect that drops many pages counts as long work, which costs no lock")
+  @Test("A short change that drops many pages counts as long work, which costs no lock")
   func shrinking() throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t (x); INSERT INTO t VALUES (zeroblob(1200000))")
     try log.execute("DELETE FROM t")
     try log.run(["VACUUM"])
@@ -231,7 +231,7 @@ struct ScriptTests {
 
   @Test("auto_vacuum is set before the first table, or with a VACUUM")
   func autoVacuum() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("PRAGMA auto_vacuum = INCREMENTAL")
     try log.execute("CREATE TABLE t (x)")
     #expect(try await log.rows("PRAGMA auto_vacuum") == [[.integer(2)]])
@@ -267,8 +267,8 @@ struct ScriptTests {
     sqlite3_auto_extension(untyped)
     defer { sqlite3_cancel_auto_extension(untyped) }
     let log = try Self.$setsJournalMode.withValue(true) {
-      let log = try EffectLog(before: [SQL(text: Self.shop)])
-      try log.append(log.leader.effects.copyBase())
+      let log = try ChangeLog(before: [SQL(text: Self.shop)])
+      try log.append(log.leader.changes.copyBase())
       try log.execute("INSERT INTO users VALUES (3, 'c')")
       return log
     }

@@ -12,8 +12,8 @@ struct SleepingTests {
   private static let insert: SQL = "INSERT INTO t VALUES (randomblob(3000))"
   private static let files = SystemFileSystem()
 
-  private static func log() throws -> EffectLog {
-    let log = try EffectLog()
+  private static func log() throws -> ChangeLog {
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t (body)")
     try log.execute(Self.insert)
     return log
@@ -29,13 +29,13 @@ struct SleepingTests {
   @Test("It leaves no log, and has its digest, size and durability without waking")
   func closed() async throws {
     let log = try Self.log()
-    let (machine, effects) = (log.follower.machine, try log.follower.effects)
+    let (machine, changes) = (log.follower.machine, try log.follower.changes)
     _ = try await log.follower.query(Self.count, as: Int.self)
     let digest = try #require(machine.digest)
     Self.suspend(log.follower)
     try machine.store.sync(discardingNotesThrough: log.follower.position.index)
-    effects.discardPending()
-    #expect(machine.digest == digest && effects.takesEffects && !effects.status.takesCommands)
+    changes.discardPending()
+    #expect(machine.digest == digest && changes.takesChanges && !changes.status.takesCommands)
     #expect(try Int(machine.store.byteCount) == Self.files.status(of: machine.store.path)?.size)
     #expect(!machine.store.isAwake && machine.store.file == nil)
     let names = try Self.files.names(in: log.follower.directory.path)
@@ -65,11 +65,11 @@ struct SleepingTests {
 
   @Test("A copy of the base goes on across sleeps, with the commands in between")
   func baseCopy() async throws {
-    let log = try EffectLog(before: [
+    let log = try ChangeLog(before: [
       "CREATE TABLE t (body)", "\(numbers(1500)) INSERT INTO t SELECT zeroblob(3000) FROM n",
     ])
     log.partBytes = 1 << 12
-    let copy = try log.leader.effects.copyBase()
+    let copy = try log.leader.changes.copyBase()
     var rows: Int64 = 1500
     try log.append(copy) {
       Self.suspend(log.leader, log.follower)
@@ -78,12 +78,12 @@ struct SleepingTests {
       rows += 1
       Self.suspend(log.leader, log.follower)
     }
-    #expect(try rows > 1500 && log.follower.effects.takesEffects)
+    #expect(try rows > 1500 && log.follower.changes.takesChanges)
     #expect(try await log.rows(Self.count) == [[.integer(rows)]])
   }
 
-  @Test("Later commands see the pending effects, and the parts of an effect add up, across sleeps")
-  func pendingEffects() async throws {
+  @Test("Later commands see the pending changes, and the parts of a change add up, across sleeps")
+  func pendingChanges() async throws {
     let log = try Self.log()
     var parts: [[UInt8]] = []
     for _ in 0..<3 {
@@ -97,7 +97,7 @@ struct SleepingTests {
       try log.append(.part(part))
     }
     Self.suspend(log.leader)
-    #expect(log.leader.machine.store.effects.evaluator == nil)
+    #expect(log.leader.machine.store.changes.evaluator == nil)
     try log.execute(Self.insert)
     #expect(try await log.rows(Self.count) == [[.integer(122)]])
   }

@@ -7,14 +7,14 @@ import Testing
 
 @testable import RaftSQLite
 
-@Suite("Large effects, which are written and copied in steps", .longRun)
+@Suite("Large changes, which are written and copied in steps", .longRun)
 struct StagingTests {
   private static let large: SQL = "INSERT INTO t VALUES (1, zeroblob(18000000))"
   private static let sum: SQL = "SELECT total(x) FROM t"
 
   @Test("No entry writes or copies all pages, and a crash after any step loses nothing")
   func steps() async throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t (x, body)")
     let store = log.follower.machine.store
     store.writer?.limitLog(to: 1 << 20)
@@ -25,7 +25,7 @@ struct StagingTests {
       try log.append(.part(part))
       #expect(try await log.follower.query(Self.sum, as: Int.self) == [0])
     }
-    #expect(store.writer?.log.suspendedCount == 4 * EffectPart.pagesMax && store.hasStagedChange)
+    #expect(store.writer?.log.suspendedCount == 4 * ChangePart.pagesMax && store.hasStagedChange)
     try log.append(.part(parts[4]))
     #expect(try store.use { try !$0.log.uncopiedFrames().isEmpty } && store.isWritingLargeChange)
     let crashed = try log.follower.crashed()
@@ -38,11 +38,11 @@ struct StagingTests {
   }
 
   @Test(
-    "Staged pages take effect exactly if their effect ends", arguments: 1...6 as ClosedRange<UInt64>
+    "Staged pages take effect exactly if their change ends", arguments: 1...6 as ClosedRange<UInt64>
   )
   func interruptions(seed: UInt64) async throws {
     var (random, expected) = (SeededGenerator(seed: seed), 0)
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute(
       "CREATE TABLE t AS \(numbers(100)) SELECT 0 AS x, randomblob(1000) AS body FROM n")
     log.partBytes = 8000
@@ -61,16 +61,16 @@ struct StagingTests {
         }
         try log.append(.part(part))
       }
-      if isGivenUp { try log.leader.effects.discardPending() } else { expected += 100 }
+      if isGivenUp { try log.leader.changes.discardPending() } else { expected += 100 }
     }
     #expect(try await log.rows(Self.sum) == [[.real(Double(expected))]])
   }
 
   @Test("Parts without pages do not keep later ones from being staged")
   func emptyParts() throws {
-    let log = try EffectLog()
-    for number in 0..<6 { try log.append(.part(EffectPart.bytes([], number: number))) }
-    try log.append(.part(EffectPart.bytes([], number: 6, records: [99, 0, 0, 0, 0, 0])))
+    let log = try ChangeLog()
+    for number in 0..<6 { try log.append(.part(ChangePart.bytes([], number: number))) }
+    try log.append(.part(ChangePart.bytes([], number: 6, records: [99, 0, 0, 0, 0, 0])))
     #expect(log.follower.machine.store.writer?.log.suspendedCount == 1)
   }
 
@@ -86,14 +86,14 @@ struct StagingTests {
     #expect(urgent == 79_000)
   }
 
-  @Test("A snapshot that is due within a large effect is made after it")
+  @Test("A snapshot that is due within a large change is made after it")
   func snapshot() async throws {
     try await TestCluster.run {
       SQLMachine(in: $0)
     } body: { cluster in
       let server = try cluster[1]
       try await server.execute("CREATE TABLE t (x, body)")
-      // The parts of an effect whose leader gives it up.
+      // The parts of a change whose leader gives it up.
       let position = try #require(server.node.metrics.applied)
       let isStaged = try await server.read { machine in
         (try? Self.stageLarge(in: machine.store, at: position)) != nil
@@ -114,14 +114,14 @@ struct StagingTests {
   }
 
   private static func stageLarge(in store: SQLiteStore, at position: LogID) throws {
-    let effect = try store.evaluate { evaluator throws(StorageError) in
+    let change = try store.evaluate { evaluator throws(StorageError) in
       let context = ApplyContext(logID: position, timestamp: Replica.time)
       _ = try evaluator.run(context, workLimit: 1 << 30) { try $0.execute(Self.large) }
-      return try evaluator.takeEffect()
+      return try evaluator.takeChange()
     }
-    let parts = try #require(store.effects.parts)
+    let parts = try #require(store.changes.parts)
     for _ in 0..<3 {
-      try parts.append(#require(effect).nextPart(bytes: 1 << 18).bytes, flags: [], at: position)
+      try parts.append(#require(change).nextPart(bytes: 1 << 18).bytes, flags: [], at: position)
     }
     store.discardPending()
     try store.use { try $0.stage(parts, at: position) }

@@ -269,7 +269,7 @@ struct TenantTests {
 
   @Test("The write-ahead log of a busy tenant keeps to its share")
   func logShare() throws {
-    let log = try EffectLog()
+    let log = try ChangeLog()
     try log.execute("CREATE TABLE t (body)")
     try log.execute("INSERT INTO t VALUES (randomblob(4000000))")
     let store = log.follower.machine.store

@@ -70,8 +70,8 @@ struct ServiceFormatTests {
     #expect(try WriteEnvelope(from: &reader) == envelope)
   }
 
-  @Test("An entry with an effect has the bytes of version 1")
-  func effectEntry() throws {
+  @Test("An entry with a change has the bytes of version 1")
+  func changeEntry() throws {
     let envelope = "f69d454e564c50c1 00 0100000000000000 0200000000000000"
     let golden = [UInt8](
       hex: """
@@ -82,8 +82,8 @@ struct ServiceFormatTests {
         0300000000000000 0400000000000000 00
         """)
     var reader = PayloadReader(golden)
-    let entry = try #require(try EffectEntry(from: &reader))
-    #expect(entry.bytes == golden && EffectEntry.placeholder == Array(golden[..<9]))
+    let entry = try #require(try ChangeEntry(from: &reader))
+    #expect(entry.bytes == golden && ChangeEntry.placeholder == Array(golden[..<9]))
     #expect(entry.number == 9 && entry.previous == 7 && entry.time.nanoseconds == 5)
     #expect(entry.part == [0xAA] && entry.responses.count == 5)
     #expect(entry.writes.map(\.kind) == [.ran, .repeated, .failed, .ran, .coordination])

@@ -104,7 +104,7 @@ extension MachineBox {
     do {
       action = try self.envelopes?.open(&payload, in: context)
     } catch let error as StorageError {
-      // The handler has applied an effect to the machine's store.
+      // The handler has applied a change to the machine's store.
       throw error
     } catch {
       throw ApplyPause(at: context.logID.index, decoding: "envelope", error)

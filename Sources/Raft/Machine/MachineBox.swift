@@ -19,7 +19,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @exclusivity(unchecked) @usableFromInline var acceptsEnvelopes = false
   /// The handler's buffer of actions.
   @exclusivity(unchecked) @usableFromInline var actions: ActionBuffer?
-  /// Set before the node runs, for an ``EffectMachine``.
+  /// Set before the node runs, for a ``ChangeMachine``.
   @exclusivity(unchecked) @usableFromInline var diversion: (any CommandDiversion)?
   /// Whether the next entry may be an envelope.
   @exclusivity(unchecked) @usableFromInline var hasEnvelopes = false

@@ -4,7 +4,7 @@ import RaftConcurrency
 package final class WriteMonitor: Sendable {
   package enum Stage: Int, CaseIterable, Sendable {
     case sync, commit, apply
-    /// Commands that run only on the leader, before their effect enters the log.
+    /// Commands that run only on the leader, before their change enters the log.
     case run
   }
 

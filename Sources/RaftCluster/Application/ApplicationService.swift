@@ -59,7 +59,7 @@ package final class ApplicationService: Sendable {
   ) {
     self.buffer = ActionBuffer(for: Machine.self, isUnderTest: node.clock.executing != nil)
     (self.limits, self.log) = (limits, node.log)
-    self.canRollBack = Machine.self is any EffectMachine.Type
+    self.canRollBack = Machine.self is any ChangeMachine.Type
     self.mistakes = ApplicationMistakes(Application.self, self.buffer, log: node.log)
   }
 

@@ -20,8 +20,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   /// Whether the leader's task has been told of a command since the last ``ApplicationEntry``.
   @exclusivity(unchecked) var hasUnrecordedCommand = false
   var marker: ApplyMarker?
-  /// Set before the node runs, if the machine has effects.
-  var effects: (store: any EffectStore, sequencer: EffectSequencer)?
+  /// Set before the node runs, if the machine has changes.
+  var changes: (store: any ChangeStore, sequencer: ChangeSequencer)?
   /// Returns the bytes of a response, or else the response itself if it stays in memory.
   private let encode: (any Sendable) -> (bytes: [UInt8], value: (any Sendable)?)
   /// The envelope whose command the machine is applying.
@@ -88,8 +88,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private func openParts(_ payload: inout PayloadReader, in context: ApplyContext) throws
     -> EnvelopeAction
   {
-    if EffectEntry.isNext(in: payload) {
-      if let entry = try EffectEntry(from: &payload) { try self.apply(entry, in: context) }
+    if ChangeEntry.isNext(in: payload) {
+      if let entry = try ChangeEntry(from: &payload) { try self.apply(entry, in: context) }
       return .skip
     }
     let envelope = try WriteEnvelope(from: &payload)
@@ -233,7 +233,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   func reach(_ leadership: LeaderID) {
     self.holder.check()
     self.outbox.advanceLeadership(leadership)
-    self.effects?.sequencer.reach(leadership)
+    self.changes?.sequencer.reach(leadership)
   }
 
   func freeze(before machine: any FrozenState, hasEnvelopes: Bool) -> any FrozenState {
@@ -251,7 +251,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   {
     self.holder.check()
     self.outbox.skipEntries(through: snapshot.lastLogID.leader)
-    self.effects?.sequencer.reach(nil)
+    self.changes?.sequencer.reach(nil)
     (self.state, self.hasUnrecordedCommand) = (ServiceState(), false)
     let (state, rest) = try await ServiceState.read(from: snapshot, content)
     guard state.application?.isUnused != false || self.application != nil else {

@@ -20,7 +20,7 @@ extension Forwarding {
     self.keyLifetime > 0 && self.keys?.keysMax != 0 && self.outbox.allowsState
   }
 
-  /// Whether each replica runs the commands: the machine has no effects, or none yet.
+  /// Whether each replica runs the commands: the machine logs no changes, or none yet.
   package var runsCommandsOnEveryReplica: Bool { self.pipeline?.store.status.takesCommands ?? true }
 
   /// The coder of the machine's responses.

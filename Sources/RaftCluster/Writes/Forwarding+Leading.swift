@@ -76,21 +76,21 @@ extension Forwarding {
     }
   }
 
-  /// Whether the replicas still run commands themselves, although all of them could apply effects.
-  private func mayCopyBase(_ pipeline: EffectPipeline<Machine>) async -> Bool {
+  /// Whether the replicas still run commands themselves, although all of them could apply changes.
+  private func mayCopyBase(_ pipeline: ChangePipeline<Machine>) async -> Bool {
     let status = pipeline.store.status
     if let version = status.baseVersion {
       return self.node.metrics.machineVersion >= version
     }
     guard status.takesCommands else { return true }
-    if status.isNew, await self.versions.allowsForNewState(.effectEntries) {
+    if status.isNew, await self.versions.allowsForNewState(.changeEntries) {
       // The leader may not have applied its log yet.
       if !self.node.metrics.hasCaughtUp, (try? await self.node.writeBarrier()) == nil {
         return false
       }
       if pipeline.store.status.isNew { return true }
     }
-    let members = await self.versions.members(unconfirmedFor: .effectEntries)
+    let members = await self.versions.members(unconfirmedFor: .changeEntries)
     self.keys?.warn("SQL commands run on every replica", until: members)
     return members == []
   }
@@ -108,11 +108,11 @@ extension Forwarding {
     }
   }
 
-  /// Replaces the state of a machine with effects; this server must lead.
+  /// Replaces the state of a machine with changes; this server must lead.
   ///
-  /// - Parameter makeEffect: Is called with access to the machine, while no effect is pending.
+  /// - Parameter makeChange: Is called with access to the machine, while no change is pending.
   package func replaceState(
-    by makeEffect: @escaping @Sendable () throws(StorageError) -> (any Effect)?
+    by makeChange: @escaping @Sendable () throws(StorageError) -> (any StateChange)?
   )
     async throws(ClusterError)
   {
@@ -130,7 +130,7 @@ extension Forwarding {
     }
     do {
       try await pipeline.perform(
-        .replacement(makeEffect), version: 1, as: leadership, mayCopyBase: true)
+        .replacement(makeChange), version: 1, as: leadership, mayCopyBase: true)
     } catch {
       throw ClusterError(error)
     }

@@ -9,15 +9,15 @@ struct LeaseExtension: Sendable, Codable {
   let name: String
   let claim: UInt64
   let lease: Duration
-  /// Whether the holder's replica is applying a large effect.
+  /// Whether the holder's replica is applying a large change.
   let isBusy: Bool
 }
 
-// Keeps locks while their renewals wait behind a long command or a large effect.
+// Keeps locks while their renewals wait behind a long command or a large change.
 //
 // An extension grants no lock, so it cannot invalidate the fence of a command that has begun before it.
 extension Forwarding {
-  private var isApplyingLargeEffect: Bool {
+  private var isApplyingLargeChange: Bool {
     (self.node.durableStore as? any SleepingStore)?.isBusy == true
   }
 
@@ -27,7 +27,7 @@ extension Forwarding {
   {
     let request = LeaseExtension(
       cluster: self.node.metrics.cluster, name: name, claim: claim, lease: lease,
-      isBusy: self.isApplyingLargeEffect)
+      isBusy: self.isApplyingLargeChange)
     guard let leader = self.node.leader?.member else { return false }
     guard leader.id != self.node.id else { return await self.respond(to: request) }
     let isExtended = try? await self.caller.call(
@@ -39,7 +39,7 @@ extension Forwarding {
   func respond(to request: LeaseExtension) async -> Bool {
     let metrics = self.node.metrics
     guard let leadership = metrics.leadership, metrics.cluster == request.cluster, let pipeline,
-      request.isBusy || pipeline.isOccupied || self.isApplyingLargeEffect,
+      request.isBusy || pipeline.isOccupied || self.isApplyingLargeChange,
       self.node.allowsEnvelopes
     else { return false }
     // A log with confirmations needs this version anyway, also at a member that is down.
@@ -57,6 +57,6 @@ extension Forwarding {
       self.applier.coordination.holders(of: request.name, at: self.applier.time)
     }
     // The holder accepts the response only within its lease, so the entry was in time.
-    return holders?.contains { $0.claim == request.claim } ?? self.isApplyingLargeEffect
+    return holders?.contains { $0.claim == request.claim } ?? self.isApplyingLargeChange
   }
 }

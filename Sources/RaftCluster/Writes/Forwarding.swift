@@ -23,8 +23,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let sweeper = Guarded<(task: Task<Void, Never>?, isClosed: Bool)>((nil, false))
   let outbox: Outbox
   let applier: EnvelopeApplier
-  /// `nil` unless the machine has effects.
-  let pipeline: EffectPipeline<Machine>?
+  /// `nil` unless the machine has changes.
+  let pipeline: ChangePipeline<Machine>?
   /// `nil` unless the machine is a ``RaftApplication``.
   package let application: ApplicationService?
   let ledger = Guarded(BatchLedger())
@@ -87,8 +87,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     ) {
       [coder, weak keys] in Self.encode($0, coder, keys)
     }
-    self.pipeline = node.takeEffectStore().map { [applier] in
-      EffectPipeline(node, $0, applier, caller: caller, on: executor)
+    self.pipeline = node.takeChangeStore().map { [applier] in
+      ChangePipeline(node, $0, applier, caller: caller, on: executor)
     }
     sender.forwarding = self
     self.applier.announceCommit = node.announceCommit

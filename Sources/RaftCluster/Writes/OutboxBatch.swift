@@ -127,7 +127,7 @@ struct OutboxBatch: Sendable {
   /// Notes the outcome of an entry; after the last one of a call, returns its writer and replaces
   /// the outcome by that of the call.
   mutating func complete(_ entry: Int, with outcome: inout Outbox.Outcome) -> WaitingWrite.Writer? {
-    // An effect reports the outcomes of locks after those of commands.
+    // A change reports the outcomes of locks after those of commands.
     if self.writes[self.next].range.lowerBound > entry { self.next = 0 }
     while self.writes[self.next].range.upperBound <= entry {
       guard self.next + 1 < self.writes.count else { return nil }

@@ -5,11 +5,11 @@ import RaftCoordination
 package struct ServiceState: Sendable {
   var coordination = Coordination()
   let keys = KeyTable()
-  /// The number of the last applied ``EffectEntry``; 0 if there is none.
-  var lastEffect: UInt64 = 0
+  /// The number of the last applied ``ChangeEntry``; 0 if there is none.
+  var lastChange: UInt64 = 0
   /// The time of the last command that ran only on a leader.
-  var effectTime = Timestamp.epoch
-  /// The responses in the entries of an effect that is not complete yet.
+  var changeTime = Timestamp.epoch
+  /// The responses in the entries of a change that is not complete yet.
   var responses: [UInt8] = []
   /// Only on the way to and from a snapshot; otherwise the ``ApplicationService`` has it, if there is one.
   var application: ApplicationState?
@@ -36,13 +36,13 @@ package struct ServiceState: Sendable {
     if version == .keyLimit {
       var limit = PayloadReader(try await reader.read(4))
       state.keys.keysMax = Int(try limit.read(UInt32.self))
-    } else if version >= .effectEntries {
+    } else if version >= .changeEntries {
       var fields = PayloadReader(try await reader.read(28))
       if case let limit = Int(try fields.read(UInt32.self)), limit > 0 {
         state.keys.keysMax = limit
       }
-      state.lastEffect = try fields.read()
-      state.effectTime = Timestamp(nanoseconds: try fields.read())
+      state.lastChange = try fields.read()
+      state.changeTime = Timestamp(nanoseconds: try fields.read())
       state.responses = try await reader.read(Int(clamping: fields.read(UInt64.self)))
     }
     guard var locks = try await reader.nextPiece() else { throw unknown }
@@ -57,16 +57,16 @@ package struct ServiceState: Sendable {
   struct Frozen: FrozenState {
     let coordination: Coordination
     let keys: FrozenKeys
-    let lastEffect: UInt64
-    let effectTime: Timestamp
+    let lastChange: UInt64
+    let changeTime: Timestamp
     let responses: [UInt8]
     let application: ApplicationState?
     let machine: any FrozenState
 
     init(state: ServiceState, machine: any FrozenState) {
       (self.coordination, self.keys) = (state.coordination, state.keys.freeze())
-      (self.lastEffect, self.machine) = (state.lastEffect, machine)
-      (self.effectTime, self.responses) = (state.effectTime, state.responses)
+      (self.lastChange, self.machine) = (state.lastChange, machine)
+      (self.changeTime, self.responses) = (state.changeTime, state.responses)
       self.application = state.application
     }
 
@@ -78,12 +78,12 @@ package struct ServiceState: Sendable {
         // The lowest version that suffices, so that older releases can read it for longer.
         let version: Version =
           self.application?.version
-          ?? (self.lastEffect != 0 ? .effectEntries : self.keys.keysMax != nil ? .keyLimit : .keys)
+          ?? (self.lastChange != 0 ? .changeEntries : self.keys.keysMax != nil ? .keyLimit : .keys)
         $0.write(version.rawValue)
         if version >= .keyLimit { $0.write(UInt32(self.keys.keysMax ?? 0)) }
-        guard version >= .effectEntries else { return }
-        $0.write(self.lastEffect)
-        $0.write(self.effectTime.nanoseconds)
+        guard version >= .changeEntries else { return }
+        $0.write(self.lastChange)
+        $0.write(self.changeTime.nanoseconds)
         $0.write(UInt64(self.responses.count))
         $0.write(self.responses)
       }

@@ -49,8 +49,8 @@ package struct WriteEnvelope: Hashable, Sendable {
     case keyWithLimit = 9
     case keyWithLimitAndFence = 11
     case leaseExtension = 12
-    /// No envelope, but an ``EffectEntry``.
-    case effect = 16
+    /// No envelope, but a ``ChangeEntry``.
+    case change = 16
     case timer = 32
     case report = 64
     case application = 128
@@ -129,7 +129,7 @@ extension WriteEnvelope {
     case .report:
       self.body = try .report(EffectReport(reader.readStamp(), failure: reader.readOptionalText()))
     case .application: self.body = try .application(reader.readApplicationEntry())
-    case .effect: throw unknown
+    case .change: throw unknown
     }
   }
 

@@ -140,7 +140,7 @@ extension SimulatedDisk {
 
 extension SimulatedDisk {
   /// Whether an operation changes the disk; mutating operations are numbered.
-  enum Effect {
+  enum Access {
     case reads
     case mutates
   }
@@ -151,10 +151,10 @@ extension SimulatedDisk {
 
   /// Counts an operation and returns its planned fault.
   mutating func fault(
-    _ effect: Effect, _ operation: FileOperation, _ path: DiskPath
+    _ access: Access, _ operation: FileOperation, _ path: DiskPath
   ) throws(FileError) -> FileError.Code? {
     try self.checkRunning(operation, path)
-    if effect == .mutates {
+    if access == .mutates {
       self.mutations += 1
       self.observer?(self)
       if let number = self.faults.crashBefore, self.mutations >= number {
@@ -163,14 +163,14 @@ extension SimulatedDisk {
         throw FileError(operation, path.description, .crashed)
       }
     }
-    return self.faults.take(number: effect == .mutates ? self.mutations : nil, operation, path)
+    return self.faults.take(number: access == .mutates ? self.mutations : nil, operation, path)
   }
 
   /// Counts an operation and throws its planned fault.
   mutating func admit(
-    _ effect: Effect, _ operation: FileOperation, _ path: DiskPath, file: Int? = nil
+    _ access: Access, _ operation: FileOperation, _ path: DiskPath, file: Int? = nil
   ) throws(FileError) {
-    guard let code = try self.fault(effect, operation, path) else { return }
+    guard let code = try self.fault(access, operation, path) else { return }
     throw self.rejection(operation, path, code, file: file)
   }
 

@@ -4,7 +4,7 @@ import Raft
 import RaftCodec
 import RaftPlatform
 
-/// Makes the SQL of a command have the same effect and result on every replica.
+/// Makes the SQL of a command have the same outcome on every replica.
 ///
 /// Nothing may depend on the connection's past, on how commands are batched, or on the layout of the
 /// file. Work is counted in instructions and bytes, never in time.

@@ -5,7 +5,7 @@ import RaftPlatform
 /// The database, as one command or one query sees it: within one transaction.
 ///
 /// It is valid only during the call that it was passed to. Its methods throw ``SQLiteError``, and
-/// `StorageError` if the disk fails. If a command catches the error of a statement, the effects of
+/// `StorageError` if the disk fails. If a command catches the error of a statement, the changes of
 /// its other statements remain, unless a limit is exceeded or the conflict resolution is `ROLLBACK`.
 public struct SQLiteDatabase {
   let connection: Connection

@@ -13,7 +13,7 @@ extension Writer {
     var logPages = 0
     /// The pages that the last checkpoint has left in the log, and after how many more the next is tried.
     var (logPagesLeft, interval) = (0, 8192)
-    /// How many of the uncopied pages are of effects with several parts; these are copied in steps, between other work.
+    /// How many of the uncopied pages are of changes with several parts; these are copied in steps, between other work.
     var stagedCount = 0
     var phase = Phase.idle
     /// Whether the files have space or deleted rows that the next checkpoint must remove.
@@ -23,7 +23,7 @@ extension Writer {
     var nextLength: Int { self.logPagesLeft + min(self.interval, self.isDiskTight ? 512 : .max) }
     var isDue: Bool { self.logPages >= self.nextLength }
     var isUnfinished: Bool { self.needsEmptyLog || self.phase != .idle }
-    /// Whether queries that prevent a checkpoint are interrupted; never for a single large effect.
+    /// Whether queries that prevent a checkpoint are interrupted; never for a single large change.
     var isUrgent: Bool { self.isDue && self.logPagesLeft > 0 && self.logPages >= 65_536 }
 
     /// Notes an attempt; those that were not due must not put off the next one, which may be urgent.
@@ -38,7 +38,7 @@ extension Writer {
     try self.log.sync()
   }
 
-  /// Makes the checkpoint that is due, or its next step if it has the pages of a large effect.
+  /// Makes the checkpoint that is due, or its next step if it has the pages of a large change.
   func continueCheckpoint() throws(StorageError) {
     let (plan, frames) = (self.checkpoints, try self.log.uncopiedFrames())
     guard plan.isDue || plan.isUnfinished else { return }
@@ -53,7 +53,7 @@ extension Writer {
       return
     }
     if plan.phase != .copying {
-      // Queries that began before the effect keep its pages out of the file.
+      // Queries that began before the change keep its pages out of the file.
       _ = self.readers.pause(isUrgent: plan.isUrgent)
       self.readers.resume()
     }

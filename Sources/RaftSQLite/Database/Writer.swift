@@ -6,7 +6,7 @@ import Synchronization
 
 /// The open database file with its only writing connection, and a transaction for each batch.
 ///
-/// In format 1, it runs each command in a savepoint. In format 2, ``pages`` applies effects instead.
+/// In format 1, it runs each command in a savepoint. In format 2, ``pages`` applies changes instead.
 final class Writer {
   static let format: UInt64 = 1
   /// "Raft", as the `application_id` in the file's header.
@@ -35,7 +35,7 @@ final class Writer {
   let layer: ChecksumVFS
   let readers: Readers
   private var rules: CommandRules?
-  /// Repeats the commands of the open transaction that had an effect; `false` if one fails now.
+  /// Repeats the commands of the open transaction that have changed something; `false` if one fails now.
   private var repeats: [() -> Bool] = []
   private var committedSum: UInt64 = 0
   private var isChecked = false
@@ -303,7 +303,7 @@ final class Writer {
     if self.checkpoints.isDue { try self.continueCheckpoint() }
   }
 
-  /// Writes parts ahead of the end of their effect, unless the log is about to begin anew.
+  /// Writes parts ahead of the end of their change, unless the log is about to begin anew.
   ///
   /// Until then, no position is committed, and a crash repeats their entries.
   func stage(_ parts: PartsFile, at position: LogID) throws {

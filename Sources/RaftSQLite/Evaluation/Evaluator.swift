@@ -3,7 +3,7 @@ import CSQLite
 import Raft
 import RaftPlatform
 
-/// Runs commands on the leader, each in a transaction of its own, and turns what they write into effects.
+/// Runs commands on the leader, each in a transaction of its own, and turns what they write into changes.
 ///
 /// It never changes the real database. After it has thrown, it must not be used again.
 final class Evaluator {
@@ -53,7 +53,7 @@ final class Evaluator {
 
   var isConnected: Bool { self.open != nil }
 
-  /// Closes the connection until the next command; returns whether effects are pending.
+  /// Closes the connection until the next command; returns whether changes are pending.
   func disconnect() -> Bool {
     self.open = nil
     return self.files.database.hasPendingPages
@@ -156,17 +156,17 @@ final class Evaluator {
       SQLiteError(limit: "the command lacks memory or space: \(failure.message)", cause: .space))
   }
 
-  /// By how many pages the commands since the last effect have shortened the database.
+  /// By how many pages the commands since the last change have shortened the database.
   var droppedPageCount: Int { self.files.database.droppedPageCount }
 
-  /// Returns the effect of the commands since the last call; `nil` if they have written nothing.
-  func takeEffect() throws(StorageError) -> (any Effect)? {
+  /// Returns the change of the commands since the last call; `nil` if they have written nothing.
+  func takeChange() throws(StorageError) -> (any StateChange)? {
     if let budget { self.open?.connection.limitCache(to: budget.cacheBytesShare) }
     guard self.files.database.hasChanges else { return nil }
     let hasAnalyzed = exchange(&self.hasAnalyzed, with: false)
     let isChanged = try self.files.database.hasChangedSchema() || hasAnalyzed
     let statePage = isChanged ? try self.connect().connection.statePage() : nil
-    return try self.files.database.takeEffect(statePage: statePage)
+    return try self.files.database.takeChange(statePage: statePage)
   }
 
   /// The database with all that commands have written, and where its table `_raft_state` is.
@@ -174,7 +174,7 @@ final class Evaluator {
     (self.files.database, try self.connect().connection.statePage())
   }
 
-  /// Notes that an effect has led to this state; `false` if it was not the oldest pending one.
+  /// Notes that a change has led to this state; `false` if it was not the oldest pending one.
   func noteApplied(_ state: PageState) -> Bool { self.files.database.noteApplied(state) }
 }
 #endif

@@ -2,11 +2,11 @@
 import Raft
 import RaftCollections
 
-/// The database file as the leader's commands see it: the applied pages, under those of pending effects.
+/// The database file as the leader's commands see it: the applied pages, under those of pending changes.
 final class PendingDatabase: VirtualFile, PageSource {
-  /// The pages that the commands of one effect have written.
+  /// The pages that the commands of one change have written.
   fileprivate final class Layer {
-    /// The state before the effect, and after it; the latter's checksum is known with the last part.
+    /// The state before the change, and after it; the latter's checksum is known with the last part.
     let old: PageState
     var new: PageState
     /// Where each page is in the file.
@@ -17,7 +17,7 @@ final class PendingDatabase: VirtualFile, PageSource {
       (self.old, self.new, self.file) = (state, state, file)
     }
 
-    /// Returns `false` if the page is as it was before the effect.
+    /// Returns `false` if the page is as it was before the change.
     func read(_ number: Int, into page: Page) throws(StorageError) -> Bool {
       if let offset = self.offsets[number] {
         try self.file.read(into: page.start, count: Page.size, at: offset)
@@ -30,7 +30,7 @@ final class PendingDatabase: VirtualFile, PageSource {
     }
   }
 
-  /// The applied pages, under those of the effects that are on their way into the log.
+  /// The applied pages, under those of the changes that are on their way into the log.
   fileprivate final class Proposed: PageSource {
     let applied: any PageSource
     var layers = Deque<Layer>()
@@ -140,9 +140,9 @@ final class PendingDatabase: VirtualFile, PageSource {
     self.top.file.truncate(to: undo.size)
   }
 
-  // MARK: Effects
+  // MARK: Changes
 
-  /// Whether SQLite has counted a change of the schema since the last effect.
+  /// Whether SQLite's counter of the schema has moved since the last change was taken.
   func hasChangedSchema() throws(StorageError) -> Bool {
     guard try self.top.read(1, into: self.page) else { return false }
     let version = self.page[header: .schemaVersion]
@@ -150,10 +150,10 @@ final class PendingDatabase: VirtualFile, PageSource {
     return version != self.page[header: .schemaVersion]
   }
 
-  /// Returns the effect of the writes since the last one; nothing may be written until its last part is taken.
+  /// Returns the change of the writes since the last one; nothing may be written until its last part is taken.
   ///
   /// - Parameter statePage: Where the table `_raft_state` is now, if the schema has changed.
-  func takeEffect(statePage: Int?) throws(StorageError) -> any Effect {
+  func takeChange(statePage: Int?) throws(StorageError) -> any StateChange {
     if let statePage, statePage != self.top.old.statePage {
       // The former page is now replicated, so it must no longer change with the applied position.
       if self.top.old.statePage <= self.top.new.pageCount {
@@ -165,7 +165,7 @@ final class PendingDatabase: VirtualFile, PageSource {
     return try Changes(of: self, flags: statePage == nil ? [] : .schema)
   }
 
-  /// Drops the oldest pending effect if it has led to this applied state; `false` if it has not.
+  /// Drops the oldest pending change if it has led to this applied state; `false` if it has not.
   func noteApplied(_ state: PageState) -> Bool {
     guard let layer = self.proposed.layers.popFirst() else { return false }
     layer.file.truncate(to: 0)
@@ -174,18 +174,18 @@ final class PendingDatabase: VirtualFile, PageSource {
   }
 
   /// Compares the pages of the top layer with those below, and then begins a new layer.
-  private final class Changes: Effect {
+  private final class Changes: StateChange {
     let admitsCommands = false
     let needsAppliedLog = false
     var space: Int { self.pages.count < 1024 ? 0 : 4 * self.pages.count * Page.size + 16 << 20 }
     private let database: PendingDatabase
-    private let flags: EffectPart.Flags
+    private let flags: ChangePart.Flags
     private let before = Page()
     /// The pages that remain; the next one is last.
     private var pages: [Int]
     private var partCount = 0
 
-    init(of database: PendingDatabase, flags: EffectPart.Flags) throws(StorageError) {
+    init(of database: PendingDatabase, flags: ChangePart.Flags) throws(StorageError) {
       (self.database, self.flags) = (database, flags)
       let (old, new) = (database.top.old, database.top.new)
       // SQLite does not write a new page that it has freed again.
@@ -199,7 +199,7 @@ final class PendingDatabase: VirtualFile, PageSource {
       let (layer, after) = (self.database.top, self.database.page)
       var records: [UInt8] = []
       // Few bytes can change many pages, each of which keeps the machine busy.
-      let rest = self.pages.count - EffectPart.pagesMax
+      let rest = self.pages.count - ChangePart.pagesMax
       while records.count < bytes, self.pages.count > rest, let number = self.pages.popLast() {
         guard layer.new.has(number) else { continue }
         let isOld = layer.old.has(number)
@@ -210,21 +210,21 @@ final class PendingDatabase: VirtualFile, PageSource {
         }
         try self.database.read(number)
         guard
-          EffectPart.appendRecord(
+          ChangePart.appendRecord(
             of: number, from: self.before, to: after, isRequired: !isOld, to: &records)
         else { continue }
         layer.new.checksum &+= after.hash(as: number) &- (isOld ? self.before.hash(as: number) : 0)
       }
       defer { self.partCount += 1 }
       guard self.pages.isEmpty else {
-        return (EffectPart.bytes(self.flags, number: self.partCount, records: records), false)
+        return (ChangePart.bytes(self.flags, number: self.partCount, records: records), false)
       }
       self.database.proposed.layers.append(layer)
       let file = self.database.spare.take() ?? ScratchFile(beside: self.database.path)
       self.database.top = Layer(on: layer.new, in: file)
-      let end = EffectPart.End(checksumBefore: layer.old.checksum, state: layer.new)
+      let end = ChangePart.End(checksumBefore: layer.old.checksum, state: layer.new)
       return (
-        EffectPart.bytes(self.flags, number: self.partCount, end: end, records: records), true
+        ChangePart.bytes(self.flags, number: self.partCount, end: end, records: records), true
       )
     }
   }

@@ -80,7 +80,7 @@ final class ScratchFile: VirtualFile {
     free(exchange(&self.memory, with: (nil, 0)).start)
   }
 
-  /// Keeps room for the copies that a replica makes of an effect: in its log, its parts, and the database
+  /// Keeps room for the copies that a replica makes of a change: in its log, its parts, and the database
   /// with its write-ahead log.
   private func checkRoom(for size: Int) throws(StorageError) {
     guard size > self.checkedSize else { return }

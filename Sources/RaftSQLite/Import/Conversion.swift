@@ -36,7 +36,7 @@ class Conversion {
 }
 
 /// A seal, and when that is applied, the converted state as a base.
-private final class ConversionEffect: Effect {
+private final class ConversionChange: StateChange {
   let admitsCommands = false
   private let store: SQLiteStore
   private var isSealed = false
@@ -49,7 +49,7 @@ private final class ConversionEffect: Effect {
 
   func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool) {
     guard exchange(&self.isSealed, with: true) else {
-      return (EffectPart.bytes([.base, .seal], number: 0), false)
+      return (ChangePart.bytes([.base, .seal], number: 0), false)
     }
     if let failure { throw failure }
     if let base { return try base.nextPart(bytes: bytes) }
@@ -57,29 +57,29 @@ private final class ConversionEffect: Effect {
       guard error.kind == .full else { throw error }
       // Replicas build no snapshot until they know that no database follows.
       self.failure = error
-      return (EffectPart.bytes([.base, .seal], number: 1), false)
+      return (ChangePart.bytes([.base, .seal], number: 1), false)
     }
     return try self.nextPart(bytes: bytes)
   }
 }
 
 extension SQLiteStore: DeferredStore {
-  package var holdsState: Bool { self.effects.status.withLock { $0.baseVersion == nil } }
+  package var holdsState: Bool { self.changes.status.withLock { $0.baseVersion == nil } }
 
   /// `nil` when the database has the state.
   var conversion: Conversion? {
-    get { self.effects.conversion }
+    get { self.changes.conversion }
     set {
-      self.effects.conversion = newValue
-      self.effects.status.withLock { $0.baseVersion = newValue?.version }
+      self.changes.conversion = newValue
+      self.changes.status.withLock { $0.baseVersion = newValue?.version }
     }
   }
 
   // MARK: On the leader
 
-  func beginConversion() -> any Effect {
-    self.effects.status.withLock { $0.takesCommands = false }
-    return WatchedEffect(ConversionEffect(self), self)
+  func beginConversion() -> any StateChange {
+    self.changes.status.withLock { $0.takesCommands = false }
+    return WatchedChange(ConversionChange(self), self)
   }
 
   /// Writes the former state into pending pages; a failure counts as a lack of space, which stops no node.
@@ -108,7 +108,7 @@ extension SQLiteStore: DeferredStore {
   // MARK: On every replica
 
   /// Applies a part of the converted database, whose last one ends the conversion.
-  func apply(_ part: EffectPart, to conversion: Conversion, in context: ApplyContext) throws {
+  func apply(_ part: ChangePart, to conversion: Conversion, in context: ApplyContext) throws {
     if part.flags.contains(.seal), part.number > 0 { return try self.dropConvertedCopy() }
     try self.guarded {
       if part.flags.contains(.seal) {
@@ -121,7 +121,7 @@ extension SQLiteStore: DeferredStore {
       try self.files.replaceFile(at: self.path + Self.notesSuffix, with: [])
       try self.files.rename(self.path + BaseImage.suffix, to: self.path + Self.nextSuffix)
       try self.installNext()
-      (self.conversion, self.effects.formerNotes) = (nil, conversion.notes.flatMap(\.bytes))
+      (self.conversion, self.changes.formerNotes) = (nil, conversion.notes.flatMap(\.bytes))
       try self.connect()
       self.logger.log(.info, "the state is in SQLite now", [:])
     }
@@ -138,9 +138,9 @@ extension SQLiteStore: DeferredStore {
     try self.dropConvertedCopy()
     guard let conversion, !exchange(&conversion.isSkipped, with: true) else { return }
     let reason = SQLiteError.formerState.message
-    self.effects.status.withLock { $0.obstacle = reason }
+    self.changes.status.withLock { $0.obstacle = reason }
     self.logger.log(.warning, "this server serves no queries", ["reason": reason])
-    self.effects.observer.withLock { $0 }()
+    self.changes.observer.withLock { $0 }()
   }
 }
 

@@ -136,8 +136,8 @@ where Former.Command: SQLiteCommand, Former.Response == Former.Command.Output {
   }
 }
 
-extension ConvertingMachine: EffectMachine, ResponseCoding {
-  package var effects: (any EffectStore)? { self.sqlite.effects }
+extension ConvertingMachine: ChangeMachine, ResponseCoding {
+  package var changes: (any ChangeStore)? { self.sqlite.changes }
   package static var responseCoder: Any? { SQLiteMachine<Command>.responseCoder }
 }
 

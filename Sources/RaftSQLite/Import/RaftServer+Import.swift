@@ -40,11 +40,11 @@ extension RaftServer {
       do throws(ClusterError) {
         if !self.node.isLeader { try await self.transferLeadership(to: self.node.id) }
         try await self.forwarding.replaceState { () throws(StorageError) in
-          let effect = try store.replacement(by: copy, onlyIfEmpty: !replacing) {
+          let change = try store.replacement(by: copy, onlyIfEmpty: !replacing) {
             progress(0.5 + $0 / 2)
           }
-          isKept.withLock { $0 = effect == nil }
-          return effect
+          isKept.withLock { $0 = change == nil }
+          return change
         }
         return isKept.withLock { !$0 }
       } catch {
@@ -73,7 +73,7 @@ extension DatabaseImport {
 extension SQLiteStore {
   fileprivate func replacement(
     by copy: DatabaseImport, onlyIfEmpty: Bool, progress: @escaping (Double) -> Void
-  ) throws(StorageError) -> (any Effect)? {
+  ) throws(StorageError) -> (any StateChange)? {
     if onlyIfEmpty, try self.use({ try $0.connection.hasTables() }) { return nil }
     try self.checkRoom(forBaseOf: copy.pageCount * Page.size)
     return try BaseCopy(of: copy, progress: progress) { copy.statePage }

@@ -2,11 +2,11 @@
 import Raft
 import RaftConcurrency
 
-/// A large effect that keeps a database busy, which is no sign of a fault.
+/// A large change that keeps a database busy, which is no sign of a fault.
 final class LongWork: Sendable {
   /// After this time, the disk may as well hang.
   private static let limit = Duration.seconds(120)
-  /// An effect that drops more pages is large, since they are cut off the file, and may have to be read.
+  /// A change that drops more pages is large, since they are cut off the file, and may have to be read.
   static let droppedPagesMin = 256
 
   private let state = Guarded<(since: ContinuousClock.Instant, threads: ThreadPool?)?>(nil)

@@ -54,7 +54,7 @@ extension SQLiteCommand {
   public static var version: Int { 1 }
   /// No field was removed.
   public static var retiredFields: Set<String> { [] }
-  /// Commands keep the effect that they have in release 0.3.0.
+  /// Commands keep the meaning that they have in release 0.3.0.
   public static var sqlCorrectionsVersion: Int? { nil }
   /// The state has always been in SQLite.
   public static var conversionVersion: Int? { nil }
@@ -220,13 +220,13 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   }
 }
 
-extension SQLiteMachine: EffectMachine {
-  package var effects: (any EffectStore)? {
-    // Without effects no conversion can arrive, and each replica runs the commands.
+extension SQLiteMachine: ChangeMachine {
+  package var changes: (any ChangeStore)? {
+    // Without changes no conversion can arrive, and each replica runs the commands.
     if Command.conversionVersion != nil, self.store.conversion == nil {
       self.store.conversion = Conversion()
     }
-    return SQLiteEffects<Command>(self.store)
+    return SQLiteChanges<Command>(self.store)
   }
 }
 

@@ -6,20 +6,20 @@ import RaftFiles
 
 // On a host, a database sleeps while it is idle, or its slot is needed. Going to sleep is a checkpoint
 // and the end of the last connection, and waking only opens one, so a crash at any point of either leaves
-// files that `open` accepts. Pending effects and frozen states outlast the sleep, and small effects
+// files that `open` accepts. Pending changes and frozen states outlast the sleep, and small changes
 // need not end it.
 extension SQLiteStore: SleepingStore {
   /// What is known of a sleeping database.
   struct Summary {
     let position: LogID?
     let digest: UInt64
-    let takesEffects: Bool
+    let takesChanges: Bool
     let byteCount: UInt64
     /// `false` if a reader in another process has kept pages in the write-ahead log.
     let isSynced: Bool
     let hasParts: Bool
     let erasesDeletedRows: Bool
-    /// `nil` unless commands can run and effects be applied in the sleep.
+    /// `nil` unless commands can run and changes be applied in the sleep.
     let pages: SleepingPages?
     /// The end of later batches, which have changed no page of the file.
     var postponed: (position: LogID, notes: [UInt8])?
@@ -30,7 +30,7 @@ extension SQLiteStore: SleepingStore {
 
   /// A running command keeps the slot, and its thread may change the evaluator.
   package var isAwake: Bool {
-    self.writer != nil || self.effects.loan != nil || self.effects.evaluator?.isConnected == true
+    self.writer != nil || self.changes.loan != nil || self.changes.evaluator?.isConnected == true
   }
 
   package var isSeldomNeeded: Bool { self.writer != nil && self.wakeCount < 3 }
@@ -45,7 +45,7 @@ extension SQLiteStore: SleepingStore {
   package var isBusy: Bool { self.longWork.isRunning }
 
   package var hasLongCommand: Bool {
-    self.effects.loan != nil || self.isWritingLargeChange
+    self.changes.loan != nil || self.isWritingLargeChange
   }
 
   package var isWritingLargeChange: Bool {
@@ -57,7 +57,7 @@ extension SQLiteStore: SleepingStore {
   }
 
   /// Whether the database is in format 2; `nil` while it is closed.
-  var takesEffects: Bool? { self.writer.map { $0.pages != nil } ?? self.asleep?.takesEffects }
+  var takesChanges: Bool? { self.writer.map { $0.pages != nil } ?? self.asleep?.takesChanges }
 
   package func join(_ account: DatabaseAccount) {
     self.account = account
@@ -69,38 +69,38 @@ extension SQLiteStore: SleepingStore {
 
   package func fallAsleep() {
     guard !self.hasLongCommand else { return }
-    if self.effects.evaluator?.disconnect() != true { self.effects.evaluator = nil }
+    if self.changes.evaluator?.disconnect() != true { self.changes.evaluator = nil }
     // Closing a file without a name would destroy it.
     guard self.writer?.isInTransaction == false, self.lostPath == nil, self.readers.fallAsleep()
     else { return }
     let summary = try? self.use { writer in
-      try self.effects.parts?.sync()
+      try self.changes.parts?.sync()
       let isSynced = try writer.prepareToClose()
-      let hasParts = self.effects.parts?.content != nil
+      let hasParts = self.changes.parts?.content != nil
       let mayDefer = self.account != nil && isSynced && !hasParts && !writer.erasesDeletedRows
       return Summary(
-        position: writer.position, digest: writer.digest, takesEffects: writer.pages != nil,
+        position: writer.position, digest: writer.digest, takesChanges: writer.pages != nil,
         byteCount: self.byteCount, isSynced: isSynced, hasParts: hasParts,
         erasesDeletedRows: writer.erasesDeletedRows,
         pages: mayDefer ? writer.pages.map { SleepingPages(in: $0.state, self.layer.repair) } : nil)
     }
     // After an error the node stops, and closes the database.
     guard let summary else { return }
-    if self.effects.image?.offset ?? 0 <= Self.droppedImageMax { self.effects.image = nil }
-    (self.asleep, self.writer, self.effects.parts) = (summary, nil, nil)
+    if self.changes.image?.offset ?? 0 <= Self.droppedImageMax { self.changes.image = nil }
+    (self.asleep, self.writer, self.changes.parts) = (summary, nil, nil)
     self.layer.forgetLog()
     self.closeFileIfUnused()
   }
 
   /// Ends a batch without waking the database, if that is possible; a crash only repeats the batch.
   func postponeCommit(through position: LogID, notes: [UInt8]) -> Bool {
-    guard let asleep, asleep.takesEffects, !asleep.hasParts else { return false }
+    guard let asleep, asleep.takesChanges, !asleep.hasParts else { return false }
     self.asleep?.postponed = (position, notes.isEmpty ? asleep.postponed?.notes ?? [] : notes)
     return true
   }
 
-  /// Applies a small effect without waking the database, if that is possible.
-  func applyAsleep(_ part: EffectPart, at position: LogID) -> Bool {
+  /// Applies a small change without waking the database, if that is possible.
+  func applyAsleep(_ part: ChangePart, at position: LogID) -> Bool {
     guard let account, let pages = self.asleep?.pages, !self.hasFailed, part.flags == .last,
       part.number == 0, let end = part.end
     else { return false }

@@ -3,18 +3,18 @@ import CSQLite
 package import Raft
 import RaftFiles
 
-// A snapshot is the database file, followed by the parts of an effect that is not complete.
+// A snapshot is the database file, followed by the parts of a change that is not complete.
 extension SQLiteStore {
   /// The database file as it is now.
   package func freeze() throws(StorageError) -> any FrozenState {
     let frozen = try self.use { writer in
-      try self.effects.parts?.sync()
+      try self.changes.parts?.sync()
       let isCopied = try writer.checkpoint(isUrgent: false)
       guard let file else { throw StorageError.storeClosed }
       let page = Page()
       try writer.log.read(1, into: page)
       let frozen = FrozenFile(
-        file, pageCount: page[header: .pageCount], followedBy: self.effects.parts?.content,
+        file, pageCount: page[header: .pageCount], followedBy: self.changes.parts?.content,
         at: self.path, repair: self.layer.repair
       ) { [weak self] in
         self?.fail($0)

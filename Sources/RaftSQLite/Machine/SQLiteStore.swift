@@ -26,7 +26,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   let readers: Readers
   let extensions: SQLExtensions
   let logger: NodeLogger
-  let effects = EffectState()
+  let changes = ChangeState()
   let longWork = LongWork()
   private let health = Guarded(Health())
   /// Only whoever has the node's machine uses these two; both are `nil` while the database is closed.
@@ -73,7 +73,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value {
-    if let obstacle = self.effects.status.withLock({ $0.obstacle }) {
+    if let obstacle = self.changes.status.withLock({ $0.obstacle }) {
       throw ClusterError(.unavailable, obstacle)
     }
     do { return try await self.readers.query(within: limit, body) } catch let error as StorageError
@@ -156,7 +156,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       try self.files.syncDirectory(FilePath.parent(of: self.path))
       self.discardPending()
       let isNew = try writer.pages == nil && writer.digest == 0 && !writer.connection.hasTables()
-      self.effects.status.withLock { $0.isNew = isNew }
+      self.changes.status.withLock { $0.isNew = isNew }
       try self.checkSchema()
       self.readers.reject(with: nil)
       // The log of an earlier process may not be synced.
@@ -193,18 +193,18 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     {
       throw StorageError.corruption(self.path, "its rows contradict their checksum")
     }
-    self.effects.parts = try PartsFile(beside: self.path, at: writer.position)
+    self.changes.parts = try PartsFile(beside: self.path, at: writer.position)
     return writer
   }
 
   private func disconnect() {
-    self.effects.loan?.cancel()
+    self.changes.loan?.cancel()
     self.readers.disconnect()
     self.layer.closeFrozenFiles()
     self.layer.repair.close()
     self.longWork.end()
     self.releaseDeferredPages()
-    (self.writer, self.effects.parts, self.effects.image, self.asleep) = (nil, nil, nil, nil)
+    (self.writer, self.changes.parts, self.changes.image, self.asleep) = (nil, nil, nil, nil)
     self.discardPending()
     // Closing any descriptor of the file releases the locks of all connections.
     self.closeFile()
@@ -231,7 +231,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// Closes the database; unless a batch is unfinished, the file alone then has the whole state.
   public func close() {
-    self.effects.loan?.cancel()
+    self.changes.loan?.cancel()
     self.readers.reject(with: .storeClosed)
     self.readers.disconnect()
     // A worker that was given up may no longer own the directory.
@@ -305,14 +305,14 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     _ context: ApplyContext, workLimit: Int, _ body: @escaping (SQLiteDatabase) throws -> Output
   ) throws(StorageError) -> Result<Output, SQLiteError> {
     // A running command has the buffer of the actions.
-    self.effects.loan?.cancel()
+    self.changes.loan?.cancel()
     return try self.use { writer in
       guard writer.pages == nil else { return .failure(.commandInLog) }
-      self.effects.status.withLock { $0.isNew = false }
+      self.changes.status.withLock { $0.isNew = false }
       defer { self.readers.noteOpenBatch() }
-      try self.effects.parts?.breakSeal(at: context.logID)
+      try self.changes.parts?.breakSeal(at: context.logID)
       // A command may commit the batch.
-      try self.effects.parts?.sync()
+      try self.changes.parts?.sync()
       return try writer.perform(context, workLimit: workLimit, body)
     }
   }
@@ -344,7 +344,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
     // The buffer is empty beside parts, and after a change of the schema.
     try self.use(keepingBuffer: true) { writer in
-      try self.effects.parts?.sync()
+      try self.changes.parts?.sync()
       writer.position = position
       if let budget = self.account?.budget { writer.limitLog(to: budget.logBytesShare) }
       if writer.log.suspendedCount > 0 {
@@ -352,10 +352,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       } else {
         try writer.commit(notes: notes)
       }
-      if let leadership = self.effects.parts?.leadership, leadership != position.leader {
+      if let leadership = self.changes.parts?.leadership, leadership != position.leader {
         try self.removeParts(after: position)
       }
-      if exchange(&self.effects.hasChangedSchema, with: false) { try self.checkSchema() }
+      if exchange(&self.changes.hasChangedSchema, with: false) { try self.checkSchema() }
     }
     self.scheduleUpkeep()
   }
@@ -368,7 +368,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     // The node would purge the entries from which a start could rebuild it.
     if let path = self.lostPath { throw .lostFile(path) }
     // A host marks idle groups to compact its log, which need not wake them.
-    if let asleep, asleep.isSynced, asleep.takesEffects, asleep.postponed == nil,
+    if let asleep, asleep.isSynced, asleep.takesChanges, asleep.postponed == nil,
       !self.files.lacks(self.path)
     {
       return try self.guarded { if let index { try self.discardFormerNotes(through: index) } }

@@ -16,7 +16,7 @@ public enum SQLValue: Hashable, Sendable {
 extension SQLValue {
   /// Whether conversions change values as release 0.3.0 did, instead of rejecting them.
   ///
-  /// A command that every replica runs must have the same effect on that release and on this one.
+  /// A command that every replica runs must have the same result on that release and on this one.
   @TaskLocal static var isLenient = false
 
   /// Stands for a value that SQLite cannot store; unlike a flag, it survives being passed on.

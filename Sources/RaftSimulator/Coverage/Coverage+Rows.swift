@@ -33,10 +33,10 @@ extension Coverage {
       self.minimums[.effects] = ofCluster.map { _ in 0 }
     }
 
-    /// A line that only runs with effects have.
-    init(_ name: String, _ path: any WritableKeyPath<Coverage, Int> & Sendable, ofEffects: Int) {
+    /// A line that only runs with changes have.
+    init(_ name: String, _ path: any WritableKeyPath<Coverage, Int> & Sendable, ofChanges: Int) {
       (self.name, self.path) = (name, path)
-      self.minimums[.effects] = ofEffects
+      self.minimums[.effects] = ofChanges
     }
 
     /// A line that only runs with corruption have.
@@ -108,10 +108,10 @@ extension Coverage {
     Row("events delivered", \.eventsDelivered, ofCoordination: nil, ofCluster: 1000),
     Row("subscribers resumed elsewhere", \.subscribersResumed, ofCoordination: nil, ofCluster: 20),
     Row("subscribers too far behind", \.eventGaps, ofCoordination: nil, ofCluster: 5),
-    Row("effects computed", \.effectsComputed, ofEffects: 5000),
-    Row("effects behind others in flight", \.effectsOverlapped, ofEffects: 1000),
-    Row("pending effects discarded", \.effectsDiscarded, ofEffects: 200),
-    Row("restores between parts", \.restoresBetweenParts, ofEffects: 20),
+    Row("effects computed", \.changesComputed, ofChanges: 5000),
+    Row("effects behind others in flight", \.changesOverlapped, ofChanges: 1000),
+    Row("pending effects discarded", \.changesDiscarded, ofChanges: 200),
+    Row("restores between parts", \.restoresBetweenParts, ofChanges: 20),
     Row("entries corrupted", \.entriesCorrupted, ofRepairs: 5000),
     Row("last copies kept", \.lastCopiesKept, ofRepairs: 1000),
     Row("gaps fetched at a start", \.gapsFetchedAtStart, ofRepairs: 500),

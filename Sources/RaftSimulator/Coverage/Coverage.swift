@@ -106,13 +106,13 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var longPartitions = 0
   /// Runs whose calls were too many for the linearizability checker to decide.
   public internal(set) var undecidedHistories = 0
-  /// Effects that a leader computed.
-  var effectsComputed = 0
+  /// Changes that a leader computed.
+  var changesComputed = 0
   /// Those that it computed while earlier ones were not applied yet.
-  var effectsOverlapped = 0
-  /// Times at which it discarded effects that were not applied.
-  var effectsDiscarded = 0
-  /// Restored snapshots that had some parts of an effect.
+  var changesOverlapped = 0
+  /// Times at which it discarded changes that were not applied.
+  var changesDiscarded = 0
+  /// Restored snapshots that had some parts of a change.
   var restoresBetweenParts = 0
   /// Timers that fired.
   var timersFired = 0

@@ -24,7 +24,7 @@ struct ContradictionFinder {
   func first() -> Contradiction? {
     let required = self.history.steps.prefix(self.history.requiredCount)
     for step in required {
-      if case .misjudge = step.effect { return .mismatchWithoutReason(step.id) }
+      if case .misjudge = step.kind { return .mismatchWithoutReason(step.id) }
       if let found = self.unwritten(step) { return found }
     }
     return self.swappedTwice(required) ?? self.versionReused(required)
@@ -53,7 +53,7 @@ struct ContradictionFinder {
   private func swappedTwice(_ steps: ArraySlice<KeyHistory.Step>) -> Contradiction? {
     var swaps: [ClientOperation.Expectation: ClientOperation.ID] = [:]
     for step in steps {
-      guard case .swap(let expectation, _) = step.effect else { continue }
+      guard case .swap(let expectation, _) = step.kind else { continue }
       if case .value(.some(let value)) = expectation, self.writers[value]?.count ?? 0 > 1 {
         continue
       }
@@ -80,7 +80,7 @@ struct ContradictionFinder {
     typealias Sighting = (version: UInt64, isChange: Bool, step: KeyHistory.Step)
     let sightings = steps.compactMap { step -> Sighting? in
       if let version = step.version { return (version, true, step) }
-      guard case .observe(let found) = step.effect, let version = found.version else { return nil }
+      guard case .observe(let found) = step.kind, let version = found.version else { return nil }
       return (version, false, step)
     }
     let byEnd = sightings.sorted { ($0.step.deadline ?? 0) < ($1.step.deadline ?? 0) }

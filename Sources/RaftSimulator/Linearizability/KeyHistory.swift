@@ -8,7 +8,7 @@ struct KeyHistory {
   /// One operation.
   struct Step {
     /// What it does to the register.
-    enum Effect: Hashable {
+    enum Kind: Hashable {
       /// It holds what was found, and stays as it is.
       case observe(RegisterState)
       /// It holds what the compare-and-set expects, and stays as it is: this cannot be.
@@ -20,7 +20,7 @@ struct KeyHistory {
     }
 
     let id: ClientOperation.ID
-    let effect: Effect
+    let kind: Kind
     /// The event that asked.
     let invoked: Int
     /// Twice the event by which it must have taken effect, plus one if that is its own end;
@@ -33,7 +33,7 @@ struct KeyHistory {
 
     /// The value that a change leaves behind; `nil` for an observation.
     var written: UInt64? {
-      switch self.effect {
+      switch self.kind {
       case .observe, .misjudge: nil
       case .write(let value), .swap(_, let value): value
       }
@@ -65,19 +65,19 @@ struct KeyHistory {
     case .succeeded(let reported): response = reported
     case .pending, .unknown: response = nil
     }
-    let effect: Step.Effect
+    let kind: Step.Kind
     var version: UInt64?
     switch (operation.action, response) {
     case (.compareAndSet(let expectation, _), .mismatched(let found)):
-      effect = expectation.holds(in: found) ? .misjudge(found) : .observe(found)
-    case (_, .read(let found)), (_, .mismatched(let found)): effect = .observe(found)
+      kind = expectation.holds(in: found) ? .misjudge(found) : .observe(found)
+    case (_, .read(let found)), (_, .mismatched(let found)): kind = .observe(found)
     case (.read, _): return nil
-    case (.write(let value), _): effect = .write(value)
-    case (.compareAndSet(let expectation, let value), _): effect = .swap(expectation, value)
+    case (.write(let value), _): kind = .write(value)
+    case (.compareAndSet(let expectation, let value), _): kind = .swap(expectation, value)
     }
     if case .written(let reported) = response { version = reported }
     return Step(
-      id: operation.id, effect: effect, invoked: operation.invocation,
+      id: operation.id, kind: kind, invoked: operation.invocation,
       deadline: response == nil ? nil : operation.end.map { 2 * $0 + 1 },
       isRequired: response != nil,
       version: version)
@@ -110,7 +110,7 @@ struct KeyHistory {
     var waiting = self.steps.filter { !$0.isRequired }
     var toVisit = self.steps.filter(\.isRequired)
     while let step = toVisit.popLast() {
-      if case .swap(.version(let version), _) = step.effect, version > 0,
+      if case .swap(.version(let version), _) = step.kind, version > 0,
         states.value(of: version) == nil
       {
         return  // This version may belong to any of them.
@@ -133,7 +133,7 @@ struct KnownVersions {
   /// Collects what the responses of these steps show.
   init(in steps: [KeyHistory.Step]) {
     for step in steps where step.isRequired {
-      if case .observe(let found) = step.effect, let value = found.value {
+      if case .observe(let found) = step.kind, let value = found.value {
         found.version.map { self.values[$0] = value }
       } else if let version = step.version, let value = step.written {
         self.values[version] = value
@@ -148,7 +148,7 @@ struct KnownVersions {
 
   /// What the register held right before a step for certain; `nil` if that is not known.
   func stateBefore(_ step: KeyHistory.Step) -> RegisterState? {
-    switch step.effect {
+    switch step.kind {
     case .observe(let found), .misjudge(let found): found
     case .write: nil
     case .swap(.value(let value), _): RegisterState(value: value)

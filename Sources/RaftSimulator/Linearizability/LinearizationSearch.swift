@@ -99,7 +99,7 @@ struct LinearizationSearch {
     while cursor != 0, !self.nodes[cursor].isDeadline {
       self.effort += 1
       let step = self.history.steps[self.nodes[cursor].step]
-      if case .observe = step.effect, self.register.after(step) == self.register {
+      if case .observe = step.kind, self.register.after(step) == self.register {
         self.linearize(cursor, leaving: self.register, isForced: true)
         return true
       }

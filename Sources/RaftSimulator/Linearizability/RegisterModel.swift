@@ -10,7 +10,7 @@ struct RegisterModel: Hashable {
   /// The register after a step, or `nil` if the step cannot come next.
   func after(_ step: KeyHistory.Step) -> RegisterModel? {
     var next = self
-    switch step.effect {
+    switch step.kind {
     case .observe(let found):
       guard found.value == self.value else { return nil }
       if let version = found.version {

@@ -65,7 +65,7 @@ struct ClusterRunTests {
       for seed: UInt64 in 1...5 {
         met.add(Self.run(seed, .chaos, steps: 20_000, kind: .effects).coverage)
       }
-      #expect(met.effectsComputed > 200 && met.effectsOverlapped > 100 && met.effectsDiscarded > 5)
+      #expect(met.changesComputed > 200 && met.changesOverlapped > 100 && met.changesDiscarded > 5)
       // This one applies the extension of a lease inline.
       #expect(Self.run(46, .chaos, steps: 10_000, kind: .effects).violation == nil)
       #expect(

@@ -12,8 +12,8 @@ enum CommandText {
     _ payload: ArraySlice<UInt8>, byteLimit: Int, other: (ArraySlice<UInt8>) -> String
   ) -> String? {
     var wrapper = PayloadReader(payload)
-    if wrapper.isEnvelope, EffectEntry.isNext(in: wrapper) {
-      return Self.effect(&wrapper, other)
+    if wrapper.isEnvelope, ChangeEntry.isNext(in: wrapper) {
+      return Self.change(&wrapper, other)
     }
     if wrapper.isEnvelope, let envelope = try? WriteEnvelope(from: &wrapper) {
       // Envelopes are not nested, however the command begins.
@@ -34,10 +34,10 @@ enum CommandText {
     return Self.unwrapped(payload, byteLimit, other)
   }
 
-  private static func effect(_ reader: inout PayloadReader, _ other: (ArraySlice<UInt8>) -> String)
+  private static func change(_ reader: inout PayloadReader, _ other: (ArraySlice<UInt8>) -> String)
     -> String?
   {
-    guard let entry = try? EffectEntry(from: &reader) else {
+    guard let entry = try? ChangeEntry(from: &reader) else {
       return reader.isAtEnd ? "placeholder of a write in the next effect" : nil
     }
     let keys = entry.writes.compactMap(\.envelope.key).map {

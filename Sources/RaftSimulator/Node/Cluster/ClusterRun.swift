@@ -27,7 +27,7 @@ final class ClusterRun: @unchecked Sendable {
 
   private var world: NodeWorld { self.simulation.world }
   private var cluster: NodeCluster { self.simulation.cluster }
-  /// Whether faults aim at the formation; runs with effects spend their steps on writes instead.
+  /// Whether faults aim at the formation; runs with changes spend their steps on writes instead.
   private var hasFaults: Bool {
     self.world.isChaotic && self.world.scenario.profile != .calm
       && self.world.scenario.kind == .cluster
@@ -90,7 +90,7 @@ final class ClusterRun: @unchecked Sendable {
 
   /// Causes a fault that differs from its form in other runs; returns `false` for the rest.
   private func inject(_ fault: NodeFault, at server: NodeServer) -> Bool {
-    if self.world.scenario.kind == .effects, self.cluster.injectEffectFault(at: server) {
+    if self.world.scenario.kind == .effects, self.cluster.injectChangeFault(at: server) {
       return true
     }
     // A bootstrap needs all peers at once, which the full rate of faults would rarely allow.

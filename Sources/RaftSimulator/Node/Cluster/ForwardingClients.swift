@@ -18,7 +18,7 @@ final class ForwardingClients: @unchecked Sendable {
 
   static let lock = "job"
   private var world: NodeWorld { self.simulation.world }
-  private var hasEffects: Bool { self.world.scenario.kind == .effects }
+  private var hasChanges: Bool { self.world.scenario.kind == .effects }
 
   init(_ simulation: NodeRun) {
     self.simulation = simulation
@@ -41,14 +41,14 @@ final class ForwardingClients: @unchecked Sendable {
   private func run(_ client: Int) async {
     for number in stride(from: client, to: .max, by: self.world.profile.clientCount) {
       var random = Random(seed: self.world.scenario.seed, .request, number)
-      await self.world.sleep(for: random.draw(0...(self.hasEffects ? 50 : 100) * milliseconds))
+      await self.world.sleep(for: random.draw(0...(self.hasChanges ? 50 : 100) * milliseconds))
       guard !self.shallEnd else { return }
       if self.world.isChaotic {
         self.world.pieces[.request] = max(self.world.pieces[.request], number)
         guard self.world.scenario.requests.admits(number) else { continue }
       }
       guard let process = self.server(&random) else { continue }
-      switch random.below(self.hasEffects ? 13 : 10) {
+      switch random.below(self.hasChanges ? 13 : 10) {
       case 10, 11: await self.writeAtLeader(by: client, count: random.number(in: 1...3))
       case 12: await self.writeUnderLock(by: client, at: process, seed: random.next())
       case 0..<4:
@@ -80,7 +80,7 @@ final class ForwardingClients: @unchecked Sendable {
       self.world.coverage.permitsHeld += 1
       self.tokens.append(token)
       await self.write(by: client, at: process, token: token, seed: seed)
-      guard self.hasEffects else { return }
+      guard self.hasChanges else { return }
       // This one reaches the leader at about the time of the release.
       self.spawn {
         await self.world.sleep(for: self.world.draw(0...5 * milliseconds))
@@ -175,7 +175,7 @@ final class ForwardingClients: @unchecked Sendable {
         isUncertain = isUncertain || error.mayHaveTakenEffect
         switch error.kind {
         case .unavailable, .overloaded, .tooLarge, .outcomeUnknown: break
-        case .storageFull where self.hasEffects: break
+        case .storageFull where self.hasChanges: break
         case .lockLost where token != nil && response == nil: self.world.coverage.tokensRefused += 1
         default: self.world.fail(.clientOracle, "\(command) at node \(process.host.id): \(error)")
         }

@@ -3,7 +3,7 @@ import RaftCoordination
 import RaftSessions
 
 /// A command that took effect, where and when.
-struct CoordinationEffect {
+struct CoordinationOutcome {
   let command: Coordination.Command
   let response: Coordination.Response
   let context: ApplyContext
@@ -46,11 +46,11 @@ final class CoordinationRecord: @unchecked Sendable {
     self.last = index
     self.responses[index] = response
     self.state = state
-    let effect = try self.once.applied(command, response, in: context, leaving: state)
-    guard let effect else { return }
-    try self.permits.applied(effect, leaving: state)
-    try self.tokens.applied(effect, leaving: state)
-    self.changes.applied(effect)
+    let outcome = try self.once.applied(command, response, in: context, leaving: state)
+    guard let outcome else { return }
+    try self.permits.applied(outcome, leaving: state)
+    try self.tokens.applied(outcome, leaving: state)
+    self.changes.applied(outcome)
   }
 
   /// The run is over, and all clients have their responses.

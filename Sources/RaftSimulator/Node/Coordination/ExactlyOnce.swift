@@ -29,7 +29,7 @@ struct ExactlyOnce {
   private var expected: any CoordinationMachine
   private var responses: [Position: Response] = [:]
   /// The responses of the commands of sessions that took effect.
-  private var effects: [Command: [Response]] = [:]
+  private var results: [Command: [Response]] = [:]
   private var calls: [(command: Command, outcome: Outcome)] = []
 
   /// Begins with a machine in its first state.
@@ -41,11 +41,11 @@ struct ExactlyOnce {
   mutating func applied(
     _ command: SessionCommand<Command>, _ response: SessionResponse<Response>,
     in context: ApplyContext, leaving state: Coordination
-  ) throws(Finding) -> CoordinationEffect? {
-    var effect: CoordinationEffect?
+  ) throws(Finding) -> CoordinationOutcome? {
+    var outcome: CoordinationOutcome?
     switch (command, response) {
     case (.plain(let command), .done(let response)):
-      effect = CoordinationEffect(command: command, response: response, context: context)
+      outcome = CoordinationOutcome(command: command, response: response, context: context)
     case (.once(let command, let position), .done(let response)):
       let position = Position(session: position.session, serial: position.serial)
       if let first = self.responses[position] {
@@ -57,26 +57,26 @@ struct ExactlyOnce {
         }
       } else {
         self.responses[position] = response
-        self.effects[command, default: []].append(response)
-        effect = CoordinationEffect(command: command, response: response, context: context)
+        self.results[command, default: []].append(response)
+        outcome = CoordinationOutcome(command: command, response: response, context: context)
       }
     case (.open, .opened), (.close, .closed), (.open, .refused), (.once, .refused): break
     default: throw Self.broken(command, "gets the response \(ValueFormatter.of(response))")
     }
-    if let effect {
-      let alone = try? self.expected.apply(.plain(effect.command), in: context)
-      guard case .done(effect.response) = alone else {
+    if let outcome {
+      let alone = try? self.expected.apply(.plain(outcome.command), in: context)
+      guard case .done(outcome.response) = alone else {
         throw Self.broken(
-          effect.command,
-          "gets \(ValueFormatter.of(effect.response)), but without a session "
+          outcome.command,
+          "gets \(ValueFormatter.of(outcome.response)), but without a session "
             + ValueFormatter.of(alone as Any))
       }
     }
     let expected = self.expected.machine
     guard state.revision == expected.revision, state.claimCount == expected.claimCount else {
-      throw Self.broken(command, effect == nil ? "takes effect again" : "has no effect")
+      throw Self.broken(command, outcome == nil ? "takes effect again" : "has no effect")
     }
-    return effect
+    return outcome
   }
 
   /// A client has a response, or has given up.
@@ -89,7 +89,7 @@ struct ExactlyOnce {
     guard Self.bytes(of: state) == Self.bytes(of: self.expected.machine) else {
       throw Finding(.exactlyOnce, "the state is not that of all commands, each applied once")
     }
-    var left = self.effects
+    var left = self.results
     for case (let command, .responded(let response)) in self.calls {
       guard let position = left[command]?.firstIndex(of: response) else {
         throw Self.broken(

@@ -19,7 +19,7 @@ struct FencingTokens {
 
   /// A command took effect: looks at whom it gave a name, and at what it says of that.
   mutating func applied(
-    _ effect: CoordinationEffect, leaving state: Coordination
+    _ outcome: CoordinationOutcome, leaving state: Coordination
   ) throws(Finding) {
     for name in CoordinatingClient.names {
       var grants = self.names[name, default: Name()]
@@ -35,8 +35,8 @@ struct FencingTokens {
       }
       self.names[name] = grants
     }
-    guard case .holds(let claim, let token) = effect.response else { return }
-    let granted = self.names[effect.command.name ?? ""]?.granted[claim]
+    guard case .holds(let claim, let token) = outcome.response else { return }
+    let granted = self.names[outcome.command.name ?? ""]?.granted[claim]
     guard granted != token else { return }
     throw Finding(
       .fencingTokens, "claim \(claim) is told token \(token) and has \(granted ?? 0)")

@@ -25,10 +25,10 @@ struct HeldPermits {
 
   /// A command took effect.
   mutating func applied(
-    _ effect: CoordinationEffect, leaving state: Coordination
+    _ outcome: CoordinationOutcome, leaving state: Coordination
   ) throws(Finding) {
-    let now = effect.context.timestamp.nanoseconds
-    switch (effect.command, effect.response) {
+    let now = outcome.context.timestamp.nanoseconds
+    switch (outcome.command, outcome.response) {
     case (.acquire(let request), .holds(let claim, _)):
       self.change(request.name, permits: request.permits) {
         $0.promises[claim] = now + Self.nanoseconds(request.lease)
@@ -46,7 +46,7 @@ struct HeldPermits {
     for position in self.names.indices {
       self.names[position].promises = self.names[position].promises.filter { $0.value > now }
       let name = self.names[position]
-      let shown = state.holders(of: name.name, at: effect.context.timestamp).map(\.claim)
+      let shown = state.holders(of: name.name, at: outcome.context.timestamp).map(\.claim)
       let holders = Set(shown).union(name.promises.keys)
       guard holders.count > name.permits else { continue }
       throw Finding(

@@ -30,8 +30,8 @@ struct WatchedChanges {
   private var count = 0
 
   /// A command took effect.
-  mutating func applied(_ effect: CoordinationEffect) {
-    guard case .commit(let transaction) = effect.command, case .committed = effect.response
+  mutating func applied(_ outcome: CoordinationOutcome) {
+    guard case .commit(let transaction) = outcome.command, case .committed = outcome.response
     else { return }
     var changes: [Coordination.Change] = []
     for change in transaction.changes {
@@ -43,7 +43,7 @@ struct WatchedChanges {
     guard !changes.isEmpty else { return }
     self.transactions.append(
       Transaction(
-        revision: effect.context.logID.index.rawValue, changes: changes, before: self.count))
+        revision: outcome.context.logID.index.rawValue, changes: changes, before: self.count))
     self.count += changes.count
   }
 

@@ -71,7 +71,7 @@ final class NodeCluster: @unchecked Sendable {
     self.repairs?.allowRepairs(of: process, by: transport)
     if self.world.scenario.kind.formsCluster {
       process.server = SimulatedServer(node, transport: transport)
-      server.effects?.forwarding = process.server?.replica.forwarding
+      server.changes?.forwarding = process.server?.replica.forwarding
     }
     node.observeInputs { [weak process] input in
       guard let process, !process.isDead, input.isOwnAffair else { return }

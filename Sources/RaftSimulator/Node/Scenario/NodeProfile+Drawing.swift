@@ -42,7 +42,7 @@ extension NodeProfile {
       self.configuration.snapshotAfter = random.pick([3, 10, 30])
       self.configuration.entriesKept = random.pick([0, 5])
     }
-    if scenario.kind == .effects { self.drawForEffects(&random) }
+    if scenario.kind == .effects { self.drawForChanges(&random) }
     if scenario.kind == .coordination {
       // The first one knows neither locks nor keys.
       self.clientCount += 1
@@ -50,8 +50,8 @@ extension NodeProfile {
     }
   }
 
-  /// Keeps several effects in flight, and lets the node reject some of them or give them up.
-  private mutating func drawForEffects(_ random: inout Random) {
+  /// Keeps several changes in flight, and lets the node reject some of them or give them up.
+  private mutating func drawForChanges(_ random: inout Random) {
     self.clientCount += 2
     self.networkDelay = 100_000...(random.pick([3, 10]) * milliseconds)
     self.configuration.abandonWritesAfter = .milliseconds(300)

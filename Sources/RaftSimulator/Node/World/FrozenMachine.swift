@@ -4,7 +4,7 @@ import Raft
 struct FrozenMachine: FrozenState {
   let lines: [SimulatedMachine.Line]
   let lastTimestamp: Timestamp
-  var staged: SimulatedEffects.Staged?
+  var staged: SimulatedChanges.Staged?
   var guest: (any FrozenState)?
 
   func write(to sink: SnapshotSink) async throws {
@@ -34,7 +34,7 @@ struct FrozenMachine: FrozenState {
 
   /// Reads the state back, and the first bytes of what follows it.
   static func read(
-    _ content: any SnapshotReader, hasEffects: Bool
+    _ content: any SnapshotReader, hasChanges: Bool
   ) async throws(StorageError) -> (FrozenMachine, rest: [UInt8]) {
     var bytes: ArraySlice<UInt8> = []
     func need(_ count: Int) async throws(StorageError) {
@@ -58,7 +58,7 @@ struct FrozenMachine: FrozenState {
       lines.append(.init(index: index, command: command, isEffective: isEffective))
     }
     var state = FrozenMachine(lines: lines, lastTimestamp: timestamp)
-    guard hasEffects else { return (state, Array(bytes)) }
+    guard hasChanges else { return (state, Array(bytes)) }
     try await need(24)
     let (phase, partCount) = (bytes.takeNumber(), bytes.takeNumber())
     try await need(Int(bytes.takeNumber()))

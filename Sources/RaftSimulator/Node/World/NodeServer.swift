@@ -19,8 +19,8 @@ final class NodeServer: @unchecked Sendable {
   var pausedUntil: Int64 = 0
   /// How slow the state machine is, and whether it fails.
   var machine = MachineFaults()
-  /// The store of the newest process, in runs with effects.
-  weak var effects: SimulatedEffects?
+  /// The store of the newest process, in runs with changes.
+  weak var changes: SimulatedChanges?
 
   init(id: NodeID, world: NodeWorld) {
     self.id = id

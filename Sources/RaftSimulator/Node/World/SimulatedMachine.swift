@@ -16,7 +16,7 @@ struct SimulatedCommand: Hashable, Sendable {
 
 /// Some registers, and the list of all commands that ever reached them; beside them the user's own
 /// machine, if the run is there for one.
-final class SimulatedMachine: SynchronousStateMachine, EffectMachine, @unchecked Sendable {
+final class SimulatedMachine: SynchronousStateMachine, ChangeMachine, @unchecked Sendable {
   /// A command at its index, and whether it changed anything.
   struct Line: Hashable, Sendable {
     let index: LogIndex
@@ -29,7 +29,7 @@ final class SimulatedMachine: SynchronousStateMachine, EffectMachine, @unchecked
     let index: LogIndex
     let isEffective: Bool
     let found: UInt64
-    /// Makes it longer than a part of an effect.
+    /// Makes it longer than a part of a change.
     var padding: [UInt8]?
   }
 
@@ -46,7 +46,7 @@ final class SimulatedMachine: SynchronousStateMachine, EffectMachine, @unchecked
   private(set) var lines: [Line] = []
   private(set) var registers = [UInt64](repeating: 0, count: SimulatedMachine.keyCount)
   private(set) var guest: (any UserMachine)?
-  private var store: SimulatedEffects?
+  private var store: SimulatedChanges?
   /// The fingerprint of all lines.
   private var fingerprint = Fingerprint(0)
   private var lastTimestamp = Timestamp.epoch
@@ -57,11 +57,11 @@ final class SimulatedMachine: SynchronousStateMachine, EffectMachine, @unchecked
     self.server = server
     self.guest = server.world.guests?.guest(of: server.id)
     guard server.world.scenario.kind == .effects else { return }
-    self.store = SimulatedEffects(of: self)
-    server.effects = self.store
+    self.store = SimulatedChanges(of: self)
+    server.changes = self.store
   }
 
-  var effects: (any EffectStore)? { self.store }
+  var changes: (any ChangeStore)? { self.store }
 
   func apply(
     _ command: SimulatedCommand, in context: ApplyContext
@@ -163,7 +163,7 @@ final class SimulatedMachine: SynchronousStateMachine, EffectMachine, @unchecked
     if self.isRestored || !self.lines.isEmpty {
       self.server.world.coverage.snapshotInstalls += 1
     }
-    let (own, rest) = try await FrozenMachine.read(content, hasEffects: self.store != nil)
+    let (own, rest) = try await FrozenMachine.read(content, hasChanges: self.store != nil)
     self.isRestored = true
     if let staged = own.staged { self.store?.restore(staged) }
     self.lastTimestamp = own.lastTimestamp

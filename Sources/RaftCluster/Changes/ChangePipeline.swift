@@ -1,0 +1,117 @@
+import Raft
+import RaftConcurrency
+
+/// Takes the writes of a leader whose machine has changes, and has a ``ChangeSequencer`` turn them into
+/// entries on the machine's thread.
+///
+/// Each proposal has a task that waits for its outcome, so several are in flight, and an idle replica has
+/// no task.
+final class ChangePipeline<Machine: StateMachine>: Sendable {
+  let store: any ChangeStore
+  private let node: RaftNode<Machine>
+  private let caller: any ServiceCaller
+  private let queue: ChangeQueue
+  private let sequencer: ChangeSequencer
+  private let executor: (any TaskExecutor)?
+
+  /// Keeps the node, which holds this, from holding the pipeline.
+  private final class Diversion: CommandDiversion, @unchecked Sendable {
+    let queue: ChangeQueue
+    let store: any ChangeStore
+    weak var pipeline: ChangePipeline?
+
+    init(_ pipeline: ChangePipeline) {
+      (self.queue, self.store, self.pipeline) = (pipeline.queue, pipeline.store, pipeline)
+    }
+
+    var isActive: Bool { !self.store.status.takesCommands }
+
+    func divert(
+      _ commands: [[UInt8]], version: Int, as leadership: LeaderID,
+      completion: @escaping @Sendable (Result<AppliedCommands, WriteError>) -> Void
+    ) -> WriteError? {
+      var job = ChangeJob(.commands(.init(commands)), version: version, as: leadership, completion)
+      job.mayCopyBase = self.store.status.baseVersion == 1
+      defer { self.pipeline?.wake() }
+      return self.queue.add(job)
+    }
+  }
+
+  /// Creates it before the node runs.
+  init(
+    _ node: RaftNode<Machine>, _ store: any ChangeStore, _ applier: EnvelopeApplier,
+    caller: any ServiceCaller, on executor: (any TaskExecutor)?
+  ) {
+    (self.node, self.store, self.caller, self.executor) = (node, store, caller, executor)
+    let pendingBytesMax = node.configuration.pendingBytesMax
+    self.queue = ChangeQueue(bytesMax: pendingBytesMax)
+    self.sequencer = ChangeSequencer(
+      self.queue, store, applier,
+      partBytes: max(1, min(1 << 18, node.entryBytesMax / 8, pendingBytesMax / 32)),
+      makeThreads: node.makeCommandThreads)
+    applier.changes = (store, self.sequencer)
+    self.sequencer.wake = { [weak self] in self?.wake() }
+    self.sequencer.checkSpace = { [weak self] byteCount, result in
+      guard let self else { return }
+      Task.detached(executorPreference: self.executor) {
+        await SpaceCheck.ask(for: byteCount, peersOf: self.node, by: self.caller) {
+          result.fulfill($0)
+          self.wake()
+        }
+      }
+    }
+    self.sequencer.evaluator.onQuota = { [weak self] in self?.node.noteFailedWrite(.quota, $0) }
+    self.sequencer.timing = { [weak self, clock = node.clock] work in
+      let start = clock.now()
+      work()
+      self?.node.noteRun(since: start)
+    }
+    node.divertCommands(to: Diversion(self))
+  }
+
+  /// Does a job, and waits until it is applied here.
+  ///
+  /// - Parameter mayCopyBase: Whether all members are known to apply changes.
+  @discardableResult
+  func perform(
+    _ work: ChangeJob.Work, version: Int, as leadership: LeaderID, forwarders: [NodeID] = [],
+    mayCopyBase: Bool
+  ) async throws(WriteError) -> AppliedCommands {
+    let reply = Promise<Result<AppliedCommands, WriteError>>()
+    var job = ChangeJob(work, version: version, as: leadership) { reply.fulfill($0) }
+    (job.forwarders, job.mayCopyBase) = (forwarders, mayCopyBase)
+    if let rejection = self.queue.add(job) { throw rejection }
+    self.wake()
+    return try await reply.wait().get()
+  }
+
+  /// Whether a long command runs, or the parts of a large change are being proposed.
+  var isOccupied: Bool { self.queue.hasUnfinished }
+
+  /// Rejects the jobs that wait for a leadership that has ended.
+  func noteLeadershipChange() { if self.queue.first != nil || self.isOccupied { self.wake() } }
+
+  /// Fails all present and future jobs.
+  func close() { self.queue.close(.stopped(self.node.metrics.failure ?? .shutdown)) }
+
+  /// Lets the sequencer look at the queue again, unless it is about to.
+  func wake() {
+    guard self.queue.requestTurn() else { return }
+    Task.detached(executorPreference: self.executor) { await self.propose() }
+  }
+
+  private func propose() async {
+    let (node, sequencer) = (self.node, self.sequencer)
+    do throws(WriteError) {
+      let outcome = try await node.append {
+        sequencer.prepare(after: $0, as: node.metrics.leadership, at: node.clusterTime)
+      }
+      guard let (proposal, result) = outcome, proposal.finish(with: result, self.queue) else {
+        return
+      }
+      self.wake()
+    } catch {
+      self.close()
+    }
+  }
+}

@@ -1,0 +1,385 @@
+#if SQLite
+import CSQLite
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFiles
+
+/// The changes of a ``SQLiteMachine``: the pages that its commands change on the leader.
+final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
+  private let store: SQLiteStore
+
+  init(_ store: SQLiteStore) { self.store = store }
+
+  var status: ChangeStatus { self.store.changes.status.withLock { $0 } }
+
+  func observeStatus(_ observer: @escaping @Sendable () -> Void) {
+    self.store.changes.observer.withLock { $0 = observer }
+  }
+
+  func deferWork(with schedule: @escaping WorkScheduler) {
+    self.store.changes.schedule = schedule
+  }
+
+  var takesChanges: Bool { self.store.takesChanges == true }
+
+  func copyBase() throws(StorageError) -> any StateChange {
+    self.store.conversion == nil ? try self.store.copyBase() : self.store.beginConversion()
+  }
+
+  func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8] {
+    let command = try SQLiteMachine<Command>.decode(command)
+    let loan = self.store.changes.loan
+    guard loan?.isCancelled != true else { throw StorageError.discarded }
+    let result = try self.store.evaluate { (evaluator) throws(StorageError) in
+      let result = try evaluator.run(
+        context, workLimit: command.workLimit, isText: Command.self == SQLCommand.self, under: loan
+      ) { try command.applyWhole(to: $0, in: context) }
+      guard loan?.isCancelled != true, self.store.changes.evaluator === evaluator else {
+        throw .discarded
+      }
+      return result
+    }
+    self.store.changes.lastFailure = nil
+    if case .failure(let error) = result {
+      context.actions?.discard(because: error)
+      if !command.declares(error) {
+        self.store.changes.lastFailure = CommandFailure(error.cause, error.message)
+      }
+    }
+    if Command.self == SQLCommand.self, let results = (try? result.get()) as? [SQLResult] {
+      return DirectCoding.bytes(of: results)
+    }
+    if Command.Output.self == OperationResult.self, Command.conversionVersion == nil,
+      case .success(let output) = result,
+      let bytes = DirectCoding.bytes(of: unsafeBitCast(output, to: OperationResult.self))
+    {
+      return bytes
+    }
+    var writer = PayloadWriter()
+    writer.encode(SQLiteResponse(result))
+    if Command.conversionVersion != nil { writer.write(UInt8(1)) }
+    return (try? writer.checked()) ?? []
+  }
+
+  var lastFailure: CommandFailure? { self.store.changes.lastFailure }
+
+  func runCommands(under loan: MachineLoan?) { self.store.changes.loan = loan }
+
+  func takeChange() throws(StorageError) -> (any StateChange)? {
+    guard let evaluator = self.store.changes.evaluator else { return nil }
+    let isLong = evaluator.droppedPageCount > LongWork.droppedPagesMin
+    if isLong { self.store.longWork.begin(in: self.store.account?.budget) }
+    defer { if isLong { self.store.longWork.end() } }
+    return try self.store.evaluate { (evaluator) throws(StorageError) in try evaluator.takeChange()
+    }
+    .map { WatchedChange($0, self.store) }
+  }
+
+  func discardPending() { self.store.discardPending() }
+
+  func apply(_ part: PayloadReader, in context: ApplyContext) throws {
+    if let conversion = self.store.conversion {
+      return try self.store.apply(ChangePart(part), to: conversion, in: context)
+    }
+    try self.store.apply(ChangePart(part), bytes: part, at: context.logID)
+  }
+}
+
+/// Stops the node if the pages of a change cannot be read.
+final class WatchedChange: StateChange {
+  private let change: any StateChange
+  private let store: SQLiteStore
+
+  init(_ change: any StateChange, _ store: SQLiteStore) {
+    (self.change, self.store) = (change, store)
+  }
+
+  var space: Int { self.change.space }
+  var admitsCommands: Bool { self.change.admitsCommands }
+  var needsAppliedLog: Bool { self.change.needsAppliedLog }
+
+  func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool) {
+    try self.store.failingUnlessFull { () throws(StorageError) in
+      try self.change.nextPart(bytes: bytes)
+    }
+  }
+}
+
+/// The pages of the store's database; unlike its log, this does not keep a connection open.
+final class AppliedPages: PageSource {
+  private weak var store: SQLiteStore?
+
+  init(store: SQLiteStore) { self.store = store }
+
+  func read(_ number: Int, into page: Page) throws(StorageError) {
+    guard (try? self.store?.asleep?.pages?.read(number, into: page)) == nil else { return }
+    try self.store?.wakeUp()
+    guard let writer = self.store?.writer else { throw .storeClosed }
+    guard let buffer = writer.pages?.buffer else { return try writer.log.read(number, into: page) }
+    try buffer.read(number, into: page)
+  }
+
+  func knownHash(of number: Int) -> UInt64? {
+    self.store?.writer?.pages?.buffer.knownHash(of: number)
+  }
+}
+
+extension SQLiteStore {
+  /// What a store needs for changes; but for the first two, only whoever has the machine uses it.
+  final class ChangeState {
+    let status = Guarded(ChangeStatus())
+    let observer = Guarded<@Sendable () -> Void>({})
+    var evaluator: Evaluator?
+    var loan: MachineLoan?
+    var lastFailure: CommandFailure?
+    var schedule: WorkScheduler?
+    var isUpkeepScheduled = false
+    /// For how many seconds no further part has been staged.
+    var secondsWithoutPart = 0
+    var parts: PartsFile?
+    var image: BaseImage?
+    /// Whether the open batch changes the schema.
+    var hasChangedSchema = false
+    var conversion: Conversion?
+    /// The notes from before the first base, until its batch ends.
+    var formerNotes: [UInt8]?
+  }
+
+  /// The complete copy of a base, which replaces the database even if the process ends meanwhile.
+  static let nextSuffix = "-next"
+
+  // MARK: On the leader
+
+  /// Stops the node at any error but a lack of temporary space, which leaves the database intact.
+  func failingUnlessFull<Value>(_ body: () throws(StorageError) -> Value) throws(StorageError)
+    -> Value
+  {
+    do { return try body() } catch {
+      self.changes.evaluator = nil
+      if error.kind != .full { self.fail(error) }
+      throw error
+    }
+  }
+
+  func evaluate<Value>(_ body: (Evaluator) throws(StorageError) -> Value) throws(StorageError)
+    -> Value
+  {
+    let asleep = self.hasFailed ? nil : self.asleep?.pages?.state
+    let state =
+      if let asleep { asleep } else { try self.use(keepingBuffer: true) { $0.pages?.state } }
+    guard let state else { throw .storeClosed }
+    let evaluator =
+      self.changes.evaluator
+      ?? Evaluator(
+        on: AppliedPages(store: self), in: state, at: self.path, self.extensions,
+        budget: self.account?.budget)
+    self.changes.evaluator = evaluator
+    return try self.failingUnlessFull { () throws(StorageError) in try body(evaluator) }
+  }
+
+  func copyBase() throws(StorageError) -> any StateChange {
+    try self.checkRoom(forBaseOf: Int(self.byteCount))
+    let copy = try self.use { _ in
+      self.layer.changedPages = []
+      let live = BaseCopy.Live { [layer = self.layer] in
+        exchange(&layer.changedPages, with: []) ?? []
+      } willSeal: { [status = self.changes.status] in
+        status.withLock { $0.takesCommands = false }
+      }
+      return try BaseCopy(of: AppliedPages(store: self), live: live) { () throws(StorageError) in
+        try self.use { try $0.connection.statePage() }
+      }
+    }
+    return WatchedChange(copy, self)
+  }
+
+  func checkRoom(forBaseOf byteCount: Int) throws(StorageError) {
+    let needed = BaseCopy.space(forPages: byteCount / Page.size)
+    guard let available = self.availableBytes, available < needed else { return }
+    self.logger.log(
+      .warning, "a database cannot be copied to the replicas",
+      [
+        "reason":
+          "each server needs \(needed >> 20) MiB of free space, and this has \(available >> 20)"
+      ])
+    throw StorageError(.full, "the disk of \(self.path) needs \(needed >> 20) MiB of free space")
+  }
+
+  func discardPending() {
+    self.changes.loan?.cancel()
+    (self.changes.evaluator, self.layer.changedPages) = (nil, nil)
+    // Without its former machine, a replica skips the commands before a conversion.
+    let takesCommands = self.takesChanges == false && self.conversion?.version != 1
+    self.changes.status.withLock { $0.takesCommands = takesCommands }
+  }
+
+  // MARK: On every replica
+
+  func apply(_ part: ChangePart, bytes: PayloadReader, at logID: LogID) throws {
+    guard logID.index > self.position?.index ?? 0 else { return }
+    if let end = part.end, self.applyAsleep(part, at: logID) { return self.noteApplied(end.state) }
+    try self.wakeUp()
+    guard try !self.applyInMemory(part, at: logID) else { return }
+    if let end = part.end,
+      (self.changes.parts?.content?.size ?? 0) + bytes.bytes.count > 16 << 10
+        || self.writer?.pages?.state.pageCount ?? 0 > end.state.pageCount + LongWork.droppedPagesMin
+    {
+      self.longWork.begin(in: self.account?.budget)
+    }
+    let isComplete = try self.use(keepingBuffer: true) { writer in
+      try writer.pages?.buffer.flush()
+      guard let parts = self.changes.parts else { throw StorageError.storeClosed }
+      if part.number == 0 {
+        // The leader has given the earlier change up. Its own first entry comes before any part.
+        let before = LogID(leader: logID.leader, index: LogIndex(logID.index.rawValue - 1))
+        try self.removeParts(after: before)
+      }
+      guard part.number == parts.partCount else {
+        throw StorageError.corruption(self.path, "earlier parts of a large change are missing")
+      }
+      guard let end = part.end else {
+        try self.layer.space.retrying {
+          try parts.append(bytes.bytes, flags: part.flags, at: logID)
+        }
+        if part.flags.contains(.base) {
+          _ = try self.updateImage(parts)
+        } else {
+          self.changes.secondsWithoutPart = 0
+          try writer.stage(parts, at: logID)
+        }
+        return false
+      }
+      guard !part.flags.contains(.base) else {
+        return try self.finishImage(with: part, end, at: logID, parts, writer)
+      }
+      guard let pages = writer.pages else {
+        throw StorageError.corruption(self.path, "it lacks the common base of the replicas")
+      }
+      try pages.apply(part, end, after: parts)
+      if part.number > 0 { writer.checkpoints.stagedCount += writer.log.openCount }
+      if part.flags.contains(.schema) { self.changes.hasChangedSchema = true }
+      self.readers.noteOpenBatch(changesSchema: part.flags.contains(.schema))
+      self.noteApplied(end.state)
+      try self.removeParts(after: logID)
+      return false
+    }
+    guard isComplete else { return }
+    let wasShared = self.writer?.pages != nil
+    try self.guarded { try self.installNext() }
+    try self.connect()
+    if !wasShared { self.logger.log(.info, "SQL commands now run only on the leader", [:]) }
+  }
+
+  /// Returns `false` unless the part is a whole change that the ``PageBuffer`` takes.
+  private func applyInMemory(_ part: ChangePart, at logID: LogID) throws(StorageError) -> Bool {
+    guard part.flags == .last, part.number == 0, self.changes.parts?.content == nil,
+      let end = part.end,
+      try self.use(keepingBuffer: true, { try $0.pages?.applyInMemory(part, end, at: logID) })
+        == true
+    else { return false }
+    self.noteApplied(end.state)
+    return true
+  }
+
+  private func noteApplied(_ state: PageState) {
+    if self.changes.evaluator?.noteApplied(state) == false { self.changes.evaluator = nil }
+  }
+
+  private func updateImage(_ parts: PartsFile) throws -> BaseImage {
+    let image = try self.changes.image ?? BaseImage(beside: self.path, self.layer.space)
+    self.changes.image = image
+    var offset = image.offset
+    try parts.forEachPart(from: &offset, image.add)
+    image.offset = offset
+    return image
+  }
+
+  /// Makes a base the next database; returns `false` if it lacks a command, and so is dropped.
+  private func finishImage(
+    with part: ChangePart, _ end: ChangePart.End, at logID: LogID, _ parts: PartsFile,
+    _ writer: Writer
+  ) throws -> Bool {
+    guard writer.pages != nil || parts.isSealed else {
+      try self.removeParts(after: logID)
+      self.discardPending()
+      return false
+    }
+    let image = try self.updateImage(parts)
+    try image.add(part)
+    try image.finish(as: end.state, at: logID)
+    if writer.pages == nil { try self.keepNotes(Array(writer.notes().joined()), before: logID) }
+    try self.files.rename(self.path + BaseImage.suffix, to: self.path + Self.nextSuffix)
+    try self.files.syncDirectory(FilePath.parent(of: self.path))
+    return true
+  }
+
+  /// Replaces the database by the next one, if there is one.
+  func installNext() throws {
+    guard try self.files.status(of: self.path + Self.nextSuffix) != nil else { return }
+    try self.removeDatabase()
+    try self.files.rename(self.path + Self.nextSuffix, to: self.path)
+    try self.files.syncDirectory(FilePath.parent(of: self.path))
+  }
+
+  /// Makes the database durable at a position from which it needs no parts, and then removes them.
+  func removeParts(after position: LogID) throws {
+    guard let parts = self.changes.parts, parts.content != nil, let writer else { return }
+    try parts.sync()
+    writer.position = position
+    try writer.commit(notes: [])
+    try writer.sync()
+    try parts.remove()
+    self.changes.image = nil
+    try self.remove(BaseImage.suffix)
+  }
+
+  /// Looks after the write-ahead log even without another write.
+  ///
+  /// That continues a checkpoint, frees space and deleted rows, and drops the pages of a given-up change.
+  func scheduleUpkeep() {
+    guard let writer, writer.checkpoints.isUnfinished || writer.log.suspendedCount > 0,
+      !exchange(&self.changes.isUpkeepScheduled, with: true)
+    else { return }
+    self.changes.schedule?(writer.checkpoints.phase == .copying ? .zero : .seconds(1)) {
+      [weak self] in
+      self?.changes.isUpkeepScheduled = false
+      guard let self, let stagedCount = self.writer?.log.suspendedCount else { return }
+      self.changes.secondsWithoutPart += 1
+      if stagedCount == 0 || self.changes.secondsWithoutPart > 5 {
+        // An error stops the node.
+        guard (try? self.use { try $0.continueCheckpoint() }) != nil else { return }
+      }
+      self.scheduleUpkeep()
+    }
+  }
+
+  /// Lets queries see a new schema, and notes whether this version of SQLite can read it.
+  func checkSchema() throws(StorageError) {
+    self.readers.noteSchemaChange()
+    let connection = try Connection(
+      self.path, vfs: self.layer.systems.reader, isReadOnly: true, repair: self.layer.repair)
+    // A function that SQLite does not accept is thus found at the start, and not by the first leader.
+    try self.extensions.add(to: connection.handle)
+    let code = sqlite3_exec(connection.handle, "SELECT 1 FROM _raft_state", nil, nil, nil)
+    var obstacle: String?
+    if code & 0xFF == SQLITE_CORRUPT || code == SQLITE_ERROR {
+      obstacle =
+        "SQLite \(String(cString: sqlite3_libversion())) cannot read the schema, so this server only "
+        + "replicates until its SQLite is upgraded: \(String(cString: sqlite3_errmsg(connection.handle)))"
+    } else {
+      try connection.check(code)
+      try connection.loadSettings()
+      self.writer?.erasesDeletedRows = try connection.setting("secure_delete") != 0
+    }
+    guard self.changes.status.withLock({ exchange(&$0.obstacle, with: obstacle) }) != obstacle
+    else {
+      return
+    }
+    if let obstacle {
+      self.logger.log(.error, "this server serves no queries", ["reason": obstacle])
+    }
+    self.changes.observer.withLock { $0 }()
+  }
+}
+#endif
