@@ -30,11 +30,13 @@ extension Site {
     for (id, running, _) in self.running {
       let groups = running.process.groups.map { ("group '\($0.group)': ", $0.server) }
       for (prefix, replica) in [("", running.process.main)] + groups {
-        guard let text = replica?.application?.mistake else { continue }
+        guard let text = replica?.application?.mistake, !self.allows(text) else { continue }
         self.mistake.withLock { $0 = $0 ?? TestClusterError("\(prefix)server \(id): \(text)") }
       }
     }
   }
+
+  private func allows(_ mistake: String) -> Bool { self.allowsMistake.withLock { $0 }(mistake) }
 
   /// Whether a test that has waited for so long, as for an event that never comes, must be ended.
   func givesUp(after time: Duration) -> Bool {
@@ -91,11 +93,10 @@ extension Site {
     if let obstacle { throw TestClusterError("the cluster does not recover: \(obstacle)") }
     for (group, states) in states { try Self.compare(states, in: group) }
     self.collectMistakes()
-    if let mistake = self.mistake.withLock({ $0 }), !self.allowsMistakes.withLock({ $0 }) {
-      throw mistake
-    }
-    for group in self.groups where !self.allowsMistakes.withLock({ $0 }) {
-      guard let failure = group.leader?.replica.application?.timerFailure else { continue }
+    if let mistake = self.mistake.withLock({ $0 }) { throw mistake }
+    for group in self.groups {
+      guard let failure = group.leader?.replica.application?.timerFailure, !self.allows(failure)
+      else { continue }
       throw TestClusterError(group.prefix + failure)
     }
     for (group, states) in states {

@@ -57,7 +57,8 @@ final class Site: Sendable {
   let servers = Guarded<[NodeID: Server]>([:])
   let records = Guarded<[NodeLogger.Record]>([])
   let mistake = Guarded<TestClusterError?>(nil)
-  let allowsMistakes = Guarded(false)
+  /// Says which mistakes the test expects, by their descriptions.
+  let allowsMistake = Guarded<@Sendable (String) -> Bool>({ _ in false })
   let endlessWait = Guarded<TestClusterError?>(nil)
   let isCheckedAtEnd = Guarded(true)
   /// The real directory for the files of machines, once one has asked for it.
@@ -178,9 +179,7 @@ final class Site: Sendable {
   func crash(_ id: NodeID, _ mode: CrashMode = .dropUnsynced) async throws {
     let (running, disk) = try (self.running(id), self.server(id).disk)
     self.collectMistakes()
-    running.start.disconnect()
-    // The old process keeps a disk that takes no more changes.
-    disk.failEverything(with: .crashed)
+    running.start.cutOff()
     let rest = disk.copy()
     rest.crash(mode)
     disk.setHanging(false)
@@ -254,6 +253,12 @@ extension Site.Start {
   var address: String { Site.address(of: self.id) }
 
   func disconnect() { for transport in self.transports.withLock({ $0 }) { transport.disconnect() } }
+
+  /// Leaves the process without a network, and with a disk that takes no more changes.
+  func cutOff() {
+    self.disconnect()
+    self.disk.failEverything(with: .crashed)
+  }
 
   /// Sets the defaults of a test, before its own changes.
   func prepare(_ options: inout ServerOptions) {

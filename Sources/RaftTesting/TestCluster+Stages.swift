@@ -60,6 +60,11 @@ extension TestCluster {
     try await self.site.crash(NodeID(UInt64(number)), mode)
   }
 
+  /// Begins the crash of a server from within its own code; ``crash(_:_:)`` must follow.
+  package func cutOff(_ number: Int) throws {
+    try self.site.running(NodeID(UInt64(number))).start.cutOff()
+  }
+
   /// Lets the syncs of one server block while the time goes on, or those of none.
   ///
   /// Any work that takes longer than `limit` in real time counts as blocked, also on other servers.
@@ -84,7 +89,10 @@ extension TestCluster {
   package func check() async throws { try await self.site.check() }
 
   /// Lets the test pass although replicas ask for different actions, or timers are failing.
-  package func allowMistakes() { self.site.allowsMistakes.withLock { $0 = true } }
+  package func allowMistakes(where isExpected: @escaping @Sendable (String) -> Bool = { _ in true })
+  {
+    self.site.allowsMistake.withLock { $0 = isExpected }
+  }
 
   package var network: InProcessNetwork { self.site.network }
 

@@ -79,6 +79,22 @@ struct JournalHistoryTests {
     #expect(self.violations() == ["timer early: #3 (fire by write 1)"])
   }
 
+  @Test("A timer that overtakes one which a timer has set is found, unless that one fails")
+  mutating func timerOrder() {
+    var repeating = JournalEntry(kind: .set, write: 1, timer: 1, delay: 1)
+    var first = JournalEntry(kind: .fire, write: 1, timer: 1, delay: 1)
+    (repeating.repeats, first.repeats) = (1, 1)
+    self.entries = [
+      repeating, JournalEntry(kind: .set, write: 2, timer: 2, delay: 2), first,
+      JournalEntry(kind: .fire, write: 1, timer: 1), JournalEntry(kind: .fire, write: 2, timer: 2),
+    ]
+    #expect(self.violations() == [])
+    self.entries.swapAt(3, 4)
+    #expect(self.violations().map { $0.prefix(23) } == ["timers out of order: #4"])
+    self.entries[2].outage = 1
+    #expect(self.violations() == [])
+  }
+
   @Test("An effect that is lost, not committed, or without a stable ID of its own is found")
   func effects() {
     #expect(self.violations { $0.effects.remove(at: 2) } == ["effect lost: #3 (fire by write 1)"])

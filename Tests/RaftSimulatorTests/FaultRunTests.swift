@@ -1,42 +1,54 @@
 import RaftConcurrency
+import TestPace
 import Testing
 
 @testable import RaftFaultRun
 
 @Suite("Real servers and hosts under faults", .serialized)
 struct FaultRunTests {
-  @Test(
-    "Servers and hosts keep their promises, in memory and on SQLite", arguments: [false, true],
-    [false, true])
-  func promises(hosts: Bool, sqlite: Bool) async throws {
-    let runs = (1...50).map { FaultRun(seed: $0, stepCount: 3) }
-      .filter { $0.uses(.hosts) == hosts && $0.serverCount == 3 }
-    let run = runs.first { $0.uses(.sqlite) == sqlite } ?? runs[1]
-    let steps = Guarded("\(run)\n")
-    do { try await run.run { line in steps.withLock { $0 += line + "\n" } } } catch {
-      Issue.record(error, "\(steps.withLock { $0 })")
+  private typealias Features = [FaultRun.Feature]
+
+  /// Runs these steps on three servers; the seed decides only their details.
+  private static func run(_ steps: [FaultStep], with features: Features) async {
+    var run = FaultRun(seed: 1)
+    (run.serverCount, run.steps, run.features) = (3, steps, features)
+    let lines = Guarded("\(run)\n")
+    do { try await run.run { line in lines.withLock { $0 += line + "\n" } } } catch {
+      Issue.record(error, "\(lines.withLock { $0 })")
     }
   }
 
-  @Test("Writes go on while hosts raise the version right after their restarts")
-  func raise() async throws {
-    var run = FaultRun(seed: 82)
-    run.steps = [.lostResponses, .upgrade]
-    try #require(run.uses(.hosts))
-    try await run.run { _ in }
+  @Test(
+    "Servers and hosts keep their promises, in memory and on SQLite",
+    arguments: [(false, false), (true, false), (false, true), (true, true)].sampled(oneIn: 4))
+  func promises(hosts: Bool, sqlite: Bool) async {
+    let load: Features = [.keys, .locks, .timers, .effects, .subscribers, .clients, .refusals]
+    await Self.run(
+      [.powerCutInWrite, .pause, .backup],
+      with: load + (hosts ? [.hosts] : []) + (sqlite ? [.sqlite, .failingTimers] : []))
   }
+
+  @Test("Writes go on while hosts raise the version right after their restarts")
+  func raise() async { await Self.run([.lostResponses, .upgrade], with: [.hosts, .clients]) }
 
   @Test("Hosts restore a lost block of each shared log, and outlast the loss of any file")
-  func diskFaults() async throws {
-    var run = FaultRun(seed: 82)
-    run.steps = [.badBlocks, .badFile]
-    try await run.run { _ in }
-  }
+  func diskFaults() async { await Self.run([.badBlocks, .badFile], with: [.hosts, .timers]) }
 
-  @Test("A seed fixes its plan, and twenty seeds take every step")
+  @Test(
+    "The manual's procedures work after rebuilds, traps, recoveries and copies",
+    arguments: [
+      FaultStep.removedFile, .kills, .unsafeRecovery, .oldDiskAlone, .oldDiskInElection,
+      .restoredCopy,
+      .copiedDisks, .trap,
+    ].sampled(oneIn: 8))
+  func emergencies(step: FaultStep) async { await Self.run([step], with: [.growth, .timers]) }
+
+  @Test("A seed fixes its plan, and fifty seeds take every step and feature")
   func plans() {
-    let runs = (1...20).map { FaultRun(seed: $0) }
+    let runs = (1...50).map { FaultRun(seed: $0) }
     #expect(Set(runs.flatMap(\.steps)) == Set(FaultStep.allCases))
+    #expect(
+      Set(runs.flatMap(\.features) + [.sqlite, .failingTimers]) == Set(FaultRun.Feature.allCases))
     for run in runs {
       let shorter = FaultRun(seed: run.seed, stepCount: 4)
       #expect("\(shorter)" == "\(run)" && run.steps.starts(with: shorter.steps))

@@ -22,6 +22,8 @@ protocol DeployedServer: AnyObject, Sendable {
   var groupProblem: String? { get async }
 
   func replica(of group: String) async throws -> RaftServer<Machine>
+  /// Those of its replica of a group, if it has started one.
+  func metrics(of group: String) -> Metrics?
   func canStop(_ id: NodeID, within limit: Duration) async throws(ClusterError) -> ProbeResult
   func remove(_ id: NodeID) async throws
   func writeBackup(to path: String) async throws
@@ -55,6 +57,7 @@ extension RaftServer: DeployedServer where Machine: JournalMachine {
   var groupProblem: String? { nil }
 
   func replica(of group: String) -> RaftServer<Machine> { self }
+  func metrics(of group: String) -> Metrics? { self.node.metrics }
   func remove(_ id: NodeID) async throws { try await self.removeMember(id) }
   func writeBackup(to path: String) async throws { try await self.backUp(to: path) }
   static func verifyBackup(at path: String) async throws { _ = try await BackupInfo.verify(path) }
@@ -83,6 +86,10 @@ extension RaftHost: DeployedServer where Machine: JournalMachine {
 
   func replica(of group: String) async throws -> RaftServer<Machine> {
     try await self.group(group, within: .seconds(1))
+  }
+
+  func metrics(of group: String) -> Metrics? {
+    self.startedReplicas.first { $0.group == group }?.server?.node.metrics
   }
 
   func remove(_ id: NodeID) async throws {

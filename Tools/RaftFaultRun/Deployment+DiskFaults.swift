@@ -3,8 +3,7 @@ import RaftMemoryStore
 import RaftService
 import RaftTesting
 
-// Lost blocks and files. The servers of a test cluster cannot move their directories aside, so the run
-// replaces a disk where a real server would rebuild itself.
+// Lost blocks and files, which the servers must get over by themselves.
 extension Deployment {
   /// Any fault of any file of one server, which runs or is down.
   func corruptFile(of number: Int, _ random: inout SeededGenerator) async throws {
@@ -12,9 +11,9 @@ extension Deployment {
     await self.beginRequests(for: random.time(upTo: 2000))
     let isRunning = random.happens(oneIn: 2)
     if !isRunning { try await self.machines.cutPower(of: number) }
-    self.machines.faultyDisks.insert(number)
-    let fault = try DiskFault(
-      of: DiskFault.Kind.allCases, among: self.files(of: number), formerly: former, &random)
+    // Only these two kinds are sure to need a rebuild.
+    let kinds = random.happens(oneIn: 2) ? [.truncation, .removal] : DiskFault.Kind.allCases
+    let fault = try DiskFault(of: kinds, among: self.files(of: number), formerly: former, &random)
     // A mapped file that shrinks would end this whole process.
     if !isRunning || fault?.kind != .truncation || fault?.path.hasSuffix("-shm") != true {
       try self.inject(fault, at: number)
@@ -23,15 +22,75 @@ extension Deployment {
       await self.beginRequests(for: random.time(upTo: 3000))
       try await self.machines.cutPower(of: number)
     }
-    self.machines.rebuildable = number
+    if random.happens(oneIn: 3) { try await self.startWithoutMajority(number) }
+    if random.happens(oneIn: 2) { try await self.cutPowerInStart(of: number, &random) }
     try await self.awaitHealth()
+  }
+
+  /// The server must keep its data, which may be all that is left.
+  private func startWithoutMajority(_ number: Int) async throws {
+    self.report("server \(number) starts alone")
+    try await self.machines.cutPowerOfAll()
+    try await self.machines.startUnlessCorrupt(number)
+    if let path = try self.machines.setAsidePaths(of: number).first {
+      throw Violation("data given up: server \(number) has made \(path) without a majority")
+    }
+    try await self.machines.cutPower(of: number)
+    for other in self.machines.all where other != number { try await self.machines.start(other) }
+  }
+
+  /// Interrupts the start, and so perhaps a rebuild, or else the time in which the server rejoins.
+  private func cutPowerInStart(of number: Int, _ random: inout SeededGenerator) async throws {
+    let (disk, operations) = (try self.cluster.disk(number), random.draw(0...40))
+    self.report("the power of server \(number) is cut after \(operations) operations")
+    disk.crashBefore(operation: disk.operationCount + operations)
+    try await self.machines.startUnlessCorrupt(number)
+    guard self.machines.running.contains(number) else {
+      return disk.crash(self.machines.crashMode())
+    }
+    await self.beginRequests(for: random.time(upTo: 1000))
+    try await self.machines.cutPower(of: number)
+  }
+
+  /// The running server must go out of service at once, and later stop in order to be rebuilt.
+  func removeFile(of number: Int, isDatabase: Bool) async throws {
+    let isReal =
+      isDatabase && self.plan.uses(.sqlite) && !self.plan.uses(.hosts)
+      && number != self.plan.witness
+    let (files, path): (any FileSystem, String) =
+      try isReal
+      ? (SystemFileSystem(), "\(self.cluster.directory)/\(number)/state.sqlite")
+      : (self.cluster.disk(number), "\(self.machines.directories(of: number).last ?? "")/IDENTITY")
+    try files.remove(path)
+    self.machines.damage[number, default: []].formUnion(isReal ? [.files, .database] : [.files])
+    self.machines.recovering.insert(number)
+    try await self.wait(within: .seconds(5)) {
+      // The store writes its identity file anew with each segment.
+      let isReady = try await self.cluster[number].readiness.passes
+      return isReady && files.lacks(path) ? "false readiness: a file is missing" : nil
+    }
+  }
+
+  /// Deletes the corrupt data that servers have moved aside, as an operator does when all is healthy.
+  func deleteSetAsideData() throws {
+    for number in self.machines.all {
+      for path in try self.machines.setAsidePaths(of: number) {
+        guard self.machines.damage[number]?.contains(.files) == true else {
+          throw Violation("needless rebuild: server \(number) has made \(path)")
+        }
+        self.report("server \(number) was rebuilt")
+        let disk = try self.cluster.disk(number)
+        try disk.removeAll(path)
+        try disk.syncDirectory(FilePath.parent(of: path))
+      }
+    }
   }
 
   /// One block of a log or snapshot on each server after a power cut, which all must restore.
   func corruptAllServers(_ random: inout SeededGenerator) async throws {
     let former = try self.machines.all.map(self.files)
     await self.beginRequests(for: random.time(upTo: 2000))
-    for number in self.machines.all { try await self.machines.cutPower(of: number) }
+    try await self.machines.cutPowerOfAll()
     for (number, former) in zip(self.machines.all, former) {
       let files = try self.files(of: number).filter {
         $0.key.hasSuffix(".log") || $0.key.hasSuffix(".snapshot")
@@ -45,7 +104,8 @@ extension Deployment {
   /// Those on the server's simulated disk, and the real ones of its databases.
   private func files(of number: Int) throws -> DiskFault.Files {
     var files = DiskFault.files(in: "/", of: try self.cluster.disk(number))
-    for path in try self.machines.files(of: number) {
+    let markers = try Machines.markerPaths(of: number, in: self.cluster)
+    for path in try self.machines.files(of: number) where !markers.contains(path) {
       files[path] = try? SystemFileSystem().readFile(at: path)
     }
     return files
@@ -56,7 +116,13 @@ extension Deployment {
     self.report("server \(number): \(fault)")
     let disk = try self.cluster.disk(number)
     let isReal = !SystemFileSystem().lacks(fault.path)
-    if isReal { self.machines.faultyDatabases.insert(number) }
+    let isBlock = ![.truncation, .removal].contains(fault.kind)
+    let hasParity = fault.path.hasSuffix(".log") || fault.path.hasSuffix(".snapshot")
+    let damage: Set<Machines<Server>.Damage> =
+      isReal
+      ? (isBlock ? [.database] : [.database, .files]) : [isBlock && hasParity ? .block : .files]
+    self.machines.damage[number, default: []].formUnion(damage)
+    self.machines.recovering.insert(number)
     // A running server may have removed the file meanwhile.
     guard (try? fault.apply(to: isReal ? SystemFileSystem() : disk)) != nil, !isReal else { return }
     if fault.kind == .readError { try disk.failReads(ofBlock: fault.block, in: fault.path) }

@@ -23,13 +23,15 @@ final class Deployment<Server: DeployedServer> {
   let backup = Guarded<Backup?>(nil)
   let report: @Sendable (String) -> Void
   var images: [Int: Machines<Server>.Image] = [:]
+  /// That of server 1 before the cluster has grown.
+  var foundersImage: Machines<Server>.Image?
   /// For each server, those of the replicas on its disks that were replaced.
   var lostIncarnations: [Int: [Incarnation]] = [:]
   var lastNumber: Int
   /// The operator's commands that run beside the faults.
   var commands: [Task<Void, any Error>] = []
-  private var accesses: [Load.Access] = []
-  private var requests: [Task<Void, any Error>] = []
+  private(set) var accesses: [Load.Access] = []
+  var requests: [Task<Void, any Error>] = []
   private var subscribers: [Task<Void, any Error>] = []
 
   var cluster: TestCluster<Server> { self.machines.cluster }
@@ -53,15 +55,23 @@ final class Deployment<Server: DeployedServer> {
       configuration.machineVersionMax = version.withLock { $0 }
       (configuration.snapshotAfter, configuration.entriesKept) = (plan.snapshotAfter, 10)
       (configuration.entriesKeptForPeers, configuration.purgeBatch) = (10, 1)
+      if plan.uses(.largeOperations) { configuration.writeBytesMax = 64 << 10 }
     }
     try await Server.stage(
       peers: plan.serverCount, configure: configure,
-      alongside: { group, server in await loads.first { $0.group == group }?.work(at: server) },
+      alongside: { group, server in
+        // A drill has no receiver of its effects, and a witness no machine.
+        let number = Int(server.member.address.dropLast(2).drop { !$0.isNumber }) ?? 0
+        guard number < Machines<Server>.firstCopy, number != plan.witness else { return }
+        await loads.first { $0.group == group }?.work(at: server)
+      },
       body: { cluster in
         @Sendable func report(_ text: String) {
           output("\(cluster.clock.now().nanoseconds / 1_000_000) ms: \(text)")
         }
         let logger = NodeLogger { record in
+          // A replica keeps only its first mistake, which may be an expected one.
+          if record.message == "command is incomplete" { loads[0].fail("mistake: \(record)") }
           guard showsLogs else { return }
           report("  \(record.message)" + record.fields.map { " \($0)=\($1)" }.sorted().joined())
         }
@@ -78,11 +88,18 @@ final class Deployment<Server: DeployedServer> {
     defer {
       for task in self.requests + self.subscribers + self.commands + [time] { task.cancel() }
       self.cluster.hangDisk(of: nil)
+      for number in self.machines.all { self.machines.resume(number) }
     }
-    if self.plan.uses(.changedBuilds) { self.cluster.allowMistakes() }
+    if self.plan.uses(.changedBuilds) {
+      self.cluster.allowMistakes { $0.contains("than at the leader, whose record is used") }
+    }
+    if self.plan.uses(.growth) { try await self.found() }
     try await self.form()
     for (load, access) in zip(self.loads, self.accesses) {
-      try await (self.cluster[1] as? RaftHost<Server.Machine>)?.createGroup(load.group)
+      let host = try self.cluster[1] as? RaftHost<Server.Machine>
+      if try await host?.createGroup(load.group) == false {
+        try await host?.moveGroup(load.group, to: [1, 2, 3])
+      }
       try await self.requireWrite(load, access)
       load.state.withLock { $0.isWriting = true }
       self.requests.append(self.cluster.task { await load.run(access) })
@@ -96,6 +113,8 @@ final class Deployment<Server: DeployedServer> {
       await self.beginRequests(for: random.time(upTo: 40))
       try await self.take(step, &random)
       await self.beginRequests(for: random.time(upTo: random.pick([100, 3000, 8000])))
+      if random.happens(oneIn: 2) { try await self.requireAvailability() }
+      for number in self.machines.running { try self.machines.checkExit(of: number) }
       if let error = self.loads.compactMap({ $0.history.withLock { $0.errors.first } }).first {
         throw Violation(error)
       }
@@ -112,16 +131,38 @@ final class Deployment<Server: DeployedServer> {
     if let backup = self.backup.withLock({ $0 }) { try await self.restore(backup, of: journals) }
   }
 
+  /// Begins with one or two voters, and keeps an image of the first.
+  private func found() async throws {
+    let founders = Array(1...Int(self.plan.seed % 2) + 1)
+    self.report("the servers \(founders) begin")
+    for number in founders { try await self.machines.start(number, peers: founders) }
+    for load in self.loads {
+      try await (self.cluster[1] as? RaftHost<Server.Machine>)?.createGroup(load.group)
+      let replica = try await self.cluster[1].replica(of: load.group)
+      try await load.requireWrite(load.plainEntry()) {
+        try await replica.write($0, within: .seconds(30))
+      }
+    }
+    try await self.cluster.stop(1)
+    self.foundersImage = try self.machines.image(of: 1)
+    try await self.machines.start(1, peers: founders)
+  }
+
   private func form() async throws {
-    for number in 1...self.plan.serverCount { try await self.machines.start(number) }
+    let first = Array(1...self.plan.serverCount)
+    for number in first where !self.machines.running.contains(number) {
+      try await self.machines.start(number, peers: first)
+    }
     try await self.awaitHealth()
     self.accesses = self.loads.map { load in
       Load.Access(clock: self.cluster.clock, client: self.machines.client(of: load.group)) {
-        [cluster] in
-        guard case let ids = cluster.running, !ids.isEmpty else {
-          throw ClusterError(.unavailable, "all servers are down")
+        [cluster, network = self.machines.network, witness = self.plan.witness] in
+        let pauses = network.withLock { $0.pauses }
+        let numbers = Machines<Server>.originals(in: cluster.running).filter {
+          $0 != witness && pauses[cluster.address($0)] == nil
         }
-        return try await cluster[load.state.withLock { $0.random.pick(ids) }].replica(
+        guard !numbers.isEmpty else { throw ClusterError(.unavailable, "all servers are down") }
+        return try await cluster[load.state.withLock { $0.random.pick(numbers) }].replica(
           of: load.group)
       }
     }
@@ -155,14 +196,19 @@ final class Deployment<Server: DeployedServer> {
     try await self.wait {
       try await self.machines.endFaults()
       for id in self.cluster.ids {
-        guard let problem = try await self.problem(of: self.cluster[id]) else { continue }
+        guard let server = try? self.cluster[id] else {
+          return "not healthy: server \(id) does not start"
+        }
+        guard let problem = await self.problem(of: server) else { continue }
         // The newest server may know why it is no voter.
-        let last = try await self.cluster[self.cluster.ids.max() ?? id].readiness
-        return "not healthy: server \(id): \(problem); the newest server: \(last)"
+        let last = try? await self.cluster[self.cluster.ids.max() ?? id].readiness
+        return
+          "not healthy: server \(id): \(problem); the newest server: \(last?.description ?? "down")"
       }
       return nil
     }
-    (self.machines.faultyDisks, self.machines.rebuildable) = ([], nil)
+    self.machines.recovering = []
+    try self.deleteSetAsideData()
   }
 
   private func problem(of server: Server) async -> String? {
@@ -203,7 +249,7 @@ final class Deployment<Server: DeployedServer> {
       try await self.awaitHealth()
       try await self.require("a transfer") { try await $0.transferLeadership() }
     }
-    let entry = load.nextEntry()
+    let entry = load.plainEntry()
     try await self.require("a write and a read at a server") { replica in
       guard
         let number = await load.write(
@@ -226,14 +272,11 @@ final class Deployment<Server: DeployedServer> {
   }
 
   private func requireWrite(_ load: Load, _ access: Load.Access) async throws {
-    var reason = ""
-    let number = await load.write(load.nextEntry()) { command in
-      do { return try await access.client.write(command) } catch {
-        reason = "\(error)"
-        throw error
-      }
+    do {
+      try await load.requireWrite(load.plainEntry()) { try await access.client.write($0) }
+    } catch {
+      throw Violation("not healthy: \(error)")
     }
-    if number == nil { throw Violation("not healthy: a write fails: \(reason)") }
   }
 
   private func journal(by access: Load.Access) async throws -> [JournalEntry] {
@@ -263,13 +306,13 @@ final class Deployment<Server: DeployedServer> {
     for task in self.subscribers { task.cancel() }
     for number in self.machines.all {
       try await self.machines.cutPower(of: number)
-      try self.cluster.erase(number)
+      try self.machines.erase(number)
       self.cluster.forget(number)
     }
     let histories = self.loads.map {
       $0.history.withLock { exchange(&$0, with: FaultRun.emptyHistory) }
     }
-    self.machines.backupToRestore = backup.path
+    (self.machines.backupToRestore, self.lostIncarnations) = (backup.path, [:])
     try await self.form()
     var laterEffects: [[Substring]] = []
     for (index, load) in self.loads.enumerated() {

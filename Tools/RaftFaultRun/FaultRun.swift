@@ -12,7 +12,23 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   /// What the application and its operator use.
   enum Feature: CaseIterable {
     case hosts, sqlite, keys, locks, timers, effects, subscribers, clients, autopilot, latency
-    case changedBuilds, hangingHandlers, balancer
+    case changedBuilds, hangingHandlers, balancer, refusals, largeOperations, failingTimers
+    /// The last of the first servers is a witness.
+    case witness
+    /// The cluster begins with one or two voters.
+    case growth
+    /// Each start lists all present servers as peers, and not the first ones.
+    case currentPeers
+
+    /// In how many of six runs it is drawn.
+    var sixths: Int {
+      switch self {
+      case .witness: 1
+      case .changedBuilds, .hangingHandlers, .balancer, .largeOperations, .growth: 2
+      case .hosts, .sqlite, .refusals, .failingTimers, .currentPeers: 3
+      case .keys, .locks, .timers, .effects, .subscribers, .clients, .autopilot, .latency: 4
+      }
+    }
   }
 
   /// A broken promise; the text begins with the name of its check and a colon.
@@ -26,24 +42,19 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   static let emptyHistory = JournalHistory(eventsKept: 16)
 
   let seed: UInt64
-  let serverCount: Int
+  var serverCount: Int
   let snapshotAfter: Int
   var steps: [FaultStep]
-  private let features: [Feature]
+  var features: [Feature]
 
   package init(seed: UInt64, stepCount: Int = 10) {
     var random = SeededGenerator(seed: seed)
-    // These have numbers of their own, so that a seed keeps its steps.
-    let later: [Feature] = [.changedBuilds, .hangingHandlers, .balancer]
-    var other = SeededGenerator(seed: ~seed)
-    var features = later.filter { _ in other.happens(oneIn: 3) }
-    for feature in Feature.allCases.dropLast(later.count)
-    where random.draw(0...5) < ([.hosts, .sqlite].contains(feature) ? 3 : 4) {
-      features.append(feature)
-    }
+    var features = Feature.allCases.filter { random.draw(0...5) < $0.sixths }
     #if !SQLite
     features.removeAll { $0 == .sqlite }
     #endif
+    if !features.contains(.sqlite) { features.removeAll { $0 == .failingTimers } }
+    if features.contains(.hosts) { features.removeAll { $0 == .witness } }
     (self.seed, self.features) = (seed, features)
     (self.serverCount, self.snapshotAfter) = (
       random.pick([3, 3, 4, 5]), random.pick([20, 100, 5000])
@@ -52,6 +63,8 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   }
 
   package var usesSQLite: Bool { self.uses(.sqlite) }
+
+  var witness: Int? { self.uses(.witness) ? self.serverCount : nil }
 
   func uses(_ feature: Feature) -> Bool { self.features.contains(feature) }
 

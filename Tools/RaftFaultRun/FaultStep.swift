@@ -1,5 +1,4 @@
 import RaftConcurrency
-import RaftFiles
 import RaftMemoryStore
 import RaftService
 import RaftTesting
@@ -7,52 +6,85 @@ import RaftTesting
 /// A fault of a machine or the network, or an act of the operator.
 enum FaultStep: CaseIterable {
   case powerCut, powerCutInWrite, powerCutOfAll, isolation, cutLinks, lostResponses
-  case fullDisk, hangingDisk, wrongClock
+  case pause, fullDisk, hangingDisk, wrongClock
   case transfer, backup, addServer
-  case newDisk, oldDisk, removedFile, removeServer, rollingRestart, upgrade
-  case badFile, badBlocks
+  case newDisk, oldDisk, oldDiskAlone, oldDiskInElection, removedFile, badFile, badBlocks
+  case kills, trap, removeServer, rollingRestart, upgrade, unsafeRecovery, restoredCopy, copiedDisks
 
   /// Whether it waits for full redundancy, so that no more than a minority of the data is ever lost.
   var needsHealth: Bool {
-    [
-      .newDisk, .oldDisk, .removedFile, .removeServer, .rollingRestart, .upgrade, .badFile,
-      .badBlocks,
-    ]
-    .contains(self)
+    switch self {
+    case .powerCut, .powerCutInWrite, .powerCutOfAll, .isolation, .cutLinks, .lostResponses, .pause,
+      .fullDisk, .hangingDisk, .wrongClock, .transfer, .backup, .addServer:
+      false
+    case .newDisk, .oldDisk, .oldDiskAlone, .oldDiskInElection, .removedFile, .badFile, .badBlocks,
+      .kills,
+      .trap, .removeServer, .rollingRestart, .upgrade, .unsafeRecovery, .restoredCopy, .copiedDisks:
+      true
+    }
+  }
+
+  /// Whether its server loses data.
+  var losesData: Bool {
+    [.newDisk, .oldDisk, .oldDiskAlone, .oldDiskInElection, .removedFile, .badFile].contains(self)
   }
 }
 
 extension Deployment {
   /// Takes a step at some server; a fault lasts until `Machines.endFaults()`.
   func take(_ step: FaultStep, _ random: inout SeededGenerator) async throws {
-    let (machines, number) = (self.machines, random.pick(self.machines.all))
+    let machines = self.machines
+    var number = random.pick(machines.all)
+    // Beside a witness, a replica of a small cluster may have the only copy of a write.
+    if step.losesData, let witness = self.plan.witness, machines.all.contains(witness),
+      machines.all.count < 5
+    {
+      number = witness
+    }
     self.report("\(step) at server \(number)")
     switch step {
     case .powerCut:
       try await machines.cutPower(of: number)
       self.images[number] = try machines.image(of: number)
     case .powerCutInWrite: try await self.cutPowerInWrite(of: number, after: random.draw(1...12))
-    case .powerCutOfAll:
-      for number in machines.all { try await machines.cutPower(of: number) }
-    case .isolation: self.cluster.network.isolate(address: self.cluster.address(number))
+    case .powerCutOfAll: try await machines.cutPowerOfAll()
+    case .isolation: machines.isolate(number)
+    case .pause:
+      machines.pause(number)
+      for load in self.loads { load.notePause(at: self.cluster.address(number)) }
     case .cutLinks: self.cutLinks(&random)
     case .lostResponses: machines.network.withLock { $0.isLossy = true }
     case .fullDisk:
       let disk = try self.cluster.disk(number)
       disk.capacity = 1 << 40
       disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + random.draw(0...2000)
-    case .hangingDisk: self.cluster.hangDisk(of: number)
+      machines.impaired.insert(number)
+      for load in self.loads { load.state.withLock { $0.mayMeetFullDisk = true } }
+    case .hangingDisk:
+      self.cluster.hangDisk(of: number, limit: .milliseconds(100))
+      machines.impaired.insert(number)
     case .wrongClock:
       let error = Duration.seconds(random.pick([-86400, -3, 3, 86400]))
       machines.wrongClock.withLock { $0 = [$0.keys.first ?? number: error] }
+      for load in self.loads {
+        load.state.withLock { $0.mayMeetTimeJump = $0.mayMeetTimeJump || error < .zero }
+      }
       self.report("the clock is off: \(machines.wrongClock.withLock { $0 })")
     case .transfer: self.transfer(at: number, &random)
     case .backup: try self.backUp(at: number, named: "backup-\(random.next())")
     case .addServer:
       self.lastNumber += 1
+      machines.recovering.insert(self.lastNumber)
       try await machines.start(self.lastNumber)
     case .newDisk: try await self.replaceDisk(of: number)
     case .oldDisk: try await self.rollBackDisk(of: number)
+    case .oldDiskAlone: try await self.startOldDiskAlone(at: number)
+    case .oldDiskInElection: try await self.rollBackBeforeElection(at: number)
+    case .kills: try await self.meet(.kills(random.draw(1...3)))
+    case .trap: try await self.meet(.trap)
+    case .unsafeRecovery: try await self.recoverUnsafely()
+    case .restoredCopy: try await self.runRestoredCopy(from: number)
+    case .copiedDisks: try await self.runOnCopiedDisks()
     case .removedFile: try await self.removeFile(of: number, isDatabase: random.happens(oneIn: 2))
     case .badFile: try await self.corruptFile(of: number, &random)
     case .badBlocks: try await self.corruptAllServers(&random)
@@ -66,7 +98,6 @@ extension Deployment {
   private func cutPowerInWrite(of number: Int, after operations: Int) async throws {
     guard self.machines.running.contains(number) else { return }
     let disk = try self.cluster.disk(number)
-    self.machines.faultyDisks.insert(number)
     disk.crashBefore(operation: disk.operationCount + operations)
     for _ in 0..<4 where !disk.isHalted { await self.beginRequests(for: .milliseconds(30)) }
     try await self.machines.cutPower(of: number)
@@ -81,53 +112,19 @@ extension Deployment {
         $0 != from
           && (isSplit ? side.contains($0) != side.contains(from) : random.happens(oneIn: 4))
       }
-      for to in targets { self.cluster.network.cut(from: from, to: to) }
+      for to in targets {
+        self.cluster.network.cut(from: from, to: to)
+        self.machines.cutLinks.insert([Int(from.rawValue), Int(to.rawValue)])
+      }
       if !targets.isEmpty { self.report("server \(from) does not reach \(targets)") }
     }
   }
 
-  private func replaceDisk(of number: Int) async throws {
+  func replaceDisk(of number: Int) async throws {
     self.lostIncarnations[number, default: []] += try await self.cluster[number].incarnations()
     try await self.machines.cutPower(of: number)
-    try self.cluster.erase(number)
+    try self.machines.erase(number)
     try await self.machines.start(number)
-  }
-
-  /// No other fault overlaps, since only a leader that has known the server can notice a rollback.
-  private func rollBackDisk(of number: Int) async throws {
-    if self.images[number] == nil {
-      try await self.machines.cutPower(of: number)
-      self.images[number] = try self.machines.image(of: number)
-      try await self.awaitHealth()
-      await self.beginRequests(for: .seconds(1))
-    }
-    try await self.machines.cutPower(of: number)
-    await self.beginRequests(for: .seconds(5))
-    if let image = self.images[number] { try self.machines.install(image, at: number) }
-    // The image may be that of a replaced disk, whose replicas may then join anew.
-    self.lostIncarnations[number] = nil
-    try await self.awaitHealth()
-  }
-
-  /// The server must go out of service, and the operator then gives it a new disk.
-  private func removeFile(of number: Int, isDatabase: Bool) async throws {
-    let root = "\(try self.cluster.directory)/\(number)"
-    let (files, path): (any FileSystem, String) =
-      isDatabase && self.plan.uses(.sqlite) && !self.plan.uses(.hosts)
-      ? (SystemFileSystem(), "\(root)/state.sqlite")
-      : (
-        try self.cluster.disk(number),
-        (self.plan.uses(.hosts) ? "\(root)/groups" : "/data") + "/IDENTITY"
-      )
-    let isReal = files is SystemFileSystem
-    try files.remove(path)
-    try await self.wait(within: .seconds(5)) {
-      // The store writes its identity file anew with each segment.
-      let isReady = try await self.cluster[number].readiness.passes
-      return isReady && (isReal || files.lacks(path)) ? "false readiness: a file is missing" : nil
-    }
-    await self.beginRequests(for: .seconds(1))
-    try await self.replaceDisk(of: number)
   }
 
   // MARK: The operator
@@ -173,7 +170,7 @@ extension Deployment {
     do { replica = try await self.cluster[number].replica(of: Server.groups[0]) } catch let error
       as ClusterError where error.kind == .misdirected
     {}
-    let events = try await replica?.events()
+    let events = number == self.plan.witness ? nil : try await replica?.events()
     let hasEnded = Promise<Void>()
     let subscriber = self.cluster.task {
       guard let events else { return hasEnded.fulfill(()) }

@@ -6,12 +6,18 @@ struct MachineClock: ExecutingClock {
   let base: any ExecutingClock
   let uptime: Duration
   let error: @Sendable () -> Duration
+  /// Returns when the machine's process is not paused.
+  let waitWhilePaused: @Sendable () async -> Void
 
   var executor: any TaskExecutor { self.base.executor }
 
   func now() -> Instant { self.base.now() + self.uptime }
   func timestamp() -> Timestamp { self.base.timestamp() + self.error() }
-  func sleep(until deadline: Instant) async { await self.base.sleep(for: deadline - self.now()) }
+
+  func sleep(until deadline: Instant) async {
+    await self.base.sleep(for: deadline - self.now())
+    await self.waitWhilePaused()
+  }
 
   func attend<Value: Sendable>(_ call: @Sendable () async -> Value) async -> Value {
     await self.base.attend(call)
@@ -25,6 +31,8 @@ struct FaultyTransport: ServerTransport {
     var random: SeededGenerator
     let hasLatency: Bool
     var isLossy = false
+    /// The addresses of the processes that are paused, and the ends of their pauses.
+    var pauses: [String: Promise<Void>] = [:]
   }
 
   private struct Connection: ForwardingConnection {
@@ -55,6 +63,16 @@ struct FaultyTransport: ServerTransport {
   ) async throws(TransportError) -> [UInt8] {
     // The virtual time stands still while a read of SQLite waits for a page.
     if name != RepairRequest.call { await self.travel() }
+    // The system of a paused process still takes requests, which it then handles late.
+    if let end = self.conditions.withLock({ $0.pauses[address] }),
+      await end.value(within: limit, on: self.clock) == nil
+    {
+      Task(executorPreference: self.executor) {
+        await end.wait()
+        _ = try? await self.base.call(name, body, at: address, member: member, within: limit)
+      }
+      throw .timedOut
+    }
     let response = try await self.base.call(name, body, at: address, member: member, within: limit)
     guard self.conditions.withLock({ $0.isLossy && $0.random.happens(oneIn: 3) }) else {
       return response

@@ -10,21 +10,39 @@ final class Machines<Server: DeployedServer> {
   /// The disk of a stopped server, and the real files of its databases.
   struct Image {
     let disk: SimulatedFileSystem
+    /// By their paths within the server's directory.
     let files: [String: [UInt8]]
+    let damage: Set<Damage>
   }
+
+  /// What a server may have lost; it may find that out much later.
+  enum Damage {
+    /// One block of a log or snapshot, which it restores.
+    case block
+    /// It stops, and its next start replaces the database.
+    case database
+    /// It stops, and is rebuilt.
+    case files
+  }
+
+  /// Copies of the cluster have the numbers from here on.
+  static var firstCopy: Int { 100 }
 
   let cluster: TestCluster<Server>
   let network: Guarded<FaultyTransport.Conditions>
   /// The one server whose wall clock is wrong, and by how much.
   let wrongClock = Guarded<[Int: Duration]>([:])
-  /// The servers that may end by themselves because of their disks.
-  var faultyDisks: Set<Int> = []
-  /// The servers whose database may have a corrupt page that nothing has read yet.
-  var faultyDatabases: Set<Int> = []
-  /// The server that gets an empty disk if it fails with corruption which it cannot repair.
-  var rebuildable: Int?
+  /// The servers that are isolated or paused, or whose disk is full or hangs.
+  var impaired: Set<Int> = []
+  /// The servers whose data is new, old or corrupt, until the cluster is healthy again.
+  var recovering: Set<Int> = []
+  /// The pairs of servers between which at least one direction is cut.
+  var cutLinks: Set<Set<Int>> = []
+  var damage: [Int: Set<Damage>] = [:]
+  /// Whether a start lists all present servers as its peers.
+  var listsCurrentPeers: Bool
   var backupToRestore: String?
-  private let plan: FaultRun
+  let plan: FaultRun
   private let logger: NodeLogger
   private let configure: @Sendable (inout Configuration) -> Void
   private var random: SeededGenerator
@@ -35,19 +53,39 @@ final class Machines<Server: DeployedServer> {
   ) {
     (self.cluster, self.plan, self.logger, self.configure) = (cluster, plan, logger, configure)
     self.random = SeededGenerator(seed: ~plan.seed)
+    self.listsCurrentPeers = plan.uses(.currentPeers) || plan.uses(.growth)
     self.network = Guarded(
       .init(random: .init(seed: self.random.next()), hasLatency: plan.uses(.latency)))
   }
 
-  var all: [Int] { self.cluster.ids.map { Int($0.rawValue) } }
-  var running: [Int] { self.cluster.running.map { Int($0.rawValue) } }
+  var all: [Int] { Self.originals(in: self.cluster.ids) }
+  var running: [Int] { Self.originals(in: self.cluster.running) }
 
-  func client(of group: String) -> RaftClient<Server.Machine> {
+  static func originals(in ids: [NodeID]) -> [Int] {
+    ids.map { Int($0.rawValue) }.filter { $0 < Self.firstCopy }
+  }
+
+  /// The settings of a server's store; a stripe of parity is full after 256 KiB.
+  var store: FileStoreConfiguration {
+    let isLarge = self.plan.uses(.largeOperations)
+    return FileStoreConfiguration(
+      segmentSize: isLarge ? 1 << 20 : 64 << 10, segmentAllocation: .asWritten,
+      reserveSize: isLarge ? 1 << 20 : 128 << 10, sealDelay: nil, scrubRate: nil)
+  }
+
+  /// A transport of no server, for clients and the operator.
+  func outsider() -> FaultyTransport {
     let clock = self.cluster.clock
     let base = self.cluster.network.makeTransport(
       on: clock.taskExecutor ?? globalConcurrentExecutor)
-    let transport = FaultyTransport(base: base, clock: clock, conditions: self.network)
-    let (addresses, group) = (self.all.map(self.cluster.address), group.isEmpty ? nil : group)
+    return FaultyTransport(base: base, clock: clock, conditions: self.network)
+  }
+
+  /// A client that also lists the address at which a copy may run later.
+  func client(of group: String) -> RaftClient<Server.Machine> {
+    let (clock, transport) = (self.cluster.clock, self.outsider())
+    let addresses = (Array(1...self.plan.serverCount) + [Self.firstCopy]).map(self.cluster.address)
+    let group = group.isEmpty ? nil : group
     guard self.plan.uses(.balancer) else {
       return RaftClient(ofAnyMachineAt: addresses, group: group, over: transport, clock: clock)
     }
@@ -60,21 +98,33 @@ final class Machines<Server: DeployedServer> {
       ofAnyMachineAt: [Balancer.address], group: group, over: balancer, clock: clock)
   }
 
+  // MARK: Starting and stopping
+
   /// Boots a machine, whose monotonic clock then begins anywhere.
-  func start(_ number: Int) async throws {
+  ///
+  /// - Parameters:
+  ///   - node: The number of the server whose ID it has, if it is a copy.
+  ///   - peers: By default the first servers, or the present ones.
+  func start(
+    _ number: Int, as node: Int? = nil, peers: [Int]? = nil, restoring backup: String? = nil
+  )
+    async throws
+  {
     guard let base = self.cluster.clock.executing else { return }
+    let (address, node) = (self.cluster.address(number), node ?? number)
     let clock = MachineClock(
-      base: base, uptime: self.random.time(upTo: self.random.pick([3000, 1 << 30]))
-    ) {
-      [wrongClock] in wrongClock.withLock { $0[number] } ?? .milliseconds(7 * number)
-    }
-    let store = FileStoreConfiguration(
-      segmentSize: 64 << 10, segmentAllocation: .asWritten, reserveSize: 128 << 10, sealDelay: nil,
-      scrubRate: nil)
-    let id = NodeID(UInt64(number))
-    try await self.cluster.start(number, as: id, store: store) {
-      [plan, logger, network, configure, backupToRestore] options in
-      (options.clock, options.logger, options.restore) = (clock, logger, backupToRestore)
+      base: base, uptime: self.random.time(upTo: self.random.pick([3000, 1 << 30])),
+      error: { [wrongClock] in wrongClock.withLock { $0[number] } ?? .milliseconds(7 * number) },
+      waitWhilePaused: { [network] in await network.withLock { $0.pauses[address] }?.value() })
+    let current = Set(self.all + [node]).sorted()
+    let peers = (peers ?? (self.listsCurrentPeers ? current : nil))?.map(self.cluster.address)
+    let marker = try Self.markerPaths(of: number, in: self.cluster)[0]
+    try SystemFileSystem().createDirectory(FilePath.parent(of: marker))
+    try await self.cluster.start(number, as: NodeID(UInt64(node)), store: self.store) {
+      [plan, logger, network, configure, backup = backup ?? self.backupToRestore] options in
+      (options.clock, options.logger, options.restore) = (clock, logger, backup)
+      (options.peers, options.allowsOperators) = (peers ?? options.peers, true)
+      options.configuration.applyMarker = marker
       options.eventBytesMax = FaultRun.emptyHistory.eventBytesMax
       if let make = options.makeTransport {
         options.makeTransport = {
@@ -82,6 +132,7 @@ final class Machines<Server: DeployedServer> {
         }
       }
       if !plan.uses(.hosts) { configure(&options.configuration) }
+      if node == plan.witness { options.configuration.role = .witness }
       guard plan.uses(.autopilot) else { return }
       (options.zone, options.isPreferredLeader) = ("zone\(number)", number == 2)
       options.deadVoters = DeadVoterPolicy(after: .seconds(5))
@@ -91,24 +142,54 @@ final class Machines<Server: DeployedServer> {
   /// Loses some or all of what the server has not synced, unless it is down already.
   func cutPower(of number: Int) async throws {
     guard self.running.contains(number) else { return }
-    try self.checkRuns(number)
-    let seed = self.random.next()
-    let modes: [CrashMode] = [
-      .dropUnsynced, .torn(seed: seed), .prefix(seed: seed), .sectors(seed: seed), .keepAll,
-    ]
-    try await self.cluster.crash(number, self.random.pick(modes))
+    try self.checkExit(of: number)
+    self.resume(number)
+    try await self.cluster.crash(number, self.crashMode())
   }
 
-  private func checkRuns(_ number: Int) throws {
-    guard let error = self.cluster.failure(of: number), !self.faultyDisks.contains(number) else {
-      return
-    }
-    if case NodeFailure.storage(let cause) = error, cause.isOfDatabase,
-      self.faultyDatabases.contains(number)
-    {
-      return
-    }
+  func cutPowerOfAll() async throws {
+    for number in self.all { try await self.cutPower(of: number) }
+  }
+
+  func crashMode() -> CrashMode {
+    let seed = self.random.next()
+    return self.random.pick([
+      .dropUnsynced, .torn(seed: seed), .prefix(seed: seed), .sectors(seed: seed), .keepAll,
+    ])
+  }
+
+  /// Suspends a process while its clocks go on: its sleeps do not end, and it gets no messages.
+  func pause(_ number: Int) {
+    guard self.running.contains(number) else { return }
+    let address = self.cluster.address(number)
+    self.network.withLock { $0.pauses[address] = $0.pauses[address] ?? Promise() }
+    self.isolate(number)
+  }
+
+  func resume(_ number: Int) {
+    self.network.withLock { $0.pauses.removeValue(forKey: self.cluster.address(number)) }?.fulfill(
+      ())
+  }
+
+  func isolate(_ number: Int) {
+    self.cluster.network.isolate(address: self.cluster.address(number))
+    self.impaired.insert(number)
+  }
+
+  /// Throws if a server has ended by itself, unless the manual says that it does so after its damage.
+  func checkExit(of number: Int) throws {
+    // The run has cut the power of a halted disk.
+    guard let error = self.cluster.failure(of: number), try !self.cluster.disk(number).isHalted,
+      !self.isExplained(error, at: number)
+    else { return }
     throw FaultRun.Violation("server failed: number \(number): \(error)")
+  }
+
+  func isExplained(_ error: any Error, at number: Int) -> Bool {
+    var cause = error as? StorageError
+    if case NodeFailure.storage(let stored) = error { cause = stored }
+    guard let cause, cause.kind == .corrupted else { return false }
+    return self.damage[number]?.contains(cause.isOfDatabase ? .database : .files) == true
   }
 
   /// Mends network and disks, and starts the servers that are down; a wrong clock stays.
@@ -116,25 +197,51 @@ final class Machines<Server: DeployedServer> {
     self.cluster.network.heal()
     self.cluster.hangDisk(of: nil)
     self.network.withLock { $0.isLossy = false }
+    (self.impaired, self.cutLinks) = ([], [])
     for number in self.all {
+      self.resume(number)
       try self.cluster.disk(number).capacity = nil
       // As a service manager does.
-      if let failure = self.cluster.failure(of: number) {
-        try await self.cutPower(of: number)
-        if self.needsRebuild(number, after: failure) { try self.cluster.erase(number) }
-      }
-      do { if !self.running.contains(number) { try await self.start(number) } } catch {
-        guard self.needsRebuild(number, after: error) else { throw error }
-        try self.cluster.erase(number)
-        try await self.start(number)
+      if self.cluster.failure(of: number) != nil { try await self.cutPower(of: number) }
+    }
+    // A corrupt server waits for the others within its start.
+    let (corrupt, running) = (
+      self.all.filter { self.damage[$0]?.contains(.files) == true }, self.running
+    )
+    for number in self.all.filter({ !corrupt.contains($0) }) + corrupt
+    where !running.contains(number) {
+      try await self.startUnlessCorrupt(number)
+    }
+  }
+
+  /// A corrupt server may fail to start, since it keeps its data while the others are no majority.
+  func startUnlessCorrupt(_ number: Int) async throws {
+    do { try await self.start(number) } catch {
+      guard try self.isExplained(error, at: number) || self.cluster.disk(number).isHalted else {
+        throw FaultRun.Violation("server failed: the start of number \(number): \(error)")
       }
     }
   }
 
-  private func needsRebuild(_ number: Int, after error: any Error) -> Bool {
-    var cause = error as? StorageError
-    if case NodeFailure.storage(let stored) = error { cause = stored }
-    return number == self.rebuildable && cause?.kind == .corrupted && cause?.isOfDatabase == false
+  // MARK: Disks
+
+  /// The directory of a server on its simulated disk; for a host, that of its registry and of its groups.
+  func directories(of number: Int) throws -> [String] {
+    let root = "\(try self.cluster.directory)/\(number)"
+    return self.plan.uses(.hosts) ? ["\(root)/directory", "\(root)/groups"] : ["/data"]
+  }
+
+  /// The corrupt data that a server has moved aside.
+  func setAsidePaths(of number: Int) throws -> [String] {
+    let disk = try self.cluster.disk(number)
+    return try self.directories(of: number).flatMap {
+      DataDirectory(path: $0, files: disk).setAsidePaths
+    }
+  }
+
+  static func markerPaths(of number: Int, in cluster: TestCluster<Server>) throws -> [String] {
+    let path = "\(try cluster.directory)/\(number)/APPLYING"
+    return [path, path + "-GROUPS"]
   }
 
   /// The paths of the real files of a server.
@@ -145,18 +252,27 @@ final class Machines<Server: DeployedServer> {
     return files(at: "\(try self.cluster.directory)/\(number)")
   }
 
+  func erase(_ number: Int) throws {
+    try self.cluster.erase(number)
+    self.damage[number] = nil
+    self.recovering.insert(number)
+  }
+
   func image(of number: Int) throws -> Image {
-    try Image(
+    let root = "\(try self.cluster.directory)/\(number)"
+    return try Image(
       disk: self.cluster.disk(number).copy(),
       files: self.files(of: number).reduce(into: [:]) {
-        $0[$1] = try? SystemFileSystem().readFile(at: $1)
-      })
+        $0[String($1.dropFirst(root.count))] = try? SystemFileSystem().readFile(at: $1)
+      }, damage: self.damage[number] ?? [])
   }
 
   func install(_ image: Image, at number: Int) throws {
-    try self.cluster.erase(number)
+    try self.erase(number)
     self.cluster.install(image.disk, at: number)
-    for (path, bytes) in image.files {
+    self.damage[number] = image.damage
+    for (name, bytes) in image.files {
+      let path = "\(try self.cluster.directory)/\(number)\(name)"
       try SystemFileSystem().createDirectory(FilePath.parent(of: path))
       try SystemFileSystem().replaceFile(at: path, with: bytes)
     }

@@ -19,6 +19,11 @@ final class Workload<Machine: JournalMachine>: Sendable {
     var isWriting = false
     /// The last acknowledged write with a key.
     var keyed: (entry: JournalEntry, number: Int)?
+    var mayMeetFullDisk = false
+    /// The cluster's time can follow a slow clock for a while, and then jump ahead.
+    var mayMeetTimeJump = false
+    /// The addresses of the servers whose jobs run under the lock and are not cancelled, by their tokens.
+    var holders: [UInt64: String] = [:]
   }
 
   let group: String
@@ -37,7 +42,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
     self.state.withLock { body(&$0.random) }
   }
 
-  private func fail(_ text: String) { self.history.withLock { $0.errors.append(text) } }
+  func fail(_ text: String) { self.history.withLock { $0.errors.append(text) } }
 
   private var choosesClient: Bool { self.plan.uses(.clients) && self.draw { $0.happens(oneIn: 2) } }
 
@@ -69,17 +74,51 @@ final class Workload<Machine: JournalMachine>: Sendable {
     await self.read(access)
   }
 
-  func nextEntry() -> JournalEntry {
+  /// An entry for a check, which cancels a timer of its own, and whose effect succeeds at once.
+  func plainEntry() -> JournalEntry {
     self.state.withLock { state in
       state.writeCount += 1
-      var entry = JournalEntry(
-        kind: self.plan.uses(.timers) && state.random.happens(oneIn: 2) ? .set : .cancel,
-        write: state.writeCount, timer: state.random.draw(1...20),
-        delay: state.random.draw(0...4000))
+      var entry = JournalEntry(kind: .cancel, write: state.writeCount, timer: -state.writeCount)
       entry.version = state.version
-      entry.isUnsteady = self.plan.uses(.changedBuilds) && state.random.happens(oneIn: 3)
       return entry
     }
+  }
+
+  func nextEntry() -> JournalEntry {
+    var entry = self.plainEntry()
+    return self.draw { random in
+      func draws(_ feature: FaultRun.Feature, oneIn count: Int) -> Bool {
+        self.plan.uses(feature) && random.happens(oneIn: count)
+      }
+      if draws(.timers, oneIn: 2) { entry.kind = .set }
+      if draws(.changedBuilds, oneIn: 3) { entry.isUnsteady = true }
+      if draws(.refusals, oneIn: 8) { entry.isRefused = true }
+      if draws(.failingTimers, oneIn: 8) { entry.outage = 1500 }
+      if draws(.largeOperations, oneIn: 3) {
+        entry.padding = String(repeating: "\(entry.write % 10)", count: 40_000)
+      }
+      (entry.timer, entry.repeats) = (random.draw(1...20), random.pick([0, 0, 3]))
+      entry.delay = entry.repeats > 0 ? random.draw(1...1000) : random.draw(0...4000)
+      return entry
+    }
+  }
+
+  /// Makes one attempt, which must succeed; returns the entry's number.
+  @discardableResult
+  func requireWrite(
+    _ entry: JournalEntry, by send: (Machine.Command) async throws -> Machine.Response
+  )
+    async throws -> Int
+  {
+    var reason = ""
+    let number = await self.write(entry) { command in
+      do { return try await send(command) } catch {
+        reason = "\(error)"
+        throw error
+      }
+    }
+    guard let number else { throw FaultRun.Violation("a write fails: \(reason)") }
+    return number
   }
 
   /// Makes one attempt and records its outcome; returns the entry's number if it is acknowledged.
@@ -95,7 +134,9 @@ final class Workload<Machine: JournalMachine>: Sendable {
     }
     do {
       let number = try Machine.number(in: await send(Machine.command(entry)))
-      if case .acknowledged(let first) = former, first != number {
+      if entry.isRefused == true {
+        self.fail("error lost: write \(entry.write) has thrown, but is #\(number)")
+      } else if case .acknowledged(let first) = former, first != number {
         self.fail("key ignored: write \(entry.write) is both #\(first) and #\(number)")
       } else if former ?? .rejected == .rejected, number <= seen {
         self.fail("not linearizable: write \(entry.write) is #\(number), but began after #\(seen)")
@@ -106,10 +147,13 @@ final class Workload<Machine: JournalMachine>: Sendable {
         )
       }
       return number
-    } catch let error as ClusterError where Self.mayPass(error) {
+    } catch is Refusal where entry.isRefused == true {
+      self.history.withLock { $0.writes[entry.write] = .rejected }
+    } catch let error as ClusterError where self.mayFail(entry, with: error) {
       guard former ?? .rejected == .rejected else { return nil }
       self.history.withLock {
-        $0.writes[entry.write] = error.mayHaveTakenEffect ? .inDoubt : .rejected
+        $0.writes[entry.write] =
+          error.mayHaveTakenEffect && entry.isRefused != true ? .inDoubt : .rejected
       }
     } catch {
       self.fail("false error: write \(entry.write): \(error)")
@@ -117,16 +161,27 @@ final class Workload<Machine: JournalMachine>: Sendable {
     return nil
   }
 
+  /// Whether a fault can explain the error; `Deployment.requireAvailability()` checks that there is one.
   private static func mayPass(_ error: ClusterError) -> Bool {
-    error.isTransient || error.kind == .misdirected
+    error.kind == .unavailable || error.kind == .misdirected
+  }
+
+  private func mayFail(_ entry: JournalEntry, with error: ClusterError) -> Bool {
+    switch error.kind {
+    case .outcomeUnknown: true
+    case .lockLost: entry.token > 0
+    case .storageFull: self.state.withLock { $0.mayMeetFullDisk }
+    default: Self.mayPass(error)
+    }
   }
 
   /// A journal only grows, so a read is linearizable if it has all that was seen before it began.
   private func read(_ access: Access) async {
-    let seen = self.history.withLock { $0.highestSeen }
+    let (seen, isOfClient) = (self.history.withLock { $0.highestSeen }, self.choosesClient)
+    let start = access.clock.now()
     do {
       let entries =
-        self.choosesClient
+        isOfClient
         ? try await Machine.entries(seen...Int.max, by: access.client, .linearizable)
         : try await Machine.entries(seen...Int.max, at: access.replica())
       guard let last = entries.last else {
@@ -137,6 +192,9 @@ final class Workload<Machine: JournalMachine>: Sendable {
         $0.highestSeen = max($0.highestSeen, last.number)
       }
     } catch let error as ClusterError where Self.mayPass(error) {
+      // A client goes on to other servers for ten seconds.
+      guard isOfClient, access.clock.now() < start + .seconds(9), !Task.isCancelled else { return }
+      self.fail("query given up: \(error)")
     } catch {
       if !Task.isCancelled { self.fail("false error: a read: \(error)") }
     }
@@ -178,7 +236,8 @@ final class Workload<Machine: JournalMachine>: Sendable {
     if self.plan.uses(.effects) {
       try? await server.performEffects(timeout: .seconds(2)) { entry, id in
         guard entry.number > 0 else { return }
-        if self.plan.uses(.hangingHandlers), self.draw({ $0.happens(oneIn: 30) }) {
+        let mayFail = entry.timer > 0
+        if mayFail, self.plan.uses(.hangingHandlers), self.draw({ $0.happens(oneIn: 30) }) {
           let clock = server.node.clock
           await Task(executorPreference: clock.taskExecutor) {
             await clock.sleep(for: .seconds(200))
@@ -186,11 +245,24 @@ final class Workload<Machine: JournalMachine>: Sendable {
           throw CancellationError()
         }
         await server.node.clock.sleep(for: self.draw { $0.time(upTo: 200) })
-        if self.draw({ $0.happens(oneIn: 30) }) { throw CancellationError() }
+        if mayFail, self.draw({ $0.happens(oneIn: 30) }) { throw CancellationError() }
         self.history.withLock { $0.effects.append("\(id) \(entry)") }
       }
     }
     _ = await Promise<Void>().value()
+  }
+
+  /// The job of a suspended process can outlast its lease.
+  func notePause(at address: String) {
+    self.state.withLock { $0.holders = $0.holders.filter { $1 != address } }
+  }
+
+  private func beginJob(_ token: UInt64, at address: String) {
+    let other = self.state.withLock { state in
+      defer { state.holders[token] = address }
+      return state.mayMeetTimeJump ? nil : state.holders.values.first
+    }
+    if let other { self.fail("jobs overlap: \(address) begins while \(other) is not cancelled") }
   }
 
   /// A holder goes on for a write after its cancellation, as a process does that was suspended.
@@ -205,7 +277,13 @@ final class Workload<Machine: JournalMachine>: Sendable {
         entry.token = Int64(lock.token)
         await self.write(entry) { try await lock.write($0, within: .seconds(2)) }
       }
-      for _ in 0..<3 { await write(after: .seconds(2)) }
+      self.beginJob(lock.token, at: server.member.address)
+      await withTaskCancellationHandler {
+        for _ in 0..<3 { await write(after: .seconds(2)) }
+      } onCancel: {
+        self.state.withLock { $0.holders[lock.token] = nil }
+      }
+      self.state.withLock { $0.holders[lock.token] = nil }
       Task(executorPreference: clock.taskExecutor) { await write(after: .seconds(3)) }
     }
   }

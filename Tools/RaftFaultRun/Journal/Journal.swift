@@ -26,6 +26,16 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   ///
   /// Those have the number 0.
   var isUnsteady: Bool?
+  /// How often its timer sets itself again, each time for ``delay`` after its own time.
+  var repeats = 0
+  /// For how many milliseconds after its time the operation of its timer fails; only on SQLite.
+  var outage = 0
+  /// The time of a timer, until it is applied.
+  var due: Timestamp?
+  /// Whether the operation throws its ``Refusal``, after it has asked for all that it otherwise would.
+  var isRefused: Bool?
+  /// Makes the operation large, with its pages and its record; the entry does not keep it.
+  var padding: String?
 
   package init(kind: Kind, write: Int, timer: Int, delay: Int = 0) {
     (self.kind, self.write, self.timer, self.delay) = (kind, write, timer, delay)
@@ -40,28 +50,37 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   ) -> Self where Application.Event == Self, Application.Effect == Self {
     var entry = self
     (entry.number, entry.time) = (number, Int64(step.now.nanoseconds))
-    entry.isUnsteady = nil
-    let extra = Self(kind: .fire, write: 0, timer: 0)
+    (entry.isUnsteady, entry.due, entry.isRefused, entry.padding) = (nil, nil, nil, nil)
+    var extra = Self(kind: .fire, write: 0, timer: 0)
     if self.isUnsteady == true, Bool.random() {
       step.schedule(operation(extra), at: step.now + .seconds(1 << 30))
     }
-    if self.kind == .set {
-      let fire = operation(Self(kind: .fire, write: self.write, timer: self.timer))
-      step.schedule(fire, at: step.now + .milliseconds(self.delay), id: "\(self.timer)")
+    if self.kind == .set || self.kind == .fire && self.repeats > 0 {
+      var fire = Self(kind: .fire, write: self.write, timer: self.timer, delay: self.delay)
+      let due = (self.due ?? step.now) + .milliseconds(self.delay)
+      (fire.due, fire.outage) = (due, self.outage)
+      fire.repeats = self.kind == .set ? self.repeats : self.repeats - 1
+      step.schedule(operation(fire), at: due, id: "\(self.timer)")
     }
     if self.kind == .cancel { step.cancelTimer("\(self.timer)") }
     step.publish(entry)
     step.perform(entry)
-    if self.isUnsteady == true, Bool.random() { step.perform(extra) }
+    extra.padding = self.padding
+    if self.padding != nil || self.isUnsteady == true && Bool.random() { step.perform(extra) }
     return entry
   }
 }
 
-/// A machine that keeps every entry and rejects none, so that it shows whatever was applied twice.
+/// The declared error of an operation whose entry asks for it.
+struct Refusal: Error, Codable {}
+
+/// A machine that keeps every entry and rejects no other, so that it shows whatever was applied twice.
 package protocol JournalMachine: StateMachine, RaftApplication
 where Event == JournalEntry, Effect == JournalEntry {
   static func make(in directory: String) -> Self
   static func command(_ entry: JournalEntry) -> Command
+  /// A command that changes nothing, and meets the ``Hazard`` with this ID.
+  static func command(meeting hazard: UInt64) -> Command
   static func number(in response: Response) throws -> Int
   static func entries(_ numbers: ClosedRange<Int>, at server: RaftServer<Self>) async throws
     -> [JournalEntry]
@@ -79,11 +98,19 @@ package struct Journal: ReplicatedState, JournalMachine {
 
     var requiredVersion: Int { self.entry.version }
 
-    func apply(to journal: inout Journal, in step: Step<Journal>) -> Int {
+    func apply(to journal: inout Journal, in step: Step<Journal>) throws(Refusal) -> Int {
       let number = journal.entries.count + 1
-      journal.entries.append(self.entry.applied(as: number, in: step, operation: Self.init(entry:)))
+      let new = self.entry.applied(as: number, in: step, operation: Self.init(entry:))
+      guard self.entry.isRefused != true else { throw Refusal() }
+      journal.entries.append(new)
       return number
     }
+  }
+
+  struct Meet: ReplicatedOperation {
+    let hazard: UInt64
+
+    func apply(to journal: inout Journal, in step: Step<Journal>) { Hazard.meet(self.hazard) }
   }
 
   struct Read: ReplicatedQuery {
@@ -95,7 +122,9 @@ package struct Journal: ReplicatedState, JournalMachine {
   }
 
   package static let version = 2
-  package static let operations: Operations<Journal> = ["append": Append.self, "read": Read.self]
+  package static let operations: Operations<Journal> = [
+    "append": Append.self, "meet": Meet.self, "read": Read.self,
+  ]
   var entries: [JournalEntry] = []
 
   package init() {}
@@ -103,6 +132,10 @@ package struct Journal: ReplicatedState, JournalMachine {
   package static func make(in directory: String) -> Self { Self() }
   package static func command(_ entry: JournalEntry) -> AnyOperation<Self> {
     .init(Append(entry: entry))
+  }
+
+  package static func command(meeting hazard: UInt64) -> AnyOperation<Self> {
+    .init(Meet(hazard: hazard))
   }
 
   package static func number(in response: OperationResult) throws -> Int {
@@ -128,13 +161,22 @@ package enum SQLiteJournal: SQLiteApplication {
   package typealias Effect = JournalEntry
 
   struct Append: SQLiteOperation {
+    typealias Failure = Refusal
+    struct Outage: Error {}
+
     let entry: JournalEntry
 
     var requiredVersion: Int { self.entry.version }
 
     func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) throws -> Int {
+      if let due = self.entry.due, step.now < due + .milliseconds(self.entry.outage) {
+        throw Outage()
+      }
       try database.migrate([
-        "CREATE TABLE journal (number INTEGER PRIMARY KEY, kind, write, timer, delay, time, token, version)"
+        """
+        CREATE TABLE journal (number INTEGER PRIMARY KEY, kind, write, timer, delay, time, token, version,
+          repeats, outage)
+        """, "CREATE TABLE padding (text)",
       ])
       let number = try database.query("SELECT count(*) + 1 FROM journal", as: Int.self)[0]
       let new = self.entry.applied(as: number, in: step, operation: Self.init(entry:))
@@ -142,9 +184,21 @@ package enum SQLiteJournal: SQLiteApplication {
         """
         INSERT INTO journal VALUES
         (\(number), \(new.kind.rawValue), \(new.write), \(new.timer), \(new.delay), \(new.time),
-          \(new.token), \(new.version))
+          \(new.token), \(new.version), \(new.repeats), \(new.outage))
         """)
+      if let text = self.entry.padding {
+        try database.execute("INSERT INTO padding VALUES (\(text))")
+      }
+      guard self.entry.isRefused != true else { throw Refusal() }
       return number
+    }
+  }
+
+  struct Meet: SQLiteOperation {
+    let hazard: UInt64
+
+    func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) {
+      Hazard.meet(self.hazard)
     }
   }
 
@@ -160,7 +214,9 @@ package enum SQLiteJournal: SQLiteApplication {
   }
 
   package static let version = 2
-  package static let operations: Operations<Self> = ["append": Append.self, "read": Read.self]
+  package static let operations: Operations<Self> = [
+    "append": Append.self, "meet": Meet.self, "read": Read.self,
+  ]
 }
 
 extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
@@ -168,6 +224,10 @@ extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
 
   package static func command(_ entry: JournalEntry) -> AnyOperation<SQLiteJournal> {
     AnyOperation(SQLiteJournal.Append(entry: entry))
+  }
+
+  package static func command(meeting hazard: UInt64) -> AnyOperation<SQLiteJournal> {
+    AnyOperation(SQLiteJournal.Meet(hazard: hazard))
   }
 
   package static func number(in response: SQLiteResponse<OperationResult>) throws -> Int {

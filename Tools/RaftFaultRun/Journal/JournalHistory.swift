@@ -76,17 +76,28 @@ package struct JournalHistory: Sendable {
   }
 
   private static func timerViolation(in journal: [JournalEntry]) -> String? {
-    var pending: [Int: JournalEntry] = [:]
+    var pending: [Int: (set: JournalEntry, due: Int64)] = [:]
     for entry in journal {
-      let set = pending.removeValue(forKey: entry.timer)
-      if entry.kind == .set { pending[entry.timer] = entry }
+      let timer = pending.removeValue(forKey: entry.timer)
+      let delay = Int64(entry.delay) * 1_000_000
+      if entry.kind == .set { pending[entry.timer] = (entry, entry.time + delay) }
       guard entry.kind == .fire else { continue }
-      guard let set, set.write == entry.write else {
-        return "timer doubled: \(entry) had fired already, or was cancelled or replaced"
+      guard let (set, due) = timer, set.write == entry.write,
+        entry.repeats == set.repeats - (set.kind == .fire ? 1 : 0)
+      else { return "timer doubled: \(entry) had fired already, or was cancelled or replaced" }
+      if entry.time < due { return "timer early: \(entry)" }
+      // A timer that fails may be overtaken, and so may one that a write has set for its own time.
+      let overtaken = pending.values.filter {
+        $0.due < due && $0.set.outage == 0 && $0.set.delay > 0
       }
-      if entry.time < set.time + Int64(set.delay) * 1_000_000 { return "timer early: \(entry)" }
+      if let first = overtaken.min(by: { $0.due < $1.due }) {
+        return "timers out of order: \(entry) is later than the timer of \(first.set)"
+      }
+      if entry.repeats > 0 { pending[entry.timer] = (entry, due + delay) }
     }
-    return pending.values.min { $0.number < $1.number }.map { "timer lost: \($0) never fired" }
+    return pending.values.map(\.set).min { $0.number < $1.number }.map {
+      "timer lost: \($0) never fired"
+    }
   }
 
   private static func fenceViolation(in journal: [JournalEntry]) -> String? {

@@ -1,0 +1,106 @@
+import RaftConcurrency
+import RaftService
+import RaftTesting
+
+// "A cluster works while a majority of its voters run and reach each other", whatever the others do.
+extension Deployment {
+  /// For so long the majority exists before it must work: over four times U, the longest failover.
+  private static var settlingTime: Duration { .seconds(10) }
+  /// How late a timer may then fire, with its effect.
+  private static var timerDelay: Duration { .seconds(5) }
+
+  /// Keeps the faults as they are. If they leave a healthy majority, each call must succeed at once.
+  func requireAvailability() async throws {
+    guard self.healthyMajority(of: self.loads[0].group) != nil else { return }
+    await self.beginRequests(for: Self.settlingTime)
+    for (load, access) in zip(self.loads, self.accesses) {
+      guard let servers = self.healthyMajority(of: load.group) else { continue }
+      self.report("the servers \(servers) must serve\(load.group.isEmpty ? "" : " \(load.group)")")
+      for number in [nil] + self.servers(among: servers, reachingLeaderOf: load.group) {
+        do {
+          if let number {
+            try await self.call(load, at: number)
+          } else {
+            try await self.call(load, access)
+          }
+        } catch {
+          // The operator's commands, or the autopilot, may have changed the voters meanwhile.
+          guard let servers = self.healthyMajority(of: load.group) else { break }
+          let serving = self.servers(among: servers, reachingLeaderOf: load.group)
+          guard number.map(serving.contains) ?? true else { continue }
+          throw Violation("not available: \(number.map { "server \($0)" } ?? "a client"): \(error)")
+        }
+      }
+    }
+  }
+
+  /// Writes and reads at a server.
+  private func call(_ load: Load, at number: Int) async throws {
+    let replica = try await self.cluster[number].replica(of: load.group)
+    let position = try await load.requireWrite(load.plainEntry()) { try await replica.write($0) }
+    _ = try await Server.Machine.entries(position...position, at: replica)
+  }
+
+  /// Sets a timer by a client, and waits until that has fired and its effect has run.
+  private func call(_ load: Load, _ access: Load.Access) async throws {
+    var entry = load.plainEntry()
+    (entry.kind, entry.delay) = (.set, 300)
+    let position = try await load.requireWrite(entry) { try await access.client.write($0) }
+    try await self.wait(within: Self.timerDelay) {
+      let later = try await Server.Machine.entries(
+        position...Int.max, by: access.client, .linearizable)
+      guard let fired = later.first(where: { $0.kind == .fire && $0.write == entry.write }) else {
+        return "the timer of write \(entry.write) does not fire"
+      }
+      let hasRun = load.history.withLock { $0.effects.contains { $0.hasSuffix(" \(fired)") } }
+      return hasRun || !self.plan.uses(.effects) ? nil : "the effect of \(fired) does not run"
+    }
+  }
+
+  /// Servers without a fault that reach each other, if they are a majority of the group and the registry.
+  ///
+  /// A witness does not count, since it cannot stand in for a replica that lags.
+  private func healthyMajority(of group: String) -> [Int]? {
+    let machines = self.machines
+    guard !machines.network.withLock({ $0.isLossy }) else { return nil }
+    let faulty = machines.impaired.union(machines.recovering).union(
+      machines.wrongClock.withLock { $0.keys })
+    let healthy = machines.running.filter {
+      !faulty.contains($0) && $0 != self.plan.witness && self.cluster.failure(of: $0) == nil
+    }
+    for first in healthy {
+      let connected = healthy.reduce([first]) { all, next in
+        all.contains { $0 == next || machines.cutLinks.contains([$0, next]) } ? all : all + [next]
+      }
+      if self.isMajority(connected, of: group) { return connected.sorted() }
+    }
+    return nil
+  }
+
+  /// Judges by all memberships that these servers know.
+  private func isMajority(_ numbers: [Int], of group: String) -> Bool {
+    let servers = numbers.compactMap { try? self.cluster[$0] }
+    let replicas = servers.compactMap { $0.metrics(of: group) }
+    return !replicas.isEmpty
+      && (servers.map(\.metrics) + replicas).allSatisfy { metrics in
+        // After its start, a voter may wait for listed peers that are no voters.
+        !metrics.isUnconfirmed
+          && [metrics.effectiveMembership, metrics.committedMembership].allSatisfy {
+            $0.membership?.isQuorum { numbers.contains(Int($0.rawValue)) } ?? true
+          }
+      }
+  }
+
+  /// The voters of the group whose link to its leader is intact; the leader need not change for the others.
+  private func servers(among numbers: [Int], reachingLeaderOf group: String) -> [Int] {
+    func metrics(_ number: Int) -> Metrics? { try? self.cluster[number].metrics(of: group) }
+    let leaders = self.machines.running.filter { metrics($0)?.state == .leader }
+    return numbers.filter { number in
+      guard let own = metrics(number),
+        let voters = own.effectiveMembership.membership?.configurations
+      else { return false }
+      return voters.allSatisfy { $0.contains(own.id) } && own.removedAt == nil
+        && !leaders.contains { self.machines.cutLinks.contains([$0, number]) }
+    }
+  }
+}
