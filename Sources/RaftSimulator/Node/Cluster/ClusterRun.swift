@@ -21,7 +21,7 @@ final class ClusterRun: @unchecked Sendable {
   private var downAtRemoval: [NodeID: [NodeID: Int]] = [:]
   private var requestsUnderWay = 0
   /// The servers whose disks an operator replaces, one each time that all are ready.
-  private var toReplace: [NodeServer] = []
+  var toReplace: [NodeServer] = []
   /// The disks that were bound to a cluster before any had committed.
   private var bound: Set<Incarnation> = []
 
@@ -46,7 +46,8 @@ final class ClusterRun: @unchecked Sendable {
     self.hasOperator = isOfFormation && !self.isReckless && simulation.world.happens(500)
   }
 
-  func run() async {
+  /// Runs it to its end; a test's script causes its own faults before the random ones.
+  func run(script: () async -> Void = {}) async {
     let faults = NodeFaults(self.simulation) { self.inject($0, at: $1) }
     self.cluster.onChange = { server, new in
       self.record.note(new, of: server)
@@ -71,6 +72,7 @@ final class ClusterRun: @unchecked Sendable {
     let reading = self.subscribers.map { subscribers in Task { await subscribers.run() } }
     defer { reading?.cancel() }
     self.simulation.enter("chaos")
+    await script()
     await faults.run()
     self.simulation.enter("healing")
     await faults.heal()
@@ -202,10 +204,14 @@ final class ClusterRun: @unchecked Sendable {
 
   /// An operator asks any server.
   private func request(_ request: Administration<SimulatedMachine>.Request) {
-    guard let process = self.world.pick(self.cluster.running)?.process, let server = process.server
-    else {
-      return
-    }
+    if let server = self.world.pick(self.cluster.running) { _ = self.request(request, at: server) }
+  }
+
+  /// An operator asks this server; the task ends with the error that the operator gets.
+  func request(_ request: AdministrationCall.Request, at host: NodeServer)
+    -> Task<ClusterError?, Never>?
+  {
+    guard let process = host.process, let server = process.server else { return nil }
     self.world.note(.fault, process.host.id, "is asked to \(request)")
     if case .remove(let id) = request {
       self.world.removals[id, default: 0] += 1
@@ -215,15 +221,17 @@ final class ClusterRun: @unchecked Sendable {
       }
     }
     self.requestsUnderWay += 1
-    Task {
+    return Task {
       defer { self.requestsUnderWay -= 1 }
       do throws(ClusterError) {
         try await server.replica.administration.perform(request, within: .seconds(1))
         if case .transfer = request { self.world.coverage.transfersFinished += 1 }
+        return nil
       } catch {
         self.world.note(.fault, process.host.id, "fails to \(request): \(error)")
-        guard case .remove(let id) = request, !error.mayHaveTakenEffect else { return }
+        guard case .remove(let id) = request, !error.mayHaveTakenEffect else { return error }
         self.world.removals[id, default: 0] -= 1
+        return error
       }
     }
   }

@@ -9,7 +9,7 @@ import RaftConcurrency
 /// else does.
 final class HostedRun: @unchecked Sendable {
   /// What happens to a quiescent group.
-  private enum QuiescentFault: CaseIterable {
+  enum QuiescentFault: CaseIterable {
     case leaderDies, leaderRestarts, leadersNodeFails, leadersDiskHangs
     case offerIsLost, followerStaysDown, followerReturns, followerReturnsBehind, onlyOneCanLead
     case budgetIsSpent, hostIsWrong
@@ -197,7 +197,7 @@ final class HostedRun: @unchecked Sendable {
   }
 
   /// Waits until the members follow one leader, have its log, and have been quiescent for a while.
-  private func settle(_ cause: String) async -> Bool {
+  func settle(_ cause: String) async -> Bool {
     var quiet = (messages: -1, since: self.world.now)
     return await self.simulation.wait(for: "silence after \(cause)", within: Self.timeout) {
       // A request that a fault has delayed would wake its receiver during the next trap.
