@@ -1,7 +1,7 @@
-import RaftSimulator
 import TestPace
 import Testing
 
+@testable import RaftSimulator
 @testable import raft_sim
 
 @Suite("A cluster of engines under random faults", .longRun)
@@ -10,14 +10,14 @@ struct ClusterTests {
   /// process by a broken precondition.
   @Test("Stays safe while faults last and recovers when they end")
   func staysSafeAndRecovers() {
-    var met = Coverage()
-    for seed in 1...60 as ClosedRange<UInt64> {
-      let report = Scenario(seed: seed, steps: 2500).run()
-      if let violation = report.violation { Issue.record("\(violation)") }
-      met.add(report.coverage)
-    }
-    #expect(met.commits > 60 * 20 && met.readsAnswered > 60 * 5)
-    #expect(met.crashes > 60 && met.leaderChanges > 60 && met.membershipChanges > 60)
-    #expect(met.truncations > 0 && met.snapshotInstalls > 0 && met.crashesWithLostTail > 0)
+    let count = 60
+    Seeds.run(
+      atLeast: count,
+      untilAbove: [
+        \.commits: count * 20, \.readsAnswered: count * 5, \.crashes: count, \.leaderChanges: count,
+        \.membershipChanges: count, \.truncations: 0, \.snapshotInstalls: 0,
+        \.crashesWithLostTail: 0,
+      ], within: 60
+    ) { Scenario(seed: $0, steps: 2500).run() }
   }
 }

@@ -1,19 +1,17 @@
-import RaftSimulator
 import TestPace
 import Testing
+
+@testable import RaftSimulator
 
 @Suite("A simulated run", .longRun)
 struct SimulationTests {
   @Test("Breaks nothing and recovers, whatever the profile", arguments: Profile.all)
   func profiles(profile: Profile) {
-    var coverage = Coverage()
-    for seed in 1...8 as ClosedRange<UInt64> {
-      let report = Simulation(Scenario(seed: seed, profile: profile, steps: 1500)).run()
-      #expect(report.violation == nil)
-      coverage.add(report.coverage)
-    }
-    let counts = Dictionary(uniqueKeysWithValues: coverage.counts.map { ($0.name, $0.count) })
-    #expect(counts["commits"]! > 500 && counts["writes acknowledged"]! > 200)
+    let count = 8
+    Seeds.run(
+      atLeast: count, untilAbove: [\.commits: 500 * count / 8, \.writesAcknowledged: 25 * count],
+      within: 8
+    ) { Simulation(Scenario(seed: $0, profile: profile, steps: 1500)).run() }
   }
 
   @Test("Two runs of one seed leave the same trace, and another seed leaves another")

@@ -43,7 +43,7 @@ struct ApplicationModelTests {
 
   @Test("A timer passes another")
   func passing() throws {
-    let last = try #require(self.timers.dropFirst().first { $0.due > self.timers[0].due })
+    let last = try #require(self.timers.max { $0.due < $1.due })
     self.model.noteCommitted(last.command, at: last.due)
     #expect(self.finds("which is due first"))
   }

@@ -7,23 +7,30 @@ import Testing
 
 @Suite("Simulated runs of sessions, locks and watches", .longRun, .serialized, .simulatesNodes)
 struct CoordinationRunTests {
-  /// A seed under which more changes than the servers remember.
-  private static let crowded: UInt64 = 35
+  /// Whether some clients of this seed change more keys than the servers remember.
+  private static func isCrowded(_ seed: UInt64) -> Bool { seed % 8 == 3 }
 
   @Test("Some seeds break no rule, and reach the expected coverage", .exitsProcess)
   func seeds() async {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()
-      var met = Coverage()
-      for seed in [1, 2, 4, 5, 6, 7, Self.crowded] {
-        let scenario = Scenario(seed: seed, kind: .coordination, steps: 30_000)
-        let report = NodeSimulation(scenario).run()
-        if let violation = report.violation { fatalError("\(violation)") }
-        met.add(report.coverage)
+      func run(_ seed: UInt64) -> SimulationReport {
+        NodeSimulation(
+          Scenario(seed: seed, kind: .coordination, steps: 30_000)
+        ).run()
       }
-      #expect(met.crashes > 20 && met.snapshotInstalls > 5 && met.clockChanges > 5)
-      #expect(met.requestsDoubled > 200 && met.changesWatched > 1000 && met.watchGaps > 0)
-      #expect(met.permitsHeld > 100 && met.leasesLost > 10 && met.tokensRefused > 0)
+      Seeds.run(
+        atLeast: 6,
+        untilAbove: [
+          \.crashes: 20,
+          \.snapshotInstalls: 5,
+          \.clockChanges: 5,
+          \.requestsDoubled: 200,
+          \.changesWatched: 1000,
+          \.permitsHeld: 100,
+          \.leasesLost: 10, \.tokensRefused: 0,
+        ], where: { !Self.isCrowded($0) }, run)
+      Seeds.run(untilAbove: [\.watchGaps: 0], where: Self.isCrowded, run)
     }
   }
 
@@ -34,15 +41,16 @@ struct CoordinationRunTests {
     await #expect(processExitsWith: .success) { [index] in
       SimulatedExecutor.install()
       let bug = FaultyCoordination.Bug.allCases[index]
-      let first = bug == .concealsGaps ? Self.crowded : 1
-      for seed in first..<(first + 20) {
-        let scenario = Scenario(seed: seed, kind: .coordination, steps: 30_000)
-        let run = NodeSimulation(scenario) { CoordinationWorkload { FaultyCoordination(bug) } }
-        guard let violation = run.run().violation else { continue }
-        #expect(violation.evidence.contains("\(bug.promise.rawValue): "), "\(violation)")
-        return
-      }
-      Issue.record("\(bug) is not found")
+      let violation = Seeds.first(
+        with: "a violation by \(bug)",
+        where: { Self.isCrowded($0) == (bug == .concealsGaps) },
+        { seed in
+          let scenario = Scenario(seed: seed, kind: .coordination, steps: 30_000)
+          return NodeSimulation(scenario) { CoordinationWorkload { FaultyCoordination(bug) } }
+            .run().violation
+        })
+      guard let violation else { return }
+      #expect(violation.evidence.contains("\(bug.promise.rawValue): "), "\(violation)")
     }
   }
 }

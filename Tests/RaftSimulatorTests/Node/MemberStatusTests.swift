@@ -24,12 +24,13 @@ struct MemberStatusTests {
   /// The first violation in seeds that have both mixed versions and a wrong clock.
   static func finding(_ change: @escaping @Sendable (inout MemberStatus?) -> Void) -> String? {
     SimulatedExecutor.install()
-    for seed in stride(from: 1, to: 240 as UInt64, by: 12) {
-      let scenario = Scenario(seed: seed, of: .nodes, steps: 5000)
-      let report = NodeSimulation(scenario, interposer: Falsifier(change: change)).run()
-      if let violation = report.violation { return violation.evidence }
-    }
-    return nil
+    return Seeds.first(
+      with: "a violation", where: { $0 % 12 == 1 },
+      { seed in
+        let scenario = Scenario(seed: seed, of: .nodes, steps: 5000)
+        return NodeSimulation(scenario, interposer: Falsifier(change: change)).run()
+          .violation?.evidence
+      })
   }
 }
 

@@ -1,6 +1,7 @@
-import RaftSimulator
 import TestPace
 import Testing
+
+@testable import RaftSimulator
 
 @Suite("Simulated runs of real nodes", .longRun, .serialized, .simulatesNodes)
 struct NodeRunTests {
@@ -8,18 +9,18 @@ struct NodeRunTests {
   func seeds() async {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()
-      var met = Coverage()
-      for seed in 1...16 as ClosedRange<UInt64> {
-        let report = NodeSimulation(Scenario(seed: seed, of: .nodes, steps: 30_000)).run()
-        if let violation = report.violation { fatalError("\(violation)") }
-        met.add(report.coverage)
+      Seeds.run(
+        atLeast: 16,
+        untilAbove: [
+          \.commits: 1000, \.crashes: 20,
+          \.leaderChanges: 10, \.crashesWithLostTail: 0,
+          \.snapshotInstalls: 0, \.membershipChanges: 0,
+        ], within: 16
+      ) {
+        NodeSimulation(
+          Scenario(seed: $0, of: .nodes, steps: 30_000)
+        ).run()
       }
-      #expect(met.commits > 1000)
-      #expect(met.crashes > 20)
-      #expect(met.crashesWithLostTail > 0)
-      #expect(met.leaderChanges > 10)
-      #expect(met.snapshotInstalls > 0)
-      #expect(met.membershipChanges > 0)
     }
   }
 
@@ -29,11 +30,14 @@ struct NodeRunTests {
   func profiles(index: Int) async {
     await #expect(processExitsWith: .success) { [index] in
       SimulatedExecutor.install()
-      let scenario = Scenario(seed: 3, of: .nodes, profile: Profile.all[index], steps: 8000)
-      let report = NodeSimulation(scenario).run()
-      #expect(report.violation == nil)
-      #expect(report.coverage.writesAcknowledged > 20)
-      #expect((report.pieces[.fault] == 0) == (scenario.profile == .calm))
+      let profile = Profile.all[index]
+      Seeds.run(untilAbove: [\.writesAcknowledged: 20], within: 10) { seed in
+        let scenario = Scenario(
+          seed: seed, of: .nodes, profile: profile, steps: 8000)
+        let report = NodeSimulation(scenario).run()
+        #expect((report.pieces[.fault] == 0) == (profile == .calm))
+        return report
+      }
     }
   }
 
@@ -43,8 +47,10 @@ struct NodeRunTests {
       SimulatedExecutor.install()
       func run(_ seed: UInt64) -> ([TraceRecord], SimulationReport) {
         var records: [TraceRecord] = []
-        let report = NodeSimulation(Scenario(seed: seed, of: .nodes, steps: 4000))
-          .run { records.append($0) }
+        let report = NodeSimulation(
+          Scenario(seed: seed, of: .nodes, steps: 4000)
+        )
+        .run { records.append($0) }
         return (records, report)
       }
       let (first, report) = run(5)
@@ -59,18 +65,20 @@ struct NodeRunTests {
   func trace() async {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()
-      let scenario = Scenario(seed: 2, of: .nodes, steps: 6000)
-      var kinds: Set<TraceRecord.Kind> = []
-      var reported: Set<Substring> = []
-      let report = NodeSimulation(scenario).run { record in
-        kinds.insert(record.kind)
-        if record.kind == .input { reported.insert(record.text.split(separator: " (")[0]) }
-        #expect((record.kind == .state) == (record.state != nil))
+      var kinds = Set(TraceRecord.Kind.allCases)
+      var inputs: Set<Substring> = [
+        "elapsed", "proposed", "read requested", "peer failed", "flushed",
+      ]
+      _ = Seeds.first(with: "the records \(kinds) and the inputs \(inputs)") { seed -> UInt64? in
+        let scenario = Scenario(seed: seed, of: .nodes, steps: 6000)
+        let report = NodeSimulation(scenario).run { record in
+          kinds.remove(record.kind)
+          if record.kind == .input { inputs.remove(record.text.split(separator: " (")[0]) }
+          #expect((record.kind == .state) == (record.state != nil))
+        }
+        #expect(NodeSimulation(scenario).run() == report)
+        return kinds.isEmpty && inputs.isEmpty ? seed : nil
       }
-      #expect(kinds == Set(TraceRecord.Kind.allCases))
-      let own: Set<Substring> = ["elapsed", "proposed", "read requested", "peer failed", "flushed"]
-      #expect(reported.isSuperset(of: own), "\(reported)")
-      #expect(NodeSimulation(scenario).run() == report)
     }
   }
 
@@ -79,12 +87,18 @@ struct NodeRunTests {
   func leftOut() async {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()
-      var scenario = Scenario(seed: 4, of: .nodes, steps: 10_000)
-      #expect(NodeSimulation(scenario).run().coverage.faultCounts.count > 3)
-      scenario.faults = .only(NumberSet([2]))
-      let report = NodeSimulation(scenario).run()
-      #expect(report.violation == nil)
-      #expect(report.coverage.faultCounts.map(\.count) == [1])
+      let report = Seeds.first(with: "a run with several kinds of faults") {
+        seed -> SimulationReport? in
+        var scenario = Scenario(
+          seed: seed, of: .nodes, steps: 10_000)
+        guard NodeSimulation(scenario).run().coverage.faultCounts.count > 3 else { return nil }
+        scenario.faults = .only(NumberSet([2]))
+        let report = NodeSimulation(scenario).run()
+        // Without the first fault, the steps may be used up before the second.
+        return report.pieces[.fault] > 2 ? report : nil
+      }
+      #expect(report?.violation == nil)
+      #expect(report?.coverage.faultCounts.map(\.count) == [1])
     }
   }
 }

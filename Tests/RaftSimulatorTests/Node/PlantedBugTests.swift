@@ -31,7 +31,7 @@ struct PlantedBugTests {
   /// The first violation in some seeds.
   static func firstFinding(_ interposer: any NodeInterposer) -> Property? {
     SimulatedExecutor.install()
-    for seed in 1...40 as ClosedRange<UInt64> {
+    return Seeds.first(with: "a violation by \(type(of: interposer))") { seed in
       let scenario = Scenario(seed: seed, of: .nodes, steps: 30_000)
       var profile = NodeProfile(of: scenario)
       profile.isStreaming = false
@@ -40,9 +40,8 @@ struct PlantedBugTests {
       // Slow disks, so that much is lost at a crash.
       profile.diskLatency = 1_000_000...60_000_000
       let report = NodeSimulation(scenario, profile: profile, interposer: interposer).run()
-      if let violation = report.violation { return violation.property }
+      return report.violation?.property
     }
-    return nil
   }
 }
 

@@ -12,7 +12,8 @@ struct StrayMachineTests {
   func found(node: UInt64) async {
     await #expect(processExitsWith: .success) { [node] in
       SimulatedExecutor.install()
-      let scenario = Scenario(seed: 4, of: .nodes, profile: .calm, steps: 30_000)
+      let scenario = Scenario(
+        seed: 1, of: .nodes, profile: .calm, steps: 30_000)
       var profile = NodeProfile(of: scenario)
       profile.nodeCount = 3
       profile.founderCount = 3

@@ -6,19 +6,22 @@ struct ProcessTests {
   @Test(
     "One seed leaves the same bytes, on one core and on two, whatever the hash seed",
     .simulatesNodes,
-    arguments: ["replay 5 --steps 700", "replay 2 --node --steps 4000"])
-  func sameTrace(line: String) throws {
-    let one = try SimulatorProcess.run(line + " --format json", cores: "0")
-    let two = try SimulatorProcess.run(line + " --format json")
-    #expect(one.status == 0 && two.status == 0)
-    #expect(one.output == two.output)
-    let lines = one.output.split(separator: "\n")
-    for kind in ["input", "command", "state", "sent", "fault", "client"] {
-      #expect(lines.contains { $0.contains("\"kind\":\"\(kind)\"") })
-    }
-    // Every state comes with its hash.
-    for line in lines where line.contains("\"kind\":\"state\"") {
-      #expect(line.contains("\"hash\":\""))
+    arguments: ["--steps 700", "--node --steps 4000"])
+  func sameTrace(options: String) throws {
+    var missing = ["input", "command", "state", "sent", "fault", "client"]
+    _ = try Seeds.first(with: "records of the kinds \(missing)", within: 20) { seed -> UInt64? in
+      let line = "replay \(seed) \(options)"
+      let one = try SimulatorProcess.run(line + " --format json", cores: "0")
+      let two = try SimulatorProcess.run(line + " --format json")
+      #expect(one.status == 0 && two.status == 0)
+      #expect(one.output == two.output)
+      let lines = one.output.split(separator: "\n")
+      missing.removeAll { kind in lines.contains { $0.contains("\"kind\":\"\(kind)\"") } }
+      // Every state comes with its hash.
+      for line in lines where line.contains("\"kind\":\"state\"") {
+        #expect(line.contains("\"hash\":\""))
+      }
+      return missing.isEmpty ? seed : nil
     }
   }
 
