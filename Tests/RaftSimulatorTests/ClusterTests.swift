@@ -10,7 +10,7 @@ struct ClusterTests {
   /// process by a broken precondition.
   @Test("Stays safe while faults last and recovers when they end")
   func staysSafeAndRecovers() {
-    let count = 60
+    let count = TestDepth.count(60, sample: 8)
     Seeds.run(
       atLeast: count,
       untilAbove: [

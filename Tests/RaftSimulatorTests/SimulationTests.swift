@@ -7,7 +7,7 @@ import Testing
 struct SimulationTests {
   @Test("Breaks nothing and recovers, whatever the profile", arguments: Profile.all)
   func profiles(profile: Profile) {
-    let count = 8
+    let count = TestDepth.count(8, sample: 2)
     Seeds.run(
       atLeast: count, untilAbove: [\.commits: 500 * count / 8, \.writesAcknowledged: 25 * count],
       within: 8

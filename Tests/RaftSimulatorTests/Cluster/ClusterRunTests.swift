@@ -18,13 +18,16 @@ struct ClusterRunTests {
   func seeds() async {
     await #expect(processExitsWith: .success) {
       Seeds.run(
-        atLeast: 3,
-        untilAbove: [\.bootstraps: 3, \.wipes: 3, \.majoritiesLost: 0]
-      ) { Self.run($0, .wipes, steps: 10_000) }
+        atLeast: TestDepth.count(3, sample: 1),
+        untilAbove: TestDepth.isFull
+          ? [\.bootstraps: 3, \.wipes: 3, \.majoritiesLost: 0] : [\.bootstraps: 0, \.wipes: 0]
+      ) { Self.run($0, .wipes, steps: TestDepth.count(10_000, sample: 5000)) }
       Seeds.run(
-        atLeast: 2,
-        untilAbove: [\.writesAcknowledged: 100, \.requestsDoubled: 50, \.tokensRefused: 0]
-      ) { Self.run($0, .chaos, steps: 60_000) }
+        atLeast: TestDepth.count(2, sample: 1),
+        untilAbove: TestDepth.isFull
+          ? [\.writesAcknowledged: 100, \.requestsDoubled: 50, \.tokensRefused: 0]
+          : [\.writesAcknowledged: 20, \.requestsDoubled: 10]
+      ) { Self.run($0, .chaos, steps: TestDepth.count(60_000, sample: 10_000)) }
     }
   }
 
@@ -32,9 +35,10 @@ struct ClusterRunTests {
   func orchestration() async {
     await #expect(processExitsWith: .success) {
       Seeds.run(
-        atLeast: 3,
-        untilAbove: [\.replacementsWhenReady: 0, \.outsiders: 0, \.refills: 0]
-      ) { Self.run($0, .chaos, steps: 60_000) }
+        atLeast: TestDepth.count(3, sample: 1),
+        untilAbove: TestDepth.isFull
+          ? [\.replacementsWhenReady: 0, \.outsiders: 0, \.refills: 0] : [\.outsiders: 0]
+      ) { Self.run($0, .chaos, steps: TestDepth.count(60_000, sample: 15_000)) }
     }
   }
 
@@ -43,9 +47,9 @@ struct ClusterRunTests {
     await #expect(processExitsWith: .success) {
       // Every third run has a policy for dead voters.
       Seeds.run(
-        atLeast: 5,
+        atLeast: TestDepth.count(5, sample: 1),
         untilAbove: [\.deadVotersRemoved: 0, \.longPartitions: 0], where: { $0 % 3 == 1 },
-        { Self.run($0, .calm, steps: 5000) })
+        { Self.run($0, .calm, steps: TestDepth.count(5000, sample: 1000)) })
     }
   }
 
@@ -53,13 +57,13 @@ struct ClusterRunTests {
   func effects() async {
     await #expect(processExitsWith: .success) {
       Seeds.run(
-        atLeast: 6,
+        atLeast: TestDepth.count(6, sample: 1),
         untilAbove: [
-          \.changesComputed: 200,
-          \.changesOverlapped: 100,
-          \.changesDiscarded: 5,
+          \.changesComputed: TestDepth.count(200, sample: 50),
+          \.changesOverlapped: TestDepth.count(100, sample: 20),
+          \.changesDiscarded: TestDepth.count(5, sample: 0),
         ]
-      ) { Self.run($0, .chaos, steps: 20_000, kind: .effects) }
+      ) { Self.run($0, .chaos, steps: TestDepth.count(20_000, sample: 10_000), kind: .effects) }
     }
   }
 
@@ -70,13 +74,14 @@ struct ClusterRunTests {
     await #expect(processExitsWith: .success) { [kind] in
       let kind = Scenario.Kind(rawValue: kind)!
       Seeds.run(
-        untilAbove: [
-          \.timersFired: 20, \.timersWithdrawn: 10, \.sideEffectsPerformed: 20,
-          \.sideEffectsRepeated: 0, \.eventsDelivered: 10, \.subscribersResumed: 0,
-          \.eventGaps: 0,
-        ],
+        untilAbove: TestDepth.isFull
+          ? [
+            \.timersFired: 20, \.timersWithdrawn: 10, \.sideEffectsPerformed: 20,
+            \.sideEffectsRepeated: 0, \.eventsDelivered: 10, \.subscribersResumed: 0,
+            \.eventGaps: 0,
+          ] : [\.timersFired: 0, \.sideEffectsPerformed: 0, \.eventsDelivered: 0],
         where: { Scenario(seed: $0, kind: kind).hasApplication },
-        { Self.run($0, .chaos, steps: 10_000, kind: kind) })
+        { Self.run($0, .chaos, steps: TestDepth.count(10_000, sample: 5000), kind: kind) })
     }
   }
 
@@ -84,8 +89,8 @@ struct ClusterRunTests {
   func hosted() async {
     await #expect(processExitsWith: .success) {
       let traps = HostedRun.QuiescentFault.allCases.map { ValueFormatter.split("\($0)") }
-      Seeds.run(atLeast: 6, untilAbove: [:], faults: traps) {
-        Self.run($0, .calm, steps: 60_000, kind: .hosted)
+      Seeds.run(atLeast: TestDepth.count(6, sample: 1), untilAbove: [:], faults: traps) {
+        Self.run($0, .calm, steps: TestDepth.count(60_000, sample: 20_000), kind: .hosted)
       }
     }
   }
@@ -95,10 +100,10 @@ struct ClusterRunTests {
     await #expect(processExitsWith: .success) {
       var counts: [Seeds.Count: Int] = [:]
       for row in Coverage.rows
-      where row.minimums[.repairs, default: 0] > 0 {
+      where row.minimums[.repairs, default: 0] > TestDepth.count(0, sample: 5) {
         counts[row.path] = 0
       }
-      Seeds.run(atLeast: 5, untilAbove: counts, within: 500) {
+      Seeds.run(atLeast: TestDepth.count(5, sample: 1), untilAbove: counts, within: 500) {
         Self.run($0, .chaos, steps: 10_000, kind: .repairs)
       }
     }
@@ -111,8 +116,8 @@ struct ClusterRunTests {
     await #expect(processExitsWith: .success) { [kind] in
       let kind = Scenario.Kind(rawValue: kind)!
       // With seed 3, the machine of a cluster is an application.
-      for seed in 1...3 as ClosedRange<UInt64> {
-        let steps = 10_000
+      for seed in TestDepth.count(1, sample: 3)...3 as ClosedRange<UInt64> {
+        let steps = TestDepth.count(10_000, sample: 3000)
         let report = Self.run(seed, .chaos, steps: steps, kind: kind)
         #expect(report.violation == nil)
         #expect(report == Self.run(seed, .chaos, steps: steps, kind: kind))

@@ -23,7 +23,7 @@ struct ScriptedRun {
     SimulatedExecutor.install()
     var profile = NodeProfile()
     (profile.nodeCount, profile.clientCount, profile.configuration) = (3, 1, configuration)
-    for seed in 1...5 as ClosedRange<UInt64> {
+    for seed in 1...TestDepth.count(5, sample: 1) as ClosedRange<UInt64> {
       var scenario = Scenario(seed: seed, kind: kind, steps: 1)
       scenario.profile = .calm
       let executor = SimulatedExecutor(seed: seed)

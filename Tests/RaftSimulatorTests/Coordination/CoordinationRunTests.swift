@@ -16,21 +16,22 @@ struct CoordinationRunTests {
       SimulatedExecutor.install()
       func run(_ seed: UInt64) -> SimulationReport {
         NodeSimulation(
-          Scenario(seed: seed, kind: .coordination, steps: 30_000)
+          Scenario(seed: seed, kind: .coordination, steps: TestDepth.count(30_000, sample: 15_000))
         ).run()
       }
       Seeds.run(
-        atLeast: 6,
+        atLeast: TestDepth.count(6, sample: 1),
         untilAbove: [
-          \.crashes: 20,
-          \.snapshotInstalls: 5,
-          \.clockChanges: 5,
-          \.requestsDoubled: 200,
-          \.changesWatched: 1000,
-          \.permitsHeld: 100,
-          \.leasesLost: 10, \.tokensRefused: 0,
+          \.crashes: TestDepth.count(20, sample: 2),
+          \.snapshotInstalls: TestDepth.count(5, sample: 0),
+          \.clockChanges: TestDepth.count(5, sample: 0),
+          \.requestsDoubled: TestDepth.count(200, sample: 20),
+          \.changesWatched: TestDepth.count(1000, sample: 100),
+          \.permitsHeld: TestDepth.count(100, sample: 10),
+          \.leasesLost: TestDepth.count(10, sample: 1), \.tokensRefused: 0,
         ], where: { !Self.isCrowded($0) }, run)
-      Seeds.run(untilAbove: [\.watchGaps: 0], where: Self.isCrowded, run)
+      // A crowded run takes as long as ten others.
+      if TestDepth.isFull { Seeds.run(untilAbove: [\.watchGaps: 0], where: Self.isCrowded, run) }
     }
   }
 
@@ -43,7 +44,7 @@ struct CoordinationRunTests {
       let bug = FaultyCoordination.Bug.allCases[index]
       let violation = Seeds.first(
         with: "a violation by \(bug)",
-        where: { Self.isCrowded($0) == (bug == .concealsGaps) },
+        where: { Self.isCrowded($0) == (bug == .concealsGaps && TestDepth.isFull) },
         { seed in
           let scenario = Scenario(seed: seed, kind: .coordination, steps: 30_000)
           return NodeSimulation(scenario) { CoordinationWorkload { FaultyCoordination(bug) } }

@@ -1,6 +1,7 @@
 import Raft
 import RaftCoordination
 import RaftSessions
+import TestPace
 
 @testable import RaftSimulator
 
@@ -113,6 +114,8 @@ struct FaultyCoordination: CoordinationMachine {
     else { return respond }
     switch self.bug {
     case .skips where commits.count > 2: commits.removeFirst()
+    // A sample has no run that exceeds the real history, so it forgets much sooner.
+    case .concealsGaps where commits.count > 8 && !TestDepth.isFull: commits = []
     case .stutters where commits.isEmpty && start > 20:
       if case .commits(let last, _) = self.machine.changes(under: prefix, since: start - 1) {
         commits = last

@@ -13,9 +13,10 @@ struct FailoverTests {
     var configuration = Configuration()
     configuration.isPreVoteEnabled = isPreVoteEnabled
     let study = FailoverStudy(configuration, span: .seconds(4))
-    let result = try study.run(fault, seeds: 1...2)
+    let count = TestDepth.count(2, sample: 1)
+    let result = try study.run(fault, seeds: 1...UInt64(count))
     #expect(result.isKept, "\(result)")
-    #expect(result.times.count == 2)
+    #expect(result.times.count == count)
   }
 
   @Test("The bound follows from the promise and the largest election timeout")

@@ -118,7 +118,8 @@ struct BruteForceComparisonTests {
   @Test("Agree about thousands of small histories", arguments: 0..<8 as Range<UInt64>)
   func agree(part: UInt64) {
     var violations = 0
-    for seed in part * 1000..<(part + 1) * 1000 {
+    let count: UInt64 = TestDepth.count(1000, sample: 250)
+    for seed in part * count..<(part + 1) * count {
       var generator = Generator(seed: seed)
       generator.run()
       let history = generator.history
@@ -134,6 +135,6 @@ struct BruteForceComparisonTests {
         Issue.record("seed \(seed) has no explanation, but is \(verdict):\n\(lines)")
       }
     }
-    #expect((100...500).contains(violations))
+    #expect((count / 10...count / 2).contains(UInt64(violations)))
   }
 }

@@ -10,15 +10,15 @@ struct NodeRunTests {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()
       Seeds.run(
-        atLeast: 16,
+        atLeast: TestDepth.count(16, sample: 3),
         untilAbove: [
-          \.commits: 1000, \.crashes: 20,
-          \.leaderChanges: 10, \.crashesWithLostTail: 0,
+          \.commits: TestDepth.count(1000, sample: 100), \.crashes: TestDepth.count(20, sample: 2),
+          \.leaderChanges: TestDepth.count(10, sample: 3), \.crashesWithLostTail: 0,
           \.snapshotInstalls: 0, \.membershipChanges: 0,
-        ], within: 16
+        ], within: TestDepth.count(16, sample: 100)
       ) {
         NodeSimulation(
-          Scenario(seed: $0, of: .nodes, steps: 30_000)
+          Scenario(seed: $0, of: .nodes, steps: TestDepth.count(30_000, sample: 10_000))
         ).run()
       }
     }
@@ -33,7 +33,7 @@ struct NodeRunTests {
       let profile = Profile.all[index]
       Seeds.run(untilAbove: [\.writesAcknowledged: 20], within: 10) { seed in
         let scenario = Scenario(
-          seed: seed, of: .nodes, profile: profile, steps: 8000)
+          seed: seed, of: .nodes, profile: profile, steps: TestDepth.count(8000, sample: 3000))
         let report = NodeSimulation(scenario).run()
         #expect((report.pieces[.fault] == 0) == (profile == .calm))
         return report
@@ -48,7 +48,7 @@ struct NodeRunTests {
       func run(_ seed: UInt64) -> ([TraceRecord], SimulationReport) {
         var records: [TraceRecord] = []
         let report = NodeSimulation(
-          Scenario(seed: seed, of: .nodes, steps: 4000)
+          Scenario(seed: seed, of: .nodes, steps: TestDepth.count(4000, sample: 2000))
         )
         .run { records.append($0) }
         return (records, report)
@@ -70,7 +70,7 @@ struct NodeRunTests {
         "elapsed", "proposed", "read requested", "peer failed", "flushed",
       ]
       _ = Seeds.first(with: "the records \(kinds) and the inputs \(inputs)") { seed -> UInt64? in
-        let scenario = Scenario(seed: seed, of: .nodes, steps: 6000)
+        let scenario = Scenario(seed: seed, of: .nodes, steps: TestDepth.count(6000, sample: 3000))
         let report = NodeSimulation(scenario).run { record in
           kinds.remove(record.kind)
           if record.kind == .input { inputs.remove(record.text.split(separator: " (")[0]) }
@@ -90,7 +90,7 @@ struct NodeRunTests {
       let report = Seeds.first(with: "a run with several kinds of faults") {
         seed -> SimulationReport? in
         var scenario = Scenario(
-          seed: seed, of: .nodes, steps: 10_000)
+          seed: seed, of: .nodes, steps: TestDepth.count(10_000, sample: 5000))
         guard NodeSimulation(scenario).run().coverage.faultCounts.count > 3 else { return nil }
         scenario.faults = .only(NumberSet([2]))
         let report = NodeSimulation(scenario).run()

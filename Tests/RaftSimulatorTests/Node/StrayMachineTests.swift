@@ -13,7 +13,7 @@ struct StrayMachineTests {
     await #expect(processExitsWith: .success) { [node] in
       SimulatedExecutor.install()
       let scenario = Scenario(
-        seed: 1, of: .nodes, profile: .calm, steps: 30_000)
+        seed: 1, of: .nodes, profile: .calm, steps: TestDepth.count(30_000, sample: 5000))
       var profile = NodeProfile(of: scenario)
       profile.nodeCount = 3
       profile.founderCount = 3

@@ -10,10 +10,10 @@ struct OwnMachineTests {
   func correct() async {
     await #expect(processExitsWith: .success) {
       Seeds.run(
-        atLeast: 6,
+        atLeast: TestDepth.count(6, sample: 1),
         untilAbove: [
-          \.crashes: 5, \.snapshotsBuilt: 5,
-          \.writesAcknowledged: 500,
+          \.crashes: TestDepth.count(5, sample: 0), \.snapshotsBuilt: 5,
+          \.writesAcknowledged: TestDepth.count(500, sample: 50),
         ]
       ) { OwnMachineTests.run($0) { _ in Ledger() } }
     }

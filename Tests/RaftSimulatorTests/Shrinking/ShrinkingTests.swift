@@ -47,7 +47,7 @@ struct ShrinkingTests {
   @Test("What is left out changes no other fault")
   func independence() throws {
     func kinds(_ seed: UInt64, _ faults: Selection) -> [Int: Fault] {
-      var scenario = Scenario(seed: seed, steps: 8000)
+      var scenario = Scenario(seed: seed, steps: TestDepth.count(8000, sample: 3000))
       scenario.faults = faults
       var simulation = Simulation(scenario)
       var kinds: [Int: Fault] = [:]
