@@ -1,5 +1,7 @@
 import Raft
+import RaftConcurrency
 import RaftMemoryStore
+import RaftStoreTesting
 import TestPace
 import Testing
 
@@ -20,6 +22,25 @@ struct RecordedRunTests {
     ) async throws {}
   }
 
+  /// A clock that waits for a busy host, and gives no time twice, since recordings are merged by time.
+  private final class OrderingClock: NodeClock {
+    let base = PatientClock()
+    private let readings = Guarded<Int64>(0)
+
+    func now() -> Instant {
+      self.readings.withLock { readings in
+        readings += 1
+        return self.base.now().advanced(byNanoseconds: readings)
+      }
+    }
+
+    func timestamp() -> Timestamp {
+      Timestamp(nanoseconds: 1_700_000_000_000_000_000 + UInt64(self.now().nanoseconds))
+    }
+
+    func sleep(until deadline: Instant) async { await self.base.sleep(until: deadline) }
+  }
+
   /// What each node of a cluster of three recorded.
   private static func recordings() async throws -> [Recording] {
     try await self.recordedBytes(of: [1, 2, 3]).map(Recording.init)
@@ -27,7 +48,7 @@ struct RecordedRunTests {
 
   /// Runs a cluster until it has applied its first entries, and returns each node's recording.
   private static func recordedBytes(of ids: [NodeID]) async throws -> [[UInt8]] {
-    let network = InProcessNetwork()
+    let (network, clock) = (InProcessNetwork(), OrderingClock())
     var nodes: [RaftNode<Forgetful>] = []
     var configuration = Configuration()
     configuration.flightRecords = 4000
@@ -39,10 +60,13 @@ struct RecordedRunTests {
       let node = try RaftNode(
         id: id, machine: Forgetful(), logStore: MemoryLogStore(),
         snapshotStore: MemorySnapshotStore(), transport: network.transport(for: id),
-        configuration: configuration)
+        configuration: configuration, clock: clock)
       network.attach(node)
       nodes.append(node)
     }
+    // Only now, so that all nodes have found the same offset of the wall clock.
+    let ticking = Task { await clock.base.run() }
+    defer { ticking.cancel() }
     let runs = nodes.map { node in Task { try? await node.run() } }
     // Who does not run yet would not hear the candidate, and the next one comes after 10 s at best.
     for node in nodes { _ = try await node.withState { $0.applied } }
