@@ -13,8 +13,8 @@ struct ProcessTests {
     let errors = "\(directory.path)/errors"
     let child = try await ChildProcess.start(
       "/bin/sh", ["-c", "echo one; echo two; echo three >&2; exit 7"], standardError: errors)
-    #expect(await child.line(within: .seconds(20).scaled) == "one")
-    #expect(await child.end(within: .seconds(20).scaled) == .exited(7))
+    #expect(await child.line(within: .generous) == "one")
+    #expect(await child.end(within: .generous) == .exited(7))
     #expect(child.output == "one\ntwo\n")
     #expect(FileContent.bytes(of: errors) == Array("three\n".utf8))
     // It is gone: a signal reaches nobody.
@@ -26,10 +26,10 @@ struct ProcessTests {
     let child = try await ChildProcess.start(
       "/bin/sh", ["-c", "echo ready; exec cat /dev/zero > /dev/null"],
       standardError: "/dev/null")
-    #expect(await child.line(within: .seconds(20).scaled) == "ready")
+    #expect(await child.line(within: .generous) == "ready")
     #expect(child.ended == nil)
     child.signal(SIGKILL)
-    #expect(await child.end(within: .seconds(20).scaled) == .killed(signal: SIGKILL))
+    #expect(await child.end(within: .generous) == .killed(signal: SIGKILL))
   }
 
   @Test("A program that is not there cannot be started, and that is reported")

@@ -8,7 +8,7 @@ struct HelpTests {
     let words = subcommand.split(separator: " ").map(String.init) + ["--help"]
     let child = try await ChildProcess.start(
       CurrentExecutable.sibling(program), words, standardError: "/dev/null")
-    #expect(await child.end(within: .seconds(60).scaled) == .exited(0))
+    #expect(await child.end(within: .generous) == .exited(0))
     for line in child.output.split(separator: "\n") { #expect(line.count <= 100, "\(line)") }
     return child.output
   }

@@ -13,7 +13,7 @@ import Testing
 
 @Suite("raftctl operates running servers", .realTime, .timeLimit(.minutes(5)))
 struct OperatorTests {
-  private static let limit = Duration.seconds(30).scaled
+  private static let limit = Duration.generous
 
   private static func with(
     servers count: Int, allowsOperators: Bool = true,

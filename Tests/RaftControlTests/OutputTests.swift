@@ -19,7 +19,7 @@ struct OutputTests {
     let errors = "\(directory.path)/errors"
     let shell = try await ChildProcess.start(
       "/bin/sh", ["-c", "PATH=\(programs):$PATH; \(line)"], standardError: errors)
-    let ending = await shell.end(within: .seconds(60).scaled)
+    let ending = await shell.end(within: .generous)
     let reported = String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self)
     guard case .exited(let status) = ending else { return (nil, reported) }
     return (status, reported)

@@ -15,7 +15,7 @@ import RaftSQLite
 
 @Suite("raftctl recovers groups and directories", .realTime, .timeLimit(.minutes(5)))
 struct RecoverTests {
-  private static let limit = Duration.seconds(30).scaled
+  private static let limit = Duration.generous
 
   /// Repeats a command until its output or its error has this text.
   @discardableResult
@@ -69,8 +69,8 @@ struct RecoverTests {
     try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 1) { cluster in
       var host = try await cluster.startHosts { _ in Sum() }[0]
       for name in ["a", "b"] { try await host.createGroup(name, within: Self.limit) }
-      for _ in 0..<120 { try await host.group("b").write(1, within: Self.limit) }
-      try await host.group("a").write(7, within: Self.limit)
+      for _ in 0..<120 { try await host.group("b", within: .generous).write(1, within: Self.limit) }
+      try await host.group("a", within: .generous).write(7, within: Self.limit)
       await cluster.stopAll()
       let (data, files) = ("\(cluster.directory)/0/groups", SystemFileSystem())
       let intact = try await Invocation(["log", "verify", data, "--format", "json"]).perform()
@@ -105,7 +105,8 @@ struct RecoverTests {
       }
       try await host.removeGroup("a", within: Self.limit)
       try await host.restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")
-      #expect(try await host.group("a").read(within: Self.limit) { $0.value } == 7)
+      #expect(
+        try await host.group("a", within: .generous).read(within: Self.limit) { $0.value } == 7)
     }
   }
 
@@ -114,7 +115,9 @@ struct RecoverTests {
     try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 3) { cluster in
       var hosts = try await cluster.startHosts { _ in Sum() }
       try await hosts[0].createGroup("a", within: Self.limit)
-      for _ in 0..<300 { try await hosts[0].group("a").write(1, within: Self.limit) }
+      for _ in 0..<300 {
+        try await hosts[0].group("a", within: .generous).write(1, within: Self.limit)
+      }
       await cluster.stopAll()
       let paths = (0...2).map { "\(cluster.directory)/\($0)/groups" }
       for (path, offset) in zip(paths, [firstHole, 16_384, 28_672]) {
@@ -135,7 +138,9 @@ struct RecoverTests {
       }
       try await hosts[0].removeGroup("a", within: Self.limit)
       try await hosts[0].restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")
-      #expect(try await hosts[1].group("a").read(within: Self.limit) { $0.value } == 300)
+      #expect(
+        try await hosts[1].group("a", within: .generous).read(within: Self.limit) { $0.value }
+          == 300)
     }
   }
 
@@ -144,10 +149,10 @@ struct RecoverTests {
     try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 1) { cluster in
       var host = try await cluster.startHosts { _ in Sum() }[0]
       try await host.createGroup("a", within: Self.limit)
-      try await host.group("a").write(7, within: Self.limit)
+      try await host.group("a", within: .generous).write(7, within: Self.limit)
       let (files, data) = (SystemFileSystem(), "\(cluster.directory)/0/groups")
-      try await host.group("a").node.triggers.buildSnapshot()
-      let node = try await host.group("a").node
+      try await host.group("a", within: .generous).node.triggers.buildSnapshot()
+      let node = try await host.group("a", within: .generous).node
       try await LoopbackSite.until { node.metrics.snapshot != nil }
       await cluster.stopAll()
       let parent = try "\(data)/snapshots/\(files.names(in: data + "/snapshots")[0])"
@@ -166,7 +171,8 @@ struct RecoverTests {
       }
       try await host.removeGroup("a", within: Self.limit)
       try await host.restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")
-      #expect(try await host.group("a").read(within: Self.limit) { $0.value } == 7)
+      #expect(
+        try await host.group("a", within: .generous).read(within: Self.limit) { $0.value } == 7)
     }
   }
 
@@ -193,9 +199,10 @@ struct RecoverTests {
     try await LoopbackCluster<RaftHost<SQLMachine>>.run(addresses: 1) { cluster in
       var host = try await cluster.startHosts { SQLMachine(in: $0.directory) }[0]
       try await host.createGroup("a", within: Self.limit)
-      try await host.group("a").execute("CREATE TABLE t (x)")
+      try await host.group("a", within: .generous).execute("CREATE TABLE t (x)", within: .generous)
       for _ in 0..<60 {
-        try await host.group("a").execute("INSERT INTO t VALUES (randomblob(900))")
+        try await host.group("a", within: .generous).execute(
+          "INSERT INTO t VALUES (randomblob(900))", within: .generous)
       }
       await cluster.stopAll()
       let data = "\(cluster.directory)/0/groups"
@@ -212,7 +219,9 @@ struct RecoverTests {
       }
       try await host.removeGroup("a", within: Self.limit)
       try await host.restore(from: "\(cluster.directory)/0/set-aside/1-1/backup")
-      #expect(try await host.group("a").query("SELECT count(*) FROM t", as: Int.self) == [60])
+      #expect(
+        try await host.group("a", within: .generous).query(
+          "SELECT count(*) FROM t", as: Int.self, within: .generous) == [60])
     }
   }
 
@@ -224,7 +233,8 @@ struct RecoverTests {
           SQLMachine(in: directory), at: address, in: directory, peers: cluster.addresses
         ) { $0.logger = cluster.logger }
       }
-      try await cluster.startAll(open)[0].execute("CREATE TABLE t (x); INSERT INTO t VALUES (7)")
+      try await cluster.startAll(open)[0].execute(
+        "CREATE TABLE t (x); INSERT INTO t VALUES (7)", within: .generous)
       await cluster.stopAll()
       let data = "\(cluster.directory)/0"
       let output = try await Invocation(["recover", "--id", "1", "--data", data]).perform().output
@@ -233,7 +243,7 @@ struct RecoverTests {
       #expect(done.output.hasPrefix("unsafe recovery 1 at "))
       cluster.launch(try await open(cluster.addresses[0], data), as: 0)
       try await cluster.waitUntilReady()
-      #expect(try await cluster[0].query("SELECT x FROM t", as: Int.self) == [7])
+      #expect(try await cluster[0].query("SELECT x FROM t", as: Int.self, within: .generous) == [7])
     }
   }
   #endif

@@ -17,20 +17,20 @@ struct ConformanceTests {
     "With small segments and nothing in memory, over power cuts and failures, the rule is kept",
     arguments: StoreTestSuite.cases(for: Self.onDisk))
   func conformsOnTheDisk(_ rule: StoreCase) async throws {
-    try await rule.run(against: Self.onDisk, waitingAtMost: .seconds(10).scaled)
+    try await rule.run(against: Self.onDisk, waitingAtMost: .generous)
   }
 
   @Test(
     "A group's view of a shared log, which is compacted all the time, keeps the rule",
     arguments: StoreTestSuite.cases(for: Self.shared))
   func conformsAsAGroup(_ rule: StoreCase) async throws {
-    try await rule.run(against: Self.shared, waitingAtMost: .seconds(10).scaled)
+    try await rule.run(against: Self.shared, waitingAtMost: .generous)
   }
 
   @Test(
     "As it is by default, on the machine's disk, the rule is kept",
     arguments: ReopenedStoreSuite.cases)
   func conformsByDefault(_ rule: StoreCase) async throws {
-    try await rule.run(against: Self.byDefault, waitingAtMost: .seconds(10).scaled)
+    try await rule.run(against: Self.byDefault, waitingAtMost: .generous)
   }
 }

@@ -35,7 +35,7 @@ struct FullDiskTests {
 
   /// Asks until the store takes entries again.
   private static func awaitRoom(_ open: OpenStore) async throws {
-    let deadline = ContinuousClock.now.advanced(by: .seconds(20).scaled)
+    let deadline = ContinuousClock.now.advanced(by: .generous)
     while open.store.log.shortage != nil {
       try #require(ContinuousClock.now < deadline, "the store never saw the space")
       await Task.yield()

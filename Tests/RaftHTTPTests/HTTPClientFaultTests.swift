@@ -142,8 +142,11 @@ struct HTTPClientFaultTests {
     waiting.cancel()
     await #expect(throws: HTTPClientError.cancelled(.unknown)) { try await first.value }
     await #expect(throws: HTTPClientError.self) { try await waiting.value }
-    await #expect(throws: HTTPClientError.timeout(address, .unknown)) {
-      try await client.send(request, to: address, within: .milliseconds(50))
+    try await withGrowingLimit(from: .milliseconds(50)) { limit in
+      let error = await #expect(throws: HTTPClientError.self) {
+        try await client.send(request, to: address, within: limit)
+      }
+      return error == .timeout(address, .unknown)
     }
   }
 

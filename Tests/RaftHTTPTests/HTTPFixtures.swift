@@ -94,7 +94,7 @@ extension AsyncConnection {
 }
 
 func connect(to address: SocketAddress, on loop: EventLoop) async throws -> AsyncConnection {
-  try await AsyncConnection.connect(to: address, on: loop, within: .seconds(60).scaled)
+  try await AsyncConnection.connect(to: address, on: loop, within: .generous)
 }
 
 /// Sends bytes, then the end, and returns all that comes back, without Date fields.
@@ -109,7 +109,7 @@ func rawExchange(
 extension HTTPClient {
   /// Sends a request with a timeout that no test should reach.
   func send(_ request: HTTPRequest, to address: SocketAddress) async throws -> HTTPResponse {
-    try await self.send(request, to: address, within: .seconds(60).scaled)
+    try await self.send(request, to: address, within: .generous)
   }
 
   func post(_ text: String, to address: SocketAddress) async throws -> String {
@@ -143,7 +143,7 @@ extension LoopConfined<NonReadingClient> {
   /// Begins to connect; the client sends its requests when that has succeeded.
   func connect(to address: SocketAddress) async throws {
     try await self.loop.run {
-      _ = ConnectOperation(to: address, on: self.loop, within: .seconds(60).scaled) { result in
+      _ = ConnectOperation(to: address, on: self.loop, within: .generous) { result in
         guard case .success(let connection) = result else { preconditionFailure("\(result)") }
         self.onLoop.start(connection)
       }

@@ -183,7 +183,7 @@ struct HTTPServerLoadTests {
   @Test("Clients that do not read lose their connections when others need the memory")
   func slowReaders() async throws {
     var configuration = HTTPServer.Configuration(
-      limits: HTTPLimits(bodyBytes: 1000), writeTimeout: .seconds(30).scaled,
+      limits: HTTPLimits(bodyBytes: 1000), writeTimeout: .generous,
       handlerStart: .onLoop)
     configuration.load.bodyBytes = 20 << 20
     let (requests, mark) = AsyncStream.makeStream(of: Void.self)

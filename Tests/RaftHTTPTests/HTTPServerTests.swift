@@ -102,7 +102,7 @@ struct HTTPServerTests {
     ]
     for (path, code) in cases {
       let response = try await HTTPClient(on: self.loop).send(
-        HTTPRequest(.head, path), to: server.address, within: .seconds(20).scaled)
+        HTTPRequest(.head, path), to: server.address, within: .generous)
       #expect(response.status.code == code, "\(path)")
       #expect(response.headers["Content-Length"] == (code == 200 ? "3" : "0"), "\(path)")
     }

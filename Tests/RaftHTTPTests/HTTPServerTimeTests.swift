@@ -87,7 +87,7 @@ struct HTTPServerTimeTests {
     let running = try await connect(to: server.address, on: self.loop)
     try await running.write("GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
     await gate.reached()
-    let shutdown = Task { await server.shutdown(within: .seconds(60).scaled) }
+    let shutdown = Task { await server.shutdown(within: .generous) }
     #expect(try await idle.read() == nil)
     await #expect(throws: SocketError.refused(server.address)) {
       try await connect(to: server.address, on: self.loop)

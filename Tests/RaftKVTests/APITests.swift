@@ -225,7 +225,9 @@ struct APITests {
 
   @Test("A leader that lost its majority admits no linearizable read")
   func quorumLost() async throws {
-    try await ServerUnderTest.withCluster([1, 2]) { servers in
+    try await ServerUnderTest.withCluster([1, 2]) {
+      $0.configuration.readTimeout = .seconds(2).scaled
+    } _: { servers in
       servers[1].end()
       let text = try await servers[0].await("QuorumNotEnough", in: "/linearizable_read", #""foo""#)
       #expect(text == #"{"Err":{"QuorumNotEnough":{"cluster":"[1,2]","got":[1]}}}"#)
@@ -270,7 +272,7 @@ struct APITests {
     try await ServerUnderTest.withOne { server in
       for path in ["/metrics", "/metrics/text", "/switches"] {
         let head = try await server.http.send(
-          HTTPRequest(.head, path), to: server.api, within: .seconds(20).scaled)
+          HTTPRequest(.head, path), to: server.api, within: .generous)
         #expect(head.status == .ok && head.body.isEmpty)
       }
       for (path, body) in [("/none", nil), ("/write", nil), ("/", nil), ("/metrics", "null")] {

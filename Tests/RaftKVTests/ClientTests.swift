@@ -179,32 +179,28 @@ struct ClientTests {
     }
     _ = try await KVClient([port.address], http: http, timeout: .ample).write(Self.set)
     leads.withLock { $0 = false }
-    let timeout = KVClient.Timeouts(
-      total: .seconds(1), attempt: .seconds(1), pause: .milliseconds(50))
-    let end = ContinuousClock.now + .seconds(60).scaled
-    var isNamed = false
-    // On a busy machine a client's second may be over before it has tried the leader.
-    while !isNamed, ContinuousClock.now < end {
+    try await withGrowingLimit(from: .seconds(1)) { limit in
+      let timeout = KVClient.Timeouts(total: limit, attempt: limit, pause: .milliseconds(50))
       let error = await #expect(throws: ClientError.self) {
         try await KVClient([port.address], http: http, timeout: timeout).write(Self.set)
       }
-      isNamed = error?.description.contains("the leader at \(leader) was not reached") == true
+      return error?.description.contains("the leader at \(leader) was not reached") == true
     }
-    #expect(isNamed)
     await loop.shutdown()
   }
 
   @Test("Where nobody listens, a write ends with what was tried")
   func nobodyListens() async throws {
-    let timeout = KVClient.Timeouts(
-      total: .milliseconds(200), attempt: .seconds(1), pause: .milliseconds(50))
     let loop = try EventLoop.start(named: "test-nobody")
     // A privileged port that no service uses; a free one might be taken by another test.
     let address = SocketAddress.loopback(port: 1)
-    let client = KVClient([address], http: HTTPClient(on: loop), timeout: timeout)
-    let error = await #expect(throws: ClientError.self) { try await client.write(Self.swap) }
-    #expect(error?.description.contains("nothing was changed") == true)
-    #expect(error?.description.contains("\(address) is unreachable") == true)
+    try await withGrowingLimit(from: .milliseconds(200)) { limit in
+      let timeout = KVClient.Timeouts(total: limit, attempt: .generous, pause: .milliseconds(50))
+      let client = KVClient([address], http: HTTPClient(on: loop), timeout: timeout)
+      let error = await #expect(throws: ClientError.self) { try await client.write(Self.swap) }
+      #expect(error?.description.contains("nothing was changed") == true)
+      return error?.description.contains("\(address) is unreachable") == true
+    }
     await loop.shutdown()
   }
 

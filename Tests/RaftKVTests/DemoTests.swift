@@ -32,7 +32,7 @@ struct DemoTests {
       let (count, file) = (lines ?? DemoSubcommand.lineCount, "\(directory)/lines.txt")
       try Self.writeLines(count, to: file)
       let outcome = try await Program.run(
-        ["demo"] + (lines == nil ? [] : ["--load", file]), within: .seconds(60).scaled)
+        ["demo"] + (lines == nil ? [] : ["--load", file]), within: .generous)
       let output = outcome.output
       #expect(outcome.ending == .exited(0), "\(output)\(outcome.errors)")
       #expect(output.contains("is killed (SIGKILL)"))
@@ -72,7 +72,7 @@ struct DemoTests {
         case SIGINT: .exited(130)
         default: .killed(signal: SIGKILL)
         }
-      #expect(await demo.end(within: .seconds(20).scaled) == expected)
+      #expect(await demo.end(within: .generous) == expected)
       // A killed demonstration cannot wait for its servers; the system ends them.
       #expect(try await Program.await { pids.allSatisfy { !Program.isRunning($0) } })
       let data = try #require(demo.output.split(separator: "their data in ").dropFirst().first)
@@ -94,13 +94,13 @@ struct DemoTests {
     _ servers: ServerList<NodeID>, in directory: String, http: HTTPClient
   ) async throws {
     let timeout = KVClient.Timeouts(
-      total: .seconds(20).scaled, attempt: .seconds(3).scaled, pause: .milliseconds(100))
+      total: .generous, attempt: .seconds(3).scaled, pause: .milliseconds(100))
     let client = KVClient(servers.all.map(\.api), http: http, timeout: timeout)
     let ledger = Ledger()
     let loader = Loader(
       client: client, source: try LineSource(path: "\(directory)/lines.txt"), concurrency: 32)
     let loading = Task { try await loader.run { line, receipt in ledger.note(line, receipt) } }
-    #expect(await ledger.reaching(1000).value(within: .seconds(60).scaled) != nil)
+    #expect(await ledger.reaching(1000).value(within: .generous) != nil)
     await servers.killAll()
     loading.cancel()
     _ = await loading.result

@@ -79,7 +79,7 @@ struct PeersTests {
           let count = acknowledged.withLock { $0.count } + 20
           try #require(try await Program.await { acknowledged.withLock { $0.count } >= count })
           phases.withLock { $0[index] += 1 }
-          try await server.stop(within: .seconds(30).scaled)
+          try await server.stop(within: .generous)
           try await server.start()
           try await trio.awaitReady(server)
           phases.withLock { $0[index] += 1 }
@@ -112,7 +112,7 @@ struct PeersTests {
         #expect(isPurged)
       }
       for isCorrupt in [false, true] {
-        try await third.stop(within: .seconds(30).scaled)
+        try await third.stop(within: .generous)
         if isCorrupt {
           for name in ["IDENTITY", "log/00000000000000000001.log"] {
             #expect(
@@ -185,7 +185,7 @@ struct PeersTests {
       #expect(cut.ending == .exited(1) && cut.errors.contains("truncated"), "\(cut.errors)")
       try await trio.start(["--restore", file])
       #expect(await trio.set("c", at: first).hasPrefix(#"{"Ok":"#))
-      try await first.stop(within: .seconds(30).scaled)
+      try await first.stop(within: .generous)
       try await first.start(with: ["--restore", file])
       var keys: [String] = []
       try await KVClient(trio.servers.map(\.api), http: trio.http, timeout: .ample)

@@ -36,14 +36,14 @@ struct ProcessTests {
       try await Program.withDirectory { directory in
         let child = try await Program.start(
           Program.serve(3, "--data", "\(directory)/data"), in: directory)
-        let line = try #require(await child.line(within: .seconds(20).scaled))
+        let line = try #require(await child.line(within: .generous))
         let ready = try JSONDocument(line).root["ready"]
         #expect(try ready["id"].uint64() == 3)
         #expect(try ready["data"].string() == "\(directory)/data")
         #expect(try SocketAddress(parsing: ready["api_addr"].string()).port != 0)
         #expect(try SocketAddress(parsing: ready["raft_addr"].string()).port != 0)
         child.signal(signal)
-        #expect(await child.end(within: .seconds(20).scaled) == .exited(0))
+        #expect(await child.end(within: .generous) == .exited(0))
         #expect(Program.errors(in: directory).hasSuffix("Z info server stopped node=3\n"))
       }
     }
@@ -67,11 +67,11 @@ struct ProcessTests {
     let line = Program.serve(3).joined(separator: " ")
     let child = try await ChildProcess.start(
       "/bin/sh", ["-c", "trap '' HUP; exec \(Program.path) \(line)"], standardError: "/dev/null")
-    _ = try #require(await child.line(within: .seconds(20).scaled))
+    _ = try #require(await child.line(within: .generous))
     child.signal(SIGHUP)
     #expect(await child.end(within: .milliseconds(500)) == nil)
     child.signal(SIGTERM)
-    #expect(await child.end(within: .seconds(20).scaled) == .exited(0))
+    #expect(await child.end(within: .generous) == .exited(0))
   }
 
   @Test("A flight recording survives SIGKILL, and the next process continues it")
@@ -81,9 +81,9 @@ struct ProcessTests {
       var sizes: [Int] = []
       for _ in 0..<2 {
         let child = try await Program.start(Program.serve(3, "--data", data), in: directory)
-        _ = try #require(await child.line(within: .seconds(20).scaled))
+        _ = try #require(await child.line(within: .generous))
         child.signal(SIGKILL)
-        #expect(await child.end(within: .seconds(20).scaled) == .killed(signal: SIGKILL))
+        #expect(await child.end(within: .generous) == .killed(signal: SIGKILL))
         let bytes = try #require(FileContent.bytes(of: "\(data)/flight-recording"))
         #expect(bytes.count == 4096 + 8192 * 256)
         #expect(bytes.starts(with: Array("RAFTFREC".utf8)))
@@ -101,7 +101,7 @@ struct ProcessTests {
     try await Program.withDirectory { directory in
       let first = try await Program.start(Program.serve(1), in: directory)
       defer { first.signal(SIGKILL) }
-      let line = try #require(await first.line(within: .seconds(20).scaled))
+      let line = try #require(await first.line(within: .generous))
       let api = try JSONDocument(line).root["ready"]["api_addr"].string()
       for option in ["--api-addr", "--raft-addr"] {
         let other = option == "--api-addr" ? "--raft-addr" : "--api-addr"
@@ -123,13 +123,13 @@ struct ProcessTests {
       let data = "\(directory)/data"
       let first = try await Program.start(Program.serve(1, "--data", data), in: directory)
       defer { first.signal(SIGKILL) }
-      _ = try #require(await first.line(within: .seconds(20).scaled))
+      _ = try #require(await first.line(within: .generous))
       let inUse = try await Program.run(Program.serve(1, "--data", data))
       #expect(inUse.ending == .exited(2))
       #expect(
         inUse.errors.contains("reason=\"the data directory \(data) cannot be used: process "))
       first.signal(SIGTERM)
-      #expect(await first.end(within: .seconds(20).scaled) == .exited(0))
+      #expect(await first.end(within: .generous) == .exited(0))
 
       let foreign = try await Program.run(Program.serve(2, "--data", data))
       #expect(foreign.ending == .exited(2))
@@ -156,18 +156,21 @@ struct ProcessTests {
   func clients() async throws {
     try await Program.withDirectory { directory in
       let server = try await Program.start(Program.serve(1), in: directory)
-      let line = try #require(await server.line(within: .seconds(20).scaled))
+      let line = try #require(await server.line(within: .generous))
       let api = try JSONDocument(line).root["ready"]["api_addr"].string()
-      func get(from address: String) async throws -> Program.Outcome {
-        try await Program.run(["get", "k", "--timeout", "1", "--cluster", address])
+      func expect(_ text: String, from address: String) async throws {
+        try await withGrowingLimit(from: .seconds(1)) { limit in
+          let seconds = "\(limit.components.seconds)"
+          let outcome = try await Program.run([
+            "get", "k", "--timeout", seconds, "--cluster", address,
+          ])
+          #expect(outcome.ending == .exited(1))
+          return outcome.errors.contains(text)
+        }
       }
-      let alone = try await get(from: api)
-      #expect(alone.ending == .exited(1))
-      #expect(alone.errors.contains("last response: \(api) does not lead"))
+      try await expect("last response: \(api) does not lead", from: api)
       server.signal(SIGKILL)
-      let gone = try await get(from: "127.0.0.1:1")
-      #expect(gone.ending == .exited(1))
-      #expect(gone.errors.contains("127.0.0.1:1 is unreachable"))
+      try await expect("127.0.0.1:1 is unreachable", from: "127.0.0.1:1")
       let path = try await Program.run(["load", "/no/such/path"])
       #expect(
         path

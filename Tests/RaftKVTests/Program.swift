@@ -65,7 +65,7 @@ enum Program {
 
   /// Runs a program to its end.
   static func run(
-    _ arguments: [String], of program: String = path, within limit: Duration = .seconds(20).scaled
+    _ arguments: [String], of program: String = path, within limit: Duration = .generous
   ) async throws -> Outcome {
     let directory = try TemporaryDirectory(prefix: "raft-kv-tests-")
     defer { directory.remove() }
@@ -83,9 +83,9 @@ enum Program {
 
   private static func errors(of directory: String) -> String { "\(directory)/errors" }
 
-  /// Looks until the condition holds, for some seconds at most.
+  /// Looks until the condition holds, or the limit is over.
   static func await(
-    within limit: Duration = .seconds(15).scaled, _ condition: () async throws -> Bool
+    within limit: Duration = .generous, _ condition: () async throws -> Bool
   ) async throws -> Bool {
     let clock = ContinuousClock()
     let deadline = clock.now.advanced(by: limit)

@@ -17,7 +17,7 @@ struct RefillTests {
       #expect(try await servers[0].text("/allow-log-reversion", #"{"node_id":2}"#) == lost)
       let other = try await servers[1].text("/allow-log-reversion", #"{"node_id":2}"#)
       #expect(other.hasPrefix(#"{"Err":{"ForwardToLeader":{"leader_id":1,"#))
-      let client = KVClient([servers[1].api], http: servers[1].http)
+      let client = KVClient([servers[1].api], http: servers[1].http, timeout: .ample)
       let error = await #expect(throws: ClientError.self) {
         try await client.allowLogReversion(of: 2)
       }

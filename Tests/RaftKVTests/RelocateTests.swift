@@ -77,7 +77,7 @@ struct RelocateTests {
           "--raft-addr", Self.moved(server.raft), "--data", "\(directory)/node-\(server.id)",
         ], in: directory)
       moved.append(child)
-      _ = try #require(await child.line(within: .seconds(20).scaled))
+      _ = try #require(await child.line(within: .generous))
     }
     let cluster = ["--cluster", Self.moved(servers.all[0].api)]
     let found = try await Program.run(["get", "k"] + cluster)
@@ -98,6 +98,6 @@ struct RelocateTests {
 
   private static func kill(_ child: ChildProcess) async {
     child.signal(9)
-    _ = await Task { await child.end(within: .seconds(10)) }.value
+    _ = await Task { await child.end(within: .generous) }.value
   }
 }

@@ -50,7 +50,7 @@ struct RemedyTests {
       let first = trio.servers[0]
       try trio.corrupt("middle", at: first)
       for _ in 1...2 {
-        if first.isRunning { try await first.stop(within: .seconds(30).scaled) }
+        if first.isRunning { try await first.stop(within: .generous) }
         try await first.start(with: repairs ? [] : ["--repair", "off"])
         try await trio.wait(for: repairs ? "Start the other servers" : "start them", at: first)
       }
@@ -104,7 +104,7 @@ struct RemedyTests {
         // As earlier releases leave it, with a new empty store.
         try trio.files.rename(data, to: data + ".damaged-1")
         try await first.start()
-        try await first.stop(within: .seconds(30).scaled)
+        try await first.stop(within: .generous)
         #expect(Output.write("", toFile: data + ".rebuilding"))
       }
       if location == "named" { first.data += ".damaged-1" }
@@ -149,7 +149,7 @@ struct RemedyTests {
       let shell = try await ChildProcess.start(
         "/usr/bin/env", ["sqlite3", first.data + "/state.sqlite", "UPDATE kv SET value = 'w'"],
         standardError: "/dev/null")
-      #expect(await shell.end(within: .seconds(30).scaled) == .exited(0))
+      #expect(await shell.end(within: .generous) == .exited(0))
       try await first.start()
       try await trio.expect(["early", "middle", "late"], at: first)
       #expect(access(first.data + "/corrupt.sqlite", F_OK) == 0)
@@ -164,7 +164,7 @@ struct RemedyTests {
       try await trio.stop()
       try trio.files.rename(data, to: data + ".damaged-1")
       try await trio.servers[0].start()
-      try await trio.servers[0].stop(within: .seconds(30).scaled)
+      try await trio.servers[0].stop(within: .generous)
       let look = try await trio.run("recover", "--id", "1", "--data", data, ending: 1)
       #expect(!look.contains("--last"), "\(look)")
     }
@@ -242,13 +242,13 @@ extension Trio {
     let cluster = ["--cluster", self.servers.map { "\($0.api)" }.joined(separator: ",")]
     let outcome = try await Program.run(
       words + (words[0] == "recover" ? [] : cluster),
-      within: .seconds(60).scaled)
+      within: .generous)
     #expect(outcome.ending == .exited(ending), "\(words): \(outcome.errors)")
     return outcome.output + outcome.errors
   }
 
   fileprivate func wait(for text: String, at server: ServerProcess<Int>) async throws {
-    let isThere = try await Program.await(within: .seconds(40).scaled) {
+    let isThere = try await Program.await(within: .generous) {
       await self.ask(server, "/readyz").contains(text)
     }
     try #require(isThere, "\(server.logTail)")
@@ -268,7 +268,7 @@ extension Trio {
   }
 
   fileprivate func stop() async throws {
-    for server in self.servers { try await server.stop(within: .seconds(30).scaled) }
+    for server in self.servers { try await server.stop(within: .generous) }
   }
 
   /// Changes a byte of the entry that sets this key.

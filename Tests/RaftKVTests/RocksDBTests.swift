@@ -34,7 +34,7 @@ struct RocksDBTests {
       for incarnation in 0..<3 {
         let child = try await Program.start(
           Self.serve(1, ["--data", "\(directory)/data", "--store", "rocksdb"]), in: directory)
-        let line = try #require(await child.line(within: .seconds(60)))
+        let line = try #require(await child.line(within: .generous))
         let api = try SocketAddress(
           parsing: try JSONDocument(line).root["ready"]["api_addr"].string())
         let client = KVClient([api], http: http, timeout: .ample)
@@ -49,7 +49,7 @@ struct RocksDBTests {
           written += 1
         }
         child.signal(SIGKILL)
-        #expect(await child.end(within: .seconds(20)) == .killed(signal: SIGKILL))
+        #expect(await child.end(within: .generous) == .killed(signal: SIGKILL))
       }
       await http.close()
       await loop.shutdown()
@@ -70,7 +70,7 @@ struct RocksDBTests {
       let http = HTTPClient(on: loop)
       func start(_ arguments: [String]) async throws -> (ChildProcess, JSONNode) {
         let child = try await Program.start(arguments, in: directory)
-        let line = try #require(await child.line(within: .seconds(60)))
+        let line = try #require(await child.line(within: .generous))
         return (child, try JSONDocument(line).root["ready"])
       }
       func address(_ ready: JSONNode, _ name: String) throws -> SocketAddress {
@@ -94,7 +94,7 @@ struct RocksDBTests {
       // One that leads with its map in memory sends its own to the third, which was away.
       #expect(try await client.transferLeadership(to: 2) == 2)
       third.signal(SIGKILL)
-      _ = await third.end(within: .seconds(20))
+      _ = await third.end(within: .generous)
       for number in 0..<120 {
         _ = try await client.write(.set(key: Key("more-\(number)"), value: "value-\(number)"))
       }
@@ -107,7 +107,7 @@ struct RocksDBTests {
       }
       for child in [first, second, third] {
         child.signal(SIGTERM)
-        #expect(await child.end(within: .seconds(20)) == .exited(0))
+        #expect(await child.end(within: .generous) == .exited(0))
       }
       await http.close()
       await loop.shutdown()

@@ -21,7 +21,7 @@ struct ScriptTests {
           "RAFT_KV=\(Program.path)", "API_BASE=0", "RAFT_BASE=0", "TMPDIR=\(directory)", "/bin/sh",
           "\(root)/Examples/test-cluster.sh",
         ], standardError: "\(directory)/errors")
-      let ending = await script.end(within: .seconds(50).scaled)
+      let ending = await script.end(within: .generous)
       if ending == nil { script.signal(SIGTERM) }
       #expect(ending == .exited(0), "\(Program.errors(in: directory))")
       #expect(script.output.hasSuffix("Every response was right.\n"))

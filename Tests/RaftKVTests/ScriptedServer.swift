@@ -57,5 +57,5 @@ final class ScriptedServer: Sendable {
 extension KVClient.Timeouts {
   /// Enough for servers that respond at once, also on a machine that is busy with other tests.
   static let ample = KVClient.Timeouts(
-    total: .seconds(60).scaled, attempt: .seconds(30).scaled, pause: .milliseconds(40))
+    total: .generous, attempt: .generous / 2, pause: .milliseconds(40))
 }

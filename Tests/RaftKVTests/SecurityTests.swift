@@ -117,7 +117,7 @@ struct SecurityTests {
       for server in servers.all {
         let id = server.id.rawValue
         try certificates.issue(member: id)
-        try await server.stop(within: .seconds(30).scaled)
+        try await server.stop(within: .generous)
         try await server.start(with: [
           "--tls", certificates.directory(ofMember: id), "--tls-mode", mode.rawValue,
         ])

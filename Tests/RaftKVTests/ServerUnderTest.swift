@@ -27,7 +27,7 @@ struct ServerUnderTest: Sendable {
   {
     let request = HTTPRequest(
       body == nil ? .get : .post, path, headers: headers, body: Array((body ?? "").utf8))
-    return try await self.http.send(request, to: self.api, within: .seconds(20).scaled)
+    return try await self.http.send(request, to: self.api, within: .generous)
   }
 
   /// The text of a response that must have status 200.
@@ -47,7 +47,7 @@ struct ServerUnderTest: Sendable {
     return text
   }
 
-  /// Asks until the response does not contain the text any more, for some seconds at most.
+  /// Asks until the response does not contain the text any more, or a timeout.
   func await(noMore part: String, in path: String) async throws {
     _ = try await Program.await { try await !self.text(path).contains(part) }
   }
@@ -58,9 +58,10 @@ struct ServerUnderTest: Sendable {
   }
 
   /// Runs servers with these ids while the body runs.
+  ///
+  /// No timeout changes their leader, unless the test calls `noticeSilence`.
   static func with(
-    _ ids: [NodeID], witnesses: [NodeID] = [], electionTimeout: Duration = .seconds(1).scaled,
-    outdated: [NodeID] = [],
+    _ ids: [NodeID], witnesses: [NodeID] = [], outdated: [NodeID] = [],
     configure: @escaping @Sendable (inout ServeOptions) -> Void = { _ in },
     _ body: @Sendable ([ServerUnderTest]) async throws -> Void
   ) async throws {
@@ -78,10 +79,10 @@ struct ServerUnderTest: Sendable {
           if outdated.contains(id) { options.configuration.machineVersionMax = 1 }
           options.configuration.role = witnesses.contains(id) ? .witness : .replica
           options.configuration.heartbeatInterval = .milliseconds(100).scaled
-          options.configuration.electionTimeoutMin = electionTimeout
-          options.configuration.electionTimeoutMax = electionTimeout * 2
-          options.configuration.readTimeout = .seconds(2).scaled
-          options.configuration.appendTimeout = .seconds(10).scaled
+          options.configuration.electionTimeoutMin = .generous
+          options.configuration.electionTimeoutMax = .generous * 2
+          options.configuration.readTimeout = .generous
+          options.configuration.appendTimeout = .generous
           configure(&options)
           let server = KVServer(options: options, logger: NodeLogger { _ in })
           return await outcome { try await server.run(until: stop) { promise.fulfill($0) } }
@@ -90,7 +91,7 @@ struct ServerUnderTest: Sendable {
       var servers: [ServerUnderTest] = []
       for (promise, stop) in zip(ready, stops) {
         // Tests that calculate may have all threads for a while.
-        guard let announcement = await promise.value(within: .seconds(60).scaled) else { break }
+        guard let announcement = await promise.value(within: .generous) else { break }
         servers.append(ServerUnderTest(announcement: announcement, http: http, stop: stop))
       }
       var result = await outcome {
@@ -146,6 +147,15 @@ struct ServerUnderTest: Sendable {
     let ids = servers.map { String(describing: $0.id) }.joined(separator: ",")
     let text = try await servers[0].text("/change-membership", "[\(ids)]")
     #expect(text.contains(#""membership":{"configs":[[\#(ids)]]"#))
+  }
+}
+
+extension ServeOptions {
+  /// Shortens the timeouts, for a test that waits until a server misses another.
+  mutating func noticeSilence() {
+    self.configuration.electionTimeoutMin = .seconds(1).scaled
+    self.configuration.electionTimeoutMax = .seconds(2).scaled
+    self.configuration.readTimeout = .seconds(2).scaled
   }
 }
 

@@ -17,7 +17,7 @@ struct SteeringTests {
   }
 
   private static func perform(_ line: String, at server: ServerUnderTest) async throws -> String {
-    let client = KVClient([server.api], http: server.http)
+    let client = KVClient([server.api], http: server.http, timeout: .ample)
     return try await Self.subcommand("\(line) \(server.api)").perform(with: client).output
   }
 
@@ -40,7 +40,9 @@ struct SteeringTests {
 
   @Test("A follower that is asked to campaign begins a new term, once its leader is silent")
   func elect() async throws {
-    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
+    try await ServerUnderTest.withCluster([1, 2, 3]) {
+      $0.noticeSilence()
+    } _: { servers in
       let reported = try await Self.perform("trigger heartbeat", at: servers[0])
       #expect(reported == "sent heartbeat to \(servers[0].api)\n")
       for server in servers {

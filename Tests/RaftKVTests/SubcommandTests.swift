@@ -63,7 +63,7 @@ struct SubcommandTests {
       let start = clock.now
       var healthy = await StatusSubcommand(client: client, format: .text).status()
       // On a busy machine a leader may be briefly without acknowledgements.
-      while healthy.code != .done, clock.now - start < .seconds(60).scaled {
+      while healthy.code != .done, clock.now - start < .generous {
         healthy = await StatusSubcommand(client: client, format: .text).status()
       }
       #expect(healthy.code == .done)
@@ -77,7 +77,7 @@ struct SubcommandTests {
       #expect(lines[4] == "leader 1, term 1, voters [1,2,3]")
 
       servers[2].end()
-      let deadline = clock.now.advanced(by: .seconds(10).scaled)
+      let deadline = clock.now.advanced(by: .generous)
       var report = healthy
       while report.code == .done, clock.now < deadline {
         report = await StatusSubcommand(client: client, format: .json).status()

@@ -14,7 +14,7 @@ struct TransferTests {
       #expect(
         try await servers[0].text("/transfer-leader", #"{"to":9}"#)
           == #"{"Err":{"NotMember":{"node_id":9}}}"#)
-      let client = KVClient(servers.map(\.api), http: servers[0].http)
+      let client = KVClient(servers.map(\.api), http: servers[0].http, timeout: .ample)
       let text = try await TransferSubcommand(client: client, format: .text).transfer(to: 2)
       #expect(text == Report(output: "server 2 leads\n"))
       let json = try await TransferSubcommand(client: client, format: .json).transfer(to: 2)
@@ -26,9 +26,8 @@ struct TransferTests {
 
   @Test("A leader that shuts down leaves no gap of an election timeout")
   func gracefulEnd() async throws {
-    try await ServerUnderTest.with([1, 2, 3], electionTimeout: .seconds(20)) { servers in
-      try await ServerUnderTest.formCluster(servers)
-      let client = KVClient(servers.dropFirst().map(\.api), http: servers[0].http)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
+      let client = KVClient(servers.dropFirst().map(\.api), http: servers[0].http, timeout: .ample)
       _ = try await client.write(.set(key: Key("k"), value: "1"))
       let clock = ContinuousClock()
       let start = clock.now
@@ -37,7 +36,7 @@ struct TransferTests {
       try await servers[1].await(noMore: #""current_leader":1,"#, in: "/metrics")
       _ = try await client.write(.set(key: Key("k"), value: "2"))
       let gap = start.duration(to: clock.now)
-      #expect(gap < .seconds(10), "an election would have taken 20 s at the least")
+      #expect(gap < .generous / 2, "an election would have taken twice as long")
       #expect(try await client.read(Key("k"))?.value == "2")
     }
   }

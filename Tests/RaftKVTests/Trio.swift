@@ -44,14 +44,14 @@ struct Trio: Sendable {
     let request = HTTPRequest(
       body == nil ? .get : .post, path, body: Array((body ?? "").utf8), repetition: .harmful)
     do {
-      return try await self.http.send(request, to: server.api, within: .seconds(20).scaled).text
+      return try await self.http.send(request, to: server.api, within: .generous).text
     } catch {
       return "\(error)"
     }
   }
 
   func awaitReady(_ server: ServerProcess<Int>) async throws {
-    let isReady = try await Program.await(within: .seconds(30).scaled) {
+    let isReady = try await Program.await(within: .generous) {
       await self.ask(server, "/readyz") == "ok\n"
     }
     try #require(isReady, "\(server.logTail)")

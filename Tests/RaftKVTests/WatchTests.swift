@@ -35,7 +35,7 @@ struct WatchTests {
         [server.api], http: server.http, timeout: .init(total: .milliseconds(20)))
       let response: KVClient.Reply<ChangeHistory.Page> = try await client.ask(
         "/watch", Array(#"{"since":0,"wait_ms":200}"#.utf8), isRepeatable: true,
-        wait: .seconds(60).scaled
+        wait: .generous
       ) { (error: WatchError) in .reject("\(error)") }
       #expect(response.value.changes.isEmpty)
     }
@@ -43,7 +43,9 @@ struct WatchTests {
 
   @Test("A server that is removed or cut off says so, to watchers and in its metrics")
   func cutOff() async throws {
-    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
+    try await ServerUnderTest.withCluster([1, 2, 3]) {
+      $0.noticeSilence()
+    } _: { servers in
       let watch = #"{"since":0,"wait_ms":0}"#
       #expect(try await servers[1].await("Ok", in: "/watch", watch).contains("Ok"))
       async let held = servers[2].text("/watch", #"{"since":0}"#)

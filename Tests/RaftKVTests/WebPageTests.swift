@@ -25,7 +25,7 @@ struct WebPageTests {
         func status(_ headers: HTTPHeaders) async throws -> Int {
           var request = request
           request.headers = headers
-          return try await server.http.send(request, to: address, within: .seconds(20).scaled)
+          return try await server.http.send(request, to: address, within: .generous)
             .status.code
         }
         #expect(try await status(["Origin": "http://page.example"]) == 403)

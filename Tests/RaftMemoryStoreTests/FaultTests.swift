@@ -1,4 +1,5 @@
 import RaftStoreTesting
+import TestPace
 import Testing
 
 @Suite("The suites find what is wrong with a store")
@@ -7,7 +8,7 @@ struct FaultTests {
     "A naive store without a fault keeps the rule",
     arguments: StoreTestSuite.cases(for: NaiveStores()))
   func conforms(_ rule: StoreCase) async throws {
-    try await rule.run(against: NaiveStores())
+    try await rule.run(against: NaiveStores(), waitingAtMost: .generous)
   }
 
   @Test("The fault of a log store is found", arguments: LogFault.allCases)

@@ -15,12 +15,12 @@ struct ConformanceTests {
     "With nothing in memory the rule is kept",
     arguments: StoreTestSuite.cases(for: Self.withoutMemory))
   func conformsOnTheDisk(_ rule: StoreCase) async throws {
-    try await rule.run(against: Self.withoutMemory, waitingAtMost: .seconds(10).scaled)
+    try await rule.run(against: Self.withoutMemory, waitingAtMost: .generous)
   }
 
   @Test("As it is by default the rule is kept", arguments: ReopenedStoreSuite.cases)
   func conformsByDefault(_ rule: StoreCase) async throws {
-    try await rule.run(against: Self.byDefault, waitingAtMost: .seconds(10).scaled)
+    try await rule.run(against: Self.byDefault, waitingAtMost: .generous)
   }
 }
 #endif

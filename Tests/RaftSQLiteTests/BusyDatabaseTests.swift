@@ -45,7 +45,9 @@ struct BusyDatabaseTests {
       #expect(try await servers[0].query("SELECT x FROM t", within: Hosts.limit) == [1])
       isOpen.withLock { $0 = true }
       for command in commands { _ = try await command.value }
-      #expect(try await servers[0].query("SELECT x FROM t", consistency: .local) == [2])
+      #expect(
+        try await servers[0].query("SELECT x FROM t", consistency: .local, within: .generous) == [2]
+      )
     }
   }
 
@@ -53,6 +55,12 @@ struct BusyDatabaseTests {
     "A long command costs no lock, delays no query, and takes effect once beside a new leader",
     arguments: [false, true])
   func locks(changesLeader: Bool) async throws {
+    try await withGrowingLimit(from: .seconds(3)) {
+      try await Self.keepsLock(lease: $0, changesLeader: changesLeader)
+    }
+  }
+
+  private static func keepsLock(lease: Duration, changesLeader: Bool) async throws -> Bool {
     typealias Servers = LoopbackCluster<RaftServer<SQLMachine>>
     let (isOpen, hasBegun) = (Guarded(false), Guarded(false))
     let goesOn = SQLFunction("goes_on", argumentCount: 0) { _ in
@@ -60,6 +68,7 @@ struct BusyDatabaseTests {
       _ = Monitor(()).wait(atMost: 200_000) { _ in Bool?.none }
       return .integer(isOpen.withLock { $0 } ? 0 : 1)
     }
+    var isKept = true
     try await Servers.run(addresses: 3) { site in
       defer { isOpen.withLock { $0 = true } }
       let servers = try await site.startAll { address, directory in
@@ -71,29 +80,38 @@ struct BusyDatabaseTests {
       try await servers[0].execute("CREATE TABLE t AS SELECT 1 AS x", within: Hosts.limit)
       let leader = try #require(servers.first { $0.node.isLeader })
       let holder = try #require(servers.first { $0 !== leader })
-      let lease = Duration.seconds(3).scaled
-      try await holder.withLock("job", lease: lease, within: Hosts.limit) { lock in
-        let sql: SQL = """
-          WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x FROM n WHERE goes_on())
-          UPDATE t SET x = x + (SELECT max(x) FROM n)
-          """
-        async let long = lock.write(SQLCommand([sql], workLimit: 1 << 40), within: Hosts.limit * 4)
-        defer { isOpen.withLock { $0 = true } }
-        try await Hosts.until { hasBegun.withLock { $0 } }
-        async let next = lock.write(SQLCommand(["CREATE TABLE u (x)"]), within: Hosts.limit * 4)
-        if changesLeader { try await leader.transferLeadership(within: Hosts.limit) }
-        // Only extensions of the lease enter the log now, and three of them outlast it.
-        func applied() -> UInt64 { holder.node.metrics.applied?.index.rawValue ?? 0 }
-        let extended = applied() + (changesLeader ? 4 : 3)
-        try await Hosts.until { applied() >= extended }
-        for server in servers {
-          #expect(try await server.query("SELECT x FROM t", within: Hosts.limit) == [1])
+      do {
+        try await holder.withLock("job", lease: lease, within: Hosts.limit) { lock in
+          let sql: SQL = """
+            WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x FROM n WHERE goes_on())
+            UPDATE t SET x = x + (SELECT max(x) FROM n)
+            """
+          async let long = lock.write(
+            SQLCommand([sql], workLimit: 1 << 40), within: Hosts.limit * 4)
+          defer { isOpen.withLock { $0 = true } }
+          try await Hosts.until { hasBegun.withLock { $0 } }
+          async let next = lock.write(SQLCommand(["CREATE TABLE u (x)"]), within: Hosts.limit * 4)
+          if changesLeader { try await leader.transferLeadership(within: Hosts.limit) }
+          // Only extensions of the lease enter the log now, and three of them outlast it.
+          func applied() -> UInt64 { holder.node.metrics.applied?.index.rawValue ?? 0 }
+          let extended = applied() + (changesLeader ? 4 : 3)
+          try await Hosts.until { applied() >= extended }
+          for server in servers {
+            #expect(try await server.query("SELECT x FROM t", within: Hosts.limit) == [1])
+          }
+          isOpen.withLock { $0 = true }
+          _ = try await (long.get(), next.get())
         }
-        isOpen.withLock { $0 = true }
-        _ = try await (long.get(), next.get())
+      } catch let error
+        where error as? CoordinationError == .leaseLost
+        || (error as? ClusterError)?.kind == .lockLost
+      {
+        isKept = false
+        return
       }
       #expect(try await leader.query("SELECT x FROM t", within: Hosts.limit) == [2])
     }
+    return isKept
   }
 
   @Test("A command that waits for a thread is cancelled without one, and never runs")

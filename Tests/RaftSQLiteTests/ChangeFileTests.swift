@@ -127,7 +127,7 @@ struct ChangeFileTests {
         "BEGIN; SELECT count(*) FROM t", ".read \(pipe)",
       ], standardError: "/dev/null")
     defer { shell.signal(SIGKILL) }
-    #expect(await shell.line(within: .seconds(30).scaled) == "1")
+    #expect(await shell.line(within: .generous) == "1")
     for sql in [Self.fill, "DELETE FROM t WHERE x > 100; VACUUM"] {
       try log.execute(sql)
       try await log.rows()

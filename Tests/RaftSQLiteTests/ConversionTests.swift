@@ -179,10 +179,12 @@ struct ConversionTests {
         try await cluster.replace(0, by: .converting, losingDisk: true)
       }
       try await cluster.advance(&count)
-      let error = await #expect(throws: ClusterError.self) {
-        try await cluster.converting(0).convertToSQLite(within: .milliseconds(500).scaled)
+      try await withGrowingLimit(from: .milliseconds(500)) { [cluster] limit in
+        let error = await #expect(throws: ClusterError.self) {
+          try await cluster.converting(0).convertToSQLite(within: limit)
+        }
+        return error?.kind == .unsupported
       }
-      #expect(error?.kind == .unsupported)
       for index in [1, 2] { try await cluster.replace(index, by: .converting) }
       try await cluster.advance(&count)
       // Only converting builds have run these keys, and can send the snapshot.

@@ -58,7 +58,9 @@ struct CorrectionTests {
     for (old, new) in [("a", "b"), ("b", "c")] {
       try replica.run(SQL(text: "ALTER TABLE t RENAME \(old) TO \(new)"))
       try replica.commit()
-      let result = try await replica.machine.store.query { try $0.execute("SELECT * FROM t") }
+      let result = try await replica.machine.store.query(within: .generous) {
+        try $0.execute("SELECT * FROM t")
+      }
       #expect(result.columns == [new])
     }
   }

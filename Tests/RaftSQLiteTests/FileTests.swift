@@ -82,12 +82,17 @@ struct FileTests {
     let error = await #expect(throws: StorageError.self) {
       switch finder {
       case 0: try replica.run("SELECT hex(x) FROM t")
-      case 1: _ = try await replica.machine.store.query { try? $0.execute("SELECT hex(x) FROM t") }
+      case 1:
+        _ = try await replica.machine.store.query(within: .generous) {
+          try? $0.execute("SELECT hex(x) FROM t")
+        }
       default: _ = try await Replica.content(of: replica.machine.freeze())
       }
     }
     #expect(error?.kind == .corrupted && stops.withLock { $0 } == 1)
-    await #expect(throws: StorageError.self) { try await replica.machine.store.query { _ in } }
+    await #expect(throws: StorageError.self) {
+      try await replica.machine.store.query(within: .generous) { _ in }
+    }
     #expect(#expect(throws: StorageError.self) { try replica.reopen() }?.kind == .corrupted)
   }
 
@@ -110,7 +115,7 @@ struct FileTests {
       }
     }
     let error = await #expect(throws: StorageError.self) {
-      try await replica.machine.store.query { try $0.execute("SELECT x FROM t") }
+      try await replica.machine.store.query(within: .generous) { try $0.execute("SELECT x FROM t") }
     }
     #expect(error?.kind == .corrupted)
   }

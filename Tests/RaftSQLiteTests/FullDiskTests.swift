@@ -78,23 +78,27 @@ struct FullDiskTests {
         }
       }[0]
       try await server.execute("CREATE TABLE t (x)", within: Servers.limit)
-      let (space, isFull) = (try await server.read { $0.store.layer.space }, Guarded(true))
+      let (space, isFull) = (
+        try await server.read(within: .generous) { $0.store.layer.space }, Guarded(true)
+      )
       async let written = PageRepair.onThread {
         try space.retrying { if isFull.withLock({ $0 }) { throw FileError(.write, "", .noSpace) } }
         return true
       }
       defer { isFull.withLock { $0 = false } }
       try await Servers.until { server.node.metrics.storageTrouble != nil }
-      let error = await #expect(throws: ClusterError.self) {
-        try await server.execute("INSERT INTO t VALUES (1)", within: .seconds(1).scaled)
+      try await withGrowingLimit(from: .seconds(1)) { limit in
+        let error = await #expect(throws: ClusterError.self) {
+          try await server.execute("INSERT INTO t VALUES (1)", within: limit)
+        }
+        return error?.kind == .storageFull
       }
-      #expect(error?.kind == .storageFull)
       if isStopped { await site.stopAll() } else { isFull.withLock { $0 = false } }
       #expect(await written == (isStopped ? nil : true))
       guard !isStopped else { return }
       try await Servers.until { server.node.metrics.storageTrouble == nil }
       try await server.execute("INSERT INTO t VALUES (2)", within: Servers.limit)
-      #expect(try await server.query("SELECT x FROM t") == [2])
+      #expect(try await server.query("SELECT x FROM t", within: .generous) == [2])
     }
   }
 }

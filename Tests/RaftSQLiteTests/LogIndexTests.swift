@@ -38,7 +38,9 @@ struct LogIndexTests {
         .write(isZeroed ? range.map { _ in 0 } : Array(former[range]), at: range.lowerBound)
       do {
         if !isQuery { _ = try log.follower.machine.freeze() }
-        let sum = try await store.query { try $0.query(Self.select, as: Int.self) }
+        let sum = try await store.query(within: .generous) {
+          try $0.query(Self.select, as: Int.self)
+        }
         #expect(sum == [16], "block \(block)")
       } catch let error as StorageError {
         #expect(error.kind == .io && error.message.contains("-shm"), "\(error)")
@@ -108,7 +110,7 @@ struct LogIndexTests {
         == SQLITE_OK)
     try store.file?.write(Array(former.suffix(Page.size)), at: former.count - Page.size)
     let error = await #expect(throws: StorageError.self) {
-      try await store.query { try $0.query(Self.select, as: Int.self) }
+      try await store.query(within: .generous) { try $0.query(Self.select, as: Int.self) }
     }
     #expect(error?.kind == .corrupted)
   }
@@ -121,7 +123,9 @@ struct LogIndexTests {
     sqlite3_open(log.follower.machine.store.path, &handle)
     #expect(sqlite3_exec(handle, "UPDATE t SET n = 5", nil, nil, nil) == SQLITE_OK)
     let error = await #expect(throws: StorageError.self) {
-      try await log.follower.machine.store.query { try $0.query(Self.select, as: Int.self) }
+      try await log.follower.machine.store.query(within: .generous) {
+        try $0.query(Self.select, as: Int.self)
+      }
     }
     #expect(error?.message.contains("another program has changed it") == true)
   }

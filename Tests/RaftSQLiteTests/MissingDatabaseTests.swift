@@ -2,6 +2,7 @@
 import RaftFiles
 import RaftSQLite
 import RaftTesting
+import TestPace
 import Testing
 
 @Suite("A server notices that its database is gone")
@@ -37,7 +38,7 @@ struct MissingDatabaseTests {
       let store = try await server.read { $0.store }
       try SystemFileSystem().rename(store.path, to: store.path + ".moved")
       let error = await #expect(throws: ClusterError.self) {
-        try await store.query { try $0.query("SELECT x FROM t", as: Int.self) }
+        try await store.query(within: .generous) { try $0.query("SELECT x FROM t", as: Int.self) }
       }
       #expect(error?.kind == .unavailable && error?.message.contains(store.path) == true)
       try SystemFileSystem().rename(store.path + ".moved", to: store.path)

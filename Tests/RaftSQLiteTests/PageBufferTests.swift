@@ -34,7 +34,8 @@ struct PageBufferTests {
     let log = try Self.log()
     var rows = try await Self.insertUntilBuffered(log).rows
     let store = log.follower.machine.store
-    #expect(try await store.query { try $0.query(Self.count, as: Int.self) } == [rows])
+    #expect(
+      try await store.query(within: .generous) { try $0.query(Self.count, as: Int.self) } == [rows])
     rows += try await Self.insertUntilBuffered(log).rows
     let refilled = try Replica()
     try await refilled.restore(
@@ -99,7 +100,7 @@ struct PageBufferTests {
       // An error in the middle of a change leaves pages that must never be written.
       return (try? buffer.change { _ in throw StorageError(.io, "injected") }) == nil
     }
-    await #expect(throws: StorageError.self) { try await store.query { _ in } }
+    await #expect(throws: StorageError.self) { try await store.query(within: .generous) { _ in } }
     #expect(failure.withLock { $0 }?.kind == .io)
   }
 
@@ -141,7 +142,9 @@ struct PageBufferTests {
     let (store, applied) = (log.follower.machine.store, Guarded<Int?>(0))
     async let reading: Void = {
       while let before = applied.withLock({ $0 }) {
-        let count = try await store.query { try $0.query(Self.count, as: Int.self)[0] }
+        let count = try await store.query(within: .generous) {
+          try $0.query(Self.count, as: Int.self)[0]
+        }
         #expect(count >= before && count.isMultiple(of: 2))
         // Longer pauses let the writer use its buffer again.
         _ = await Promise<Void>().value(within: .milliseconds(.random(in: 0...200)))

@@ -243,7 +243,7 @@ struct PageHashTests {
     _ = try await log.follower.query("SELECT 1 FROM sqlite_master", as: Int.self)
     try self.files.open(log.follower.machine.store.path + "-wal", .readWrite).truncate(to: 9000)
     let error = await #expect(throws: StorageError.self) {
-      try await log.follower.machine.store.query { try $0.execute(Self.select) }
+      try await log.follower.machine.store.query(within: .generous) { try $0.execute(Self.select) }
     }
     #expect(error?.kind == .corrupted)
   }

@@ -46,7 +46,7 @@ struct PageRepairTests {
     let before = try replica.machine.store.page(Self.leaf)
     let error = await #expect(throws: StorageError.self) {
       try replica.machine.store.wakeUp()
-      _ = try await replica.machine.store.query { try $0.execute(Self.select) }
+      _ = try await replica.machine.store.query(within: .generous) { try $0.execute(Self.select) }
     }
     #expect(error?.kind == .corrupted && error?.message.contains(reason) == true, "\(error as Any)")
     #expect(try replica.machine.store.page(Self.leaf) == before)
@@ -87,7 +87,7 @@ struct PageRepairTests {
       if finder == .waking || finder == .copy { store.fallAsleep() }
       try store.corrupt(page: finder == .waking ? 1 : Self.leaf)
       switch finder {
-      case .query: _ = try await store.query { try $0.execute(Self.select) }
+      case .query: _ = try await store.query(within: .generous) { try $0.execute(Self.select) }
       case .evaluation, .apply: try log.execute(Self.update)
       case .copy: _ = try await Replica.content(of: #require(frozen))
       case .waking: try store.wakeUp()
@@ -106,7 +106,7 @@ struct PageRepairTests {
       let intact = try store.page(Self.leaf)
       try store.write(intact.dropLast(512) + [UInt8](repeating: 0, count: 512), as: Self.leaf)
       switch finder {
-      case .query: _ = try await store.query { try $0.execute(Self.select) }
+      case .query: _ = try await store.query(within: .generous) { try $0.execute(Self.select) }
       case .copy: _ = try await Replica.content(of: store.freeze())
       default: try log.execute(Self.update)
       }

@@ -30,7 +30,8 @@ struct RebuildTests {
     try await Cluster.run(addresses: 3) { cluster in
       for number in 0..<3 { cluster.launch(try await self.open(number, of: cluster), as: number) }
       try await cluster.waitUntilReady()
-      try await cluster[0].execute("CREATE TABLE t (x); INSERT INTO t VALUES (7)")
+      try await cluster[0].execute(
+        "CREATE TABLE t (x); INSERT INTO t VALUES (7)", within: .generous)
       try await cluster.stop(0)
       // It would restore a log of a single block.
       try self.files.removeParity(of: "\(cluster.directory)/0/\(Self.log)")
@@ -103,7 +104,9 @@ struct RebuildTests {
       for number in 0..<3 { cluster.launch(try await self.open(number, of: cluster), as: number) }
       try await cluster.waitUntilReady()
       for number in 0..<3 {
-        #expect(try await cluster[number].query("SELECT x FROM t", as: Int.self) == [7])
+        #expect(
+          try await cluster[number].query("SELECT x FROM t", as: Int.self, within: .generous) == [7]
+        )
       }
       #expect(try self.files.names(in: cluster.directory) == ["0", "1", "2"])
       #expect(!self.files.lacks("\(cluster.directory)/1/corrupt.sqlite"))
@@ -124,7 +127,8 @@ struct RebuildTests {
       }
       let first = try await cluster.startHosts { SQLMachine(in: $0.directory) }[0]
       try await first.createGroup("a", within: Cluster.limit)
-      try await first.group("a").execute("CREATE TABLE t (x); INSERT INTO t VALUES (7)")
+      try await first.group("a", within: .generous).execute(
+        "CREATE TABLE t (x); INSERT INTO t VALUES (7)", within: .generous)
       try await cluster.stop(0)
       try self.files.remove("\(cluster.directory)/0/\(part)/\(Self.log)")
       if part == "directory" {
@@ -155,7 +159,8 @@ struct RebuildTests {
         ends.append(cluster.launch(host, as: number, mayFail: true))
       }
       try await cluster[0].createGroup("a", within: Cluster.limit)
-      try await cluster[0].group("a").execute("CREATE TABLE t (x)")
+      try await cluster[0].group("a", within: .generous).execute(
+        "CREATE TABLE t (x)", within: .generous)
       let id = try cluster[0].registry.node.metrics.leader
       let leader = try #require(try (0..<3).first { try cluster[$0].member.id == id })
       try self.files.remove("\(cluster.directory)/\(leader)/groups/\(Self.log)")
@@ -169,7 +174,8 @@ struct RebuildTests {
       let first = try await cluster.startHosts { SQLMachine(in: $0.directory) }[0]
       try await first.createGroup("a", on: [first.member.id], within: Cluster.limit)
       for number in 0..<60 {
-        try await first.group("a").execute(SQL(text: "CREATE TABLE t\(number) (x)"))
+        try await first.group("a", within: .generous).execute(
+          SQL(text: "CREATE TABLE t\(number) (x)"), within: .generous)
       }
       try await cluster.stop(0)
       try self.files.open("\(cluster.directory)/0/groups/\(Self.log)", .readWrite)

@@ -124,7 +124,9 @@ struct TenantTests {
       try await cluster.wait { hosts.allSatisfy { $0.nodes.databases.openCount == 0 } }
       #expect(try !Self.hasLog(store))
       #expect(
-        try await store.query { try $0.query("SELECT body FROM t", as: String.self) } == ["a"])
+        try await store.query(within: .generous) {
+          try $0.query("SELECT body FROM t", as: String.self)
+        } == ["a"])
       let backup = try cluster.directory + "/backup"
       _ = try await hosts[1].group("a").backUp(to: backup)
       try await hosts[2].group("a").execute("INSERT INTO t VALUES ('b')")

@@ -72,7 +72,7 @@ struct BackupRestoreTests {
         try await stranger.write(-3, within: .seconds(2))
       }
       #expect(stranger.node.metrics.cluster == info.cluster)
-      #expect(try await !stranger.read(.local) { $0.numbers }.contains(-2))
+      #expect(try await !stranger.read(.local, within: .generous) { $0.numbers }.contains(-2))
       await site.stopAll()
       let again = try await site.cluster(Journal(), in: "new")
       #expect(try await again[2].read(within: Self.limit) { $0.numbers } == numbers + [-2])

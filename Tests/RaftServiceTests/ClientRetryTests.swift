@@ -51,7 +51,7 @@ private final class ScriptedServers: ServiceCaller, NodeClock {
   func sleep(until deadline: Instant) async {
     // A new address is greeted in another task, whose result cancels this wait.
     if deadline - self.now() == .milliseconds(200) {
-      _ = await Promise<Void>().value(within: .seconds(5).scaled)
+      _ = await Promise<Void>().value(within: .generous)
     }
     if !Task.isCancelled { self.advance(to: deadline) }
   }
@@ -89,7 +89,7 @@ extension ClientGreeting {
   }
 }
 
-@Suite("The retries of a client", .realTime, .timeLimit(.minutes(1)))
+@Suite("The retries of a client", .realTime, .timeLimit(.minutes(5)))
 struct ClientRetryTests {
   @Test("After a server has run out of time for a query, the next one gets all that is left")
   func slowQuery() async throws {

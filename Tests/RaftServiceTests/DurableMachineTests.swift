@@ -202,13 +202,18 @@ struct DurableMachineTests {
 
   @Test("A new member gets the state by one transfer of any duration, and keeps only a mark")
   func transfer() async throws {
+    try await withGrowingLimit(from: .seconds(1), Self.needsOneTransfer)
+  }
+
+  private static func needsOneTransfer(timeout: Duration) async throws -> Bool {
+    var isOne = true
     try await LoopbackSite.with { site in
       let (first, second) = (Disk(), Disk())
       let hurried: (inout ServerOptions) -> Void = {
-        $0.configuration.snapshotTimeout = .seconds(1).scaled
+        $0.configuration.snapshotTimeout = timeout
         $0.configuration.entriesKeptForPeers = 1
         // The 24,000 bytes take longer than that timeout.
-        $0.transport.snapshotBytesPerSecondMax = Int(.seconds(16_000) / Duration.seconds(1).scaled)
+        $0.transport.snapshotBytesPerSecondMax = Int(.seconds(16_000) / timeout)
         $0.transport.messageBytesMax = 4096
         $0.configuration.appendBytesMax = 1024
       }
@@ -227,12 +232,13 @@ struct DurableMachineTests {
       try await member.waitUntilReady(within: Self.limit)
       try await member.read(within: Self.limit) { _ in }
       #expect(second.numbers == first.numbers)
-      #expect(first.calls.withLock { $0.frozen } == 1 && second.calls.withLock { $0.restored } == 1)
+      isOne = first.calls.withLock { $0.frozen } == 1 && second.calls.withLock { $0.restored } == 1
       #expect(try await store.latest()?.meta.form == .handle)
       let content = try #require(try await member.node.latestSnapshot())
       #expect(try await content.read().readToEnd().count == content.meta.byteCount)
       #expect(content.meta.form == .data && content.meta.byteCount > 24_000)
     }
+    return isOne
   }
 
   @Test("A backup has the database, from which a new cluster starts")

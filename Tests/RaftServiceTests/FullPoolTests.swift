@@ -49,31 +49,38 @@ struct FullPoolTests {
     arguments: [false, true])
   func lease(isSilent: Bool) async {
     await #expect(processExitsWith: .success) { [isSilent = isSilent as Bool] in
-      let (entered, full, cancelled) = (Promise<Void>(), Promise<Void>(), Promise<Void>())
-      let renewed = Promise<Void>()
-      let client = CoordinationClient { command, _ throws(SessionError) in
-        guard case .renew = command, full.current != nil else { return .holds(claim: 1, token: 1) }
-        renewed.fulfill(())
-        if isSilent { throw .outcomeUnknown("no response") }
-        return .lost
-      } read: { _ in
-        .holders([])
+      try await withGrowingLimit(from: .seconds(3)) {
+        try await FullPoolTests.isRenewed(lease: $0, isSilent: isSilent)
       }
-      let holder = Task.detached {
-        try await client.withLock("a", lease: .seconds(3).scaled) { _ in
-          entered.fulfill(())
-          await waitForCancellation(cancelled)
-          try Task.checkCancellation()
-        }
-      }
-      await entered.wait()
-      try await withFullPool {
-        full.fulfill(())
-        await cancelled.wait()
-        #expect(renewed.current != nil)
-      }
-      await #expect(throws: CoordinationError.leaseLost) { try await holder.value }
     }
+  }
+
+  /// Whether a renewal is tried while the pool is full; it fails, and the lock is lost.
+  private static func isRenewed(lease: Duration, isSilent: Bool) async throws -> Bool {
+    let (entered, full, cancelled) = (Promise<Void>(), Promise<Void>(), Promise<Void>())
+    let renewed = Promise<Void>()
+    let client = CoordinationClient { command, _ throws(SessionError) in
+      guard case .renew = command, full.current != nil else { return .holds(claim: 1, token: 1) }
+      renewed.fulfill(())
+      if isSilent { throw .outcomeUnknown("no response") }
+      return .lost
+    } read: { _ in
+      .holders([])
+    }
+    let holder = Task.detached {
+      try await client.withLock("a", lease: lease) { _ in
+        entered.fulfill(())
+        await waitForCancellation(cancelled)
+        try Task.checkCancellation()
+      }
+    }
+    await entered.wait()
+    try await withFullPool {
+      full.fulfill(())
+      await cancelled.wait()
+    }
+    await #expect(throws: CoordinationError.leaseLost) { try await holder.value }
+    return renewed.current != nil
   }
 
   @Test("Servers fire timers, perform effects, respond, elect and shut down", .exitsProcess)

@@ -9,7 +9,7 @@ import Testing
 struct GroupReplicaTests {
   private struct WorkError: Error {}
 
-  private static let limit = Duration.seconds(30).scaled
+  private static let limit = Duration.generous
 
   /// Runs a single host with the group "g".
   private static func withGroup(

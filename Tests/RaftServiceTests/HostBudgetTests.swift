@@ -40,7 +40,9 @@ struct HostBudgetTests {
       Sink(isStuck: $0.group == "stuck")
     } body: { host in
       for name in ["stuck", "well"] { try await host.createGroup(name, within: Self.limit) }
-      let (stuck, text) = (try await host.group("stuck"), String(repeating: "x", count: 30_000))
+      let (stuck, text) = (
+        try await host.group("stuck", within: .generous), String(repeating: "x", count: 30_000)
+      )
       try await withThrowingTaskGroup(of: ClusterError.Kind?.self) { group in
         defer { Sink.gate.fulfill(()) }
         for _ in 0..<100 {
@@ -55,7 +57,9 @@ struct HostBudgetTests {
         try await LoopbackSite.until {
           await host.status.groups.first?.problem?.contains("hangs") == true
         }
-        for _ in 0..<50 { try await host.group("well").write(text, within: Self.limit) }
+        for _ in 0..<50 {
+          try await host.group("well", within: .generous).write(text, within: Self.limit)
+        }
       }
     }
   }

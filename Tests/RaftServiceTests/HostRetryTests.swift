@@ -59,7 +59,7 @@ struct HostRetryTests {
     } body: { host in
       try await host.createGroup("a", within: Self.limit)
       try await LoopbackSite.until { (try? await host.group("a")) != nil }
-      #expect(try await host.group("a").write(1, within: Self.limit) == 1)
+      #expect(try await host.group("a", within: .generous).write(1, within: Self.limit) == 1)
       #expect(attempts.withLock { $0 } == 4 && errors.withLock { $0 } == 1)
     }
   }

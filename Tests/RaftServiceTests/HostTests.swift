@@ -34,13 +34,15 @@ struct HostTests {
         #expect(try await hosts[id - 1].write(id, to: "a") == id)
         #expect(try await hosts[id - 1].write(9, to: "Ä/../b", key: "k") == 1)
       }
-      await expectError(.notFound) { _ = try await hosts[0].group("A") }
+      await expectError(.notFound) { _ = try await hosts[0].group("A", within: .generous) }
       let error = await Self.errorOfVote(in: 77, from: hosts[0], to: hosts[1])
       #expect(error == .remote("there is no group 77 here"))
       await expectError(.invalid) { try await hosts[0].createGroup("a\n") }
-      await expectError(.invalid) { try await hosts[0].group("a").removeMember(2) }
+      await expectError(.invalid) {
+        try await hosts[0].group("a", within: .generous).removeMember(2, within: .generous)
+      }
       let backup = "\(site.directory)/backup"
-      _ = try await hosts[1].group("a").backUp(to: backup)
+      _ = try await hosts[1].group("a", within: .generous).backUp(to: backup)
       try await hosts[2].createGroup("copy", restoring: backup)
       let address = "\(try ServerLocation(data: "").raft)"
       let single = try await RaftServer(
@@ -51,7 +53,9 @@ struct HostTests {
       }
       try await hosts[0].createGroup("single", restoring: backup)
       #expect(try await hosts[1].write(8, to: "single") == 2)
-      try await hosts[0].group("a").withLock("job") { _ = try await $0.write(4) }
+      try await hosts[0].group("a", within: .generous).withLock("job") {
+        _ = try await $0.write(4, within: .generous)
+      }
       await site.stopAll()
       let moved = Member(id: 3, address: "\(try ServerLocation(data: "").raft)")
       hosts = try await site.startHosts { _ in

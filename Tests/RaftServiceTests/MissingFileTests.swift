@@ -81,7 +81,7 @@ struct MissingFileTests {
     await #expect(throws: WriteError.self) { try await server.node.write(2) }
     try await LoopbackSite.until { server.problemKinds.contains(.filesMissing) }
     try await server.backUp(to: directory.path + "/backup", consistency: .local)
-    #expect(try await server.read(.local) { $0.numbers } == [1])
+    #expect(try await server.read(.local, within: .generous) { $0.numbers } == [1])
     #expect(SystemFileSystem().lacks(path))
     await server.shutdown()
     try await running.value

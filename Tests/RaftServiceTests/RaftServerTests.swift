@@ -11,7 +11,7 @@ import Testing
 
 @Suite("A server in one object", .realTime, .timeLimit(.minutes(5)))
 struct RaftServerTests {
-  private static let limit = Duration.seconds(20).scaled
+  private static let limit = Duration.generous
 
   private static func withDirectory(_ body: (String) async throws -> Void) async throws {
     let directory = try TemporaryDirectory(prefix: "raft-service-tests-")

@@ -7,7 +7,7 @@ import TestPace
 
 /// Three servers of one cluster, each with a log of its own.
 struct Trio: Sendable {
-  static let limit = Duration.seconds(20).scaled
+  static let limit = Duration.generous
 
   let servers: [RaftServer<RecordingMachine>]
   let logs: [InMemoryLogHandler]

@@ -20,7 +20,7 @@ struct ToolkitTests {
     await server.kill()
     #expect(!server.isRunning && server.failures.isEmpty && api != location.api)
     let child = try await server.launch(with: ["exit 3"])
-    #expect(await child.end(within: .seconds(30).scaled) == .exited(3))
+    #expect(await child.end(within: .generous) == .exited(3))
     await server.kill()
     try await server.start(with: [script])
     #expect(server.isRunning && server.api == api)

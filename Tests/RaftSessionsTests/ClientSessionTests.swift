@@ -71,7 +71,7 @@ struct ClientSessionTests {
       throw .outcomeUnknown
     }
     // Opens the session, however slow the host is.
-    _ = try await deaf.write(0, within: .seconds(60))
+    _ = try await deaf.write(0, within: .generous)
     await #expect(throws: SessionError.outcomeUnknown("\(WriteError.outcomeUnknown)")) {
       try await deaf.write(1, within: .milliseconds(50))
     }
@@ -99,7 +99,8 @@ struct ClientSessionTests {
   @Test("An expired session is replaced, unless its command may have taken effect")
   func expired() async throws {
     let next = Guarded<UInt64>(1)
-    let session = ClientSession<Sum> { _, command throws(WriteError) in
+    let clock = ManualClock(ending: .never)
+    let session = ClientSession<Sum>(clock: clock) { _, command throws(WriteError) in
       switch command {
       case .open: return .opened(SessionID(next.withLock { exchange(&$0, with: $0 + 1) }))
       case .once(let step, let location) where location.session == SessionID(2): return .done(step)

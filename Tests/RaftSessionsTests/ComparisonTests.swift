@@ -19,7 +19,7 @@ struct ComparisonTests {
   @Test("A machine that is not deterministic is reported while writes continue")
   func reported() async throws {
     try await InProcessCluster.with(SessionMachine(RandomMachine())) { cluster in
-      let deadline = cluster.clock.now() + Duration.seconds(30).scaled
+      let deadline = cluster.clock.now() + .generous
       while cluster.nodes.allSatisfy({ $0.metrics.divergences.isEmpty }) {
         try #require(cluster.clock.now() < deadline)
         _ = try? await cluster.nodes.first(where: \.isLeader)?.write(.plain(1))

@@ -68,8 +68,8 @@ struct RetryTests {
       guard let response else { throw .outcomeUnknown }
       return response
     }
-    #expect(try await session.write(Unstable(), within: .seconds(60)) == 1)
-    #expect(try await session.write(Unstable(), within: .seconds(60)) == 2)
+    #expect(try await session.write(Unstable(), within: .generous) == 1)
+    #expect(try await session.write(Unstable(), within: .generous) == 2)
   }
 
   @Test("A lookup applies nothing, and begins like the end of an impossible session")
@@ -122,7 +122,7 @@ struct RetryTests {
       if step > 0 { await Task { for await _ in gate {} }.value }
       return .done(step)
     }
-    _ = try await session.write(0, within: .seconds(60))
+    _ = try await session.write(0, within: .generous)
     await #expect(throws: SessionError.outcomeUnknown("\(WriteError.outcomeUnknown)")) {
       try await session.write(1, within: .milliseconds(10))
     }
@@ -139,7 +139,7 @@ struct RetryTests {
     }
     await #expect(
       throws: lost == 0 ? SessionError.notWritten("\(rejection)") : .outcomeUnknown("\(rejection)")
-    ) { try await session.write(1, within: .seconds(60)) }
+    ) { try await session.write(1, within: .generous) }
     #expect(attempts.withLock { $0 } == lost + 1)
   }
 }

@@ -96,7 +96,7 @@ struct ConnectionTests {
       let task = Task {
         while !Task.isCancelled { await Task.yield() }
         return await #expect(throws: SocketError.cancelled) {
-          try await AsyncConnection.connect(to: target, on: loop, within: .seconds(10).scaled)
+          try await AsyncConnection.connect(to: target, on: loop, within: .generous)
         }
       }
       task.cancel()
@@ -127,7 +127,7 @@ struct ConnectionTests {
     try await withLoop { loop in
       let listener = try await echoServer(on: loop)
       let connection = try await AsyncConnection.connect(
-        to: listener.address, on: loop, within: .seconds(10).scaled, timeouts: timeouts)
+        to: listener.address, on: loop, within: .generous, timeouts: timeouts)
       await #expect(throws: expected) { try await connection.read() }
       await #expect(throws: expected) { try await connection.write([1]) }
     }
@@ -141,7 +141,7 @@ struct ConnectionTests {
         connection.pauseReading()
       }
       let connection = try await AsyncConnection.connect(
-        to: deaf.address, on: loop, within: .seconds(10).scaled,
+        to: deaf.address, on: loop, within: .generous,
         timeouts: ConnectionTimeouts(write: .milliseconds(50)))
       let block = [UInt8](repeating: 1, count: 1 << 20)
       await #expect(throws: SocketError.timedOut(.write)) {
@@ -239,7 +239,7 @@ struct ConnectionTests {
         let before = connection.isStale
         connection.write([1])
         // This turn goes on until the other loop's thread has closed, so no event comes between.
-        let deadline = ContinuousClock.now + .seconds(10).scaled
+        let deadline = ContinuousClock.now + .generous
         while !connection.isStale, ContinuousClock.now < deadline {}
         defer { connection.close() }
         return [before, connection.isStale]

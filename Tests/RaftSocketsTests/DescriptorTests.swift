@@ -46,7 +46,7 @@ struct DescriptorTests {
         await loop.shutdown()
       }
       // The wake-up descriptor of a loop lives until the last task has let go of the loop.
-      let deadline = ContinuousClock.now + .seconds(10).scaled
+      let deadline = ContinuousClock.now + .generous
       while openDescriptors() > before, ContinuousClock.now < deadline { await Task.yield() }
       let after = openDescriptors()
       precondition(after <= before, "\(before) descriptors before, \(after) after")

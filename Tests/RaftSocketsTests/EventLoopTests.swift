@@ -85,9 +85,10 @@ struct EventLoopTests {
 
   @Test("A deadline that was moved is reached at its latest setting, once")
   func movingDeadline() async throws {
+    // The loop counts from the beginning of its turn, which may be before the job is posted.
+    let start = ContinuousClock.now
     let loop = try EventLoop.start()
     let record = LoopConfined(Record(), to: loop)
-    let start = ContinuousClock.now
     let end = await withCheckedContinuation { continuation in
       loop.post {
         let numbers = record.onLoop
@@ -103,8 +104,7 @@ struct EventLoopTests {
         deadline.move(to: .milliseconds(40))
       }
     }
-    // The loop counts from the beginning of its turn.
-    #expect(end - start >= .milliseconds(35))
+    #expect(end - start >= .milliseconds(40))
     #expect(try await loop.run { record.onLoop.numbers } == [1])
     await loop.shutdown()
   }

@@ -24,7 +24,7 @@ func echoServer(on loop: EventLoop) async throws(SocketError) -> Listener {
 func connect(
   to address: SocketAddress, on loop: EventLoop
 ) async throws(SocketError) -> AsyncConnection {
-  try await AsyncConnection.connect(to: address, on: loop, within: .seconds(10).scaled)
+  try await AsyncConnection.connect(to: address, on: loop, within: .generous)
 }
 
 /// Connects, and calls the body on the loop in the turn in which the connection is made.
@@ -34,7 +34,7 @@ func connect<Value: Sendable>(
 ) async -> Value {
   await withCheckedContinuation { continuation in
     loop.post {
-      ConnectOperation(to: address, on: loop, within: .seconds(10).scaled) { result in
+      ConnectOperation(to: address, on: loop, within: .generous) { result in
         guard case .success(let connection) = result else { preconditionFailure("\(result)") }
         continuation.resume(returning: body(connection))
       }

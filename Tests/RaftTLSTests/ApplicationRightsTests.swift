@@ -11,7 +11,7 @@ import Testing
 
 @Suite("The certificates of applications", .realTime, .timeLimit(.minutes(5)))
 struct ApplicationRightsTests {
-  private static let limit = Duration.seconds(30).scaled
+  private static let limit = Duration.generous
 
   private static func application(of cluster: String, in path: String) throws -> ConnectionSecurity
   {

@@ -68,7 +68,7 @@ struct CertificateNameTests {
             .text("")
           }
           let response = try await Curl(certificates: client, directory: client)
-            .send(HTTPRequest(.post, "/"), to: port.address, within: .seconds(30).scaled)
+            .send(HTTPRequest(.post, "/"), to: port.address, within: .generous)
           #expect(response.status == .unauthorized && response.text.contains("another cluster"))
         }
       }

@@ -11,7 +11,7 @@ import Testing
 
 @Suite("Backups of hosts under TLS", .realTime, .timeLimit(.minutes(5)))
 struct EncryptedHostBackupTests {
-  private static let limit = Duration.seconds(30).scaled
+  private static let limit = Duration.generous
 
   /// A state of any size.
   private struct Filler: SynchronousStateMachine, Codable {

@@ -71,10 +71,10 @@ struct ForeignTLSTests {
     let loop = try EventLoop.start(named: "test-tls")
     var configuration = Configuration()
     configuration.heartbeatInterval = .milliseconds(500).scaled
-    configuration.electionTimeoutMin = .seconds(3).scaled
-    configuration.electionTimeoutMax = .seconds(5).scaled
-    configuration.appendTimeout = .seconds(3).scaled
-    configuration.readTimeout = .seconds(3).scaled
+    // The founder leads at once, and stays the leader however long the processes take.
+    configuration.electionTimeoutMin = .generous
+    configuration.electionTimeoutMax = .generous * 2
+    configuration.appendTimeout = .generous
     var nodes: [RaftNode<Sum>] = []
     var members: [Member] = []
     for id in [1, 2, 3] as [UInt64] {
@@ -98,7 +98,7 @@ struct ForeignTLSTests {
     try await withThrowingTaskGroup(of: Void.self) { group in
       for node in nodes { group.addTask { try await node.run() } }
       try await nodes[0].bootstrap(with: members)
-      try await nodes[0].wait(for: .servingLeader, within: .seconds(60).scaled)
+      try await nodes[0].wait(for: .servingLeader, within: .generous)
       #expect(try await nodes[0].write(20) == 20)
       #expect(try await nodes[0].write(22) == 42)
       group.cancelAll()

@@ -12,7 +12,7 @@ import Testing
 
 @Suite("Members with ordinary certificates", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct HostCertificateTests {
-  private static let limit = Duration.seconds(60).scaled
+  private static let limit = Duration.generous
 
   private static func server(
     _ id: NodeID, at address: String, _ certificates: String, _ names: ConnectionSecurity.Names,

@@ -82,7 +82,7 @@ struct OpenSSLProgram {
     // From PATH, since the one that macOS has in /usr/bin is LibreSSL.
     let child = try await ChildProcess.start(
       "/usr/bin/env", ["openssl"] + words, standardError: errors)
-    let ending = await child.end(within: .seconds(60).scaled)
+    let ending = await child.end(within: .generous)
     try #require(
       ending == .exited(0),
       "\(String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self))")

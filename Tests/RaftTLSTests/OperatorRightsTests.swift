@@ -12,7 +12,7 @@ import Testing
 
 @Suite("Servers with peers under TLS", .realTime, .timeLimit(.minutes(5)))
 struct OperatorRightsTests {
-  private static let limit = Duration.seconds(30).scaled
+  private static let limit = Duration.generous
 
   /// Runs three servers; the third has an access list that makes only `carol` an operator.
   private static func withCluster(

@@ -80,7 +80,7 @@ func withServer(
 /// Asks until a response has this text; returns the last one if none has it in time.
 func repeated(until text: String, _ ask: () async throws -> String) async throws -> String? {
   let clock = ContinuousClock()
-  let deadline = clock.now + .seconds(20).scaled
+  let deadline = clock.now + .generous
   while true {
     let response = try await ask()
     if response.contains(text) { return nil }
@@ -101,7 +101,7 @@ extension HTTPClient {
   {
     var request = HTTPRequest(.get, "/")
     request.member = member
-    return try await self.send(request, to: address, within: .seconds(20).scaled).text
+    return try await self.send(request, to: address, within: .generous).text
   }
 
   /// The response, or why there is none.

@@ -50,7 +50,7 @@ struct TLSTests {
         for _ in 0..<4 {
           group.addTask {
             let response = try await client.send(
-              HTTPRequest(.post, "/", body: body), to: address, within: .seconds(60).scaled)
+              HTTPRequest(.post, "/", body: body), to: address, within: .generous)
             return response.body == body
           }
         }
@@ -143,7 +143,7 @@ struct TLSTests {
       func askAnew() async throws -> String {
         // Each connection shows the certificate of its time.
         let once = HTTPRequest(.get, "/", headers: ["Connection": "close"])
-        return try await client.send(once, to: address, within: .seconds(20).scaled).text
+        return try await client.send(once, to: address, within: .generous).text
       }
       try certificates.issue(.client("after"))
       #expect(try await repeated(until: "encrypted after -", askAnew) == nil)
@@ -168,7 +168,7 @@ struct TLSTests {
       let request = HTTPRequest(.post, "/append", body: [UInt8](repeating: 0, count: 1 << 20))
       for (security, code) in try [(certificates.client("a"), 403), (certificates.member(2), 200)] {
         let response = try await HTTPClient(on: loop, security).send(
-          request, to: port.address, within: .seconds(20).scaled)
+          request, to: port.address, within: .generous)
         #expect(response.status.code == code)
       }
       #expect(await port.statistics.requests == 1)
@@ -179,7 +179,7 @@ struct TLSTests {
   func plainText() async throws {
     try await withServer { _, _, loop, address in
       let response = try await HTTPClient(on: loop).send(
-        HTTPRequest(.get, "/"), to: address, within: .seconds(20).scaled)
+        HTTPRequest(.get, "/"), to: address, within: .generous)
       #expect(response.status == .upgradeRequired)
       #expect(response.text.contains("use TLS"))
       #expect(response.headers["Upgrade"] == "TLS/1.3, HTTP/1.1")

@@ -5,7 +5,7 @@ import Testing
 @Suite("The transports keep every rule", .realTime, .serialized, .timeLimit(.minutes(10)))
 struct ConformanceTests {
   /// Only a fault takes so long, or a machine that is busy with other tests.
-  private static let limit = Duration.seconds(60).scaled
+  private static let limit = Duration.generous
 
   @Test("The transport within a process keeps the rule", arguments: TransportSuite.cases)
   func inProcess(_ rule: TransportCase) async throws {

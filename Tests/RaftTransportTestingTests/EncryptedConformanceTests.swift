@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Encrypted transports keep every rule", .realTime, .serialized, .timeLimit(.minutes(10)))
 final class EncryptedConformanceTests {
-  private static let limit = Duration.seconds(60).scaled
+  private static let limit = Duration.generous
 
   private let directory: TemporaryDirectory
 

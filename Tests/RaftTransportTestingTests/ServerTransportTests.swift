@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Transports for servers", .realTime, .timeLimit(.minutes(10)))
 struct ServerTransportTests {
-  private static let limit = Duration.seconds(60).scaled
+  private static let limit = Duration.generous
 
   @Test(
     "The transport within a process keeps the rule",

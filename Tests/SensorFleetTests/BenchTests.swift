@@ -45,7 +45,7 @@ struct BenchProgramTests {
       "bench", "--readings", "20000", "--servers", "2", "--shards", "2", "--clients", "2",
     ]
     let (ending, output, errors) = try await RigFixture.run(
-      words, within: .seconds(90), or: SIGTERM)
+      words, or: SIGTERM)
     #expect(ending == .exited(0), "\(output)\n\(errors)")
     let last = output.split(separator: "\n").last?.split(separator: " ")
     #expect(last == ["counted", "20000"], "\(output)")

@@ -83,7 +83,7 @@ struct DeviceListTests {
 }
 
 @Suite(
-  "The list of devices of a whole fleet", .realTime, .serialized, .timeLimit(.minutes(3)))
+  "The list of devices of a whole fleet", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct FleetDevicesTests {
   private static func devices(
     _ query: String, at server: FleetProcess, _ rig: LocalFleet

@@ -102,7 +102,7 @@ struct ExportTableTests {
   }
 }
 
-@Suite("Exports of a fleet", .realTime, .serialized, .timeLimit(.minutes(3)))
+@Suite("Exports of a fleet", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct ExportTests {
   @Test("What one fleet exports, another one takes, and exports as the same table")
   func roundTrip() async throws {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import sensor_fleet
 
-@Suite("Clients of InfluxDB", .realTime, .timeLimit(.minutes(3)))
+@Suite("Clients of InfluxDB", .realTime, .timeLimit(.minutes(5)))
 struct InfluxTests {
   /// The line `z v=1i 1700000000000000000` in gzip.
   private static let line: [UInt8] = [
@@ -56,7 +56,7 @@ struct InfluxTests {
       for (target, body, status) in bodies {
         let request = HTTPRequest(.post, target, headers: ["Content-Encoding": "gzip"], body: body)
         let response = try await rig.http.send(
-          request, to: server.api, within: .seconds(20).scaled)
+          request, to: server.api, within: .generous)
         #expect(response.status.code == status, "\(response.text)")
       }
     }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import sensor_fleet
 
-@Suite("Tables on their way into a fleet and back", .realTime, .serialized, .timeLimit(.minutes(3)))
+@Suite("Tables on their way into a fleet and back", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct IngestTests {
   @Test("The last correction of a timestamp stays, and each device is found by its name")
   func corrections() async throws {

@@ -81,7 +81,7 @@ struct KeepingFleetTests {
       func run(_ words: String...) async throws -> (ending: ChildProcess.Termination?, text: String)
       {
         let result = try await RigFixture.run(
-          words + ["--cluster", "\(rig.all[1].api)"], within: .seconds(30))
+          words + ["--cluster", "\(rig.all[1].api)"])
         return (result.ending, result.output)
       }
       #expect(try await !run("status").text.contains("readings are kept"))

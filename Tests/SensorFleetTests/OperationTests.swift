@@ -73,7 +73,7 @@ struct OperationTests {
         let request = HTTPRequest(
           .post, "/shard/ingest?shard=0&readings=1&attempt=\(attempt)",
           body: ReadingsCodec.encode([old]))
-        return try await rig.http.send(request, to: rig.all[0].api, within: .seconds(20).scaled)
+        return try await rig.http.send(request, to: rig.all[0].api, within: .generous)
           .status
       }
       func store(_ line: String) async throws -> HTTPStatus {

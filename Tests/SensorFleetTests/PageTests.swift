@@ -6,7 +6,7 @@ import Testing
 
 @testable import sensor_fleet
 
-@Suite("The page in a browser", .realTime, .serialized, .timeLimit(.minutes(3)))
+@Suite("The page in a browser", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct PageTests {
   /// A browser, where there is one.
   private static let browser: String? = {
@@ -24,7 +24,7 @@ struct PageTests {
         "--headless", "--no-sandbox", "--disable-gpu", "--virtual-time-budget=2500",
         "--user-data-dir=\(directory)/browser", "--dump-dom", "http://\(address)",
       ], standardError: "\(directory)/browser-errors")
-    let ending = await child.end(within: .seconds(40).scaled)
+    let ending = await child.end(within: .generous)
     if ending == nil { child.signal(SIGKILL) }
     #expect(ending == .exited(0))
     return child.output

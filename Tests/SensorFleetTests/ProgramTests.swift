@@ -109,7 +109,7 @@ struct ProgramTests {
   @Test("The demonstration loses servers and no reading, and leaves nothing behind")
   func demo() async throws {
     let (ending, output, errors) = try await RigFixture.run(
-      ["demo", "--seed", "7"], within: .seconds(90), or: SIGTERM)
+      ["demo", "--seed", "7"], or: SIGTERM)
     #expect(ending == .exited(0), "\(output)\n\(errors)")
     #expect(output.contains("no acknowledged reading was lost"))
     #expect(output.contains("the history of the epochs:\nlog "))

@@ -62,13 +62,13 @@ enum RigFixture {
 
   /// Runs the program to its end, or sends it the signal when the time is over.
   static func run(
-    _ words: [String], within limit: Duration = .seconds(20), or signal: Int32 = SIGKILL
+    _ words: [String], within limit: Duration = .generous, or signal: Int32 = SIGKILL
   ) async throws -> (ending: ChildProcess.Termination?, output: String, errors: String) {
     let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
     defer { directory.remove() }
     let errors = "\(directory.path)/errors"
     let child = try await ChildProcess.start(try Self.path(), words, standardError: errors)
-    let ending = await child.end(within: limit.scaled)
+    let ending = await child.end(within: limit)
     if ending == nil { child.signal(signal) }
     return (ending, child.output, Self.text(of: errors))
   }
@@ -86,6 +86,6 @@ extension LocalFleet {
   ) async throws -> HTTPResponse {
     try await self.http.send(
       HTTPRequest(method, target, body: Array(text.utf8)), to: (server ?? self.all[0]).api,
-      within: .seconds(20).scaled)
+      within: .generous)
   }
 }

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftPlatform
+import TestPace
 import Testing
 
 @testable import sensor_fleet
@@ -370,7 +371,7 @@ struct TableTests {
     if access(gzip, X_OK) == 0 {
       let child = try await ChildProcess.start(
         gzip, [path], standardError: "\(directory.path)/errors")
-      #expect(await child.end(within: .seconds(20)) == .exited(0))
+      #expect(await child.end(within: .generous) == .exited(0))
       #expect(try devices("\(path).gz") == ["a"])
     }
     #expect(Output.write("PK\u{3}\u{4}", toFile: path))

@@ -40,7 +40,7 @@ package final class InProcessCluster<Machine: StateMachine>: @unchecked Sendable
     return configuration
   }
 
-  package static var limit: Duration { .seconds(10).scaled }
+  package static var limit: Duration { .generous }
 
   package static func member(_ id: NodeID) -> Member { Member(id: id, address: "node-\(id)") }
 

@@ -33,7 +33,7 @@ package final class LoopbackCluster<Server>: Sendable {
     let mayFail: Bool
   }
 
-  package static var limit: Duration { .seconds(30).scaled }
+  package static var limit: Duration { .generous }
 
   package let directory: String
   package let addresses: [String]

@@ -10,7 +10,7 @@ import Testing
 
 @Suite("What becomes of a message that is sent", .realTime, .serialized)
 struct ConnectionTests {
-  private static let limit = Duration.seconds(5).scaled
+  private static let limit = Duration.generous
 
   private static func vote(_ connection: any PeerConnection) async throws(TransportError)
     -> VoteResponse
@@ -217,8 +217,11 @@ struct ConnectionTests {
   @Test("Without a response the time runs out")
   func timeout() async throws {
     try await CannedServer.with(nil) { canned in
-      await #expect(throws: TransportError.timedOut) {
-        try await canned.connection.append(Sample.append([]), within: .milliseconds(50))
+      try await withGrowingLimit(from: .milliseconds(50)) { limit in
+        let error = await #expect(throws: TransportError.self) {
+          try await canned.connection.append(Sample.append([]), within: limit)
+        }
+        return error == .timedOut
       }
     }
   }

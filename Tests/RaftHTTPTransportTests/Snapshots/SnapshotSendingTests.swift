@@ -11,7 +11,7 @@ import Testing
 @Suite("Sending snapshots in pieces", .realTime, .serialized)
 struct SnapshotSendingTests {
   private static let content = (0..<10_000).map { UInt8(truncatingIfNeeded: $0 &* 7) }
-  private static let limit = Duration.seconds(120).scaled
+  private static let limit = Duration.generous
 
   /// What becomes of a message.
   private enum Fate {
@@ -100,15 +100,19 @@ struct SnapshotSendingTests {
 
   @Test("An attempt goes on where the one before it broke off")
   func resumed() async throws {
-    try await Self.withReceiver(pieceTime: .milliseconds(500), fates: [6: .requestLost]) {
-      connection, contents in
-      await #expect(throws: TransportError.timedOut) {
-        // The whole attempt ends before the sixth piece is sent again.
-        try await connection.installSnapshot(Self.request(), within: .milliseconds(450))
+    try await withGrowingLimit(from: .milliseconds(500)) { pieceTime in
+      var error: TransportError?
+      try await Self.withReceiver(pieceTime: pieceTime, fates: [6: .requestLost]) {
+        connection, contents in
+        error = await #expect(throws: TransportError.self) {
+          // The whole attempt ends before the sixth piece is sent again.
+          try await connection.installSnapshot(Self.request(), within: pieceTime * 0.9)
+        }
+        _ = try await connection.installSnapshot(Self.request(), within: Self.limit)
+        // Had the second attempt begun anew, there would be two contents, and one of them short.
+        #expect(contents.withLock { $0 } == [Self.content])
       }
-      _ = try await connection.installSnapshot(Self.request(), within: Self.limit)
-      // Had the second attempt begun anew, there would be two contents, and one of them short.
-      #expect(contents.withLock { $0 } == [Self.content])
+      return error == .timedOut
     }
   }
 

@@ -1,4 +1,5 @@
 import RaftTesting
+import TestPace
 import TestServers
 import Testing
 
@@ -55,7 +56,7 @@ struct EventTests {
       let restore: @Sendable (NodeID, inout ServerOptions) -> Void = { $1.restore = site.file }
       try await TestCluster.run(Alarms(), configure: restore) { cluster in
         let server = try await cluster.follower
-        #expect(try await server.pendingEffects().map(\.id) == effects)
+        #expect(try await server.pendingEffects(within: .generous).map(\.id) == effects)
         // The position is rejected while it is ahead, and when another event has its number.
         for _ in 0..<2 {
           let error = await #expect(throws: ClusterError.self) {

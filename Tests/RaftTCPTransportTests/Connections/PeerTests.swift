@@ -143,7 +143,7 @@ struct PeerTests {
       for _ in 0..<3 {
         await #expect(throws: TransportError.unsupported("messages of the kind readIndex")) {
           try await staged.connection.readBarrier(
-            ReadBarrierRequest(), contact: Sample.contact, within: .seconds(20).scaled)
+            ReadBarrierRequest(), contact: Sample.contact, within: .generous)
         }
         try await staged.vote()
       }
@@ -166,7 +166,7 @@ struct PeerTests {
       func ask(_ acceptsLease: Bool) async throws -> ReadBarrierResponse {
         try await staged.connection.readBarrier(
           ReadBarrierRequest(acceptsLease: acceptsLease), contact: Sample.contact,
-          within: .seconds(20).scaled)
+          within: .generous)
       }
       let received = [try await ask(false), try await ask(true), try await ask(false)]
       #expect(received == [.granted(barrier), .notLeader(Sample.vote), .unconfirmed])

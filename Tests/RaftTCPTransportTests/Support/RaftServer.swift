@@ -26,7 +26,7 @@ final class RaftServer: Sendable {
   /// Below those that the system gives away, so that a server finds its port free again.
   private static let ports: Range<UInt16> = 10_000..<30_000
 
-  static let limit = Duration.seconds(20).scaled
+  static let limit = Duration.generous
 
   /// The nodes' clock; it waits while the machine is busy with other tests.
   private static let clock = {

@@ -14,7 +14,7 @@ struct RawPeer {
   init(to server: RaftServer) async throws {
     self.connection = try await AsyncConnection.connect(
       to: try SocketAddress(parsing: server.port.address), on: server.loop,
-      within: .seconds(10).scaled)
+      within: .generous)
   }
 
   /// Connects and comes to speak frames.

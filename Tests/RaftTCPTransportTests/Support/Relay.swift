@@ -1,5 +1,6 @@
 import RaftConcurrency
 import RaftSockets
+import TestPace
 
 /// Passes bytes on to a server, and sees what connections come to.
 final class Relay: Sendable {
@@ -19,7 +20,7 @@ final class Relay: Sendable {
       let near = AsyncConnection(accepted)
       Task {
         guard
-          let far = try? await AsyncConnection.connect(to: target, on: loop, within: .seconds(5))
+          let far = try? await AsyncConnection.connect(to: target, on: loop, within: .generous)
         else { return await near.close() }
         let responses = Task {
           while let bytes = try await far.read() {

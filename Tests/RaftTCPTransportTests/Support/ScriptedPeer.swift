@@ -46,7 +46,7 @@ struct ScriptedPeer {
   }
 
   /// Asks for a vote.
-  func vote(within limit: Duration = .seconds(20).scaled) async throws(TransportError) {
+  func vote(within limit: Duration = .generous) async throws(TransportError) {
     _ = try await self.connection.vote(
       VoteRequest(vote: .initial, lastLogID: nil), contact: Sample.contact, within: limit)
   }

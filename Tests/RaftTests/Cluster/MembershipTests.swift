@@ -143,7 +143,7 @@ struct MembershipTests {
         try await group.waitForAll()
       }
       for node in nodes {
-        try await node.wait(for: .anyLeader, within: .seconds(20).scaled)
+        try await node.wait(for: .anyLeader, within: .generous)
         #expect(node.metrics.cluster == id)
       }
     }

@@ -90,10 +90,9 @@ struct WitnessJoiningTests {
       #expect(metrics.term == Term(term.rawValue + 1))
       try await successor.until(.applied(atLeast: last))
       #expect(cluster.node(3).metrics.state == .follower)
-      let clock = ContinuousClock()
-      let before = clock.now
+      let before = cluster.now
       await cluster.stop(other)
-      #expect(clock.now - before < .seconds(5))
+      #expect(cluster.now - before < .seconds(5))
       #expect(cluster.node(3).metrics.state == .follower)
     }
   }

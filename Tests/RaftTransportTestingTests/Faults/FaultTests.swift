@@ -7,7 +7,7 @@ struct FaultTests {
   @Test("The transport without a fault keeps the rule", arguments: TransportSuite.cases)
   func conforms(_ rule: TransportCase) async throws {
     try await rule.run(
-      against: FaultyTransports(fault: nil), waitingAtMost: .seconds(60).scaled)
+      against: FaultyTransports(fault: nil), waitingAtMost: .generous)
   }
 
   @Test("The fault is found", arguments: Fault.allCases)
@@ -26,7 +26,7 @@ struct FaultTests {
   @Test("A finding says which rule is broken, and how")
   func explains() async {
     let finding = await FaultyTransports(fault: .losesThePolicyOfReads)
-      .finding(of: Fault.losesThePolicyOfReads.finder, waitingAtMost: .seconds(60).scaled)
+      .finding(of: Fault.losesThePolicyOfReads.finder, waitingAtMost: .generous)
     #expect(
       finding?.description == """
         The question for a read and its answer arrive unchanged, if the transport has it: violated

@@ -47,7 +47,7 @@ where Base.Network == Void {
     await network.gate.pass()
     guard
       let far = try? await AsyncConnection.connect(
-        to: target, on: network.loop, within: .seconds(5))
+        to: target, on: network.loop, within: .generous)
     else { return await near.close() }
     let responses = Task { await Self.pump(from: far, to: near, through: network.gate) }
     await Self.pump(from: near, to: far, through: network.gate)
