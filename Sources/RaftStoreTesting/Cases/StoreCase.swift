@@ -20,6 +20,7 @@ public struct StoreCase: Sendable, Identifiable {
   public let trial: StoreTrial
 
   private let body: @Sendable (StoreFixture) async throws -> Void
+  private var examinedOneIn = 1
 
   /// The name.
   public var id: String { self.name }
@@ -62,6 +63,13 @@ public struct StoreCase: Sendable, Identifiable {
     }
   }
 
+  /// The same case, which examines only one of so many power cuts and corrupt bytes.
+  package func examining(oneIn count: Int) -> StoreCase {
+    var sample = self
+    sample.examinedOneIn = count
+    return sample
+  }
+
   /// Whether the case can test stores of this factory.
   func suits(_ factory: some StoreFactory) -> Bool {
     (self.retention == .untilClosed || factory.retention == .acrossReopening)
@@ -98,6 +106,7 @@ public struct StoreCase: Sendable, Identifiable {
           try await factory.removePlace(other)
           return stored
         })
+      fixture.examinedOneIn = self.examinedOneIn
       do {
         try await self.body(fixture)
         await fixture.close()

@@ -80,7 +80,7 @@ extension StoreFixture {
       throw ExpectationFailure(expected: "bytes of the \(medium) to corrupt", found: "none")
     }
     let step = (byteCount + Self.corruptionsMax - 1) / Self.corruptionsMax
-    for offset in stride(from: 0, to: byteCount, by: step) {
+    for offset in stride(from: 0, to: byteCount, by: step * self.examinedOneIn) {
       let copy = try corruption.corrupt(medium, offset)
       do {
         try await Self.look(into: copy, look)

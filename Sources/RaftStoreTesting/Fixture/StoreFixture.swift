@@ -21,6 +21,8 @@ final class StoreFixture {
   let device: StoreDevice
   /// How long a store may take to report; `nil` for no limit.
   let limit: Duration?
+  /// Of how many power cuts or corrupt bytes one is examined.
+  var examinedOneIn = 1
   private let opening: () async throws -> StorePair
   private let askingAnother: () async throws -> StoredLog
   private var isOpen = true

@@ -24,9 +24,12 @@ extension StoreFixture {
     try await self.settle()
     guard let past = self.past else { return }
     self.past = nil
-    for time in try past.cutPoints() {
+    let times = try past.cutPoints()
+    for (number, time) in zip(1..., times) {
       do {
-        try await self.expect(time, of: past, use)
+        if (times.count - number).isMultiple(of: self.examinedOneIn) {
+          try await self.expect(time, of: past, use)
+        }
       } catch {
         let deviation = ExpectationFailure(error)
         throw ExpectationFailure(
