@@ -16,6 +16,11 @@ public enum TestDepth {
   public static func count<Count: BinaryInteger>(_ full: Count, sample: Count) -> Count {
     self.isFull ? full : sample
   }
+
+  /// The arguments of a test at the present depth, where the sample is to be chosen ones.
+  public static func cases<Case>(_ full: [Case], sample: [Case]) -> [Case] {
+    self.isFull ? full : sample
+  }
 }
 
 extension Sequence {
