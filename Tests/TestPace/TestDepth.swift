@@ -31,8 +31,8 @@ extension Sequence {
     let all = Array(self)
     guard !TestDepth.isFull else { return all }
     return all.indices.filter { index in
-      let place = (UInt64(index / count) &* 0x9E37_79B9_7F4A_7C15) >> 33
-      return index == 0 || index == all.count - 1 || index % count == Int(place) % count
+      let offset = (UInt64(index / count) &* 0x9E37_79B9_7F4A_7C15) >> 33
+      return index == 0 || index == all.count - 1 || index % count == Int(offset) % count
     }
     .map { all[$0] }
   }
