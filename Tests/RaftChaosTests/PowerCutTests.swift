@@ -2,6 +2,7 @@ import Raft
 import RaftCommandLine
 import RaftFiles
 import RaftPlatform
+import TestPace
 import Testing
 
 @testable import raft_chaos
@@ -17,7 +18,7 @@ struct PowerCutTests {
     var newer = synced + [UInt8](repeating: 2, count: 3 * Self.sector)
     newer.replaceSubrange(600..<700, with: [UInt8](repeating: 2, count: 100))
     var outcomes: Set<[UInt8]> = []
-    for seed in 0..<200 as Range<UInt64> {
+    for seed in 0..<TestDepth.count(200, sample: 50) as Range<UInt64> {
       var random = SeededGenerator(seed: seed)
       var left = synced
       let lost = PowerCut.merge(newer, into: &left, &random)

@@ -1,31 +1,35 @@
 import RaftCollections
 import RaftEngine
+import TestPace
 import Testing
 
 @Suite("A sorted map behaves like a dictionary whose keys are in order")
 struct SortedMapTests {
   private typealias Map = SortedMap<Int, [Int]>
 
-  @Test("Random changes agree with a model, and leave copies alone", arguments: 0..<6)
+  @Test(
+    "Random changes agree with a model, and leave copies alone",
+    arguments: 0..<TestDepth.count(6, sample: 3))
   func model(seed: Int) {
     var random = SeededGenerator(seed: UInt64(seed))
     // From one leaf to several branches.
-    let range = [8, 400, 24_000][seed % 3]
+    let range = [8, 400, TestDepth.count(24_000, sample: 12_000)][seed % 3]
     var (map, model) = (Map(), [Int: [Int]]())
     for key in stride(from: 0, to: range, by: 2) { (map[key], model[key]) = ([key], [key]) }
     var copies = [(map, model)]
-    for step in 0..<3000 {
+    let stepsPerCopy = TestDepth.count(1000, sample: 300)
+    for step in 0..<TestDepth.count(3, sample: 2) * stepsPerCopy {
       let key = Int.random(in: 0..<range, using: &random)
       Self.change(&map, &model, at: key, kind: .random(in: 0..<10, using: &random), to: step)
       #expect(map[key] == model[key] && map.count == model.count)
-      if step % 1000 == 999 { copies.append((map, model)) }
+      if step % stepsPerCopy == stepsPerCopy - 1 { copies.append((map, model)) }
     }
     for (map, model) in copies {
       let keys = model.keys.sorted()
       #expect(Array(map.keys) == keys && Array(map.values) == keys.map { model[$0] ?? [] })
       #expect(map.reversed().map { $0.key } == keys.reversed())
       #expect(map == Map(model) && map.hashValue == Map(model).hashValue)
-      for _ in 0..<4 {
+      for _ in 0..<TestDepth.count(4, sample: 1) {
         let low = Int.random(in: -1...range, using: &random)
         Self.expectRanges(of: map, keys, low, .random(in: low...range, using: &random))
       }

@@ -110,7 +110,9 @@ struct RecoverTests {
     }
   }
 
-  @Test("With a hole in each shared log, a group comes back whole", arguments: [0, 4096])
+  @Test(
+    "With a hole in each shared log, a group comes back whole",
+    arguments: TestDepth.cases([0, 4096], sample: [0]))
   func mergedLogs(firstHole: Int) async throws {
     try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 3) { cluster in
       var hosts = try await cluster.startHosts { _ in Sum() }

@@ -26,17 +26,20 @@ struct ClusterTests {
   @Test("Leaders are cut off: no token is given twice, and a watch misses no change")
   func cutOffLeaders() async throws {
     try await InProcessCluster.with(SessionMachine(Coordination())) { cluster in
+      let rounds = TestDepth.count(20, sample: 5)
       let tokens = try await withThrowingTaskGroup(of: [UInt64].self) { clients in
-        for _ in 0..<4 { clients.addTask { try await Self.work(20, on: Self.client(of: cluster)) } }
+        for _ in 0..<4 {
+          clients.addTask { try await Self.work(rounds, on: Self.client(of: cluster)) }
+        }
         clients.addTask {
-          try await Self.follow(80, on: Self.client(of: cluster))
+          try await Self.follow(UInt8(4 * rounds), on: Self.client(of: cluster))
           return []
         }
-        await cluster.cutOffLeaders(3)
+        await cluster.cutOffLeaders(TestDepth.count(3, sample: 1))
         return try await clients.reduce([], +)
       }
-      #expect(tokens.count == 80)
-      #expect(Set(tokens).count == 80)
+      #expect(tokens.count == 4 * rounds)
+      #expect(Set(tokens).count == 4 * rounds)
     }
   }
 

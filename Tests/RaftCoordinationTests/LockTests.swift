@@ -103,23 +103,25 @@ struct LockTests {
     #expect(trial.coordination.holders(of: "a").isEmpty)
   }
 
-  @Test("Twenty thousand leases that end at once cost each command a few, and delay no lock")
+  @Test("Thousands of leases that end at once cost each command a few, and delay no lock")
   func manyEnds() throws {
     var trial = CoordinationFixture()
-    for number in 0..<20_000 { _ = try trial.acquire("\(number)", lease: .seconds(1)) }
-    let (waiting, _) = try trial.acquire("19999", lease: .seconds(60))
+    let total = TestDepth.count(20_000, sample: 2000)
+    let (last, early, other) = ("\(total - 1)", "\(total * 8 / 9)", "\(total * 17 / 18)")
+    for number in 0..<total { _ = try trial.acquire("\(number)", lease: .seconds(1)) }
+    let (waiting, _) = try trial.acquire(last, lease: .seconds(60))
     var count = trial.coordination.claimCount
-    #expect(count == 20_001)
+    #expect(count == total + 1)
     // A lock that nobody has looked at for long is free at once for one who asks.
-    #expect(try trial.acquire("17777", lease: .seconds(60), after: .seconds(5)).token != nil)
-    let response = try trial.apply(.renew(name: "19999", claim: waiting, lease: .seconds(60)))
+    #expect(try trial.acquire(early, lease: .seconds(60), after: .seconds(5)).token != nil)
+    let response = try trial.apply(.renew(name: last, claim: waiting, lease: .seconds(60)))
     guard case .holds = response else {
       Issue.record("the lock is not handed on: \(response)")
       return
     }
-    #expect(trial.coordination.holders(of: "18888").isEmpty)
+    #expect(trial.coordination.holders(of: other).isEmpty)
     var commands = 0
-    while count > 2, commands < 400 {
+    while count > 2, commands < total / 50 {
       try trial.apply(.commit(.init([])))
       #expect(count - trial.coordination.claimCount <= 200)
       count = trial.coordination.claimCount

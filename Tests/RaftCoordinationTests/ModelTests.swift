@@ -58,7 +58,9 @@ private struct Model {
 struct ModelTests {
   private static let names = ["a", "b", "s"]
 
-  @Test("Random commands, jumps of time and restarts: the same holders and keys", arguments: 1...20)
+  @Test(
+    "Random commands, jumps of time and restarts: the same holders and keys",
+    arguments: 1...TestDepth.count(20, sample: 2))
   func random(seed: Int) throws {
     var generator = SeededGenerator(seed: UInt64(seed))
     var trial = CoordinationFixture()

@@ -17,14 +17,16 @@ struct ConformanceTests {
     "With small segments and nothing in memory, over power cuts and failures, the rule is kept",
     arguments: StoreTestSuite.cases(for: Self.onDisk))
   func conformsOnTheDisk(_ rule: StoreCase) async throws {
-    try await rule.run(against: Self.onDisk, waitingAtMost: .generous)
+    try await rule.examining(oneIn: TestDepth.count(1, sample: 29)).run(
+      against: Self.onDisk, waitingAtMost: .generous)
   }
 
   @Test(
     "A group's view of a shared log, which is compacted all the time, keeps the rule",
     arguments: StoreTestSuite.cases(for: Self.shared))
   func conformsAsAGroup(_ rule: StoreCase) async throws {
-    try await rule.run(against: Self.shared, waitingAtMost: .generous)
+    try await rule.examining(oneIn: TestDepth.count(1, sample: 29)).run(
+      against: Self.shared, waitingAtMost: .generous)
   }
 
   @Test(

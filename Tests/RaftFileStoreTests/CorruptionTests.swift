@@ -125,7 +125,7 @@ struct CorruptionTests {
     let (disk, model) = try await OpenStore.disk(after: steps, segmentSize: 1 << 20)
     let size = try #require(try disk.status(of: Self.first)).size
     // The seal of an orderly close vouches for all before it, not for itself.
-    for offset in 0..<size {
+    for offset in (0..<size).sampled(oneIn: 11) {
       let copy = disk.copy()
       try copy.flip(bit: offset % 8, at: offset, in: Self.first)
       let isSeal = offset >= size - 64
@@ -148,7 +148,7 @@ struct CorruptionTests {
     let names = try disk.names(in: "/data/node/log")
     #expect(names.count >= 2)
     let size = try #require(try disk.status(of: Self.first)).size
-    for offset in 0..<size {
+    for offset in (0..<size).sampled(oneIn: 23) {
       let copy = disk.copy()
       try copy.flip(bit: offset % 8, at: offset, in: Self.first)
       switch await Self.contents(copy) {

@@ -2,6 +2,7 @@ import Raft
 import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
+import TestPace
 import Testing
 
 @Suite("A directory can be looked at without being changed")
@@ -219,7 +220,7 @@ struct ViewTests {
       let path = Self.log + name
       let size = try #require(try disk.status(of: path)).size
       let isLast = name == (try disk.dataNames(in: Self.log).last)
-      for offset in stride(from: 0, to: size, by: 7) {
+      for offset in stride(from: 0, to: size, by: 7).sampled(oneIn: 13) {
         let copy = disk.copy()
         try copy.flip(bit: offset % 8, at: offset, in: path)
         let view: FileStoreView

@@ -1,5 +1,6 @@
 import RaftEngine
 import RaftJSON
+import TestPace
 import Testing
 
 @Suite("Random texts")
@@ -31,7 +32,7 @@ struct JSONRandomTests {
     // Bytes that take the reader further than random ones would.
     let alphabet =
       Array(#"{}[]:,"\u0dD8e+-.123nulltrue "#.utf8) + [0xC3, 0xA9, 0xF0, 0x80, 0, 0x0A]
-    for round in 0..<8000 {
+    for round in 0..<TestDepth.count(8000, sample: 1600) {
       let count = Int.random(in: 0...40, using: &random)
       let bytes = (0..<count).map { _ in
         round.isMultiple(of: 4)
@@ -46,7 +47,8 @@ struct JSONRandomTests {
   func mutations() {
     var random = SeededGenerator(seed: 6)
     var rejected = 0
-    for _ in 0..<600 {
+    let count = TestDepth.count(600, sample: 120)
+    for _ in 0..<count {
       let text = JSON.random(depth: 3, using: &random).bytes()
       for _ in 0..<20 {
         var bytes = text
@@ -55,7 +57,7 @@ struct JSONRandomTests {
       }
     }
     // The changes are neither all harmless nor all fatal.
-    #expect(1000..<11_000 ~= rejected)
+    #expect((count * 5 / 3..<count * 55 / 3).contains(rejected))
   }
 
   /// Reads the bytes in every way; true if they are JSON.

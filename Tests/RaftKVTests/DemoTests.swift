@@ -26,7 +26,7 @@ struct DemoTests {
 
   @Test(
     "The demonstration loses its leader and no line, and leaves nothing behind",
-    arguments: [nil, 600])
+    arguments: TestDepth.cases([nil, 600], sample: [600]))
   func demo(lines: Int?) async throws {
     try await Program.withDirectory { directory in
       let (count, file) = (lines ?? DemoSubcommand.lineCount, "\(directory)/lines.txt")
@@ -57,7 +57,7 @@ struct DemoTests {
   func interrupted(signal: Int32) async throws {
     try await Program.withDirectory { directory in
       // Enough that it is still under way when the signal comes.
-      try Self.writeLines(200_000, to: "\(directory)/lines.txt")
+      try Self.writeLines(TestDepth.count(200_000, sample: 30_000), to: "\(directory)/lines.txt")
       let demo = try await Program.start(
         ["demo", "--load", "\(directory)/lines.txt"], in: directory)
       defer { demo.signal(SIGKILL) }

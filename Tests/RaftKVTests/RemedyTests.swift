@@ -94,7 +94,7 @@ struct RemedyTests {
 
   @Test(
     "Corrupt data is recovered as far as it is intact", arguments: Self.stores,
-    ["in place", "set aside", "named"])
+    TestDepth.cases(["in place", "set aside", "named"], sample: ["set aside"]))
   func salvage(store: String, location: String) async throws {
     try await Trio.withKeys(store: store) { trio in
       try await trio.stop()

@@ -2,6 +2,7 @@ import Raft
 import RaftCollections
 import RaftJSON
 import RaftMemoryStore
+import TestPace
 import Testing
 
 @testable import raft_kv
@@ -22,7 +23,7 @@ struct SortedMapTests {
 
   @Test(
     "It holds what a dictionary holds, and so do its earlier copies",
-    arguments: 1...6 as ClosedRange<UInt64>)
+    arguments: TestDepth.cases(Array(UInt64(1)...6), sample: [1, 3, 4, 6]))
   func agrees(seed: UInt64) {
     var random = SeededGenerator(seed: seed)
     var map = Map()

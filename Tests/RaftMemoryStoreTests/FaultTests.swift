@@ -8,7 +8,8 @@ struct FaultTests {
     "A naive store without a fault keeps the rule",
     arguments: StoreTestSuite.cases(for: NaiveStores()))
   func conforms(_ rule: StoreCase) async throws {
-    try await rule.run(against: NaiveStores(), waitingAtMost: .generous)
+    try await rule.examining(oneIn: TestDepth.count(1, sample: 29)).run(
+      against: NaiveStores(), waitingAtMost: .generous)
   }
 
   @Test("The fault of a log store is found", arguments: LogFault.allCases)
@@ -23,7 +24,9 @@ struct FaultTests {
     #expect(finding?.caseName == fault.finder)
   }
 
-  @Test("The case finds some fault", arguments: StoreTestSuite.cases(for: NaiveStores()))
+  @Test(
+    "The case finds some fault",
+    arguments: StoreTestSuite.cases(for: NaiveStores()).sampled(oneIn: 5))
   func findsSomething(_ rule: StoreCase) async {
     for stores in self.faultyStores(for: rule)
     where await stores.finding(of: rule.name) != nil {

@@ -15,7 +15,8 @@ struct ConformanceTests {
     "With nothing in memory the rule is kept",
     arguments: StoreTestSuite.cases(for: Self.withoutMemory))
   func conformsOnTheDisk(_ rule: StoreCase) async throws {
-    try await rule.run(against: Self.withoutMemory, waitingAtMost: .generous)
+    try await rule.examining(oneIn: TestDepth.count(1, sample: 29)).run(
+      against: Self.withoutMemory, waitingAtMost: .generous)
   }
 
   @Test("As it is by default the rule is kept", arguments: ReopenedStoreSuite.cases)

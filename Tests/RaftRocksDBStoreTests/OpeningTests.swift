@@ -229,7 +229,7 @@ struct OpeningTests {
     {
       sortedCount += name.hasSuffix(".sst") ? 1 : 0
       let size = try disk.status(of: FilePath.joining(self.directory, name))?.size ?? 0
-      for offset in stride(from: 0, to: size, by: max(1, size / 40)) {
+      for offset in stride(from: 0, to: size, by: max(1, size / TestDepth.count(40, sample: 8))) {
         let copy = makeTemporaryDirectory()
         try copyFiles(from: self.directory, to: copy)
         try flip(offset, of: FilePath.joining(copy, name))
@@ -247,7 +247,7 @@ struct OpeningTests {
         try SystemFileSystem().removeAll(copy)
       }
     }
-    #expect(sortedCount >= 4 && tried >= 150 && reported > tried / 4)
+    #expect(sortedCount >= 4 && tried >= TestDepth.count(150, sample: 30) && reported > tried / 4)
   }
 
   @Test("A device that rejects a write stops the store for good, with a typed error", .exitsProcess)

@@ -86,7 +86,7 @@ struct ChangeFileTests {
   @Test("SQLite recovers the write-ahead log after a crash, also when that has begun anew")
   func recovery() async throws {
     let log = try Self.log()
-    for round in 1...3 {
+    for round in 1...TestDepth.count(3, sample: 2) {
       // More pages than one region of the log's index has, and a checkpoint in each second round.
       try log.execute("INSERT INTO t VALUES (\(round), zeroblob(18000000))")
       try log.execute("DELETE FROM t WHERE x < \(round)")

@@ -3,6 +3,7 @@ import Foundation
 import RaftCommandLine
 import RaftConcurrency
 import RaftSQLite
+import TestPace
 import Testing
 
 @Suite("Commands on SQLite", .timeLimit(.minutes(5)))
@@ -105,7 +106,7 @@ struct CommandTests {
 
   @Test(
     "Replicas that batch, restart and restore differently end equal",
-    arguments: 0..<8 as Range<UInt64>)
+    arguments: TestDepth.cases(Array(UInt64(0)..<8), sample: [0, 5]))
   func batching(seed: UInt64) async throws {
     var random = SeededGenerator(seed: seed)
     let replicas = try [Replica(), Replica(), Replica()]
@@ -113,7 +114,7 @@ struct CommandTests {
       replica.version = seed < 4 ? 1 : 2
       try replica.run(Self.schemas[Int(seed % 2)])
     }
-    for step in 0..<250 {
+    for step in 0..<TestDepth.count(250, sample: 150) {
       let command = SQLCommand(
         (0...Int.random(in: 0...2, using: &random)).map { _ in Self.statement(&random) },
         workLimit: [40, 200, 2500, 50_000, 50_000, 50_000].randomElement(using: &random) ?? 0)

@@ -200,7 +200,7 @@ struct ConversionTests {
 
   @Test(
     "Writes, keys and locks outlast the conversion, restarts, refills and the upgrade to a plain machine",
-    arguments: [false, true])
+    arguments: TestDepth.cases([false, true], sample: [true]))
   func conversion(purges: Bool) async throws {
     try await LoopbackSite.with { site in
       let cluster = Deployment(site: site, purges: purges)

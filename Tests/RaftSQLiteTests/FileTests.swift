@@ -2,10 +2,11 @@
 import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
-import RaftSQLite
 import TestPace
 import TestServers
 import Testing
+
+@testable import RaftSQLite
 
 @Suite("The database file", .realTime, .timeLimit(.minutes(5)))
 struct FileTests {
@@ -125,9 +126,14 @@ struct FileTests {
     let (replica, starts) = (try Self.filled(), Guarded(0))
     let store = replica.machine.store
     let query = Task {
-      try await store.query(within: .seconds(3600)) {
+      try await store.query(within: .seconds(3600)) { database in
+        try database.execute("SELECT count(*) FROM t")
         starts.withLock { $0 += 1 }
-        try $0.execute(Self.endless)
+        // Only at full depth does it occupy a core until it is interrupted.
+        while !TestDepth.isFull, database.rules?.verdict == nil {
+          _ = Monitor(()).wait(atMost: 5_000_000) { _ in Bool?.none }
+        }
+        try database.execute(Self.endless)
       }
     }
     try await LoopbackSite.until { starts.withLock { $0 } == 1 }

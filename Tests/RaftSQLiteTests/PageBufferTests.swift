@@ -152,14 +152,14 @@ struct PageBufferTests {
     }()
     do {
       defer { applied.withLock { $0 = nil } }
-      for round in 1...1500 {
+      for round in 1...TestDepth.count(1500, sample: 200) {
         try log.execute("\(Self.insert); \(Self.insert)")
         applied.withLock { $0 = 2 * round }
         await Task.yield()
       }
     }
     try await reading
-    #expect(try await log.rows(Self.count) == [[.integer(3000)]])
+    #expect(try await log.rows(Self.count) == [[.integer(2 * TestDepth.count(1500, sample: 200))]])
   }
 }
 #endif

@@ -99,7 +99,7 @@ struct PageHashTests {
     var rows = [log.follower.index: try await log.leader.query(Self.select, as: String.self)]
     _ = try log.follower.machine.freeze()
     var (former, findings) = (Files(), 0)
-    for round in 0..<12 {
+    for round in 0..<TestDepth.count(12, sample: 4) {
       for _ in 0..<3 {
         try self.change(log, row: .random(in: 1...8, using: &random))
         rows[log.follower.index] = try await log.leader.query(Self.select, as: String.self)

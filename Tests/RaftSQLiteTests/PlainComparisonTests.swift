@@ -93,7 +93,8 @@ struct PlainComparisonTests {
 
   @Test(
     "Changes of the schema, failing commands and repeated statements give the same rows",
-    arguments: ["NONE", "FULL", "INCREMENTAL"], 1...8 as ClosedRange<UInt64>)
+    arguments: ["NONE", "FULL", "INCREMENTAL"],
+    1...TestDepth.count(8, sample: 1) as ClosedRange<UInt64>)
   func seeded(autoVacuum: String, seed: UInt64) async throws {
     var random = SeededGenerator(seed: seed)
     let (log, plain) = (try ChangeLog(), PlainDatabase())

@@ -144,7 +144,7 @@ struct ScriptTests {
 
   @Test(
     "Transactions, savepoints and settings give the rows of plain SQLite",
-    arguments: 1...4 as ClosedRange<UInt64>)
+    arguments: 1...TestDepth.count(4, sample: 1) as ClosedRange<UInt64>)
   func seeded(seed: UInt64) async throws {
     var (random, accepted) = (SeededGenerator(seed: seed), [Self.shop])
     let log = try Self.log()

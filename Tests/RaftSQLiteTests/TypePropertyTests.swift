@@ -117,7 +117,9 @@ struct TypePropertyTests {
     #expect(throws: DecodingError.self) { try decoded(.text(text), as: Date.self) }
   }
 
-  @Test("Dates come back exactly, sort as texts, and mean the same to SQLite", arguments: 0..<3)
+  @Test(
+    "Dates come back exactly, sort as texts, and mean the same to SQLite",
+    arguments: 0..<TestDepth.count(3, sample: 1))
   func dates(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     let edges = [-1e-20, 0, 1e-20, -63_145_526_400, 252_423_993_599, -26_524_800]
@@ -144,7 +146,9 @@ struct TypePropertyTests {
     }
   }
 
-  @Test("Decimals come back exactly; from a real number those of 15 digits", arguments: 0..<3)
+  @Test(
+    "Decimals come back exactly; from a real number those of 15 digits",
+    arguments: 0..<TestDepth.count(3, sample: 1))
   func decimals(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     let edges: [Decimal] = [0, .greatestFiniteMagnitude, -.greatestFiniteMagnitude, .pi]
@@ -155,7 +159,9 @@ struct TypePropertyTests {
     }
   }
 
-  @Test("JSON comes back as it was, and is valid for SQLite", arguments: 0..<3)
+  @Test(
+    "JSON comes back as it was, and is valid for SQLite",
+    arguments: 0..<TestDepth.count(3, sample: 1))
   func json(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     let replica = try Replica()
@@ -168,7 +174,9 @@ struct TypePropertyTests {
     }
   }
 
-  @Test("A corrupt text is rejected, or is a value that binds and decodes", arguments: 0..<3)
+  @Test(
+    "A corrupt text is rejected, or is a value that binds and decodes",
+    arguments: 0..<TestDepth.count(3, sample: 1))
   func corruption(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     func check<Value: Codable & Equatable>(_ value: Value) throws {

@@ -2,6 +2,7 @@ import Raft
 import RaftConcurrency
 import RaftMemoryStore
 import RaftTesting
+import TestPace
 import TestServers
 import Testing
 
@@ -66,7 +67,8 @@ struct ClientEvidenceTests {
 
   @Test(
     "It waits for its cluster while a copy runs at a former peer",
-    arguments: [1, 3], [("live", "drill"), ("live", "live"), (nil, nil)] as [(String?, String?)])
+    arguments: TestDepth.cases([1, 3], sample: [1]),
+    [("live", "drill"), ("live", "live"), (nil, nil)] as [(String?, String?)])
   func copy(servers: Int, names: (String?, String?)) async throws {
     try await TestCluster.stage(Entries(), peers: servers) { cluster in
       cluster.isCheckedAtEnd = false

@@ -52,7 +52,8 @@ struct HealthTests {
         try await server.transferLeadership(to: 2, within: .seconds(3))
       }
       for _ in 0..<10 {
-        try await cluster.advance(by: .milliseconds(200))
+        // `advance` would wait for the stalled voter until long after the transfer.
+        await cluster.clock.sleep(for: .milliseconds(200))
         try await server.write(1, within: .milliseconds(100))
       }
       await #expect(throws: ClusterError.self) {
@@ -237,7 +238,7 @@ struct HealthTests {
         try hosts[1].registry.node.isLeader || hosts[2].registry.node.isLeader
       }
       for name in ["a", "b"] { try await hosts[1].group(name).write(1) }
-      try await hosts.advance(by: .seconds(5))
+      try await hosts.advanceWhileLagging(by: .seconds(5))
       let text = await host.prometheusText
       #expect(text.contains("\nraft_groups_unavailable 0\n"))
       #expect(!text.contains("\nraft_disk_stalled_milliseconds 0\n"))

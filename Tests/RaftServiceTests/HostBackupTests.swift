@@ -235,7 +235,7 @@ struct HostBackupTests {
 
   @Test(
     "With the option, no server can create an empty group first, and restarts restore nothing",
-    arguments: [false, true])
+    arguments: TestDepth.cases([false, true], sample: [false]))
   func atStart(isEverywhere: Bool) async throws {
     try await Self.withBackup(of: Self.names) { path in
       let starts = Guarded(0)

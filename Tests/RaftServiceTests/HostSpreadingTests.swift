@@ -84,7 +84,7 @@ struct HostSpreadingTests {
 
   @Test(
     "A host that was taken for dead takes replicas as soon as it is ready again",
-    arguments: [0, 250, 500, 750])
+    arguments: TestDepth.cases([0, 250, 500, 750], sample: [250]))
   func returningHost(afterMilliseconds delay: Int) async throws {
     try await Hosts.with(4) {
       $0.server.deadVoters = DeadVoterPolicy(after: .seconds(5))

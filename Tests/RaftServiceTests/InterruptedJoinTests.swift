@@ -34,11 +34,11 @@ struct InterruptedJoinTests {
 
       let newcomer = try await cluster.start(4).node
       try await cluster.wait { leader.node.member(newcomer.id) != nil }
-      try await cluster.advance(by: .milliseconds(500))
+      try await cluster.advanceWhileLagging(by: .milliseconds(500))
       #expect(newcomer.metrics.applied?.index == (isCommitted ? last : nil))
       for id: NodeID in [1, 4] { try await cluster.crash(id) }
       try await cluster.start(4)
-      try await cluster.advance(by: .seconds(1))
+      try await cluster.advanceWhileLagging(by: .seconds(1))
       cut.withLock { $0 = nil }
 
       try await cluster[4].waitUntilReady()

@@ -41,7 +41,7 @@ struct KeyTableTests {
 
   @Test(
     "Decisions depend only on the live keys, however keys are removed or restored",
-    arguments: [(1, 40), (2, 400), (3, 9000)])
+    arguments: TestDepth.cases([(1, 40), (2, 400), (3, 9000)], sample: [(2, 400)]))
   func model(seed: UInt64, limit: Int) async throws {
     var random = SeededGenerator(seed: seed)
     func below(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }

@@ -57,7 +57,7 @@ struct LeftBehindTests {
 
   @Test(
     "A recovery beside an idle majority stops neither, also during a rolling restart",
-    arguments: [true, false])
+    arguments: TestDepth.cases([true, false], sample: [false]))
   func mistake(hasPeers: Bool) async throws {
     try await TestCluster.run(Entries()) { cluster in
       await cluster.clock.sleep(for: .seconds(1))

@@ -136,7 +136,7 @@ struct ReadinessTests {
 
   // MARK: Hosts
 
-  private static let names = (0..<40).map { "tenant \($0)" }
+  private static let names = (0..<TestDepth.count(40, sample: 6)).map { "tenant \($0)" }
 
   private static func fill(_ hosts: Hosts, with number: Int) async throws {
     for name in Self.names {

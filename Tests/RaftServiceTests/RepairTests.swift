@@ -215,7 +215,7 @@ struct RepairTests {
     try await Self.run { cluster in
       let node = try cluster[1].node
       let before = try #require(node.metrics.lastLogID)
-      for _ in 1...2048 { try await cluster[1].write("") }
+      try await cluster[1].write(contentsOf: Array(repeating: "", count: 2048))
       let last = try #require(node.metrics.lastLogID)
       let gap = LogGap(leader: before.leader, first: before.index, last: last.index)
       let request = RepairRequest(

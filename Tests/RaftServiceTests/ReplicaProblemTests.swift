@@ -324,7 +324,7 @@ struct ReplicaProblemTests {
       cluster.install(copy, at: 3)
       try await cluster.start(3)
       try await cluster.wait { try cluster[3].problemKinds == [.rolledBack] }
-      try await cluster.advance(by: .seconds(1))
+      try await cluster.advanceWhileLagging(by: .seconds(1))
       for id: NodeID in [1, 3] { try await cluster.crash(id) }
       for id in 2...3 { try await cluster.start(id) }
       await expectError(.unavailable) { _ = try await cluster[2].read { $0.total } }

@@ -94,7 +94,7 @@ struct SalvageTests {
 
   @Test(
     "Intact entries are kept as long as they are known to continue the snapshot",
-    arguments: Self.cases, [8, 100] as [UInt64])
+    arguments: Self.cases, TestDepth.cases([8, 100], sample: [100]) as [UInt64])
   func keepsEntries(_ test: Case, end: UInt64) async throws {
     // In the header, and in the body. The longer log has several segments.
     for offset in [8, 64] {

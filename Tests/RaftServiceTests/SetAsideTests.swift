@@ -3,6 +3,7 @@ import RaftConcurrency
 import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
+import TestPace
 import Testing
 
 @testable import RaftService
@@ -81,7 +82,7 @@ struct SetAsideTests {
 
   @Test(
     "A forgotten move is set aside, and what is removed or moved afterwards is erased",
-    arguments: [false, true])
+    arguments: TestDepth.cases([false, true], sample: [true]))
   func moved(isFromRelease: Bool) async throws {
     try await Hosts.with { hosts in
       try await hosts[1].createGroup("a", on: [3])

@@ -85,7 +85,7 @@ struct SharedForwardingTests {
   @Test("Concurrent writes to many groups take effect once, also while their leaders change")
   func hosts() async throws {
     try await Hosts.with { hosts in
-      let names = (0..<9).map { "g\($0)" }
+      let names = (0..<TestDepth.count(9, sample: 3)).map { "g\($0)" }
       for name in names { try await hosts[1].createGroup(name) }
       let (host, limit) = (try hosts[1], LoopbackSite.limit)
       try await withThrowingDiscardingTaskGroup { tasks in

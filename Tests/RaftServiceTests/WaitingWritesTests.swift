@@ -1,6 +1,7 @@
 import Raft
 import RaftConcurrency
 import RaftEngine
+import TestPace
 import Testing
 
 @testable import RaftCluster
@@ -21,7 +22,7 @@ struct WaitingWritesTests {
 
   @Test(
     "Through rejections, new leaders and timeouts, commands are applied at most once and in order",
-    arguments: 1...30 as ClosedRange<UInt64>)
+    arguments: 1...TestDepth.count(30, sample: 2) as ClosedRange<UInt64>)
   func random(seed: UInt64) async throws {
     var random = SeededGenerator(seed: seed)
     let (stream, parked) = AsyncStream<UnsafeContinuation<Outbox.Outcome, Never>>.makeStream()

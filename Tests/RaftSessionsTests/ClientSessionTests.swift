@@ -13,12 +13,12 @@ struct ClientSessionTests {
     try await InProcessCluster.with(SessionMachine(Sum())) { cluster in
       let count = try await withThrowingTaskGroup(of: Int.self) { clients in
         for _ in 0..<8 {
-          clients.addTask { try await Self.write(60, to: cluster) }
+          clients.addTask { try await Self.write(TestDepth.count(60, sample: 15), to: cluster) }
         }
-        await cluster.cutOffLeaders(4)
+        await cluster.cutOffLeaders(TestDepth.count(4, sample: 1))
         return try await clients.reduce(0, +)
       }
-      #expect(count == 480)
+      #expect(count == 8 * TestDepth.count(60, sample: 15))
       for node in cluster.nodes {
         #expect(try await Self.sum(at: node, of: cluster) == count)
       }

@@ -41,7 +41,9 @@ struct TLSTests {
     }
   }
 
-  @Test("Bytes arrive whole and in order, however many there are", arguments: [1, 16384, 5 << 20])
+  @Test(
+    "Bytes arrive whole and in order, however many there are",
+    arguments: [1, 16384, TestDepth.count(5 << 20, sample: 1 << 20)])
   func bytes(count: Int) async throws {
     try await withServer { _, certificates, loop, address in
       let client = HTTPClient(on: loop, try certificates.client("c"))

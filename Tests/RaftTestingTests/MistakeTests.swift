@@ -1,3 +1,4 @@
+import TestPace
 import Testing
 
 @testable import RaftTesting
@@ -80,7 +81,13 @@ struct MistakeTests {
     // In a task of its own, since that is cancelled.
     let text = await Task {
       await failure {
-        try await TestCluster.run(Club(), servers: 1) { cluster in
+        try await TestCluster.run(Club(), servers: 1) {
+          guard !TestDepth.isFull else { return }
+          // An hour has fewer heartbeats.
+          $1.configuration.heartbeatInterval = .seconds(10)
+          $1.configuration.electionTimeoutMin = .seconds(50)
+          $1.configuration.electionTimeoutMax = .seconds(55)
+        } body: { cluster in
           for try await _ in try await cluster[1].events() {}
         }
       }

@@ -1,5 +1,6 @@
 import RaftConcurrency
 import RaftMemoryStore
+import TestPace
 import Testing
 
 @testable import RaftTesting
@@ -153,7 +154,8 @@ where Machine.Event == Int, Machine.Effect == Int {
 
 @Suite("No call waits for a timer in a healthy cluster")
 struct PromptnessTests {
-  private static let seeds: ClosedRange<UInt64> = 1...9
+  /// The sample has two hosts; see `hostCount`.
+  private static let seeds: [UInt64] = TestDepth.cases(Array(1...9), sample: [3])
 
   private static var inMemory: Callers<Notes> {
     Callers {

@@ -24,6 +24,7 @@ struct ConformanceTests {
 
   /// The cases that need no server to start again: a relay has one server behind it.
   private static let relayed = TransportSuite.cases.filter { !$0.name.contains("started again") }
+    .sampled(oneIn: 4)
 
   @Test("The transport over HTTP keeps the rule behind a relay", arguments: Self.relayed)
   func relayedHTTP(_ rule: TransportCase) async throws {

@@ -20,7 +20,9 @@ final class EncryptedConformanceTests {
     self.directory.remove()
   }
 
-  @Test("The transport over TLS keeps the rule", arguments: TransportSuite.cases, [true, false])
+  @Test(
+    "The transport over TLS keeps the rule", arguments: TransportSuite.cases.sampled(oneIn: 5),
+    [true, false])
   func tls(_ rule: TransportCase, usesFrames: Bool) async throws {
     let transports = TCPTransports(usesFrames: usesFrames) { [path = self.directory.path] id in
       let own = "\(path)/\(id)"

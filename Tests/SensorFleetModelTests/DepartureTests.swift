@@ -1,4 +1,5 @@
 import SensorFleetModel
+import TestPace
 import Testing
 
 @Suite("Who may leave, and what is at risk")
@@ -18,7 +19,7 @@ struct DepartureTests {
 
   @Test(
     "A server may leave if the other voters can still decide, whoever else is lost",
-    arguments: 1...6 as ClosedRange<UInt64>)
+    arguments: 1...TestDepth.count(6, sample: 2) as ClosedRange<UInt64>)
   func majority(count: UInt64) throws {
     for lostCount in 0..<count {
       let lost = Array((count - lostCount + 1)...(count + 1)).dropLast()

@@ -1,5 +1,6 @@
 import RaftEngine
 import SensorFleetModel
+import TestPace
 import Testing
 
 @Suite("Random commands in random order", .serialized)
@@ -67,7 +68,9 @@ struct RandomCommandsTests {
     #expect(new.history.count <= FleetConfiguration.historyMax)
   }
 
-  @Test("The rules hold, and the same log gives the same assignment", arguments: 1...12)
+  @Test(
+    "The rules hold, and the same log gives the same assignment",
+    arguments: 1...TestDepth.count(12, sample: 3))
   func invariants(seed: UInt64) async throws {
     var random = SeededGenerator(mixing: seed)
     var fleet = try ConfigurationTests.fleet(of: 5, shards: 9, replicas: Int(seed % 3) + 1)

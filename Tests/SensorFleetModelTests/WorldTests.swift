@@ -14,7 +14,9 @@ struct WorldTests {
     }
   }
 
-  @Test("What is acknowledged stays, and nobody else acknowledges", arguments: 1...4)
+  @Test(
+    "What is acknowledged stays, and nobody else acknowledges",
+    arguments: 1...TestDepth.count(4, sample: 1))
   func soundness(seed: UInt64) async throws {
     var world = try World(seed: seed)
     do throws(Breach) {
@@ -32,7 +34,7 @@ struct WorldTests {
     .followsBeforeItsStart: 455, .dropsWhatItHasInPart: 29,
   ]
 
-  @Test("Each mistake is noticed", arguments: Flaw.allCases)
+  @Test("Each mistake is noticed", arguments: Flaw.allCases.sampled(oneIn: 7))
   func mistakes(flaw: Flaw) async throws {
     let first = Self.firstSeeds[flaw] ?? 1
     for seed in first...(first + 150) {

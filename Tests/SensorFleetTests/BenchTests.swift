@@ -41,13 +41,14 @@ struct NumberedReadingsTests {
 struct BenchProgramTests {
   @Test("With a number of readings, it stores them and counts them all")
   func readings() async throws {
+    let count = "\(TestDepth.count(20_000, sample: 4000))"
     let words = [
-      "bench", "--readings", "20000", "--servers", "2", "--shards", "2", "--clients", "2",
+      "bench", "--readings", count, "--servers", "2", "--shards", "2", "--clients", "2",
     ]
     let (ending, output, errors) = try await RigFixture.run(
       words, or: SIGTERM)
     #expect(ending == .exited(0), "\(output)\n\(errors)")
     let last = output.split(separator: "\n").last?.split(separator: " ")
-    #expect(last == ["counted", "20000"], "\(output)")
+    #expect(last == ["counted", count[...]], "\(output)")
   }
 }

@@ -1,4 +1,5 @@
 import Raft
+import TestPace
 import Testing
 
 @testable import sensor_fleet
@@ -77,7 +78,7 @@ struct BlockTests {
 
   @Test(
     "A block gives back the last value of each timestamp, with every bit",
-    arguments: 1...60 as ClosedRange<UInt64>)
+    arguments: 1...TestDepth.count(60, sample: 4) as ClosedRange<UInt64>)
   func roundTrip(seed: UInt64) throws {
     let readings = Self.readings(seed: seed)
     var table = SeriesTable()
@@ -121,7 +122,7 @@ struct BlockTests {
     for count in 0..<bytes.count {
       #expect(throws: MalformedBlock.self) { try SampleBlock(Array(bytes[..<count])) }
     }
-    for index in bytes.indices {
+    for index in bytes.indices.sampled(oneIn: 7) {
       for bit in 0..<8 {
         var changed = bytes
         changed[index] ^= 1 << bit

@@ -68,7 +68,7 @@ struct ExportTableTests {
 
   @Test("Are read back as the same readings, whatever names and numbers they have")
   func roundTrip() throws {
-    for seed in UInt64(1)...3000 {
+    for seed in UInt64(1)...TestDepth.count(3000, sample: 300) {
       let readings = try Self.readings(seed)
       var text = ExportTable.headRow
       for reading in readings {

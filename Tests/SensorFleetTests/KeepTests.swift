@@ -138,7 +138,7 @@ struct KeepingFleetTests {
   @Test(
     "A wrong clock is reported, and neither removes, hides nor rejects readings",
     .linuxOnly("LD_PRELOAD"),
-    arguments: [(1, 5), (2, -5), (3, -5)])
+    arguments: TestDepth.cases([(1, 5), (2, -5), (3, -5)], sample: [(1, 5), (3, -5)]))
   func wrongClock(id: Int, years: Int) async throws {
     let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
     defer { directory.remove() }

@@ -1,4 +1,5 @@
 import Raft
+import TestPace
 import Testing
 
 @testable import sensor_fleet
@@ -43,7 +44,7 @@ struct QuickLinesTests {
 
   @Test(
     "A line means the same, whether or not its words came before",
-    arguments: 1...300 as ClosedRange<UInt64>)
+    arguments: 1...TestDepth.count(300, sample: 30) as ClosedRange<UInt64>)
   func sameMeaning(seed: UInt64) {
     var random = SeededGenerator(seed: seed)
     var times = TimestampReader()

@@ -3,6 +3,7 @@ import RaftFiles
 import RaftHTTP
 import RaftStoreTesting
 import SensorFleetModel
+import TestPace
 import Testing
 
 @testable import sensor_fleet
@@ -25,7 +26,7 @@ struct ScanTests {
 
   @Test(
     "However records overlap, each timestamp comes once, in order, with its last value",
-    arguments: 1...50 as ClosedRange<UInt64>)
+    arguments: 1...TestDepth.count(50, sample: 5) as ClosedRange<UInt64>)
   func overlaps(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
     func number(_ range: Range<Int>) -> Int { Int.random(in: range, using: &random) }

@@ -172,7 +172,7 @@ struct ShardStoreTests {
 
   @Test(
     "After merges, drops and truncations, a power cut leaves a prefix of the log",
-    arguments: 1...60 as ClosedRange<UInt64>)
+    arguments: 1...TestDepth.count(60, sample: 4) as ClosedRange<UInt64>)
   func powerCuts(seed: UInt64) async throws {
     var rig = try await Rig(seed: seed)
     for _ in 0..<8 {

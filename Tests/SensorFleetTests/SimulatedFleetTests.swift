@@ -15,12 +15,14 @@ struct SimulatedFleetTests {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()
       var met = Coverage()
-      for seed in 1...3 as ClosedRange<UInt64> {
+      let count = TestDepth.count(3, sample: 1)
+      for seed in 1...UInt64(count) {
         let report = SimulatedFleetTests.run(seed, flaw: nil)
         if let violation = report.violation { fatalError("\(violation)") }
         met.add(report.coverage)
       }
-      #expect(met.crashes > 3 && met.snapshotsBuilt > 3 && met.writesAcknowledged > 300)
+      #expect(
+        met.crashes > count && met.snapshotsBuilt > count && met.writesAcknowledged > 100 * count)
     }
   }
 

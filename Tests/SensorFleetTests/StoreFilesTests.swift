@@ -4,6 +4,7 @@ import RaftConcurrency
 import RaftFiles
 import RaftStoreTesting
 import SensorFleetModel
+import TestPace
 import Testing
 
 @testable import sensor_fleet
@@ -227,7 +228,7 @@ struct StoreFilesTests {
     await store.close()
     // Once more, with a crash before each operation.
     let count = files.operationCount
-    for operation in stride(from: 1, through: count, by: 3) {
+    for operation in stride(from: 1, through: count, by: 3).sampled(oneIn: 7) {
       let files = SimulatedFileSystem()
       try Self.writeFormer([1...20, 21...30], files)
       files.crashBefore(operation: files.operationCount + operation)

@@ -1,4 +1,5 @@
 import SensorFleetModel
+import TestPace
 import Testing
 
 @testable import sensor_fleet
@@ -22,7 +23,9 @@ struct TableDisguiseTests {
       })
   }
 
-  @Test("A table gives the same readings however a program writes it", arguments: 1...400)
+  @Test(
+    "A table gives the same readings however a program writes it",
+    arguments: 1...TestDepth.count(400, sample: 40))
   func disguises(seed: UInt64) throws {
     var disguise = Disguise(seed: seed)
     let readings = disguise.readings()
@@ -36,7 +39,7 @@ struct TableDisguiseTests {
 
   @Test("A table with a corrupt byte is read, or rejected in words, and never stops the process")
   func corrupt() {
-    for seed in UInt64(1)...300 {
+    for seed in UInt64(1)...TestDepth.count(300, sample: 30) {
       var disguise = Disguise(seed: seed)
       var bytes = disguise.bytes(of: disguise.readings())
       for _ in 0...disguise.pick(3) {

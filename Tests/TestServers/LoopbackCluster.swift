@@ -104,6 +104,7 @@ package final class LoopbackCluster<Server>: Sendable {
     try await self.startAll {
       try await RaftHost(at: $0, in: $1, peers: self.addresses, machine: machine) {
         $0.server.logger = self.logger
+        $0.registryStore = .forTests
         configure(&$0)
       }
     }
@@ -145,6 +146,13 @@ package final class LoopbackCluster<Server>: Sendable {
   }
 }
 
+extension FileStoreConfiguration {
+  /// The default at full depth; otherwise a start writes, and a search reads, far fewer empty bytes.
+  fileprivate static var forTests: Self {
+    TestDepth.isFull ? Self() : Self(segmentSize: 2 << 20, reserveSize: 1 << 20)
+  }
+}
+
 /// Three addresses for servers of any machine, with a directory for each name.
 package typealias LoopbackSite = LoopbackCluster<Any>
 
@@ -170,7 +178,8 @@ extension LoopbackSite {
     (options.peers, options.logger) = (Array(self.addresses.prefix(count)), self.logger)
     configure(&options)
     let id = NodeID(UInt64(index + 1))
-    let store = try await FileStore.open(directory: self.directory(name, at: index), node: id)
+    let store = try await FileStore.open(
+      directory: self.directory(name, at: index), node: id, configuration: .forTests)
     let server = try await RaftServer(
       id: id, machine: machine, logStore: store.log, snapshotStore: snapshots(store.snapshots),
       options: options)

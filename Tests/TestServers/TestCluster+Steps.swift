@@ -1,6 +1,7 @@
 import RaftFileStore
 import RaftStoreTesting
 package import RaftTesting
+import TestPace
 package import Testing
 
 extension TestCluster {
@@ -16,6 +17,12 @@ extension TestCluster {
   /// Waits until all running servers are ready.
   package func waitUntilReady() async throws where Server: RunnableServer {
     for id in self.running { try await self[id].waitUntilReady(within: .seconds(30)) }
+  }
+
+  /// Lets time pass while a replica cannot catch up; only at full depth does it first wait a minute for that.
+  package func advanceWhileLagging(by duration: Duration) async throws {
+    guard TestDepth.isFull else { return await self.clock.sleep(for: duration) }
+    try await self.advance(by: duration)
   }
 
   package func stopAll() async throws {

@@ -1,6 +1,7 @@
 import RaftCodec
 import RaftEngine
 import TestNetwork
+import TestPace
 import Testing
 
 @Suite("Log record")
@@ -143,7 +144,7 @@ struct LogRecordTests {
   @Test("Records come back as they were, and end at multiples of eight bytes")
   func roundTrip() throws {
     var vocabulary = RandomVocabulary(seed: 30)
-    for round in 0..<300 {
+    for round in 0..<TestDepth.count(300, sample: 60) {
       let record = vocabulary.record()
       let bytes = self.encode(record)
       #expect(bytes.count % 8 == 0)

@@ -1,6 +1,7 @@
 import RaftCodec
 import RaftEngine
 import TestNetwork
+import TestPace
 import Testing
 
 @Suite("Segments under random faults")
@@ -41,7 +42,9 @@ struct SegmentFaultTests {
     }
   }
 
-  @Test("An undisturbed log comes back whole", arguments: 0..<40 as Range<UInt64>)
+  @Test(
+    "An undisturbed log comes back whole",
+    arguments: 0..<TestDepth.count(40, sample: 8) as Range<UInt64>)
   func undisturbed(seed: UInt64) {
     let story = Story(seed: seed)
     let scan = story.segment.scan(stretch: 512)
@@ -49,7 +52,9 @@ struct SegmentFaultTests {
     #expect(scan.verdict == .clean(story.segment.encoder.position))
   }
 
-  @Test("A fault in synced records is reported as corruption", arguments: 0..<60 as Range<UInt64>)
+  @Test(
+    "A fault in synced records is reported as corruption",
+    arguments: 0..<TestDepth.count(60, sample: 12) as Range<UInt64>)
   func corrupt(seed: UInt64) {
     var story = Story(seed: seed)
     guard story.vouched > SegmentHeader.size else { return }
@@ -69,7 +74,7 @@ struct SegmentFaultTests {
 
   @Test(
     "A power loss in the last batch loses nothing before it and is not corruption",
-    arguments: 0..<120 as Range<UInt64>)
+    arguments: 0..<TestDepth.count(120, sample: 24) as Range<UInt64>)
   func powerLoss(seed: UInt64) {
     var story = Story(seed: seed)
     let segment = story.segment
@@ -95,7 +100,9 @@ struct SegmentFaultTests {
     }
   }
 
-  @Test("After a cut the log goes on, and a second scan agrees", arguments: 0..<60 as Range<UInt64>)
+  @Test(
+    "After a cut the log goes on, and a second scan agrees",
+    arguments: 0..<TestDepth.count(60, sample: 12) as Range<UInt64>)
   func recovery(seed: UInt64) {
     var story = Story(seed: seed)
     let last = story.segment.encoder.position.offset

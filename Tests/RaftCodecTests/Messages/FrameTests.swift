@@ -1,5 +1,6 @@
 import RaftEngine
 import TestNetwork
+import TestPace
 import Testing
 
 @testable import RaftCodec
@@ -52,7 +53,7 @@ struct FrameTests {
     arguments: WireMessage.Kind.allCases)
   func disturbedBodies(kind: WireMessage.Kind) throws {
     var vocabulary = RandomVocabulary(seed: UInt64(kind.rawValue) + 100)
-    for round in 0..<10 {
+    for round in 0..<TestDepth.count(10, sample: 2) {
       let frame = Frame(
         contact: vocabulary.contact(), exchange: 1, message: vocabulary.message(of: kind))
       let body = Array(Self.encode(frame)[FrameHeader.size...])

@@ -1,6 +1,7 @@
 import RaftCodec
 import RaftEngine
 import TestNetwork
+import TestPace
 import Testing
 
 @Suite("Entry block")
@@ -53,7 +54,7 @@ struct EntryBlockTests {
   @Test("Blocks come back as they were, whole or as parts of larger batches")
   func roundTrip() throws {
     var vocabulary = RandomVocabulary(seed: 20)
-    for round in 0..<200 {
+    for round in 0..<TestDepth.count(200, sample: 30) {
       let block = vocabulary.block()
       let bytes = self.encode(block)
       let decoded = try self.decode(bytes)

@@ -1,4 +1,5 @@
 import RaftEngine
+import TestPace
 import Testing
 
 /// An invalid message is rejected or stops the node, but never ends the process.
@@ -105,7 +106,8 @@ struct HostileTests {
         == Self.malformed)
   }
 
-  @Test("Random messages to random states break nothing", arguments: 0..<40)
+  @Test(
+    "Random messages to random states break nothing", arguments: 0..<TestDepth.count(40, sample: 5))
   func fuzz(seed: Int) {
     var fuzz = HostilePeer(seed: UInt64(seed))
     for _ in 0..<40 { fuzz.attack(steps: 40) }

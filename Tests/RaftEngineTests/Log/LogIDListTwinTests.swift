@@ -27,7 +27,7 @@ struct LogIDListTwinTests {
     #expect(seen.count == 56 + 120)
   }
 
-  @Test("They agree along long random histories", arguments: 0..<8)
+  @Test("They agree along long random histories", arguments: 0..<TestDepth.count(8, sample: 1))
   func random(seed: UInt64) throws {
     var generator = SeededGenerator(seed: seed)
     var log = LogIDList()

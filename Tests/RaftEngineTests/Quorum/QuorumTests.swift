@@ -1,4 +1,5 @@
 import RaftEngine
+import TestPace
 import Testing
 
 @Suite("Quorums")
@@ -44,7 +45,7 @@ struct QuorumTests {
   func uniformValue() throws {
     for voters in Self.configurations {
       let membership = try membership(voters, learners: [1, 2, 3, 4, 5])
-      for assignment in 0..<1024 {
+      for assignment in (0..<1024).sampled(oneIn: 7) {
         try Self.requireAgreement(membership, assignment)
       }
     }

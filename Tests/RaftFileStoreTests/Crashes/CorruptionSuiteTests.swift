@@ -61,7 +61,7 @@ struct CorruptionSuiteTests {
           locations.append(
             (Int(generator.next(below: UInt64(bytes.count))), Int(generator.next(below: 8))))
         }
-        for (offset, bit) in locations {
+        for (offset, bit) in CrashScale.sample(locations, oneIn: 4) {
           let copy = disk.copy()
           try copy.flip(bit: bit, at: offset, in: path)
           count += 1

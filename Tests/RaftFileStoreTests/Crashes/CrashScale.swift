@@ -1,4 +1,5 @@
 import RaftPlatform
+import TestPace
 
 /// How much of the crash suite is run: some of it with all tests, the whole by `make crash-suite`.
 enum CrashScale {
@@ -11,6 +12,11 @@ enum CrashScale {
   /// The first number or the second.
   static func count(part: Int, whole: Int) -> Int {
     self.current == .whole ? whole : part
+  }
+
+  /// All of these cases for the whole suite or at full depth, and otherwise a sample.
+  static func sample<Case>(_ cases: some Sequence<Case>, oneIn count: Int) -> [Case] {
+    self.current == .whole ? Array(cases) : cases.sampled(oneIn: count)
   }
 
   /// Reports how many cases a test has judged; `make crash-suite` adds them up.

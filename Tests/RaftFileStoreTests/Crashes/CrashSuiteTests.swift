@@ -22,6 +22,11 @@ struct CrashSuiteTests {
     }
   }()
 
+  /// Each scenario, and each kind of allocation.
+  private static let sample =
+    CrashScale.current == .whole
+    ? Self.runs : TestDepth.cases(Self.runs, sample: [0, 3, 4].map { Self.runs[$0] })
+
   /// What a crash at this operation may leave; all manners, or some in turns.
   private static func modes(_ operation: Int) -> [CrashMode] {
     let seed = UInt64(operation)
@@ -34,15 +39,15 @@ struct CrashSuiteTests {
 
   @Test(
     "What was reported is there after a crash before each operation, and nothing that was not begun",
-    arguments: Self.runs)
+    arguments: Self.sample)
   func crashes(_ run: CrashRun) async throws {
     var judge = CrashChecker(run)
     let times = try await run.live()
     #expect(times.map(\.operation) == Array(1...times.count))
     #expect(times.last?.acknowledged == run.lastReported)
-    for time in times {
-      let isWanted = CrashScale.current == .whole || time.operation % 3 == 0
-      for mode in isWanted ? Self.modes(time.operation) : [] {
+    let wanted = times.filter { CrashScale.current == .whole || $0.operation % 3 == 0 }
+    for time in CrashScale.sample(wanted, oneIn: 11) {
+      for mode in Self.modes(time.operation) {
         try await judge.expect(time, after: mode)
       }
     }
@@ -51,12 +56,12 @@ struct CrashSuiteTests {
 
   @Test(
     "A start that crashes itself, before each of its operations, harms nothing",
-    arguments: Self.runs)
+    arguments: Self.sample)
   func crashesOfStarts(_ run: CrashRun) async throws {
     var judge = CrashChecker(run)
     let times = try await run.live()
     let step = CrashScale.count(part: 29, whole: 6)
-    for index in stride(from: 0, to: times.count, by: step) {
+    for index in CrashScale.sample(stride(from: 0, to: times.count, by: step), oneIn: 11) {
       let seed = UInt64(index)
       for mode in [CrashMode.sectors(seed: seed), .prefix(seed: seed)] {
         try await judge.expectStarts(times[index], after: mode)
@@ -67,11 +72,12 @@ struct CrashSuiteTests {
 
   @Test(
     "What was reported is there after a failure of each operation, with the power on or off",
-    arguments: Self.runs)
+    arguments: Self.sample)
   func failures(_ run: CrashRun) async throws {
     var judge = CrashChecker(run)
     let count = try await run.countOperations()
-    for operation in stride(from: 1, through: count, by: CrashScale.count(part: 11, whole: 1)) {
+    let operations = stride(from: 1, through: count, by: CrashScale.count(part: 11, whole: 1))
+    for operation in CrashScale.sample(operations, oneIn: 11) {
       for fault in FileFault.allCases {
         let end = try await run.live(failingAt: operation, with: fault)
         for mode in [CrashMode.dropUnsynced, .keepAll] {

@@ -35,7 +35,8 @@ struct ReadFaultTests {
       let whole = left.copy()
       let model = try await Self.contents(run, whole)
       let step = CrashScale.count(part: 7, whole: 1)
-      for read in stride(from: 1, through: whole.readCount - left.readCount, by: step) {
+      let reads = stride(from: 1, through: whole.readCount - left.readCount, by: step)
+      for read in CrashScale.sample(reads, oneIn: 3) {
         let disk = left.copy()
         disk.fail(read: left.readCount + read, with: fault)
         count += 1

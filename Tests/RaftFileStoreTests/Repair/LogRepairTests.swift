@@ -29,7 +29,7 @@ struct LogRepairTests {
         .map { (path, header.offset + $0) }
     }
     CrashScale.report(positions.count, of: "repaired bytes")
-    for (number, (path, offset)) in positions.enumerated() {
+    for (number, (path, offset)) in CrashScale.sample(positions.enumerated(), oneIn: 5) {
       for isRunning in isWhole ? [false, true] : [number % 3 == 0] {
         let copy = disk.copy()
         if !isRunning { try copy.change(offset..<(offset + 1), in: path) }
@@ -260,7 +260,7 @@ struct LogRepairTests {
     let copies = Copies()
     _ = try await attempt { $0.observeOperations(copies.take) }
     #expect(copies.all.count >= 2)
-    for (number, before) in copies.all {
+    for (number, before) in copies.all.sampled(oneIn: 7) {
       let failed = try await attempt { $0.fail(operation: number, with: .ioError) }
       let remains: [(SimulatedFileSystem, CrashMode)] = [
         (before.copy(), .dropUnsynced), (before.copy(), .sectors(seed: UInt64(number))),
@@ -385,7 +385,7 @@ struct LogRepairTests {
     // It loads only groups that are not corrupt, and allows no repairs.
     let error = await #expect(throws: StorageError.self) { try await SharedRun(on: disk.copy()) }
     #expect(error?.kind == .corrupted)
-    for (number, copy) in copies.all {
+    for (number, copy) in copies.all.sampled(oneIn: 7) {
       copy.crash(number % 2 == 0 ? .keepAll : .sectors(seed: UInt64(number)))
       for path in try copy.segments() { try copy.removeParity(of: path) }
       let run = try await RepairRun(copy, isShared: true)

@@ -55,7 +55,7 @@ struct ParityTests {
     #expect(try disk.segments().count > 1)
     for left in [disk, cut] {
       for path in try Self.files(in: OpenStore.directory, on: left) {
-        for block in try Self.blocks(of: path, on: left) {
+        for block in try Self.blocks(of: path, on: left).sampled(oneIn: 5) {
           let copy = left.copy()
           try loss.apply(toBlock: block, of: path, on: copy)
           let run = try await RepairRun(copy, isShared: isShared, segmentSize: 13_000)
@@ -173,7 +173,7 @@ struct ParityTests {
     let crashes = copies.all + [(disk.operationCount + 1, disk.copy())]
     await open.store.close()
     var (restoredCount, rejectedCount) = (0, 0)
-    for (operation, left) in crashes {
+    for (operation, left) in crashes.sampled(oneIn: 5) {
       let count = try #require(acknowledged.last { $0.operation < operation }).count
       left.crash(operation % 2 == 0 ? .dropUnsynced : .sectors(seed: UInt64(operation)))
       let intact = try await OpenStore.open(left.copy()).readAndClose()

@@ -148,7 +148,7 @@ final class SharedRun: Sendable {
     let oldest = Int(try disk.names(in: "\(Self.directory)/log")[0].prefix(20)) ?? 0
     disk.crash(.keepAll)
     let all = remains.withLock { $0 }
-    for (number, (copy, possible)) in zip(seed..., all) {
+    for (number, (copy, possible)) in CrashScale.sample(zip(seed..., all), oneIn: 17) {
       let modes: [CrashMode] = [
         .dropUnsynced, .keepAll, .torn(seed: number), .sectors(seed: number), .prefix(seed: number),
       ]

@@ -47,7 +47,9 @@ struct SharedSpaceTests {
 
   // MARK: Removed groups
 
-  @Test("No file has bytes of a removed group, wherever a crash comes", arguments: 0...4)
+  @Test(
+    "No file has bytes of a removed group, wherever a crash comes",
+    arguments: TestDepth.cases(Array(0...4), sample: [0, 3]))
   func erasure(laterWrites: Int) async throws {
     // lni/dragonboat#50
     let run = try await self.open(sizeMax: 8192)
@@ -72,7 +74,7 @@ struct SharedSpaceTests {
     for _ in 0..<60 where try !self.files(with: secret).isEmpty { try await run.store.probe() }
     #expect(try self.files(with: secret) == [])
     await run.store.close()
-    for (number, copy) in zip(UInt64(0)..., remains.withLock { $0 }) {
+    for (number, copy) in zip(UInt64(0)..., remains.withLock { $0 }).sampled(oneIn: 13) {
       let modes: [CrashMode] = [.dropUnsynced, .keepAll, .torn(seed: number)]
       copy.crash(modes[Int(number % 3)])
       let found = try await self.open(copy)

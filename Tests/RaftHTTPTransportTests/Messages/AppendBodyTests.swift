@@ -1,6 +1,7 @@
 import Raft
 import RaftStoreTesting
 import TestNetwork
+import TestPace
 import Testing
 
 @testable import RaftHTTPTransport
@@ -169,7 +170,7 @@ struct AppendBodyTests {
     }
   }
 
-  @Test("What is written at random is read back", arguments: 0..<200)
+  @Test("What is written at random is read back", arguments: 0..<TestDepth.count(200, sample: 40))
   func roundTrip(seed: UInt64) throws {
     var values = RandomVocabulary(seed: seed, forJSON: true)
     let request = values.appendRequest()

@@ -189,7 +189,7 @@ struct HandlerTests {
       let contact = Contact(cluster: Self.cluster, sender: 2, receiver: 3)
       var values = RandomVocabulary(seed: 1, forJSON: true)
       var statuses: [HTTPStatus: Int] = [:]
-      for round in 0..<3000 {
+      for round in 0..<TestDepth.count(3000, sample: 600) {
         let (route, body) = try Self.message(round, &values)
         let corrupt = Self.corrupt(body, &values)
         let response = await handler.respond(
@@ -202,7 +202,7 @@ struct HandlerTests {
         statuses[response.status, default: 0] += 1
       }
       #expect(Set(statuses.keys) == [.badRequest, .misdirectedRequest], "\(statuses)")
-      #expect(statuses.values.allSatisfy { $0 > 20 }, "\(statuses)")
+      #expect(statuses.values.allSatisfy { $0 > TestDepth.count(20, sample: 4) }, "\(statuses)")
       #expect(node.metrics.failure == nil)
     }
   }

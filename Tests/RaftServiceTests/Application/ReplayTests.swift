@@ -157,7 +157,7 @@ struct ReplayTests {
       var orders: Set<[Character?]> = []
       for id in cluster.ids {
         #expect(try await cluster[id].read { $0.count } == 1)
-        #expect(try cluster[id].forwarding.application?.read(\.version) == version)
+        #expect(try cluster[id].forwarding.application?.read(\.version.rawValue) == version)
         orders.insert(try await cluster[id].events(after: .start).take(9).map(\.event.first))
       }
       #expect(orders.count == 1 || version == 5)

@@ -2,6 +2,7 @@ import RaftCluster
 import RaftCommandLine
 import RaftFiles
 import RaftTesting
+import TestPace
 import TestServers
 import Testing
 
@@ -70,7 +71,9 @@ struct SkippingTests {
     }
   }
 
-  @Test("After more kills the servers wait for a skip, and without one go on", arguments: [3, 40])
+  @Test(
+    "After more kills the servers wait for a skip, and without one go on",
+    arguments: TestDepth.cases([3, 40], sample: [3]))
   func manyKills(count: Int) async throws {
     for skips in [true, false] {
       try await Self.run(kills: count) { cluster, index in

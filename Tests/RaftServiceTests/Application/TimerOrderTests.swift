@@ -1,4 +1,5 @@
 import RaftTesting
+import TestPace
 import Testing
 
 @testable import RaftCluster
@@ -17,7 +18,7 @@ struct TimerOrderTests {
 
   @Test(
     "After downtime, also those that overdue timers set, and while a server stays down",
-    arguments: [1, 100, 600], [2, 3])
+    arguments: TestDepth.cases([1, 100, 600], sample: [1, 100]), [2, 3])
   func downtime(others: Int, returning: Int) async throws {
     try await TestCluster.run(State()) { cluster in
       try await cluster.leader.write(Self.plan(others: others))
@@ -28,7 +29,8 @@ struct TimerOrderTests {
       let times = try await cluster.follower.read { $0.times }
       #expect(times.count == others + 9 && times == times.sorted())
       // A few timers do not end the rollback.
-      #expect(try cluster[1].forwarding.application?.read(\.version) == (others == 1 ? 5 : 6))
+      #expect(
+        try cluster[1].forwarding.application?.read(\.version.rawValue) == (others == 1 ? 5 : 6))
     }
   }
 
@@ -49,7 +51,7 @@ struct TimerOrderTests {
       try await start()
       try await cluster.advance(by: .seconds(20))
       #expect(try await cluster[1].read { $0.times.count } == 509)
-      #expect(try cluster[1].forwarding.application?.read(\.version) == 5)
+      #expect(try cluster[1].forwarding.application?.read(\.version.rawValue) == 5)
     }
   }
 

@@ -1,6 +1,7 @@
 import Foundation
 import Raft
 import RaftStoreTesting
+import TestPace
 import Testing
 
 @Suite("The coder agrees with Foundation's JSON coders")
@@ -48,7 +49,7 @@ struct FoundationComparisonTests {
 
   @Test("Random values come back equal in both, and equal ones have the same canonical bytes")
   func values() throws {
-    for seed in 0..<300 as Range<UInt64> {
+    for seed in 0..<TestDepth.count(300, sample: 60) as Range<UInt64> {
       var random = SeededGenerator(seed: seed)
       let sample = Sample(&random, depth: 3)
       let json = try JSONDecoder().decode(Sample.self, from: JSONEncoder().encode(sample))
@@ -106,7 +107,7 @@ struct FoundationComparisonTests {
 
   @Test("Containers that are filled in any order, with repeated keys, hold the same in both")
   func containers() throws {
-    for seed in 0..<200 {
+    for seed in 0..<TestDepth.count(200, sample: 40) {
       let script = Script(seed: UInt64(seed), steps: seed % 50)
       let json = try JSONDecoder().decode(Tree.self, from: JSONEncoder().encode(script))
       #expect(

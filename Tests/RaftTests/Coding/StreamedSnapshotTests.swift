@@ -2,6 +2,7 @@ import Foundation
 import Raft
 import RaftConcurrency
 import RaftMemoryStore
+import TestPace
 import Testing
 
 @Suite("Codable snapshots are written and read in pieces", .timeLimit(.minutes(5)))
@@ -206,7 +207,7 @@ struct StreamedSnapshotTests {
 
   @Test("Random states have the bytes of the releases at any size of pieces, and are restored")
   func randomStates() async throws {
-    for seed in 0..<40 as Range<UInt64> {
+    for seed in 0..<TestDepth.count(40, sample: 6) as Range<UInt64> {
       var state = seed
       let sample = Sample(&state, depth: 3)
       let whole = try CodingFixture.bytes(sample)

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("A power cut of the whole cluster", .longRun)
 struct PowerCutTests {
-  @Test("Nothing acknowledged is lost when all nodes lose power during a load, for 200 seeds")
+  @Test("Nothing acknowledged is lost when all nodes lose power during a load")
   func allNodes() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       var next: UInt64 = 0
@@ -17,7 +17,7 @@ struct PowerCutTests {
         next += 1
       }
       while try await group.next() != nil {
-        guard next < 200 else { continue }
+        guard next < TestDepth.count(200, sample: 8) else { continue }
         group.addTask { [seed = next] in try await PowerCut(seed: seed).run() }
         next += 1
       }

@@ -105,7 +105,7 @@ struct RecoveryCrashTests {
     #expect(try await Self.isAlone(whole))
     let operations = (base.operationCount + 1)...whole.operationCount
     #expect(operations.count > 3)
-    for operation in operations {
+    for operation in operations.sampled(oneIn: 7) {
       for mode in [CrashMode.dropUnsynced, .keepAll] {
         let disk = base.copy()
         disk.crashBefore(operation: operation)

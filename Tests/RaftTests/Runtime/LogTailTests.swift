@@ -1,12 +1,13 @@
+import TestPace
 import Testing
 
 @testable import Raft
 
 @Suite("The end of the log in memory")
 struct LogTailTests {
-  @Test("It does what a plain list does, for 300 seeds", arguments: [0, 100, 200] as [UInt64])
+  @Test("It does what a plain list does", arguments: [0, 100, 200] as [UInt64])
   func twin(seed: UInt64) {
-    for seed in seed..<(seed + 100) {
+    for seed in seed..<(seed + TestDepth.count(100, sample: 5)) {
       var twin = TailTwin(seed: seed)
       for _ in 0..<200 { twin.step() }
     }
