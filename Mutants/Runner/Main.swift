@@ -1,4 +1,5 @@
 import Glibc
+import RaftConcurrency
 import RaftEngine
 import RaftFaultRun
 import RaftSimulator
@@ -70,7 +71,10 @@ enum Main {
     @Sendable func violation(in seed: UInt64, _ mutant: Int) async -> String? {
       Mutation.active = mutant
       alarm(600)
-      do { try await FaultRun(seed: seed).run { _ in } } catch { return "\(error)" }
+      let (run, steps) = (FaultRun(seed: seed), Guarded(""))
+      do { try await run.run { line in steps.withLock { $0 += "\n  \(line)" } } } catch {
+        return "\(error)\n  \(run)\(steps.withLock { $0 })"
+      }
       return nil
     }
     Task.detached {

@@ -54,9 +54,16 @@ struct OperatorTests {
 
   @Test("A command with several addresses passes over a server that is down")
   func severalAddresses() async throws {
-    try await Self.with(servers: 3) { servers, addresses, directory in
-      await servers[0].shutdown()
-      let report = try await Self.run("backup", "\(directory)/b", addresses.joined(separator: ","))
+    try await LoopbackCluster<RaftServer<Sum>>.run(addresses: 3) { cluster in
+      _ = try await cluster.startAll {
+        try await RaftServer(Sum(), at: $0, in: $1, peers: cluster.addresses) {
+          ($0.allowsOperators, $0.logger) = (true, cluster.logger)
+        }
+      }
+      // After `shutdown()` alone, its port may still be open.
+      try await cluster.stop(0)
+      let report = try await Self.run(
+        "backup", "\(cluster.directory)/b", cluster.addresses.joined(separator: ","))
       #expect(report.code == .done, "\(report)")
     }
   }

@@ -79,8 +79,8 @@ struct ServerUnderTest: Sendable {
           if outdated.contains(id) { options.configuration.machineVersionMax = 1 }
           options.configuration.role = witnesses.contains(id) ? .witness : .replica
           options.configuration.heartbeatInterval = .milliseconds(100).scaled
-          options.configuration.electionTimeoutMin = .generous
-          options.configuration.electionTimeoutMax = .generous * 2
+          options.configuration.electionTimeoutMin = .seconds(30)
+          options.configuration.electionTimeoutMax = .seconds(60)
           options.configuration.readTimeout = .generous
           options.configuration.appendTimeout = .generous
           configure(&options)

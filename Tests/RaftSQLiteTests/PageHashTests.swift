@@ -129,7 +129,7 @@ struct PageHashTests {
       }
       former = content
     }
-    #expect(findings > 20)
+    #expect(findings > TestDepth.count(20, sample: 6))
   }
 
   @Test(

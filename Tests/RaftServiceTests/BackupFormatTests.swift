@@ -181,7 +181,7 @@ struct BackupFormatTests {
   @Test("A transfer repeats its last piece, skips none, and expires", .timeLimit(.minutes(5)))
   func transfers() async throws {
     let source = try await Self.source([1, 2, 3])
-    let transfers = BackupTransfers()
+    let transfers = BackupTransfers(idleTimeout: .seconds(3600))
     let id = try transfers.begin(until: .init()) { source }
     try await LoopbackSite.until { try await transfers.read(id, at: 0) != .pending }
     guard case .piece(let head, _) = try await transfers.read(id, at: 0) else {

@@ -1,4 +1,6 @@
 import RaftConcurrency
+import RaftFiles
+import RaftMemoryStore
 import RaftTCPTransport
 import TestPace
 import Testing
@@ -135,7 +137,11 @@ struct FormationTests {
   @Test("A server that is being rebuilt starts no cluster with empty peers")
   func rebuilding() async throws {
     try await TestCluster.stage(Entries()) { cluster in
-      for id in 1...3 { try await cluster.start(id) { $0.isRebuilding = id == 3 } }
+      let disk = SimulatedFileSystem()
+      try disk.createDirectoryDurably("/data")
+      try disk.replaceFile(at: "/data/rebuilding", with: [])
+      cluster.install(disk, at: 3)
+      for id in 1...3 { try await cluster.start(id) }
       try await cluster.expect(1, isNotReady: "no peer has a copy")
       try await cluster.abandon()
     }

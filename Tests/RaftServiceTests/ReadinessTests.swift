@@ -173,13 +173,17 @@ struct ReadinessTests {
       try await Self.fill(hosts, with: 7)
       try await hosts.stop(2, losingDisk: true)
       try await hosts.start(2)
-      // The replicas vote before their leaders have told the directory.
-      for name in Self.names {
-        let node = try await hosts[2].group(name).node
+      // An empty replica first applies memberships in which its predecessor votes.
+      func waitForVote(of node: RaftNode<some StateMachine>) async {
         _ = await node.watch(\.server).contains {
-          $0.committedMembership.membership?.isVoter(2) == true
+          guard let membership = $0.committedMembership.membership else { return false }
+          return membership.configurations == [[1, 2, 3]]
+            && membership.incarnation(of: 2) == node.identity?.incarnation
         }
       }
+      await waitForVote(of: try hosts[2].registry.node)
+      // The replicas vote before their leaders have told the directory.
+      for name in Self.names { await waitForVote(of: try await hosts[2].group(name).node) }
       try await hosts.stop(3, losingDisk: true)
       try await hosts.start(3)
       try await Self.expectReady(hosts[3], with: [7])

@@ -22,7 +22,7 @@ struct FaultRunTests {
     "Servers and hosts keep their promises, in memory and on SQLite",
     arguments: [(false, false), (true, false), (false, true), (true, true)].sampled(oneIn: 4))
   func promises(hosts: Bool, sqlite: Bool) async {
-    let load: Features = [.keys, .locks, .timers, .effects, .subscribers, .clients, .refusals]
+    let load: Features = [.keys, .locks, .timers, .effects, .subscribers, .clients, .rejections]
     await Self.run(
       [.powerCutInWrite, .pause, .backup],
       with: load + (hosts ? [.hosts] : []) + (sqlite ? [.sqlite, .failingTimers] : []))

@@ -72,8 +72,8 @@ struct ForeignTLSTests {
     var configuration = Configuration()
     configuration.heartbeatInterval = .milliseconds(500).scaled
     // The founder leads at once, and stays the leader however long the processes take.
-    configuration.electionTimeoutMin = .generous
-    configuration.electionTimeoutMax = .generous * 2
+    configuration.electionTimeoutMin = .seconds(30)
+    configuration.electionTimeoutMax = .seconds(60)
     configuration.appendTimeout = .generous
     var nodes: [RaftNode<Sum>] = []
     var members: [Member] = []

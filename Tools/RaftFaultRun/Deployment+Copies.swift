@@ -107,7 +107,7 @@ extension Deployment {
       if self.plan.uses(.hosts) {
         try self.cluster.disk(copy).renameDirectory("\(root)/\(number)", to: "\(root)/\(copy)")
       }
-      // A copy may refuse to start.
+      // A copy may fail to start.
       try? await self.machines.start(copy, as: number)
     }
     try await self.outlast(copies: copies)

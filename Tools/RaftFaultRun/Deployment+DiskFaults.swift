@@ -62,7 +62,7 @@ extension Deployment {
       ? (SystemFileSystem(), "\(self.cluster.directory)/\(number)/state.sqlite")
       : (self.cluster.disk(number), "\(self.machines.directories(of: number).last ?? "")/IDENTITY")
     try files.remove(path)
-    self.machines.damage[number, default: []].formUnion(isReal ? [.files, .database] : [.files])
+    self.machines.losses[number, default: []].formUnion(isReal ? [.files, .database] : [.files])
     self.machines.recovering.insert(number)
     try await self.wait(within: .seconds(5)) {
       // The store writes its identity file anew with each segment.
@@ -75,7 +75,7 @@ extension Deployment {
   func deleteSetAsideData() throws {
     for number in self.machines.all {
       for path in try self.machines.setAsidePaths(of: number) {
-        guard self.machines.damage[number]?.contains(.files) == true else {
+        guard self.machines.losses[number]?.contains(.files) == true else {
           throw Violation("needless rebuild: server \(number) has made \(path)")
         }
         self.report("server \(number) was rebuilt")
@@ -118,10 +118,10 @@ extension Deployment {
     let isReal = !SystemFileSystem().lacks(fault.path)
     let isBlock = ![.truncation, .removal].contains(fault.kind)
     let hasParity = fault.path.hasSuffix(".log") || fault.path.hasSuffix(".snapshot")
-    let damage: Set<Machines<Server>.Damage> =
+    let losses: Set<Machines<Server>.Loss> =
       isReal
       ? (isBlock ? [.database] : [.database, .files]) : [isBlock && hasParity ? .block : .files]
-    self.machines.damage[number, default: []].formUnion(damage)
+    self.machines.losses[number, default: []].formUnion(losses)
     self.machines.recovering.insert(number)
     // A running server may have removed the file meanwhile.
     guard (try? fault.apply(to: isReal ? SystemFileSystem() : disk)) != nil, !isReal else { return }

@@ -94,7 +94,7 @@ extension Deployment {
     for number in machines.all where number != self.plan.witness {
       ends[number] = try? await self.withRecovery(of: number) { $0.lastLogID }
     }
-    let intact = machines.all.filter { machines.damage[$0, default: []].isEmpty }
+    let intact = machines.all.filter { machines.losses[$0, default: []].isEmpty }
     guard ends.count == machines.all.count(where: { $0 != self.plan.witness }),
       let survivor = intact.first(where: { ends[$0] == ends.values.max() })
     else { return self.report("the longest log may be corrupt, so all servers start again") }

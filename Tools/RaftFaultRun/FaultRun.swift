@@ -12,7 +12,7 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   /// What the application and its operator use.
   enum Feature: CaseIterable {
     case hosts, sqlite, keys, locks, timers, effects, subscribers, clients, autopilot, latency
-    case changedBuilds, hangingHandlers, balancer, refusals, largeOperations, failingTimers
+    case changedBuilds, hangingHandlers, balancer, rejections, largeOperations, failingTimers
     /// The last of the first servers is a witness.
     case witness
     /// The cluster begins with one or two voters.
@@ -25,7 +25,7 @@ package struct FaultRun: Sendable, CustomStringConvertible {
       switch self {
       case .witness: 1
       case .changedBuilds, .hangingHandlers, .balancer, .largeOperations, .growth: 2
-      case .hosts, .sqlite, .refusals, .failingTimers, .currentPeers: 3
+      case .hosts, .sqlite, .rejections, .failingTimers, .currentPeers: 3
       case .keys, .locks, .timers, .effects, .subscribers, .clients, .autopilot, .latency: 4
       }
     }

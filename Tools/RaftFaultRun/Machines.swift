@@ -12,11 +12,11 @@ final class Machines<Server: DeployedServer> {
     let disk: SimulatedFileSystem
     /// By their paths within the server's directory.
     let files: [String: [UInt8]]
-    let damage: Set<Damage>
+    let losses: Set<Loss>
   }
 
   /// What a server may have lost; it may find that out much later.
-  enum Damage {
+  enum Loss {
     /// One block of a log or snapshot, which it restores.
     case block
     /// It stops, and its next start replaces the database.
@@ -38,7 +38,7 @@ final class Machines<Server: DeployedServer> {
   var recovering: Set<Int> = []
   /// The pairs of servers between which at least one direction is cut.
   var cutLinks: Set<Set<Int>> = []
-  var damage: [Int: Set<Damage>] = [:]
+  var losses: [Int: Set<Loss>] = [:]
   /// Whether a start lists all present servers as its peers.
   var listsCurrentPeers: Bool
   var backupToRestore: String?
@@ -176,7 +176,7 @@ final class Machines<Server: DeployedServer> {
     self.impaired.insert(number)
   }
 
-  /// Throws if a server has ended by itself, unless the manual says that it does so after its damage.
+  /// Throws if a server has ended by itself, unless the manual says that it does so after its loss.
   func checkExit(of number: Int) throws {
     // The run has cut the power of a halted disk.
     guard let error = self.cluster.failure(of: number), try !self.cluster.disk(number).isHalted,
@@ -189,7 +189,7 @@ final class Machines<Server: DeployedServer> {
     var cause = error as? StorageError
     if case NodeFailure.storage(let stored) = error { cause = stored }
     guard let cause, cause.kind == .corrupted else { return false }
-    return self.damage[number]?.contains(cause.isOfDatabase ? .database : .files) == true
+    return self.losses[number]?.contains(cause.isOfDatabase ? .database : .files) == true
   }
 
   /// Mends network and disks, and starts the servers that are down; a wrong clock stays.
@@ -206,7 +206,7 @@ final class Machines<Server: DeployedServer> {
     }
     // A corrupt server waits for the others within its start.
     let (corrupt, running) = (
-      self.all.filter { self.damage[$0]?.contains(.files) == true }, self.running
+      self.all.filter { self.losses[$0]?.contains(.files) == true }, self.running
     )
     for number in self.all.filter({ !corrupt.contains($0) }) + corrupt
     where !running.contains(number) {
@@ -254,7 +254,7 @@ final class Machines<Server: DeployedServer> {
 
   func erase(_ number: Int) throws {
     try self.cluster.erase(number)
-    self.damage[number] = nil
+    self.losses[number] = nil
     self.recovering.insert(number)
   }
 
@@ -264,13 +264,13 @@ final class Machines<Server: DeployedServer> {
       disk: self.cluster.disk(number).copy(),
       files: self.files(of: number).reduce(into: [:]) {
         $0[String($1.dropFirst(root.count))] = try? SystemFileSystem().readFile(at: $1)
-      }, damage: self.damage[number] ?? [])
+      }, losses: self.losses[number] ?? [])
   }
 
   func install(_ image: Image, at number: Int) throws {
     try self.erase(number)
     self.cluster.install(image.disk, at: number)
-    self.damage[number] = image.damage
+    self.losses[number] = image.losses
     for (name, bytes) in image.files {
       let path = "\(try self.cluster.directory)/\(number)\(name)"
       try SystemFileSystem().createDirectory(FilePath.parent(of: path))

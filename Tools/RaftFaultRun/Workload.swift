@@ -92,7 +92,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
       }
       if draws(.timers, oneIn: 2) { entry.kind = .set }
       if draws(.changedBuilds, oneIn: 3) { entry.isUnsteady = true }
-      if draws(.refusals, oneIn: 8) { entry.isRefused = true }
+      if draws(.rejections, oneIn: 8) { entry.isRejected = true }
       if draws(.failingTimers, oneIn: 8) { entry.outage = 1500 }
       if draws(.largeOperations, oneIn: 3) {
         entry.padding = String(repeating: "\(entry.write % 10)", count: 40_000)
@@ -134,7 +134,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
     }
     do {
       let number = try Machine.number(in: await send(Machine.command(entry)))
-      if entry.isRefused == true {
+      if entry.isRejected == true {
         self.fail("error lost: write \(entry.write) has thrown, but is #\(number)")
       } else if case .acknowledged(let first) = former, first != number {
         self.fail("key ignored: write \(entry.write) is both #\(first) and #\(number)")
@@ -147,13 +147,13 @@ final class Workload<Machine: JournalMachine>: Sendable {
         )
       }
       return number
-    } catch is Refusal where entry.isRefused == true {
+    } catch is Rejection where entry.isRejected == true {
       self.history.withLock { $0.writes[entry.write] = .rejected }
     } catch let error as ClusterError where self.mayFail(entry, with: error) {
       guard former ?? .rejected == .rejected else { return nil }
       self.history.withLock {
         $0.writes[entry.write] =
-          error.mayHaveTakenEffect && entry.isRefused != true ? .inDoubt : .rejected
+          error.mayHaveTakenEffect && entry.isRejected != true ? .inDoubt : .rejected
       }
     } catch {
       self.fail("false error: write \(entry.write): \(error)")

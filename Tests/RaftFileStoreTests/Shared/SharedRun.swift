@@ -125,7 +125,9 @@ final class SharedRun: Sendable {
   /// Group 1 stops early, so its records are copied again and again. Group 4 is removed and created anew.
   ///
   /// - Returns: The number of crashes, and of the oldest segment at the end.
-  static func crashEverywhere(seed: UInt64) async throws -> (crashes: Int, oldest: Int) {
+  static func crashEverywhere(seed: UInt64, choose: ([Int]) -> [Int] = { $0 }) async throws -> (
+    crashes: Int, oldest: Int
+  ) {
     let disk = SimulatedFileSystem(journal: .nothing)
     let run = try await SharedRun(on: disk)
     let remains = Guarded<[(SimulatedFileSystem, Possible)]>([])
@@ -148,7 +150,9 @@ final class SharedRun: Sendable {
     let oldest = Int(try disk.names(in: "\(Self.directory)/log")[0].prefix(20)) ?? 0
     disk.crash(.keepAll)
     let all = remains.withLock { $0 }
-    for (number, (copy, possible)) in CrashScale.sample(zip(seed..., all), oneIn: 17) {
+    for (number, (copy, possible)) in choose(Array(all.indices)).map({
+      (seed + UInt64($0), all[$0])
+    }) {
       let modes: [CrashMode] = [
         .dropUnsynced, .keepAll, .torn(seed: number), .sectors(seed: number), .prefix(seed: number),
       ]

@@ -42,7 +42,9 @@ struct SharedStoreTests {
 
   @Test("A crash before any operation loses nothing, also while records are copied")
   func crashes() async throws {
-    let (crashes, oldest) = try await SharedRun.crashEverywhere(seed: 1)
+    let (crashes, oldest) = try await SharedRun.crashEverywhere(seed: 1) {
+      CrashScale.sample($0, oneIn: 17)
+    }
     #expect(crashes > 200 && oldest > 8)
   }
 

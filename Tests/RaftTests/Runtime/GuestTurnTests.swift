@@ -69,8 +69,8 @@ struct GuestTurnTests {
     let network = InProcessNetwork()
     // Threads that have to wait, for a sanitizer say, must not cost the leadership.
     var configuration = TestCluster.steady
-    configuration.electionTimeoutMin = .generous
-    configuration.electionTimeoutMax = .generous * 2
+    configuration.electionTimeoutMin = .seconds(30)
+    configuration.electionTimeoutMax = .seconds(60)
     configuration.snapshotAfter = nil
     let clock = PausableClock()
     let machines = (0..<count).map { _ in Tracked(clock: clock) }

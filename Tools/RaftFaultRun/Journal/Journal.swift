@@ -32,8 +32,8 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   var outage = 0
   /// The time of a timer, until it is applied.
   var due: Timestamp?
-  /// Whether the operation throws its ``Refusal``, after it has asked for all that it otherwise would.
-  var isRefused: Bool?
+  /// Whether the operation throws its ``Rejection``, after it has asked for all that it otherwise would.
+  var isRejected: Bool?
   /// Makes the operation large, with its pages and its record; the entry does not keep it.
   var padding: String?
 
@@ -50,7 +50,7 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   ) -> Self where Application.Event == Self, Application.Effect == Self {
     var entry = self
     (entry.number, entry.time) = (number, Int64(step.now.nanoseconds))
-    (entry.isUnsteady, entry.due, entry.isRefused, entry.padding) = (nil, nil, nil, nil)
+    (entry.isUnsteady, entry.due, entry.isRejected, entry.padding) = (nil, nil, nil, nil)
     var extra = Self(kind: .fire, write: 0, timer: 0)
     if self.isUnsteady == true, Bool.random() {
       step.schedule(operation(extra), at: step.now + .seconds(1 << 30))
@@ -72,7 +72,7 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
 }
 
 /// The declared error of an operation whose entry asks for it.
-struct Refusal: Error, Codable {}
+struct Rejection: Error, Codable {}
 
 /// A machine that keeps every entry and rejects no other, so that it shows whatever was applied twice.
 package protocol JournalMachine: StateMachine, RaftApplication
@@ -98,10 +98,10 @@ package struct Journal: ReplicatedState, JournalMachine {
 
     var requiredVersion: Int { self.entry.version }
 
-    func apply(to journal: inout Journal, in step: Step<Journal>) throws(Refusal) -> Int {
+    func apply(to journal: inout Journal, in step: Step<Journal>) throws(Rejection) -> Int {
       let number = journal.entries.count + 1
       let new = self.entry.applied(as: number, in: step, operation: Self.init(entry:))
-      guard self.entry.isRefused != true else { throw Refusal() }
+      guard self.entry.isRejected != true else { throw Rejection() }
       journal.entries.append(new)
       return number
     }
@@ -161,7 +161,7 @@ package enum SQLiteJournal: SQLiteApplication {
   package typealias Effect = JournalEntry
 
   struct Append: SQLiteOperation {
-    typealias Failure = Refusal
+    typealias Failure = Rejection
     struct Outage: Error {}
 
     let entry: JournalEntry
@@ -189,7 +189,7 @@ package enum SQLiteJournal: SQLiteApplication {
       if let text = self.entry.padding {
         try database.execute("INSERT INTO padding VALUES (\(text))")
       }
-      guard self.entry.isRefused != true else { throw Refusal() }
+      guard self.entry.isRejected != true else { throw Rejection() }
       return number
     }
   }
