@@ -53,19 +53,18 @@ struct OwnMachineTests {
       func run(_ scenario: Scenario) -> SimulationReport {
         OwnMachineTests.run(scenario) { _ in Ledger(.makesMoney) }
       }
-      // Shrinking tries only the next seeds, and these need not meet the bug on a single node.
-      let smallest = Seeds.first(with: "the bug, shrunk to one node") { seed -> Violation? in
+      // No fault is needed to count wrongly. But shrinking tries only the next seeds, and in these
+      // a fault or a second node may be what leads the clients to the bug.
+      _ = Seeds.first(with: "the bug, shrunk to one node without faults") { seed -> Violation? in
         let scenario = Scenario(seed: seed, of: .nodes, profile: .elections, steps: 3000)
         guard let violation = run(scenario).violation else { return nil }
         let smallest = Shrinking(violation, attempts: 3, run: run).smallest()
-        return smallest.scenario.nodeCount == 1 ? smallest : nil
+        #expect(smallest.property == .invariant)
+        let again = run(smallest.scenario)
+        #expect(again.violation == smallest)
+        return smallest.scenario.nodeCount == 1 && again.coverage.faultCounts.isEmpty
+          ? smallest : nil
       }
-      guard let smallest else { return }
-      #expect(smallest.property == .invariant)
-      let again = run(smallest.scenario)
-      #expect(again.violation == smallest)
-      // No fault is needed to count wrongly.
-      #expect(again.coverage.faultCounts.isEmpty)
     }
   }
 
