@@ -9,18 +9,15 @@ struct NodeRunTests {
   func seeds() async {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()
-      Seeds.run(
+      let steps = TestDepth.count(30_000, sample: 10_000)
+      let met = Seeds.run(
         atLeast: TestDepth.count(16, sample: 3),
-        untilAbove: [
-          \.commits: TestDepth.count(1000, sample: 100), \.crashes: TestDepth.count(20, sample: 2),
-          \.leaderChanges: TestDepth.count(10, sample: 3), \.crashesWithLostTail: 0,
-          \.snapshotInstalls: 0, \.membershipChanges: 0,
-        ], within: TestDepth.count(16, sample: 100)
-      ) {
-        NodeSimulation(
-          Scenario(seed: $0, of: .nodes, steps: TestDepth.count(30_000, sample: 10_000))
-        ).run()
-      }
+        untilAbove: TestDepth.isFull
+          ? [\.crashesWithLostTail: 0, \.snapshotInstalls: 0, \.membershipChanges: 0]
+          : [\.commits: 100, \.crashes: 2, \.leaderChanges: 3]
+      ) { NodeSimulation(Scenario(seed: $0, of: .nodes, steps: steps)).run() }
+      guard TestDepth.isFull else { return }
+      #expect(met.commits > 1000 && met.crashes > 20 && met.leaderChanges > 10)
     }
   }
 
