@@ -77,10 +77,16 @@ struct IncomingSnapshotsTests {
       return try await self.receiver.install(request)
     }
     let whole = Self.piece(at: 0, [1, 2, 3, 4, 5, 6])
-    try await withThrowingTaskGroup(of: PieceResponse.self) { group in
-      for _ in 0..<3 { group.addTask { try await incoming.take(whole, Sample.contact) } }
-      release.continuation.yield()
-      for try await response in group { #expect(response == .done(Self.response)) }
+    // One thread starts the tasks in order, since a first piece after the end begins another snapshot.
+    let thread = try ThreadPool(named: "pieces", threadsMax: 1)
+    try await withThrowingDiscardingTaskGroup { group in
+      for _ in 0..<3 {
+        group.addTask(executorPreference: thread) {
+          let response = try await incoming.take(whole, Sample.contact)
+          #expect(response == .done(Self.response))
+        }
+      }
+      group.addTask(executorPreference: thread) { release.continuation.yield() }
     }
     #expect(self.receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
   }
