@@ -9,7 +9,7 @@ extension Deployment {
   /// How late a timer may then fire, with its effect.
   private static var timerDelay: Duration { .seconds(5) }
 
-  /// Keeps the faults as they are. If they leave a healthy majority, each call must succeed at once.
+  /// Keeps the faults as they are; if they leave a healthy majority, each call must succeed at once.
   func requireAvailability() async throws {
     guard self.healthyMajority(of: self.loads[0].group) != nil else { return }
     await self.beginRequests(for: Self.settlingTime)

@@ -92,6 +92,7 @@ extension Deployment {
     do { try await self.cluster[number].writeBackup(to: path) } catch {
       throw Violation("not healthy: a backup fails: \(error)")
     }
+    for load in self.loads { load.state.withLock { $0.mayMeetCopy = true } }
     try await self.machines.start(copy, as: 1, peers: [copy], restoring: path)
     try await self.machines.cutPowerOfAll()
     try await self.outlast(copies: [copy])

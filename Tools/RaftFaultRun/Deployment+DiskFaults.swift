@@ -11,9 +11,12 @@ extension Deployment {
     await self.beginRequests(for: random.time(upTo: 2000))
     let isRunning = random.happens(oneIn: 2)
     if !isRunning { try await self.machines.cutPower(of: number) }
-    // Only these two kinds are sure to need a rebuild.
-    let kinds = random.happens(oneIn: 2) ? [.truncation, .removal] : DiskFault.Kind.allCases
-    let fault = try DiskFault(of: kinds, among: self.files(of: number), formerly: former, &random)
+    // Few other faults than a lost file or end of the log need a rebuild.
+    let losesLog = random.happens(oneIn: 2)
+    let fault = try DiskFault(
+      of: losesLog ? [.truncation, .removal] : DiskFault.Kind.allCases,
+      among: self.files(of: number).filter { !losesLog || $0.key.hasSuffix(".log") },
+      formerly: former, &random)
     // A mapped file that shrinks would end this whole process.
     if !isRunning || fault?.kind != .truncation || fault?.path.hasSuffix("-shm") != true {
       try self.inject(fault, at: number)
@@ -22,7 +25,7 @@ extension Deployment {
       await self.beginRequests(for: random.time(upTo: 3000))
       try await self.machines.cutPower(of: number)
     }
-    if random.happens(oneIn: 3) { try await self.startWithoutMajority(number) }
+    if random.happens(oneIn: 2) { try await self.startWithoutMajority(number) }
     if random.happens(oneIn: 2) { try await self.cutPowerInStart(of: number, &random) }
     try await self.awaitHealth()
   }

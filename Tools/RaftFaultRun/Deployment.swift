@@ -96,10 +96,7 @@ final class Deployment<Server: DeployedServer> {
     if self.plan.uses(.growth) { try await self.found() }
     try await self.form()
     for (load, access) in zip(self.loads, self.accesses) {
-      let host = try self.cluster[1] as? RaftHost<Server.Machine>
-      if try await host?.createGroup(load.group) == false {
-        try await host?.moveGroup(load.group, to: [1, 2, 3])
-      }
+      try await (self.cluster[1] as? RaftHost<Server.Machine>)?.createGroup(load.group)
       try await self.requireWrite(load, access)
       load.state.withLock { $0.isWriting = true }
       self.requests.append(self.cluster.task { await load.run(access) })
@@ -131,7 +128,7 @@ final class Deployment<Server: DeployedServer> {
     if let backup = self.backup.withLock({ $0 }) { try await self.restore(backup, of: journals) }
   }
 
-  /// Begins with one or two voters, and keeps an image of the first.
+  /// Begins with one or two voters, keeps an image of the first, and grows to three.
   private func found() async throws {
     let founders = Array(1...Int(self.plan.seed % 2) + 1)
     self.report("the servers \(founders) begin")
@@ -146,6 +143,14 @@ final class Deployment<Server: DeployedServer> {
     try await self.cluster.stop(1)
     self.foundersImage = try self.machines.image(of: 1)
     try await self.machines.start(1, peers: founders)
+    for number in founders.count + 1...3 {
+      try await self.machines.start(number, peers: Array(1...self.plan.serverCount))
+    }
+    for load in self.loads {
+      guard let host = try self.cluster[1] as? RaftHost<Server.Machine> else { break }
+      try await self.wait { host.servers.count == 3 ? nil : "not healthy: the hosts do not join" }
+      try await host.moveGroup(load.group, to: [1, 2, 3])
+    }
   }
 
   private func form() async throws {

@@ -92,7 +92,13 @@ final class Machines<Server: DeployedServer> {
     let balancer = Balancer(
       base: transport, clock: clock, random: .init(.init(seed: self.random.next()))
     ) {
-      [cluster] in cluster.ids.map { cluster.address(Int($0.rawValue)) }
+      [cluster, network] in
+      // Its health check finds a process that hangs.
+      let (all, pauses) = (
+        cluster.ids.map { cluster.address(Int($0.rawValue)) }, network.withLock { $0.pauses }
+      )
+      let responsive = all.filter { pauses[$0] == nil }
+      return responsive.isEmpty ? all : responsive
     }
     return RaftClient(
       ofAnyMachineAt: [Balancer.address], group: group, over: balancer, clock: clock)

@@ -20,6 +20,8 @@ final class Workload<Machine: JournalMachine>: Sendable {
     /// The last acknowledged write with a key.
     var keyed: (entry: JournalEntry, number: Int)?
     var mayMeetFullDisk = false
+    /// A client says so if only a copy of its cluster responds.
+    var mayMeetCopy = false
     /// The cluster's time can follow a slow clock for a while, and then jump ahead.
     var mayMeetTimeJump = false
     /// The addresses of the servers whose jobs run under the lock and are not cancelled, by their tokens.
@@ -98,6 +100,8 @@ final class Workload<Machine: JournalMachine>: Sendable {
         entry.padding = String(repeating: "\(entry.write % 10)", count: 40_000)
       }
       (entry.timer, entry.repeats) = (random.draw(1...20), random.pick([0, 0, 3]))
+      // The loss of a timer would not show if a later write replaced it.
+      if entry.outage > 0 { entry.timer = 20 + entry.write }
       entry.delay = entry.repeats > 0 ? random.draw(1...1000) : random.draw(0...4000)
       return entry
     }
@@ -162,8 +166,12 @@ final class Workload<Machine: JournalMachine>: Sendable {
   }
 
   /// Whether a fault can explain the error; `Deployment.requireAvailability()` checks that there is one.
-  private static func mayPass(_ error: ClusterError) -> Bool {
-    error.kind == .unavailable || error.kind == .misdirected
+  private func mayPass(_ error: ClusterError) -> Bool {
+    error.kind == .unavailable || error.kind == .misdirected || self.isFromCopy(error)
+  }
+
+  private func isFromCopy(_ error: ClusterError) -> Bool {
+    self.state.withLock { $0.mayMeetCopy } && error.message.contains("belongs to another cluster")
   }
 
   private func mayFail(_ entry: JournalEntry, with error: ClusterError) -> Bool {
@@ -171,7 +179,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
     case .outcomeUnknown: true
     case .lockLost: entry.token > 0
     case .storageFull: self.state.withLock { $0.mayMeetFullDisk }
-    default: Self.mayPass(error)
+    default: self.mayPass(error)
     }
   }
 
@@ -191,9 +199,11 @@ final class Workload<Machine: JournalMachine>: Sendable {
         $0.reads.formUnion(entries)
         $0.highestSeen = max($0.highestSeen, last.number)
       }
-    } catch let error as ClusterError where Self.mayPass(error) {
+    } catch let error as ClusterError where self.mayPass(error) {
       // A client goes on to other servers for ten seconds.
-      guard isOfClient, access.clock.now() < start + .seconds(9), !Task.isCancelled else { return }
+      guard isOfClient, !self.isFromCopy(error), access.clock.now() < start + .seconds(9),
+        !Task.isCancelled
+      else { return }
       self.fail("query given up: \(error)")
     } catch {
       if !Task.isCancelled { self.fail("false error: a read: \(error)") }
@@ -221,7 +231,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
         }
       } catch let error as ClusterError where error.kind == .eventsLost {
         position = nil
-      } catch let error as ClusterError where Self.mayPass(error) {
+      } catch let error as ClusterError where self.mayPass(error) {
         await access.clock.sleep(for: .milliseconds(300))
       } catch {
         return self.fail("false error: subscriber \(subscriber): \(error)")
