@@ -270,6 +270,9 @@ struct CatchUpTests {
     #expect([note(committed: 19, at: 2), note(committed: 29, at: 3)] == [10, 10])
     #expect([note(committed: 39, at: 4.5), note(committed: 49, at: 5.5)] == [10, 30])
     #expect(note(committed: 99, at: 8) == 100)
+    // What was due before a time without a leader shows nothing about the time after it.
+    #expect(note(committed: 99, at: 20, isInformed: false) == nil)
+    #expect(note(committed: 499, at: 20.5) == 500)
     #expect(!catchUp.hasCaughtUp)
   }
 }

@@ -6,7 +6,9 @@ struct CatchUp {
   /// The length of a period in nanoseconds.
   static let period: Int64 = 2_500_000_000
 
-  /// A current member has all entries before this index; `nil` until a leader has committed one.
+  /// A current member has all entries before this index.
+  ///
+  /// After a start, or a time without a leader, it is `nil` until the next leader has committed one.
   private(set) var dueIndex: LogIndex?
   /// Whether this node's machine has been current at some time since the start.
   private(set) var hasCaughtUp = false
@@ -24,6 +26,7 @@ struct CatchUp {
   mutating func note(committed: LogIndex?, applied: LogID?, contactEnd: Instant?, at now: Instant) {
     if self.contactEnd <= now { self.next = nil }
     self.contactEnd = contactEnd ?? now
+    if now < self.contactEnd, self.next == nil { self.dueIndex = nil }
     if now < self.contactEnd, let committed, self.next?.at ?? now <= now {
       // A message may name the highest possible index.
       let end = min(committed, LogIndex(.max - 1)).next
