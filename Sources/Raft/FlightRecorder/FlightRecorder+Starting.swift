@@ -27,30 +27,26 @@ extension FlightMapping {
   /// A group's recording, oldest record first, without a step that has not ended and without
   /// records that are replaced meanwhile.
   func bytes(of group: UInt64 = 0) -> [UInt8] {
-    var slots: [(sequence: UInt64, slot: Int)] = []
-    for slot in 0..<self.capacity {
-      let sequence = self.word(at: self.index(ofSlot: slot))
-      if sequence > 0 { slots.append((sequence, slot)) }
-    }
-    slots.sort { $0.sequence < $1.sequence }
-    var records: [UInt64] = []
-    records.reserveCapacity(slots.count * FlightLayout.recordWords)
-    var count = 0
-    for (sequence, slot) in slots {
+    func sequence(in slot: Int) -> UInt64 { self.word(at: self.index(ofSlot: slot)) }
+    // The writer may overtake a scan, so only the second one surely finds all up to the first's newest.
+    let newest = (0..<self.capacity).lazy.map(sequence).max() ?? 0
+    let slots = (0..<self.capacity).map { (sequence: sequence(in: $0), slot: $0) }
+      .filter { $0.sequence > 0 && $0.sequence <= newest }
+    // From the newest to the oldest, so that those which are replaced meanwhile leave no gap.
+    var copies: [[UInt64]] = []
+    for (sequence, slot) in slots.sorted(by: >) {
       let words = self.words(
         from: self.index(ofSlot: slot), count: FlightLayout.recordWords)
       guard words[FlightLayout.Record.sequence] == sequence,
         words[FlightLayout.Record.kind] >> FlightLayout.Record.groupShift == group,
-        let record = FlightRecord(words[...]),
-        record.state != nil || sequence != slots.last?.sequence
+        let record = FlightRecord(words[...]), record.state != nil || sequence != newest
       else { continue }
-      records += words
-      count += 1
+      copies.append(words)
     }
     var page = self.words(from: 0, count: FlightLayout.headerWords)
     if let header = try? FlightHeader(page[...]) {
       let own = FlightHeader(
-        capacity: max(count, 1), node: header.node, incarnation: header.incarnation,
+        capacity: max(copies.count, 1), node: header.node, incarnation: header.incarnation,
         startInstant: header.startInstant, startTime: header.startTime)
       for copy in FlightLayout.Header.copies {
         for (index, word) in own.words.prefix(FlightLayout.Header.cluster).enumerated() {
@@ -58,7 +54,7 @@ extension FlightMapping {
         }
       }
     }
-    let all = page + records
+    let all = page + copies.reversed().joined()
     return all.withUnsafeBytes { Array($0) }
   }
 }

@@ -35,9 +35,12 @@ struct NodeRecordingTests {
         #expect(recording.entries.allSatisfy { $0.record.state != nil })
       }
       await load.value
-      // The last write returns before the core is notified that it is applied.
-      try await solo.turn()
-      let recording = try FlightRecording(try node.flightRecording())
+      // The node may take further steps after the last write has returned, which replace old records.
+      var recording = try FlightRecording(try node.flightRecording())
+      for _ in 0..<100 where recording.entries.count < 300 {
+        try await solo.turn()
+        recording = try FlightRecording(try node.flightRecording())
+      }
       #expect(recording.entries.count == 300)
       #expect(recording.entries.last?.record.state?.role == .leader)
     }
