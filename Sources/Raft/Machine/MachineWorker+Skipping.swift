@@ -187,7 +187,7 @@ extension MachineWorker {
   /// The entry that this replica has applied although the membership skips it.
   func wronglyApplied(before membership: Membership) -> LogIndex? {
     let decided = membership.skippedEntries.filter(\.value).keys
-    guard !decided.isEmpty else { return nil }
+    guard !decided.isEmpty, !(self.machine is WitnessMachine) else { return nil }
     return self.stops.withLock { stops in
       decided.filter { $0 >= stops.first && !stops.skipped.contains($0) }.min()
     }
@@ -196,6 +196,8 @@ extension MachineWorker {
 
 extension EngineDriver {
   func noteSkippedEntries() {
+    // A witness runs no operation, and is not asked about a skip.
+    guard self.core.configuration.role == .replica else { return }
     let listed = self.engine.effective?.skippedEntries ?? [:]
     guard listed != self.core.worker.stops.withLock(\.listed) else { return }
     self.core.worker.changeStops { $0.listed = listed }

@@ -92,24 +92,26 @@ struct SkippingTests {
 
   /// Writes "a", "bad" and "c", and lets all servers start after two crashes in the second.
   private static func run(
-    appliedBy: Int? = nil, _ body: @escaping @Sendable (Cluster, LogIndex) async throws -> Void
+    appliedBy: Int? = nil, replicas: Int = 3,
+    _ body: @escaping @Sendable (Cluster, LogIndex) async throws -> Void
   ) async throws {
     let root = try TemporaryDirectory(prefix: "raft-markers-")
     defer { root.remove() }
     try await TestCluster.run(Store()) {
       $1.configuration.applyMarker = "\(root.path)/\($0)"
+      if $0.rawValue > replicas, replicas < 3 { $1.configuration.role = .witness }
     } body: { cluster in
       try await cluster[1].write(Store.Count())
       let index = try await cluster.leader.node.metrics.lastLogID.nextIndex
       try await cluster[1].write(Store.Count(), key: "bad")
       try await cluster[1].write(Store.Order(name: "c"))
-      for id in cluster.ids { try await cluster.crash(id) }
-      for id in 1...3 {
+      for id in cluster.ids.prefix(replicas) { try await cluster.crash(id) }
+      for id in 1...replicas {
         try Self.crashTwice(in: index, at: "\(root.path)/\(id)", wasApplied: id == appliedBy)
         try await cluster.start(id)
       }
       try await cluster.wait {
-        try (1...3).allSatisfy { try cluster[$0].problemKinds == [.paused] }
+        try (1...replicas).allSatisfy { try cluster[$0].problemKinds == [.paused] }
       }
       try await body(cluster, index)
     }
@@ -145,6 +147,17 @@ struct SkippingTests {
       for id in cluster.ids {
         #expect(try await cluster[id].read { $0.count == 1 && $0.orders == ["c"] })
       }
+    }
+  }
+
+  @Test("A witness, which has passed the entry, stays in service after the skip")
+  func witness() async throws {
+    try await Self.run(replicas: 2) { cluster, index in
+      try await cluster.wait { try cluster[3].node.metrics.applied.nextIndex > index }
+      try await cluster[2].replica.administration.skip(index, within: .seconds(20))
+      try await cluster[1].write(Store.Count())
+      try await cluster.advance(by: .seconds(10))
+      #expect(try await cluster[3].readiness.passes)
     }
   }
 
