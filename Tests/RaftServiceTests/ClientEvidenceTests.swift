@@ -63,6 +63,24 @@ private final class PausingClock: ExecutingClock {
 
 @Suite("A client takes neither silence nor its own clock as evidence")
 struct ClientEvidenceTests {
+  @Test("A witness speaks neither for replicas that are down, nor for a balancer")
+  func witness() async throws {
+    try await TestCluster.stage(Entries()) { cluster in
+      cluster.isCheckedAtEnd = false
+      for id in 1...3 {
+        try await cluster.start(id) { if id == 3 { $0.configuration.role = .witness } }
+      }
+      try await cluster[1].write(1)
+      let first = Guarded([cluster.address(3)])
+      let balancer = Network(in: cluster) { _, _, send throws(TransportError) in
+        try await send(first.withLock { $0.popLast() } ?? cluster.address(1))
+      }
+      try await RaftClient<Entries>(["balancer:1"], over: balancer, clock: cluster.clock).write(2)
+      for id in 1...2 { try await cluster.stop(id) }
+      await expectError(.unavailable) { try await cluster.client().write(3) }
+    }
+  }
+
   // MARK: Copies
 
   @Test(
@@ -85,7 +103,7 @@ struct ClientEvidenceTests {
         ($0.peers, $0.restore, $0.clusterName) = ([other], path, names.1)
       }
       for id in 1...servers { try await cluster.stop(id) }
-      await #expect(throws: ClusterError.self) { try await client.write(2, within: .seconds(30)) }
+      await expectError(.unavailable) { try await client.write(2, within: .seconds(30)) }
       for id in 1...servers { try await cluster.start(id) { $0.clusterName = names.0 } }
       try await client.write(3)
       #expect(try await cluster[1].read { $0.numbers } == [1, 3])

@@ -24,8 +24,8 @@ extension ClientRouter {
     let deadline: Deadline
     var window = RetryWindow()
     var rejection: ClusterError?
-    var lastResponse: ClusterError?
-    var lastSilence: ClusterError?
+    private var lastResponse: ClusterError?
+    private var lastSilence: ClusterError?
     var lastDoubt: ClusterError?
     private var attemptLimit = ClientRouter.firstLimit
 
@@ -48,7 +48,10 @@ extension ClientRouter {
     mutating func note(_ failure: Failure, after time: Duration) {
       switch failure.cause {
       case .silence: self.lastSilence = failure.error
-      case .rejection: self.rejection = failure.error
+      case .rejection:
+        if failure.error.cause != .witness || self.rejection == nil {
+          self.rejection = failure.error
+        }
       case .transient:
         // The last attempt has hardly any time, and must not hide why the others failed.
         let isLate = failure.error.cause == .tooLate
@@ -64,6 +67,19 @@ extension ClientRouter {
       let most: Duration =
         if case .read(.events) = self.job { .seconds(16) } else { ClientRequest.limitMax }
       self.attemptLimit = min(self.attemptLimit * 2, most)
+    }
+
+    /// The error at the deadline.
+    var timeout: ClusterError {
+      let last = self.lastResponse ?? self.rejection ?? self.lastSilence
+      let text = last?.message.trimmingPrefix("timeout: ") ?? "no time is left"
+      // These servers do not speak for the silent ones, which may well take the request.
+      if let silence = self.lastSilence, last?.cause == .witness || last?.cause == .otherCluster {
+        let reason = silence.message.trimmingPrefix("timeout: ")
+        return ClusterError(.unavailable, "timeout: \(reason); \(text)")
+      }
+      let kind = last?.kind == .misdirected ? .unavailable : last?.kind ?? .unavailable
+      return ClusterError(kind, "timeout: \(text)")
     }
 
     /// The error for the caller, which accounts for the earlier attempts.
@@ -118,6 +134,6 @@ extension ClusterError {
   static let otherCluster = ClusterError(
     .unsupported,
     "the server belongs to another cluster than the first that this client reached: correct the "
-      + "peers, or create a new client if that cluster was replaced"
-  )
+      + "peers, or create a new client if that cluster was replaced",
+    cause: .otherCluster)
 }

@@ -135,7 +135,9 @@ final class ClientRouter: Sendable {
         continue
       }
       // During an upgrade or a change of options, the servers that would accept may just be down.
-      if let rejection = request.rejection, !failures.values.contains(.transient),
+      // A witness may be one of several servers behind a balancer.
+      if let rejection = request.rejection, rejection.cause != .witness,
+        !failures.values.contains(.transient),
         self.servers.withLock({ $0.cluster?.seesRestore != true }),
         failures.values.count(where: { $0 == .rejection })
           > failures.values.count(where: { $0 == .silence || $0 == .noRoute })
@@ -180,11 +182,7 @@ final class ClientRouter: Sendable {
       throw request.explained(ClusterError(.unavailable, reason))
     }
     guard request.deadline.isOver else { return }
-    let last = request.lastResponse ?? request.rejection ?? request.lastSilence
-    let kind = last?.kind == .misdirected ? .unavailable : last?.kind ?? .unavailable
-    throw request.explained(
-      ClusterError(
-        kind, "timeout: \(last?.message.trimmingPrefix("timeout: ") ?? "no time is left")"))
+    throw request.explained(request.timeout)
   }
 
   // MARK: One attempt

@@ -12,7 +12,7 @@ extension RaftServer {
     async throws(ClusterError) -> ClientGreeting
   {
     guard self.node.configuration.role == .replica else {
-      throw ClusterError(.unsupported, "a witness serves no clients")
+      throw ClusterError(.unsupported, "a witness serves no clients", cause: .witness)
     }
     // Only a node that has started knows whether its machine can have keys.
     try await self.node.waitForStart()
