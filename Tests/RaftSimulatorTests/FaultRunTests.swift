@@ -9,13 +9,20 @@ struct FaultRunTests {
   private typealias Features = [FaultRun.Feature]
 
   /// Runs these steps on three servers; the seed decides only their details.
-  private static func run(_ steps: [FaultStep], with features: Features) async {
+  ///
+  /// - Returns: What the run has reported.
+  @discardableResult
+  private static func run(
+    _ steps: [FaultStep], with features: Features, checkingEachStep: Bool = false
+  ) async -> String {
     var run = FaultRun(seed: 1)
     (run.serverCount, run.steps, run.features) = (3, steps, features)
+    run.checksEachStep = checkingEachStep
     let lines = Guarded("\(run)\n")
     do { try await run.run { line in lines.withLock { $0 += line + "\n" } } } catch {
       Issue.record(error, "\(lines.withLock { $0 })")
     }
+    return lines.withLock { $0 }
   }
 
   @Test(
@@ -26,6 +33,16 @@ struct FaultRunTests {
     await Self.run(
       [.powerCutInWrite, .pause, .backup],
       with: load + (hosts ? [.hosts] : []) + (sqlite ? [.sqlite, .failingTimers] : []))
+  }
+
+  @Test(
+    "Two servers serve while the third is faulty",
+    arguments: TestDepth.cases(
+      [FaultStep.isolation, .pause, .fullDisk, .hangingDisk], sample: [.isolation]))
+  func availability(step: FaultStep) async {
+    let report = await Self.run([step], with: [.effects], checkingEachStep: true)
+    #expect(
+      [[1, 2], [1, 3], [2, 3]].contains { report.contains("the servers \($0) must serve") })
   }
 
   @Test("Writes go on while hosts raise the version right after their restarts")

@@ -8,11 +8,15 @@ extension Deployment {
   private static var settlingTime: Duration { .seconds(10) }
   /// How late a timer may then fire, with its effect.
   private static var timerDelay: Duration { .seconds(5) }
+  /// How long a lock may stay without a working holder: its lease, a waiter's notice, and a whole job.
+  private static var jobDelay: Duration { .seconds(20) }
 
   /// Keeps the faults as they are; if they leave a healthy majority, each call must succeed at once.
   func requireAvailability() async throws {
     guard self.healthyMajority(of: self.loads[0].group) != nil else { return }
     await self.beginRequests(for: Self.settlingTime)
+    if self.plan.uses(.balancer) { await self.probeServers() }
+    defer { self.machines.unready.withLock { $0 = [] } }
     for (load, access) in zip(self.loads, self.accesses) {
       guard let servers = self.healthyMajority(of: load.group) else { continue }
       self.report("the servers \(servers) must serve\(load.group.isEmpty ? "" : " \(load.group)")")
@@ -34,18 +38,36 @@ extension Deployment {
     }
   }
 
+  /// Does what a balancer's health check has done by now; until then, clients meet the faulty servers.
+  private func probeServers() async {
+    let pauses = self.machines.network.withLock { $0.pauses }
+    var unready = Set(self.machines.all)
+    for number in self.machines.running where pauses[self.cluster.address(number)] == nil {
+      if (try? await self.cluster[number].readiness.passes) == true { unready.remove(number) }
+    }
+    self.machines.unready.withLock { [unready] in $0 = unready }
+  }
+
   /// Writes and reads at a server.
   private func call(_ load: Load, at number: Int) async throws {
     let replica = try await self.cluster[number].replica(of: load.group)
-    let position = try await load.requireWrite(load.plainEntry()) { try await replica.write($0) }
+    let entry = load.largeEntry()
+    let position = try await load.requireWrite(entry) {
+      try await replica.write($0, key: self.plan.uses(.keys) ? "\(entry.write)" : nil)
+    }
     _ = try await Server.Machine.entries(position...position, at: replica)
   }
 
-  /// Sets a timer by a client, and waits until that has fired and its effect has run.
+  /// Sets a timer by a client, and waits for its event, its firing and its effect.
   private func call(_ load: Load, _ access: Load.Access) async throws {
     var entry = load.plainEntry()
     (entry.kind, entry.delay) = (.set, 300)
+    let start = try await access.client.eventPosition()
     let position = try await load.requireWrite(entry) { try await access.client.write($0) }
+    do throws {
+      for try await (event, _) in access.client.events(after: start, within: .seconds(10))
+      where event.number >= position { break }
+    } catch let error as ClusterError where error.kind == .eventsLost {}
     try await self.wait(within: Self.timerDelay) {
       let later = try await Server.Machine.entries(
         position...Int.max, by: access.client, .linearizable)
@@ -55,22 +77,36 @@ extension Deployment {
       let hasRun = load.history.withLock { $0.effects.contains { $0.hasSuffix(" \(fired)") } }
       return hasRun || !self.plan.uses(.effects) ? nil : "the effect of \(fired) does not run"
     }
+    try await self.requireJob(load, access)
+  }
+
+  /// Waits for a new write under the lock.
+  func requireJob(_ load: Load, _ access: Load.Access) async throws {
+    guard self.plan.uses(.locks), load === self.loads[0] else { return }
+    let seen = load.history.withLock { $0.highestSeen }
+    try await self.wait(within: Self.jobDelay) {
+      try await Server.Machine.entries(seen + 1...Int.max, by: access.client, .linearizable)
+        .contains { $0.token > 0 } ? nil : "lock stuck: nobody writes under it"
+    }
   }
 
   /// Servers without a fault that reach each other, if they are a majority of the group and the registry.
   ///
-  /// A witness does not count, since it cannot stand in for a replica that lags.
+  /// A witness counts only beside a leader, since it cannot stand in for a replica that lags.
   private func healthyMajority(of group: String) -> [Int]? {
     let machines = self.machines
     guard !machines.network.withLock({ $0.isLossy }) else { return nil }
     let faulty = machines.impaired.union(machines.recovering).union(
       machines.wrongClock.withLock { $0.keys })
     let healthy = machines.running.filter {
-      !faulty.contains($0) && $0 != self.plan.witness && self.cluster.failure(of: $0) == nil
+      !faulty.contains($0) && self.cluster.failure(of: $0) == nil
     }
     for first in healthy {
-      let connected = healthy.reduce([first]) { all, next in
+      var connected = healthy.reduce([first]) { all, next in
         all.contains { $0 == next || machines.cutLinks.contains([$0, next]) } ? all : all + [next]
+      }
+      if !connected.contains(where: { (try? self.cluster[$0].metrics.state) == .leader }) {
+        connected.removeAll { $0 == self.plan.witness }
       }
       if self.isMajority(connected, of: group) { return connected.sorted() }
     }
@@ -81,13 +117,17 @@ extension Deployment {
   private func isMajority(_ numbers: [Int], of group: String) -> Bool {
     let servers = numbers.compactMap { try? self.cluster[$0] }
     let replicas = servers.compactMap { $0.metrics(of: group) }
-    return !replicas.isEmpty
+    // After its start, a voter may wait for listed peers that are no voters.
+    let absent = Set(1...self.lastNumber).subtracting(numbers).map { NodeID(UInt64($0)) }
+    let mayWait = servers.map(\.metrics).contains { metrics in
+      metrics.isUnconfirmed
+        && absent.contains { metrics.effectiveMembership.membership?.isVoter($0) != true }
+    }
+    return !replicas.isEmpty && !mayWait
       && (servers.map(\.metrics) + replicas).allSatisfy { metrics in
-        // After its start, a voter may wait for listed peers that are no voters.
-        !metrics.isUnconfirmed
-          && [metrics.effectiveMembership, metrics.committedMembership].allSatisfy {
-            $0.membership?.isQuorum { numbers.contains(Int($0.rawValue)) } ?? true
-          }
+        [metrics.effectiveMembership, metrics.committedMembership].allSatisfy {
+          $0.membership?.isQuorum { numbers.contains(Int($0.rawValue)) } ?? true
+        }
       }
   }
 
@@ -96,7 +136,7 @@ extension Deployment {
     func metrics(_ number: Int) -> Metrics? { try? self.cluster[number].metrics(of: group) }
     let leaders = self.machines.running.filter { metrics($0)?.state == .leader }
     return numbers.filter { number in
-      guard let own = metrics(number),
+      guard number != self.plan.witness, let own = metrics(number),
         let voters = own.effectiveMembership.membership?.configurations
       else { return false }
       return voters.allSatisfy { $0.contains(own.id) } && own.removedAt == nil

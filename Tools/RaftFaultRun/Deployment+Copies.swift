@@ -44,20 +44,29 @@ extension Deployment {
     guard let leader = try all.first(where: { try self.cluster[$0].metrics.state == .leader }),
       leader != number
     else { return try await self.rollBackDisk(of: number) }
+    let leadership = try self.cluster[leader].metrics.leadership
     let lagging = all.filter { $0 != leader && $0 != number }.prefix((all.count - 1) / 2)
     for other in lagging { self.machines.isolate(other) }
     await self.beginRequests(for: .seconds(1))
+    let confirmed = try self.cluster[leader].metrics.committed
     try await self.machines.cutPower(of: number)
     try self.install(image, at: number)
     try await self.machines.startUnlessCorrupt(number)
-    await self.beginRequests(for: .seconds(1))
-    if (try? self.cluster[number].metrics.isRolledBack) == true {
+    func own() -> Metrics? { try? self.cluster[number].metrics }
+    // The refill takes only some round trips.
+    for _ in 0..<100 where own()?.isRolledBack != true {
+      await self.cluster.clock.sleep(for: .milliseconds(10))
+    }
+    if own()?.isRolledBack == true {
       self.report("server \(number) knows that it is old, and the leader \(leader) fails")
       try await self.machines.cutPower(of: leader)
       self.cluster.network.heal()
       for _ in 0..<3 { await self.beginRequests(for: .seconds(2)) }
-    } else {
-      // The manual's remedy, since the leader may have lost its majority before it could notice.
+    } else if own()?.lastLogID.nextIndex ?? 0 < confirmed.nextIndex {
+      guard try self.cluster[leader].metrics.leadership != leadership else {
+        throw Violation("old copy: the leader \(leader) does not notice it at server \(number)")
+      }
+      // The manual's remedy, since the leader has lost its majority before it could notice.
       try await self.machines.cutPower(of: number)
       try self.machines.erase(number)
     }
@@ -92,7 +101,6 @@ extension Deployment {
     do { try await self.cluster[number].writeBackup(to: path) } catch {
       throw Violation("not healthy: a backup fails: \(error)")
     }
-    for load in self.loads { load.state.withLock { $0.mayMeetCopy = true } }
     try await self.machines.start(copy, as: 1, peers: [copy], restoring: path)
     try await self.machines.cutPowerOfAll()
     try await self.outlast(copies: [copy])

@@ -77,29 +77,40 @@ extension Deployment {
   /// Deletes the corrupt data that servers have moved aside, as an operator does when all is healthy.
   func deleteSetAsideData() throws {
     for number in self.machines.all {
-      for path in try self.machines.setAsidePaths(of: number) {
-        guard self.machines.losses[number]?.contains(.files) == true else {
-          throw Violation("needless rebuild: server \(number) has made \(path)")
-        }
-        self.report("server \(number) was rebuilt")
-        let disk = try self.cluster.disk(number)
+      let paths = try self.machines.setAsidePaths(of: number)
+      guard !paths.isEmpty else { continue }
+      // Its former losses explain nothing any more.
+      guard self.machines.losses.removeValue(forKey: number)?.contains(.files) == true else {
+        throw Violation("needless rebuild: server \(number) has made \(paths[0])")
+      }
+      self.report("server \(number) was rebuilt")
+      let disk = try self.cluster.disk(number)
+      for path in paths {
         try disk.removeAll(path)
         try disk.syncDirectory(FilePath.parent(of: path))
       }
     }
   }
 
-  /// One block of a log or snapshot on each server after a power cut, which all must restore.
+  /// One block of a log or snapshot on each server, after a kill or a power cut of all.
   func corruptAllServers(_ random: inout SeededGenerator) async throws {
     let former = try self.machines.all.map(self.files)
     await self.beginRequests(for: random.time(upTo: 2000))
-    try await self.machines.cutPowerOfAll()
+    let isKill = random.happens(oneIn: 2)
+    for number in self.machines.all {
+      try await self.machines.cutPower(of: number, isKill ? .keepAll : nil)
+    }
+    // If its parity is lost, a block that cannot be read takes a rebuild, and so a majority.
+    let unreadable = random.pick(self.machines.all)
     for (number, former) in zip(self.machines.all, former) {
       let files = try self.files(of: number).filter {
         $0.key.hasSuffix(".log") || $0.key.hasSuffix(".snapshot")
       }
-      let kinds: [DiskFault.Kind] = [.zeros, .garbage, .formerContent, .readError, .otherProgram]
-      try self.inject(DiskFault(of: kinds, among: files, formerly: former, &random), at: number)
+      let kinds: [DiskFault.Kind] =
+        [.zeros, .garbage, .formerContent, .otherProgram]
+        + (number == unreadable ? [.readError] : [])
+      let fault = DiskFault(of: kinds, among: files, formerly: former, &random)
+      try self.inject(fault, at: number, keepsNewestParity: isKill)
     }
     try await self.awaitHealth()
   }
@@ -114,16 +125,25 @@ extension Deployment {
     return files
   }
 
-  private func inject(_ fault: DiskFault?, at number: Int) throws {
+  private func inject(_ fault: DiskFault?, at number: Int, keepsNewestParity: Bool = false) throws {
     guard let fault else { return }
     self.report("server \(number): \(fault)")
     let disk = try self.cluster.disk(number)
     let isReal = !SystemFileSystem().lacks(fault.path)
     let isBlock = ![.truncation, .removal].contains(fault.kind)
-    let hasParity = fault.path.hasSuffix(".log") || fault.path.hasSuffix(".snapshot")
-    let losses: Set<Machines<Server>.Loss> =
-      isReal
-      ? (isBlock ? [.database] : [.database, .files]) : [isBlock && hasParity ? .block : .files]
+    var losses: Set<Machines<Server>.Loss> = fault.kind == .readError && !isReal ? [.sector] : []
+    if isReal {
+      losses.formUnion(isBlock ? [.database] : [.database, .files])
+    } else if fault.path.hasSuffix(".log"), isBlock, fault.kind != .readError {
+      // Without its parity, nothing shows what the end of the log has held.
+      let parent = FilePath.parent(of: fault.path)
+      let newest = try disk.names(in: parent).filter { $0.hasSuffix(".log") }.max()
+      losses.insert(keepsNewestParity || !fault.path.hasSuffix(newest ?? "") ? .block : .files)
+    } else {
+      let isRestored =
+        fault.path.hasSuffix(".snapshot") || isBlock && fault.path.hasSuffix("/IDENTITY")
+      losses.insert(isRestored ? .block : .files)
+    }
     self.machines.losses[number, default: []].formUnion(losses)
     self.machines.recovering.insert(number)
     // A running server may have removed the file meanwhile.

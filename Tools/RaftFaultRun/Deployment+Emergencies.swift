@@ -19,11 +19,18 @@ extension Deployment {
         }
       }, cutOff: { [cluster] in try? cluster.cutOff($0) })
     defer { hazard.remove() }
-    let (client, hasEnded) = (self.accesses[0].client, Promise<Void>())
+    let (load, client, hasEnded) = (self.loads[0], self.accesses[0].client, Promise<Void>())
     self.requests.append(
       self.cluster.task {
-        _ = try? await client.write(
-          Server.Machine.command(meeting: hazard.id), within: .seconds(30))
+        var entry = load.plainEntry()
+        entry.hazard = hazard.id
+        if case .kills = kind {
+          await load.write(entry) { try await client.write($0, within: .seconds(30)) }
+        } else {
+          // A server runs on after its trap, so the operation must leave nothing in any journal.
+          entry.isRejected = true
+          _ = try? await client.write(Server.Machine.command(entry), within: .seconds(30))
+        }
         hasEnded.fulfill(())
       })
     if case .trap = kind, !self.plan.uses(.sqlite) { try await self.skipWhenPaused(by: hazard) }
@@ -34,7 +41,7 @@ extension Deployment {
       if hasEnded.current == nil || self.cluster.clock.now() < lastEnd + .seconds(3) {
         return "not healthy: the operation still ends servers"
       }
-      return nil
+      return hazard.hasEndedServer ? nil : "no marker: no server has noted the operation"
     }
   }
 
@@ -90,11 +97,16 @@ extension Deployment {
       incarnations[number] = try await self.cluster[number].incarnations()
     }
     try await machines.cutPowerOfAll()
+    // The manual's first step.
+    machines.wrongClock.withLock { $0 = [:] }
     var ends: [Int: LogID] = [:]
     for number in machines.all where number != self.plan.witness {
-      ends[number] = try? await self.withRecovery(of: number) { $0.lastLogID }
+      do { ends[number] = try await self.withRecovery(of: number) { $0.lastLogID } } catch {
+        guard machines.losses[number] == nil else { continue }
+        throw Violation("recovery fails: the intact disk of server \(number): \(error)")
+      }
     }
-    let intact = machines.all.filter { machines.losses[$0, default: []].isEmpty }
+    let intact = machines.all.filter { machines.losses[$0] == nil }
     guard ends.count == machines.all.count(where: { $0 != self.plan.witness }),
       let survivor = intact.first(where: { ends[$0] == ends.values.max() })
     else { return self.report("the longest log may be corrupt, so all servers start again") }

@@ -110,7 +110,9 @@ final class Deployment<Server: DeployedServer> {
       await self.beginRequests(for: random.time(upTo: 40))
       try await self.take(step, &random)
       await self.beginRequests(for: random.time(upTo: random.pick([100, 3000, 8000])))
-      if random.happens(oneIn: 2) { try await self.requireAvailability() }
+      if random.happens(oneIn: 2) || self.plan.checksEachStep {
+        try await self.requireAvailability()
+      }
       for number in self.machines.running { try self.machines.checkExit(of: number) }
       if let error = self.loads.compactMap({ $0.history.withLock { $0.errors.first } }).first {
         throw Violation(error)
@@ -233,12 +235,9 @@ final class Deployment<Server: DeployedServer> {
     }
   }
 
-  /// Faults may have prevented both, which would leave nothing to check.
+  /// Faults may have prevented both so far.
   private func requireLockAndBackup() async throws {
-    try await self.wait {
-      let isFenced = try await self.journal(by: self.accesses[0]).contains { $0.token > 0 }
-      return isFenced || !self.plan.uses(.locks) ? nil : "not healthy: nobody writes under the lock"
-    }
+    try await self.requireJob(self.loads[0], self.accesses[0])
     guard self.plan.steps.contains(.backup), self.backup.withLock({ $0 == nil }) else { return }
     try self.backUp(at: self.machines.all[0], named: "last-backup")
     try await self.awaitHealth()

@@ -46,6 +46,8 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   let snapshotAfter: Int
   var steps: [FaultStep]
   var features: [Feature]
+  /// Whether the availability is checked after each step, and not after half of them.
+  var checksEachStep = false
 
   package init(seed: UInt64, stepCount: Int = 10) {
     var random = SeededGenerator(seed: seed)

@@ -49,6 +49,8 @@ final class Hazard: Sendable {
   /// Called by the operation, which cannot know its server.
   static func meet(_ id: UInt64) { Self.all.withLock { $0[id] }?.endCaller() }
 
+  var hasEndedServer: Bool { self.state.withLock { !$0.counts.isEmpty } }
+
   /// The servers that have ended in it since the last call.
   func takeEnded() -> [Int: Markers] {
     self.state.withLock { state in

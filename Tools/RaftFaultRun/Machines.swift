@@ -12,15 +12,17 @@ final class Machines<Server: DeployedServer> {
     let disk: SimulatedFileSystem
     /// By their paths within the server's directory.
     let files: [String: [UInt8]]
-    let losses: Set<Loss>
+    let losses: Set<Loss>?
   }
 
   /// What a server may have lost; it may find that out much later.
   enum Loss {
-    /// One block of a log or snapshot, which it restores.
+    /// A snapshot, or a block of its log or identity, which it restores.
     case block
     /// It stops, and its next start replaces the database.
     case database
+    /// A block of its device, so that a write may fail, after which it stops.
+    case sector
     /// It stops, and is rebuilt.
     case files
   }
@@ -38,6 +40,8 @@ final class Machines<Server: DeployedServer> {
   var recovering: Set<Int> = []
   /// The pairs of servers between which at least one direction is cut.
   var cutLinks: Set<Set<Int>> = []
+  /// The servers that the balancer's health check has taken out.
+  let unready = Guarded<Set<Int>>([])
   var losses: [Int: Set<Loss>] = [:]
   /// Whether a start lists all present servers as its peers.
   var listsCurrentPeers: Bool
@@ -92,13 +96,10 @@ final class Machines<Server: DeployedServer> {
     let balancer = Balancer(
       base: transport, clock: clock, random: .init(.init(seed: self.random.next()))
     ) {
-      [cluster, network] in
-      // Its health check finds a process that hangs.
-      let (all, pauses) = (
-        cluster.ids.map { cluster.address(Int($0.rawValue)) }, network.withLock { $0.pauses }
-      )
-      let responsive = all.filter { pauses[$0] == nil }
-      return responsive.isEmpty ? all : responsive
+      [cluster, unready] in
+      let (all, unready) = (cluster.ids.map { Int($0.rawValue) }, unready.withLock { $0 })
+      let ready = all.filter { !unready.contains($0) }
+      return (ready.isEmpty ? all : ready).map(cluster.address)
     }
     return RaftClient(
       ofAnyMachineAt: [Balancer.address], group: group, over: balancer, clock: clock)
@@ -146,11 +147,11 @@ final class Machines<Server: DeployedServer> {
   }
 
   /// Loses some or all of what the server has not synced, unless it is down already.
-  func cutPower(of number: Int) async throws {
+  func cutPower(of number: Int, _ mode: CrashMode? = nil) async throws {
     guard self.running.contains(number) else { return }
     try self.checkExit(of: number)
     self.resume(number)
-    try await self.cluster.crash(number, self.crashMode())
+    try await self.cluster.crash(number, mode ?? self.crashMode())
   }
 
   func cutPowerOfAll() async throws {
@@ -194,8 +195,10 @@ final class Machines<Server: DeployedServer> {
   func isExplained(_ error: any Error, at number: Int) -> Bool {
     var cause = error as? StorageError
     if case NodeFailure.storage(let stored) = error { cause = stored }
-    guard let cause, cause.kind == .corrupted else { return false }
-    return self.losses[number]?.contains(cause.isOfDatabase ? .database : .files) == true
+    guard let cause, let losses = self.losses[number] else { return false }
+    return cause.kind == .io
+      ? losses.contains(.sector)
+      : cause.kind == .corrupted && losses.contains(cause.isOfDatabase ? .database : .files)
   }
 
   /// Mends network and disks, and starts the servers that are down; a wrong clock stays.
@@ -270,7 +273,7 @@ final class Machines<Server: DeployedServer> {
       disk: self.cluster.disk(number).copy(),
       files: self.files(of: number).reduce(into: [:]) {
         $0[String($1.dropFirst(root.count))] = try? SystemFileSystem().readFile(at: $1)
-      }, losses: self.losses[number] ?? [])
+      }, losses: self.losses[number])
   }
 
   func install(_ image: Image, at number: Int) throws {

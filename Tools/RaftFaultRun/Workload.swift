@@ -20,8 +20,6 @@ final class Workload<Machine: JournalMachine>: Sendable {
     /// The last acknowledged write with a key.
     var keyed: (entry: JournalEntry, number: Int)?
     var mayMeetFullDisk = false
-    /// A client says so if only a copy of its cluster responds.
-    var mayMeetCopy = false
     /// The cluster's time can follow a slow clock for a while, and then jump ahead.
     var mayMeetTimeJump = false
     /// The addresses of the servers whose jobs run under the lock and are not cancelled, by their tokens.
@@ -86,6 +84,17 @@ final class Workload<Machine: JournalMachine>: Sendable {
     }
   }
 
+  /// The same, as large as the run's largest.
+  func largeEntry() -> JournalEntry {
+    var entry = self.plainEntry()
+    if self.plan.uses(.largeOperations) { entry.padding = Self.padding(of: entry) }
+    return entry
+  }
+
+  private static func padding(of entry: JournalEntry) -> String {
+    String(repeating: "\(entry.write % 10)", count: 40_000)
+  }
+
   func nextEntry() -> JournalEntry {
     var entry = self.plainEntry()
     return self.draw { random in
@@ -96,9 +105,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
       if draws(.changedBuilds, oneIn: 3) { entry.isUnsteady = true }
       if draws(.rejections, oneIn: 8) { entry.isRejected = true }
       if draws(.failingTimers, oneIn: 8) { entry.outage = 1500 }
-      if draws(.largeOperations, oneIn: 3) {
-        entry.padding = String(repeating: "\(entry.write % 10)", count: 40_000)
-      }
+      if draws(.largeOperations, oneIn: 3) { entry.padding = Self.padding(of: entry) }
       (entry.timer, entry.repeats) = (random.draw(1...20), random.pick([0, 0, 3]))
       // The loss of a timer would not show if a later write replaced it.
       if entry.outage > 0 { entry.timer = 20 + entry.write }
@@ -165,13 +172,9 @@ final class Workload<Machine: JournalMachine>: Sendable {
     return nil
   }
 
-  /// Whether a fault can explain the error; `Deployment.requireAvailability()` checks that there is one.
+  /// Whether faults can cause the error; `Deployment.requireAvailability()` allows none.
   private func mayPass(_ error: ClusterError) -> Bool {
-    error.kind == .unavailable || error.kind == .misdirected || self.isFromCopy(error)
-  }
-
-  private func isFromCopy(_ error: ClusterError) -> Bool {
-    self.state.withLock { $0.mayMeetCopy } && error.message.contains("belongs to another cluster")
+    error.kind == .unavailable || error.kind == .misdirected && self.plan.uses(.hosts)
   }
 
   private func mayFail(_ entry: JournalEntry, with error: ClusterError) -> Bool {
@@ -201,9 +204,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
       }
     } catch let error as ClusterError where self.mayPass(error) {
       // A client goes on to other servers for ten seconds.
-      guard isOfClient, !self.isFromCopy(error), access.clock.now() < start + .seconds(9),
-        !Task.isCancelled
-      else { return }
+      guard isOfClient, access.clock.now() < start + .seconds(9), !Task.isCancelled else { return }
       self.fail("query given up: \(error)")
     } catch {
       if !Task.isCancelled { self.fail("false error: a read: \(error)") }

@@ -36,6 +36,8 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   var isRejected: Bool?
   /// Makes the operation large, with its pages and its record; the entry does not keep it.
   var padding: String?
+  /// The ID of a ``Hazard`` that the operation meets; the entry does not keep it.
+  var hazard: UInt64?
 
   package init(kind: Kind, write: Int, timer: Int, delay: Int = 0) {
     (self.kind, self.write, self.timer, self.delay) = (kind, write, timer, delay)
@@ -49,6 +51,7 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
     operation: (Self) -> some WriteOperation<Application>
   ) -> Self where Application.Event == Self, Application.Effect == Self {
     var entry = self
+    if let hazard = entry.hazard.take() { Hazard.meet(hazard) }
     (entry.number, entry.time) = (number, Int64(step.now.nanoseconds))
     (entry.isUnsteady, entry.due, entry.isRejected, entry.padding) = (nil, nil, nil, nil)
     var extra = Self(kind: .fire, write: 0, timer: 0)
@@ -79,8 +82,6 @@ package protocol JournalMachine: StateMachine, RaftApplication
 where Event == JournalEntry, Effect == JournalEntry {
   static func make(in directory: String) -> Self
   static func command(_ entry: JournalEntry) -> Command
-  /// A command that changes nothing, and meets the ``Hazard`` with this ID.
-  static func command(meeting hazard: UInt64) -> Command
   static func number(in response: Response) throws -> Int
   static func entries(_ numbers: ClosedRange<Int>, at server: RaftServer<Self>) async throws
     -> [JournalEntry]
@@ -107,12 +108,6 @@ package struct Journal: ReplicatedState, JournalMachine {
     }
   }
 
-  struct Meet: ReplicatedOperation {
-    let hazard: UInt64
-
-    func apply(to journal: inout Journal, in step: Step<Journal>) { Hazard.meet(self.hazard) }
-  }
-
   struct Read: ReplicatedQuery {
     let numbers: ClosedRange<Int>
 
@@ -122,9 +117,7 @@ package struct Journal: ReplicatedState, JournalMachine {
   }
 
   package static let version = 2
-  package static let operations: Operations<Journal> = [
-    "append": Append.self, "meet": Meet.self, "read": Read.self,
-  ]
+  package static let operations: Operations<Journal> = ["append": Append.self, "read": Read.self]
   var entries: [JournalEntry] = []
 
   package init() {}
@@ -132,10 +125,6 @@ package struct Journal: ReplicatedState, JournalMachine {
   package static func make(in directory: String) -> Self { Self() }
   package static func command(_ entry: JournalEntry) -> AnyOperation<Self> {
     .init(Append(entry: entry))
-  }
-
-  package static func command(meeting hazard: UInt64) -> AnyOperation<Self> {
-    .init(Meet(hazard: hazard))
   }
 
   package static func number(in response: OperationResult) throws -> Int {
@@ -194,14 +183,6 @@ package enum SQLiteJournal: SQLiteApplication {
     }
   }
 
-  struct Meet: SQLiteOperation {
-    let hazard: UInt64
-
-    func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) {
-      Hazard.meet(self.hazard)
-    }
-  }
-
   struct Read: SQLiteQuery {
     typealias State = SQLiteJournal
     let first: Int, last: Int
@@ -214,9 +195,7 @@ package enum SQLiteJournal: SQLiteApplication {
   }
 
   package static let version = 2
-  package static let operations: Operations<Self> = [
-    "append": Append.self, "meet": Meet.self, "read": Read.self,
-  ]
+  package static let operations: Operations<Self> = ["append": Append.self, "read": Read.self]
 }
 
 extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
@@ -224,10 +203,6 @@ extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
 
   package static func command(_ entry: JournalEntry) -> AnyOperation<SQLiteJournal> {
     AnyOperation(SQLiteJournal.Append(entry: entry))
-  }
-
-  package static func command(meeting hazard: UInt64) -> AnyOperation<SQLiteJournal> {
-    AnyOperation(SQLiteJournal.Meet(hazard: hazard))
   }
 
   package static func number(in response: SQLiteResponse<OperationResult>) throws -> Int {
