@@ -36,7 +36,7 @@ struct TransferTests {
       try await servers[1].await(noMore: #""current_leader":1,"#, in: "/metrics")
       _ = try await client.write(.set(key: Key("k"), value: "2"))
       let gap = start.duration(to: clock.now)
-      #expect(gap < .generous / 2, "an election would have taken twice as long")
+      #expect(gap < .seconds(15), "an election would have taken twice as long")
       #expect(try await client.read(Key("k"))?.value == "2")
     }
   }

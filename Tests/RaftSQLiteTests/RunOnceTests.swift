@@ -137,7 +137,7 @@ struct RunOnceTests {
   }
 
   @Test(
-    "Random commands, with effects in flight and restarts, equal those on one plain database",
+    "Random commands, with changes in flight and restarts, equal those on one plain database",
     arguments: 1...TestDepth.count(3, sample: 1))
   func random(seed: UInt64) async throws {
     var random = SeededGenerator(seed: seed)

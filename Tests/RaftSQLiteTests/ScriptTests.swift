@@ -311,7 +311,7 @@ struct ScriptTests {
     #expect(try Self.migrate(log, [work]) == nil)
   }
 
-  @Test("The rows of a failed command are in no effect, and earlier commands keep theirs")
+  @Test("The rows of a failed command are in no change, and earlier commands keep theirs")
   func failedCommand() async throws {
     let log = try Self.log("CREATE TABLE t (x CHECK (x < 20), y); CREATE TABLE old (x);")
     try log.execute("\(numbers(22)) INSERT INTO old SELECT zeroblob(1000000) FROM n")

@@ -38,7 +38,7 @@ struct StagingTests {
   }
 
   @Test(
-    "Staged pages take effect exactly if their effect ends",
+    "Staged pages take effect exactly if their change ends",
     arguments: 1...TestDepth.count(6, sample: 1) as ClosedRange<UInt64>
   )
   func interruptions(seed: UInt64) async throws {

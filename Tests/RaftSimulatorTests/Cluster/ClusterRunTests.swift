@@ -62,7 +62,7 @@ struct ClusterRunTests {
           \.changesComputed: TestDepth.count(200, sample: 50),
           \.changesOverlapped: TestDepth.count(100, sample: 20),
           \.changesDiscarded: TestDepth.count(5, sample: 0),
-        ]
+        ], within: 18
       ) { Self.run($0, .chaos, steps: TestDepth.count(20_000, sample: 10_000), kind: .effects) }
     }
   }

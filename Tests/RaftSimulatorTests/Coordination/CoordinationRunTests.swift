@@ -29,7 +29,7 @@ struct CoordinationRunTests {
           \.changesWatched: TestDepth.count(1000, sample: 100),
           \.permitsHeld: TestDepth.count(100, sample: 10),
           \.leasesLost: TestDepth.count(10, sample: 1), \.tokensRefused: 0,
-        ], where: { !Self.isCrowded($0) }, run)
+        ], within: 24, where: { !Self.isCrowded($0) }, run)
       // A crowded run takes as long as ten others.
       if TestDepth.isFull { Seeds.run(untilAbove: [\.watchGaps: 0], where: Self.isCrowded, run) }
     }

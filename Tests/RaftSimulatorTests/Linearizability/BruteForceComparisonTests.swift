@@ -34,7 +34,7 @@ struct BruteForceComparisonTests {
         let mayInvoke = self.history.operations.count < count
         switch self.below(4) {
         case 0 where mayInvoke: self.invoke()
-        case 1, 2: self.takeChange()
+        case 1, 2: self.takeEffect()
         default: self.end()
         }
         if !mayInvoke, self.below(10) == 0 { break }
@@ -58,7 +58,7 @@ struct BruteForceComparisonTests {
       self.open.append((id, nil))
     }
 
-    private mutating func takeChange() {
+    private mutating func takeEffect() {
       guard !self.open.isEmpty else { return }
       let slot = self.below(self.open.count)
       guard self.open[slot].response == nil else { return }

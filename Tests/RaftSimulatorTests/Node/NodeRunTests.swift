@@ -28,7 +28,8 @@ struct NodeRunTests {
     await #expect(processExitsWith: .success) { [index] in
       SimulatedExecutor.install()
       let profile = Profile.all[index]
-      Seeds.run(untilAbove: [\.writesAcknowledged: 20], within: 10) { seed in
+      Seeds.run(untilAbove: [\.writesAcknowledged: 20], within: TestDepth.count(3, sample: 10)) {
+        seed in
         let scenario = Scenario(
           seed: seed, of: .nodes, profile: profile, steps: TestDepth.count(8000, sample: 3000))
         let report = NodeSimulation(scenario).run()

@@ -14,7 +14,7 @@ struct OwnMachineTests {
         untilAbove: [
           \.crashes: TestDepth.count(5, sample: 0), \.snapshotsBuilt: 5,
           \.writesAcknowledged: TestDepth.count(500, sample: 50),
-        ]
+        ], within: 18
       ) { OwnMachineTests.run($0) { _ in Ledger() } }
     }
   }

@@ -75,7 +75,7 @@ extension Help {
 
       With --groups the keys are spread over groups of three replicas, which are also moved. In the
       end all groups must be without problems, and silent. With --store sqlite they are
-      applications on SQLiteMachine, whose leaders run the SQL and log its effect.
+      applications on SQLiteMachine, whose leaders run the SQL and log its page changes.
 
       With --application, RaftClients set, replace and cancel timers at self-healing servers. Each
       write and each timer adds an entry to a journal, with an event for three subscribers and an
