@@ -28,6 +28,21 @@ struct MissingFileTests {
     }
   }
 
+  @Test("It stops to be rebuilt, also if the majority needs a server that has joined since")
+  func laterMember() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      try await cluster[1].write(1)
+      try cluster.disk(1).remove("/data/IDENTITY")
+      try await cluster.expect(1, isNotReady: "/data/IDENTITY was removed")
+      try await cluster.start(4, as: 4).waitUntilReady()
+      try await cluster[4].transferLeadership(to: 4)
+      try await cluster.wait { cluster.failure(of: 1) != nil }
+      try await cluster.crash(1, .keepAll)
+      try await cluster.start(1).waitUntilReady()
+      #expect(try await cluster[1].read { $0.numbers } == [1])
+    }
+  }
+
   @Test("Snapshots that are removed on all servers are built again")
   func snapshots() async throws {
     try await TestCluster.run(Entries()) { cluster in

@@ -23,6 +23,8 @@ struct LossWatch {
   /// If set, the server is an intact registry, which knows whether all groups work without its host.
   let isOfSharedLog: Bool
   private var since: Instant?
+  /// The leaders that the last responses have named; the server learns of no new member any more.
+  private var leaders: [String] = []
 
   init(isOfSharedLog: Bool = false) { self.isOfSharedLog = isOfSharedLog }
 
@@ -40,10 +42,14 @@ struct LossWatch {
       return mayStop ? StorageError(.corrupted, lost.message) : nil
     }
     let others = metrics.effectiveMembership.membership?.members.filter { $0.id != metrics.id }
-    let finding = await PeerSurvey(
-      of: others?.map(\.address) ?? [], as: server.member, by: server.transport
-    ).finding(in: metrics.cluster, named: options.clusterName, without: metrics.id, peers: [])
-    return finding == .majority ? StorageError(.corrupted, lost.message) : nil
+    let survey = await PeerSurvey(
+      of: (others?.map(\.address) ?? []) + self.leaders, as: server.member, by: server.transport)
+    self.leaders = survey.leaders
+    let finding = survey.finding(
+      in: metrics.cluster, named: options.clusterName, without: metrics.id, peers: [])
+    // This server has long responded to no leader, so one that is left has its majority without it.
+    if case .noMajority = finding { return nil }
+    return StorageError(.corrupted, lost.message)
   }
 }
 
