@@ -131,7 +131,8 @@ extension Deployment {
     let disk = try self.cluster.disk(number)
     let isReal = !SystemFileSystem().lacks(fault.path)
     let isBlock = ![.truncation, .removal].contains(fault.kind)
-    var losses: Set<Machines<Server>.Loss> = fault.kind == .readError && !isReal ? [.sector] : []
+    var losses: Set<Machines<Server>.Loss> = []
+    if isReal ? fault.path.hasSuffix("-shm") : fault.kind == .readError { losses.insert(.access) }
     if isReal {
       losses.formUnion(isBlock ? [.database] : [.database, .files])
     } else if fault.path.hasSuffix(".log"), isBlock, fault.kind != .readError {

@@ -21,8 +21,8 @@ final class Machines<Server: DeployedServer> {
     case block
     /// It stops, and its next start replaces the database.
     case database
-    /// A block of its device, so that a write may fail, after which it stops.
-    case sector
+    /// A sector, or SQLite's shared memory: it may stop with an I/O error, and needs only a restart.
+    case access
     /// It stops, and is rebuilt.
     case files
   }
@@ -197,7 +197,7 @@ final class Machines<Server: DeployedServer> {
     if case NodeFailure.storage(let stored) = error { cause = stored }
     guard let cause, let losses = self.losses[number] else { return false }
     return cause.kind == .io
-      ? losses.contains(.sector)
+      ? losses.contains(.access)
       : cause.kind == .corrupted && losses.contains(cause.isOfDatabase ? .database : .files)
   }
 
