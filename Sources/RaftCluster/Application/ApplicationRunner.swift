@@ -94,13 +94,16 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
     return await self.forwarding.versions.isLackedByNone(.confirmationParts)
   }
 
+  /// Returns `false` at once while another task does so, since only its offset ties a part to the others.
   func log(inParts confirmation: Confirmation, as leadership: LeaderID) async -> Bool {
+    guard let application = self.forwarding.application,
+      !application.isLoggingParts.exchange(true, ordering: .acquiring)
+    else { return false }
+    defer { application.isLoggingParts.store(false, ordering: .releasing) }
     for part in confirmation.parts(ofAtMost: self.partBytes) {
       guard await self.log(.part(part), as: leadership) else { return false }
     }
-    return self.forwarding.application?.read {
-      $0.checksOrder && $0.confirmed ?? 0 >= confirmation.through
-    } == true
+    return application.read { $0.checksOrder && $0.confirmed ?? 0 >= confirmation.through }
   }
 
   private func log(_ entry: ApplicationEntry, as leadership: LeaderID) async -> Bool {

@@ -44,6 +44,8 @@ package final class ApplicationService: Sendable {
   let recordSchedule = RecordSchedule()
   /// Whether actions wait for a ``Confirmation``.
   let isConfirming = Atomic(false)
+  /// Whether a task is logging the parts of a ``Confirmation``.
+  let isLoggingParts = Atomic(false)
   /// Set when an operator removes one, for which others may wait.
   let hasRemovedTimer = Atomic(false)
   /// Whether the version of the machine was raised, so that confirmations begin once all members read them.

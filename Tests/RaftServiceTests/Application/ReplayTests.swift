@@ -54,6 +54,31 @@ struct ReplayTests {
       : run(CancellingBuild.self, IgnoringBuild.self)
   }
 
+  @Test("The parts of long records never mix, although a shutdown logs one beside the timer task")
+  func concurrentParts() async throws {
+    try await TestCluster.run(Shop<FirstBuild>()) {
+      $1.configuration.writeBytesMax = 64 << 10
+    } body: { cluster in
+      cluster.allowMistakes()
+      let leader = try await cluster.leader
+      let (leadership, application) = try (
+        #require(leader.node.metrics.leadership), #require(leader.forwarding.application)
+      )
+      let index = leader.node.metrics.lastLogID.nextIndex
+      let tasks = [UInt8(1), 2].map { byte in
+        let effect = Action.perform(Array(repeating: byte, count: 40_000))
+        let record = Confirmation(
+          after: 0, through: index, lastNumber: 0,
+          causes: [Cause(index: index, time: .epoch, actions: [effect])])
+        return cluster.task {
+          await leader.replica.application.log(inParts: record, as: leadership)
+        }
+      }
+      for task in tasks { _ = try await cluster.wait(for: task) }
+      #expect(application.read { $0.effects.map { Set($0.value.bytes).count } } == [1])
+    }
+  }
+
   @Test("The record also decides for a server that catches up with another build")
   func catchingUp() async throws {
     try await TestCluster.run(Agenda<IgnoringBuild>()) { cluster in
