@@ -70,29 +70,6 @@ struct OldCopyTests {
     }
   }
 
-  @Test(
-    "A founder's copy joins again although it was replaced or taken for dead meanwhile",
-    arguments: [false, true])
-  func formerFounder(isTakenForDead: Bool) async throws {
-    try await TestCluster.stage(Entries()) { cluster in
-      try await Self.rollBackFounder(of: cluster)
-      let copy = try cluster.disk(1).copy()
-      let policy = isTakenForDead ? DeadVoterPolicy(after: .seconds(5)) : nil
-      for number in 2...3 { try await cluster.start(number) { $0.deadVoters = policy } }
-      if isTakenForDead {
-        try await cluster.start(4, as: 4) { $0.deadVoters = policy }.waitUntilReady()
-        try await cluster.wait { try cluster[2].node.member(1) == nil }
-      } else {
-        try cluster.erase(1)
-        try await cluster.start(1).waitUntilReady()
-        try await cluster.stop(1)
-      }
-      cluster.install(copy, at: 1)
-      try await cluster.start(1).waitUntilReady()
-      #expect(try await cluster[1].read { $0.numbers } == [1, 2])
-    }
-  }
-
   @Test("A copy without a record of removals waits for its own learners")
   func founderWithLearners() async throws {
     try await TestCluster.stage(Entries()) { cluster in

@@ -18,6 +18,7 @@ protocol DeployedServer: AnyObject, Sendable {
   var readiness: ProbeResult { get async }
   /// Those of the server, or of the host's registry.
   var metrics: Metrics { get }
+  var incarnation: Incarnation? { get }
   /// The worst problem of a host's groups.
   var groupProblem: String? { get async }
 
@@ -54,6 +55,7 @@ extension RaftServer: DeployedServer where Machine: JournalMachine {
   }
 
   var metrics: Metrics { self.node.metrics }
+  var incarnation: Incarnation? { self.node.identity?.incarnation }
   var groupProblem: String? { nil }
 
   func replica(of group: String) -> RaftServer<Machine> { self }
@@ -79,6 +81,7 @@ extension RaftHost: DeployedServer where Machine: JournalMachine {
   }
 
   var metrics: Metrics { self.registry.node.metrics }
+  var incarnation: Incarnation? { self.registry.node.identity?.incarnation }
 
   var groupProblem: String? {
     get async { await self.status.groups.lazy.compactMap(\.problem).first }

@@ -13,7 +13,7 @@ extension Deployment {
     try await self.machines.cutPower(of: number)
     await self.beginRequests(for: .seconds(5))
     try self.install(image, at: number)
-    try await self.awaitHealth()
+    try await self.awaitHealth(besideCopyAt: number)
   }
 
   /// A copy starts while all others are down; if the cluster has grown, it is that of its founder.
@@ -30,7 +30,7 @@ extension Deployment {
     self.report("server \(number) starts alone")
     try await self.machines.startUnlessCorrupt(number)
     for _ in 0..<4 { await self.beginRequests(for: .seconds(2)) }
-    try await self.awaitHealth()
+    try await self.awaitHealth(besideCopyAt: number)
   }
 
   /// The leader fails when only it and the old copy had the last writes, so nobody may be elected.
@@ -63,14 +63,40 @@ extension Deployment {
       self.cluster.network.heal()
       for _ in 0..<3 { await self.beginRequests(for: .seconds(2)) }
     } else if own()?.lastLogID.nextIndex ?? 0 < confirmed.nextIndex {
-      guard try self.cluster[leader].metrics.leadership != leadership else {
+      guard try self.cluster[leader].metrics.leadership != leadership || self.isFormerMember(number)
+      else {
         throw Violation("old copy: the leader \(leader) does not notice it at server \(number)")
       }
-      // The manual's remedy, since the leader has lost its majority before it could notice.
+      // The manual's remedy, since the leader lacks the majority to refill it.
+      try await self.machines.cutPower(of: number)
+      try self.machines.erase(number)
+    }
+    try await self.awaitHealth(besideCopyAt: number)
+  }
+
+  /// A copy that was replaced or removed meanwhile may know no present leader; the manual then empties it.
+  private func awaitHealth(besideCopyAt number: Int) async throws {
+    try await self.machines.endFaults()
+    for _ in 0..<20 where self.isFormerMember(number) {
+      await self.cluster.clock.sleep(for: .seconds(1))
+    }
+    if self.isFormerMember(number) {
+      self.report("the copy at server \(number) is emptied")
       try await self.machines.cutPower(of: number)
       try self.machines.erase(number)
     }
     try await self.awaitHealth()
+  }
+
+  /// Whether all other servers know that the data at this one is no member's.
+  private func isFormerMember(_ number: Int) -> Bool {
+    guard let own = try? self.cluster[number].metrics,
+      let incarnation = try? self.cluster[number].incarnation
+    else { return false }
+    return self.machines.running.filter { $0 != number }.allSatisfy {
+      (try? self.cluster[$0].metrics)?.effectiveMembership.membership?.member(own.id)?.incarnation
+        != incarnation
+    }
   }
 
   /// An image from an earlier power cut, or else a new one that the server then leaves behind.

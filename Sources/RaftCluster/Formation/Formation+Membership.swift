@@ -14,10 +14,7 @@ extension Formation {
       .map { WaitReason.foreignCluster($0.member) }
     if own.leader == nil, !metrics.isHeld {
       let voters = membership.members.filter { membership.isVoter($0.id) && $0.id != metrics.id }
-      // The leader may be missing from the membership of an old copy.
-      let known = voters.map { $0.address.lowercased() } + [own.member.address.lowercased()]
-      let others = metrics.isRolledBack ? self.identity.peers.filter { !known.contains($0) } : []
-      let messages = await self.probePeers(voters.map(\.address) + others, own)
+      let messages = await self.probePeers(voters.map(\.address), own)
         .compactMap { try? $0.result.get() }
       // A successor that votes already shows only that this server's membership is out of date.
       let replaced = messages.filter { $0.cluster != own.cluster || $0.isJoining || !$0.hasLog }
