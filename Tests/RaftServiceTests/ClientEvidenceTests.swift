@@ -63,12 +63,16 @@ private final class PausingClock: ExecutingClock {
 
 @Suite("A client takes neither silence nor its own clock as evidence")
 struct ClientEvidenceTests {
-  @Test("A witness speaks neither for replicas that are down, nor for a balancer")
-  func witness() async throws {
+  @Test(
+    "A witness speaks neither for replicas that are down, nor for a balancer",
+    arguments: [true, false])
+  func witness(allowsClients: Bool) async throws {
     try await TestCluster.stage(Entries()) { cluster in
       cluster.isCheckedAtEnd = false
       for id in 1...3 {
-        try await cluster.start(id) { if id == 3 { $0.configuration.role = .witness } }
+        try await cluster.start(id) {
+          if id == 3 { ($0.configuration.role, $0.allowsClients) = (.witness, allowsClients) }
+        }
       }
       try await cluster[1].write(1)
       let first = Guarded([cluster.address(3)])
@@ -82,6 +86,20 @@ struct ClientEvidenceTests {
   }
 
   // MARK: Copies
+
+  @Test("Two servers of a copy with another name do not outvote one that is down")
+  func namedCopy() async throws {
+    try await TestCluster.stage(Entries(), peers: 2) { cluster in
+      for id in 1...2 { try await cluster.start(id) { $0.clusterName = "drill" } }
+      try await cluster.waitUntilReady()
+      let network = Network(in: cluster) { address, _, send throws(TransportError) in
+        try await send(address)
+      }
+      let client = try RaftClient<Entries>(
+        (1...3).map(cluster.address), clusterName: "live", over: network, clock: cluster.clock)
+      await expectError(.unavailable) { try await client.write(1) }
+    }
+  }
 
   @Test(
     "It waits for its cluster while a copy runs at a former peer",

@@ -57,6 +57,9 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
 
   private func admit(_ body: [UInt8], _ application: String?) async throws(ClusterError) -> [UInt8]
   {
+    guard self.owner.node.configuration.role == .replica else {
+      throw ClusterError(.unsupported, "a witness serves no clients", cause: .witness)
+    }
     guard self.options.allowsClients else {
       throw ClusterError(
         .unsupported, "the server does not allow clients: set ServerOptions.allowsClients")
@@ -98,7 +101,9 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
   private func check(_ target: ClientRequest.Target) throws(ClusterError) -> String {
     if let name = target.clusterName, name != self.options.clusterName {
       let own = self.options.clusterName.map { "is named '\($0)'" } ?? "has no name"
-      throw ClusterError(.unsupported, "the server's cluster \(own), not '\(name.prefix(128))'")
+      throw ClusterError(
+        .unsupported, "the server's cluster \(own), not '\(name.prefix(128))'", cause: .otherCluster
+      )
     }
     if let name = target.machine, name != self.machine.name,
       !self.options.clientMachineNames.contains(name)

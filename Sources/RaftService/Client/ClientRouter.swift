@@ -112,7 +112,8 @@ final class ClientRouter: Sendable {
           return result
         } catch {
           guard error.cause != .final else { throw request.explained(error.error) }
-          failures[address] = error.cause
+          // A witness speaks for no replica, and may be one of several servers behind a balancer.
+          failures[address] = error.error.cause == .witness ? .redirection : error.cause
           request.note(error, after: self.clock.now() - start)
           if Task.isCancelled {
             let now = self.clock.now()
@@ -135,12 +136,11 @@ final class ClientRouter: Sendable {
         continue
       }
       // During an upgrade or a change of options, the servers that would accept may just be down.
-      // A witness may be one of several servers behind a balancer.
-      if let rejection = request.rejection, rejection.cause != .witness,
-        !failures.values.contains(.transient),
+      let silentCount = failures.values.count { $0 == .silence || $0 == .noRoute }
+      if let rejection = request.rejection, !failures.values.contains(.transient),
+        rejection.cause != .otherCluster || silentCount == 0,
         self.servers.withLock({ $0.cluster?.seesRestore != true }),
-        failures.values.count(where: { $0 == .rejection })
-          > failures.values.count(where: { $0 == .silence || $0 == .noRoute })
+        failures.values.count(where: { $0 == .rejection }) > silentCount
       {
         throw request.explained(rejection)
       }

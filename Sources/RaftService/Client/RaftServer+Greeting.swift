@@ -11,9 +11,6 @@ extension RaftServer {
   func greeting(of cluster: String, at owner: RaftServer<some StateMachine>)
     async throws(ClusterError) -> ClientGreeting
   {
-    guard self.node.configuration.role == .replica else {
-      throw ClusterError(.unsupported, "a witness serves no clients", cause: .witness)
-    }
     // Only a node that has started knows whether its machine can have keys.
     try await self.node.waitForStart()
     guard owner.node.problems[.copy] == nil else {
