@@ -137,7 +137,7 @@ extension RaftHost {
       guard !isNew || metrics?.hasCaughtUp == true else { return nil }
       guard let metrics else { return suspect("is starting") }
       let shortfall = metrics.notCurrentReason(as: assignment.incarnation, mustVote: true)
-      let isKnown = metrics.hasCaughtUp || record?.isKnownCurrent == true
+      let isKnown = metrics.hasCaughtUp ? metrics.dueIndex != nil : record?.isKnownCurrent == true
       guard shortfall != nil || !isKnown else { return nil }
       return suspect(
         metrics.lastLogID == nil ? "is being filled" : shortfall,

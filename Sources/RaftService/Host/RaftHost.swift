@@ -227,8 +227,9 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     let id = self.member.id
     // Before its first turn, a node does not say that it is an outsider, and that turn wakes no caller.
     let mayBeOutsider =
-      record.phase != .running
-      && server.node.metrics.effectiveMembership.membership?.isMember(id) != true
+      server.node.identity == nil
+      || record.phase != .running
+        && server.node.metrics.effectiveMembership.membership?.isMember(id) != true
     guard server.node.hosting?.isOutsider == true || mayBeOutsider,
       let group = try? await self.registry.node.read({ try? $0.group(name) }),
       group.arriving.contains(id) || group.leaving.contains(where: { $0.server == id })

@@ -47,8 +47,13 @@ struct LossWatch {
     self.leaders = survey.leaders
     let finding = survey.finding(
       in: metrics.cluster, named: options.clusterName, without: metrics.id, peers: [])
-    // This server has long responded to no leader, so one that is left has its majority without it.
-    if case .noMajority = finding { return nil }
+    switch finding {
+    case .majority: break
+    case .noMajority: return nil
+    case .leader:
+      // After some timeouts without this server's responses, a leader's majority does not rest on it.
+      guard since + options.configuration.electionTimeoutMax * 3 < now else { return nil }
+    }
     return StorageError(.corrupted, lost.message)
   }
 }
