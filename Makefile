@@ -70,7 +70,7 @@ help:
 	@echo "  make upgrade   rolling upgrades under load: of programs and an application from that release, and of a machine"
 	@echo "  make mutants-check  every known bug has its place in the sources, and its row"
 	@echo "make verify-all  the above, and the long checks:"
-	@echo "  make plain-test  swift test, without traits"
+	@echo "  make plain-test  swift test, without traits and on the sample"
 	@echo "  make release   everything, as a release build"
 	@echo "  make older-releases  interface and upgrade for the other releases"
 	@echo "  make outside   packages outside of this one pass their tests and run clusters"
@@ -173,7 +173,7 @@ test-times: build
 	@.ci/test-times '$(FILTER)'
 
 plain-test:
-	@SWIFT_RAFT_TRAITS= .ci/timed plain-test $(SWIFT) test
+	@SWIFT_RAFT_TRAITS= SWIFT_RAFT_TEST_DEPTH=sample .ci/timed plain-test $(SWIFT) test
 
 # The parts share a build directory, which has no debug information. FILTER selects tests.
 $(PARTS): test-%:

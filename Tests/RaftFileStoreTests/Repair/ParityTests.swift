@@ -173,7 +173,7 @@ struct ParityTests {
     let crashes = copies.all + [(disk.operationCount + 1, disk.copy())]
     await open.store.close()
     var (restoredCount, rejectedCount) = (0, 0)
-    for (operation, left) in crashes.sampled(oneIn: 5) {
+    for (operation, left) in crashes {
       let count = try #require(acknowledged.last { $0.operation < operation }).count
       left.crash(operation % 2 == 0 ? .dropUnsynced : .sectors(seed: UInt64(operation)))
       let intact = try await OpenStore.open(left.copy()).readAndClose()
