@@ -14,6 +14,20 @@ struct HostHookTests {
     mutating func apply(_ command: Int, in context: ApplyContext) -> Int { context.version }
   }
 
+  /// The next one that starts after `gate` is set waits there, before its node's first turn.
+  private struct Gated: SynchronousStateMachine, Codable {
+    static let gate = Guarded<(reached: Promise<Void>, opened: Promise<Void>)?>(nil)
+
+    func recover() async -> LogID? {
+      guard let gate = Self.gate.withLock({ $0.take() }) else { return nil }
+      gate.reached.fulfill(())
+      _ = await gate.opened.value()
+      return nil
+    }
+
+    mutating func apply(_ command: Int, in context: ApplyContext) -> Int { command }
+  }
+
   private typealias VersionedHosts = TestCluster<RaftHost<Versions>>
 
   @Test("A replica is prepared before it is handed out, and its job follows it")
@@ -48,6 +62,24 @@ struct HostHookTests {
       #expect(try await hosts.read("acme", at: 2) == [1, 2])
       try await hosts.stop(2)
       #expect(jobs.withLock { $0.last } == -2)
+    }
+  }
+
+  @Test("A host without hooks redirects while an arriving replica reads its stores")
+  func startingReplica() async throws {
+    try await TestCluster.runHosts { _ in
+      Gated()
+    } body: { hosts async throws in
+      try await hosts.wait { try hosts[1].nodes.present.count == 3 }
+      try await hosts[1].createGroup("acme", on: [1])
+      try await hosts[1].group("acme").read { _ in }
+      let (reached, opened) = (Promise<Void>(), Promise<Void>())
+      Gated.gate.withLock { $0 = (reached, opened) }
+      let move = hosts.task { try await hosts[1].moveGroup("acme", to: [1, 2]) }
+      _ = await reached.value()
+      await expectError(.misdirected) { _ = try await hosts[2].group("acme", within: .zero) }
+      opened.fulfill(())
+      try await hosts.wait(for: move)
     }
   }
 

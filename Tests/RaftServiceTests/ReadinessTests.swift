@@ -241,6 +241,34 @@ struct ReadinessTests {
     }
   }
 
+  @Test("A host that lacks a write is unready while the new leader has committed nothing")
+  func uncommittedLeader() async throws {
+    let isStarving = Guarded(false)
+    try await Hosts.with { options in
+      options.balancesLeaders = false
+      options.server.filterAppends { request, peer in
+        request.contact.group == 0 || peer != 3 || !isStarving.withLock { $0 }
+      }
+    } body: { hosts in
+      try await hosts[1].createGroup("a")
+      try await hosts[1].group("a").transferLeadership(to: 1)
+      try await hosts.write(1, to: "a", at: 3)
+      let node = try await hosts[3].group("a").node
+      try await hosts.wait { node.metrics.hasCaughtUp }
+      isStarving.withLock { $0 = true }
+      try await hosts.write(2, to: "a", at: 2)
+      // Only 2 can win, and it commits nothing without 3.
+      try await hosts.crash(1)
+      try await hosts.wait { node.metrics.leader == 2 && node.metrics.dueIndex == nil }
+      try await hosts.wait {
+        try await hosts[3].readiness.description.contains("'a' is catching up")
+      }
+      isStarving.withLock { $0 = false }
+      try await hosts[3].waitUntilReady()
+      #expect(try await hosts.read("a", at: 3) == [1, 2])
+    }
+  }
+
   @Test("A host that restarts serves its groups without the directory's majority")
   func restartWithoutRegistry() async throws {
     try await Hosts.with(4) { hosts in

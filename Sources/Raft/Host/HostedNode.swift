@@ -12,7 +12,7 @@ package final class HostedNode: Sendable {
     var endpoint: NodeEndpoint?
     var isLeader = false
     var isAwake = false
-    var isOutsider = false
+    var isOutsider = true
     var isAtRest = false
     var endOfRest: Promise<Void>?
     /// The bytes that count in the host's budget.
@@ -59,7 +59,7 @@ package final class HostedNode: Sendable {
     }
   }
 
-  /// Whether the node knows that it is no member of its group: not yet, or no longer.
+  /// Whether the node is no member of its group, not yet or no longer, or has not read its log.
   package var isOutsider: Bool { self.state.withLock { $0.isOutsider } }
 
   /// Whether the node has stopped and no longer uses its machine, which may hang for longer.

@@ -225,12 +225,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   {
     guard let record = self.replicas[name], let server = record.replica?.server else { return nil }
     let id = self.member.id
-    // Before its first turn, a node does not say that it is an outsider, and that turn wakes no caller.
-    let mayBeOutsider =
-      server.node.identity == nil
-      || record.phase != .running
-        && server.node.metrics.effectiveMembership.membership?.isMember(id) != true
-    guard server.node.hosting?.isOutsider == true || mayBeOutsider,
+    guard server.node.hosting?.isOutsider == true,
       let group = try? await self.registry.node.read({ try? $0.group(name) }),
       group.arriving.contains(id) || group.leaving.contains(where: { $0.server == id })
     else { return (server, record.phase) }
