@@ -1,5 +1,6 @@
 package import Raft
 package import RaftConcurrency
+import Synchronization
 
 /// One replica: a node, and the services that let it take any request although it may not lead.
 ///
@@ -138,7 +139,10 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
         open.withLock { $0 -= 1 }
       }
     }
-    await wait { _ in open.withLock { $0 > 0 } }
+    await wait { replica in
+      open.withLock { $0 > 0 }
+        || replica.forwarding.application?.isLoggingParts.load(ordering: .relaxed) == true
+    }
   }
 
   /// Stops the node; a leader transfers its leadership first.
