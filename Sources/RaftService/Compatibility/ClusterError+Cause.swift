@@ -9,6 +9,7 @@ extension ClusterError {
       ConnectionSecurity.failurePrefix: .encryption, "the request came too late": .tooLate,
       "the query did not end within": .slowQuery, "no leader": .noLeader,
       "a witness serves no clients": .witness, "belongs to another cluster than": .otherCluster,
+      "the server's cluster ": .otherCluster,
     ]
     return phrases.first { self.message.contains($0.key) }?.value
   }
