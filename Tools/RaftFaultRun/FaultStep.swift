@@ -71,7 +71,13 @@ extension Deployment {
       }
       self.report("the clock is off: \(machines.wrongClock.withLock { $0 })")
     case .transfer: self.transfer(at: number, &random)
-    case .backup: try self.backUp(at: number, named: "backup-\(random.next())")
+    case .backup:
+      if random.happens(oneIn: 2) {
+        self.report("server \(number) is isolated, and falls behind")
+        machines.isolate(number)
+        await self.beginRequests(for: random.time(upTo: 3000))
+      }
+      try self.backUp(at: number, named: "backup-\(random.next())")
     case .addServer:
       self.lastNumber += 1
       machines.recovering.insert(self.lastNumber)
