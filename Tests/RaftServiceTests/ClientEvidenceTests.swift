@@ -82,6 +82,11 @@ struct ClientEvidenceTests {
       try await RaftClient<Entries>(["balancer:1"], over: balancer, clock: cluster.clock).write(2)
       for id in 1...2 { try await cluster.stop(id) }
       await expectError(.unavailable) { try await cluster.client().write(3) }
+      let rest = Network(in: cluster) { _, _, send throws(TransportError) in
+        try await send(cluster.address(3))
+      }
+      let client = try RaftClient<Entries>(["balancer:1"], over: rest, clock: cluster.clock)
+      await expectError(.unavailable) { try await client.write(3) }
     }
   }
 
