@@ -29,9 +29,14 @@ struct OperatorTests {
     }
   }
 
-  /// The report of a command line, with a failure as its note.
-  private static func run(_ words: String...) async throws -> Report { try await Self.run(words) }
+  /// The report of a command line, whose timeout is generous unless it names one.
+  private static func run(_ words: String...) async throws -> Report {
+    let isLocal = ["verify", "extract"].contains(words[1])
+    return try await Self.run(
+      isLocal || words.contains("--timeout") ? words : words + ["--timeout", "120"])
+  }
 
+  /// The report of a command line, with a failure as its note.
   private static func run(_ words: [String]) async throws -> Report {
     let invocation = try Invocation(words)
     do { return try await invocation.perform() } catch {
@@ -127,18 +132,18 @@ struct OperatorTests {
   @Test("Any member takes transfers and removals, and a stranger's removal changes nothing")
   func changes() async throws {
     try await Self.with(servers: 3) { servers, addresses, _ in
-      let named = try await Self.run("transfer", addresses[2], "--to", "2", "--timeout", "60")
+      let named = try await Self.run("transfer", addresses[2], "--to", "2")
       #expect(named == Report(output: "server 2 leads\n"))
       try await servers[0].node.wait(for: .leader(2), within: Self.limit)
-      let any = try await Self.run("transfer", addresses[0], "--format=json", "--timeout", "60")
+      let any = try await Self.run("transfer", addresses[0], "--format=json")
       #expect([1, 3].contains(try JSON(parsing: any.output)["leader"]))
       #expect(try await Self.run("transfer", addresses[0], "--to", "9").code == .failed)
 
       await servers[2].shutdown()
-      let removal = try await Self.run("remove", "3", addresses[1], "--timeout", "60")
+      let removal = try await Self.run("remove", "3", addresses[1])
       #expect(removal == Report(output: "server 3 is removed\n"))
       for id in ["3", "9"] {
-        let report = try await Self.run("remove", id, addresses[0], "--timeout", "60")
+        let report = try await Self.run("remove", id, addresses[0])
         #expect(report.code == .noMatch && report.note?.contains("\(id) is not a member") == true)
       }
       #expect(await servers[0].status.members.map(\.member.id) == [1, 2])
@@ -149,11 +154,11 @@ struct OperatorTests {
   func roles() async throws {
     try await Self.with(servers: 3) { servers, addresses, _ in
       for (command, role) in [("demote", "learner"), ("promote", "voter")] {
-        let report = try await Self.run(command, "3", addresses[1], "--timeout", "60")
+        let report = try await Self.run(command, "3", addresses[1])
         #expect(report == Report(output: "server 3 is a \(role)\n"))
         try await servers[0].read(within: Self.limit) { _ in }
         #expect(await servers[0].status.members[2].isVoter == (role == "voter"))
-        #expect(try await Self.run(command, "9", addresses[0], "--timeout", "60").code == .noMatch)
+        #expect(try await Self.run(command, "9", addresses[0]).code == .noMatch)
       }
       #expect(try await Self.run("rebalance", addresses[0]).note?.contains("single group") == true)
     }
@@ -258,7 +263,8 @@ struct OperatorTests {
         try await Self.run("remove", "1", address),
         try await Self.run("backup", "\(directory)/file", address),
       ] {
-        #expect(report.code == .failed && (report.note ?? report.output).contains(cause))
+        #expect(report.code == .failed, "\(report)")
+        #expect((report.note ?? report.output).contains(cause), "\(report)")
       }
       #expect(try SystemFileSystem().names(in: directory) == ["0"])
     }

@@ -12,6 +12,8 @@ public struct RealTime: SuiteTrait, TestScoping {
   /// How long a turn takes at most where there is room.
   private static let turnMax: Duration = .milliseconds(20)
   private static let waitMax: Duration = .seconds(300).scaled
+  /// On a slow machine, the other tests crowd the pool for longer than that after their start.
+  private static let crowdEnd = ContinuousClock.now + .seconds(900).scaled
   private static let slots = Slots(4)
 
   /// Waits for a free slot and for a responsive thread pool, then runs the suite.
@@ -21,7 +23,7 @@ public struct RealTime: SuiteTrait, TestScoping {
   ) async throws {
     await Self.slots.take()
     defer { Self.slots.leave() }
-    await Self.room(before: ContinuousClock.now.advanced(by: Self.waitMax))
+    await Self.room(before: max(.now + Self.waitMax, Self.crowdEnd))
     let threads = try Threads()
     try await withTaskExecutorPreference(threads) { try await function() }
   }

@@ -15,7 +15,11 @@ struct PortTests {
     over change: @Sendable (inout TCPTransport.Configuration) -> Void = { _ in },
     _ body: (RaftServer) async throws -> Void
   ) async throws {
-    try await withServers(2) {
+    // Bad input may keep the second server busy, which must not cost the first one its leadership.
+    var configuration = RaftServer.configuration
+    configuration.electionTimeoutMin = .seconds(40)
+    configuration.electionTimeoutMax = .seconds(60)
+    try await withServers(2, configuration) {
       $0 == 2 ? change(&$1) : ()
     } _: { servers in
       let leader = try await found(servers)
