@@ -75,22 +75,28 @@ struct ClientEvidenceTests {
         }
       }
       try await cluster[1].write(1)
-      let first = Guarded([cluster.address(3)])
+      let (first, usual) = (Guarded([cluster.address(3)]), Guarded(cluster.address(1)))
       let balancer = Network(in: cluster) { _, _, send throws(TransportError) in
-        try await send(first.withLock { $0.popLast() } ?? cluster.address(1))
+        try await send(first.withLock { $0.popLast() } ?? usual.withLock { $0 })
       }
-      try await RaftClient<Entries>(["balancer:1"], over: balancer, clock: cluster.clock).write(2)
+      let client = try RaftClient<Entries>(["balancer:1"], over: balancer, clock: cluster.clock)
+      try await client.write(2)
       for id in 1...2 { try await cluster.stop(id) }
       await expectError(.unavailable) { try await cluster.client().write(3) }
-      let rest = Network(in: cluster) { _, _, send throws(TransportError) in
-        try await send(cluster.address(3))
-      }
-      let client = try RaftClient<Entries>(["balancer:1"], over: rest, clock: cluster.clock)
+      usual.withLock { $0 = cluster.address(3) }
       await expectError(.unavailable) { try await client.write(3) }
+      let stranger = try RaftClient<Entries>(["balancer:1"], over: balancer, clock: cluster.clock)
+      await expectError(.unsupported) { try await stranger.write(3) }
     }
   }
 
   // MARK: Copies
+
+  @Test("A copy of release 0.5.0 with another name is recognized by its words")
+  func olderCopy() {
+    let rejection = ClusterError(.unsupported, "the server's cluster has no name, not 'live'")
+    #expect(rejection.cause == .otherCluster)
+  }
 
   @Test("Two servers of a copy with another name do not outvote one that is down")
   func namedCopy() async throws {

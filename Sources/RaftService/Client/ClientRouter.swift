@@ -182,7 +182,14 @@ final class ClientRouter: Sendable {
       throw request.explained(ClusterError(.unavailable, reason))
     }
     guard request.deadline.isOver else { return }
-    throw request.explained(request.timeout)
+    var error = request.timeout
+    // A balancer that has led to replicas leads only to a witness while they are down.
+    if error.kind == .unsupported, request.rejection?.cause == .witness,
+      self.servers.withLock({ $0.cluster != nil })
+    {
+      error = ClusterError(.unavailable, error.message)
+    }
+    throw request.explained(error)
   }
 
   // MARK: One attempt
