@@ -67,6 +67,25 @@ struct SegmentTests {
     #expect(try spares() == 0)
   }
 
+  @Test(
+    "Another program may remove files that the log gives up before it needs them",
+    arguments: [SegmentAllocation.prewritten, .asWritten])
+  func removedByOthers(_ allocation: SegmentAllocation) async throws {
+    let disk = SimulatedFileSystem(journal: .nothing)
+    let open = try await OpenStore.open(disk, segmentSize: 4096, allocation: allocation)
+    var model = try await Self.fill(open, from: StoreModel(), count: 200, keeping: nil)
+    try disk.remove("\(Self.log)/00000000000000000002.log")
+    try await open.take(.purge(through: LogID(term: 1, node: 1, index: 195)), updating: &model)
+    model = try await Self.fill(open, from: model, count: 1, keeping: nil)
+    // The log may be removing a file itself.
+    for name in try disk.names(in: Self.log) where name.hasSuffix(".spare") {
+      try? disk.remove("\(Self.log)/\(name)")
+    }
+    model = try await Self.fill(open, from: model, count: 100, keeping: nil)
+    await open.store.close()
+    #expect(try await OpenStore.open(disk).readAndClose() == model)
+  }
+
   /// Where a purge is when a large append reaches the log's thread.
   enum PurgeStage: CaseIterable { case done, inSameBatch, behindEntries }
 

@@ -62,7 +62,7 @@ struct SegmentDirectory: Sendable {
     let path = self.layout.segment(number)
     let spare = self.spares.popLast()
     let source = spare ?? DirectoryLayout.unfinished(path)
-    let file = try self.fileSystem.open(source, spare == nil ? .createIfMissing : .readWrite)
+    let file = try self.fileSystem.open(source, .createIfMissing)
     if spare == nil { try file.truncate(to: 0) }
     try file.write(prelude, at: 0)
     var preparedEnd = prelude.count
@@ -92,11 +92,11 @@ struct SegmentDirectory: Sendable {
       try ParityFile(of: path, self.fileSystem).remove()
       // A reader keeps the file open, and its bytes must not change.
       guard isKnownUniquelyReferenced(&segments[index]) else {
-        try self.fileSystem.remove(path)
+        try Self.unlessGone { () throws(FileError) in try self.fileSystem.remove(path) }
         continue
       }
       let spare = self.layout.spare(segments[index].header.number)
-      try self.fileSystem.rename(path, to: spare)
+      try Self.unlessGone { () throws(FileError) in try self.fileSystem.rename(path, to: spare) }
       if self.allocation == .prewritten, self.spares.count < self.spareLimit {
         self.spares.append(spare)
       } else {
@@ -109,7 +109,15 @@ struct SegmentDirectory: Sendable {
   /// Removes up to `countMax` surplus files.
   mutating func removeSurplus(countMax: Int = .max) throws(FileError) {
     for _ in 0..<min(countMax, self.surplus.count) {
-      try self.fileSystem.remove(self.surplus.removeLast())
+      let path = self.surplus.removeLast()
+      try Self.unlessGone { () throws(FileError) in try self.fileSystem.remove(path) }
+    }
+  }
+
+  /// Gives up a file that the log no longer needs, and that another program may have removed first.
+  private static func unlessGone(_ giveUp: () throws(FileError) -> Void) throws(FileError) {
+    do { try giveUp() } catch {
+      guard error.code == .notFound else { throw error }
     }
   }
 
