@@ -86,7 +86,7 @@ struct ClientEvidenceTests {
       usual.withLock { $0 = cluster.address(3) }
       await expectError(.unavailable) { try await client.write(3) }
       let stranger = try RaftClient<Entries>(["balancer:1"], over: balancer, clock: cluster.clock)
-      await expectError(.unsupported) { try await stranger.write(3) }
+      await expectError(.unavailable) { try await stranger.write(3) }
     }
   }
 

@@ -78,7 +78,9 @@ extension ClientRouter {
         let reason = silence.message.trimmingPrefix("timeout: ")
         return ClusterError(.unavailable, "timeout: \(reason); \(text)")
       }
-      let kind = last?.kind == .misdirected ? .unavailable : last?.kind ?? .unavailable
+      // A balancer leads only to a witness while the replicas behind it are down.
+      let mayPass = last?.kind == .misdirected || last?.cause == .witness
+      let kind = mayPass ? .unavailable : last?.kind ?? .unavailable
       return ClusterError(kind, "timeout: \(text)")
     }
 

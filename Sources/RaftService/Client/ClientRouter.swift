@@ -182,14 +182,7 @@ final class ClientRouter: Sendable {
       throw request.explained(ClusterError(.unavailable, reason))
     }
     guard request.deadline.isOver else { return }
-    var error = request.timeout
-    // A balancer that has led to replicas leads only to a witness while they are down.
-    if error.kind == .unsupported, request.rejection?.cause == .witness,
-      self.servers.withLock({ $0.cluster != nil })
-    {
-      error = ClusterError(.unavailable, error.message)
-    }
-    throw request.explained(error)
+    throw request.explained(request.timeout)
   }
 
   // MARK: One attempt
