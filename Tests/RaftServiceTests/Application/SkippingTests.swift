@@ -155,6 +155,7 @@ struct SkippingTests {
     try await Self.run(replicas: 2) { cluster, index in
       try await cluster.wait { try cluster[3].node.metrics.applied.nextIndex > index }
       try await cluster[2].replica.administration.skip(index, within: .seconds(20))
+      try await cluster[1].waitUntilReady()
       try await cluster[1].write(Store.Count())
       try await cluster.advance(by: .seconds(10))
       #expect(try await cluster[3].readiness.passes)
