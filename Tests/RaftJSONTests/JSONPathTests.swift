@@ -1,7 +1,8 @@
 import RaftJSON
+import TestPace
 import Testing
 
-@Suite("The paths of values", .timeLimit(.minutes(1)))
+@Suite("The paths of values", .realTime, .timeLimit(.minutes(1)))
 struct JSONPathTests {
   /// Searching the text for each path would read 10^10 bytes.
   @Test("A path does not cost more the more text precedes it", arguments: ["7", "[]", "null"])

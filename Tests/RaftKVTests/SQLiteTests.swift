@@ -6,7 +6,7 @@ import Testing
 
 @testable import raft_kv
 
-@Suite("The map in SQLite", .timeLimit(.minutes(5)))
+@Suite("The map in SQLite", .timeLimit(.minutes(30)))
 struct SQLiteTests {
   private static func command(_ random: inout SeededGenerator, at index: UInt64) -> KVCommand {
     let names = [

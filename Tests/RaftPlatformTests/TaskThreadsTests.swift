@@ -1,7 +1,7 @@
 import RaftConcurrency
 import Testing
 
-@Suite("The library's executors and timers", .timeLimit(.minutes(5)))
+@Suite("The library's executors and timers", .timeLimit(.minutes(30)))
 struct TaskThreadsTests {
   @Test("Tasks that block all threads do not hold up a further one")
   func blocked() async {

@@ -25,7 +25,7 @@ private struct Forest: ReplicatedState {
   static let operations: Operations<Self> = ["plant": Plant.self, "count": Count.self]
 }
 
-@Suite("What a client's request may cost and reach", .timeLimit(.minutes(10)))
+@Suite("What a client's request may cost and reach", .timeLimit(.minutes(30)))
 struct ClientLimitTests {
   /// A value of twice as many levels.
   private static func tree(_ depth: Int) -> [UInt8] {

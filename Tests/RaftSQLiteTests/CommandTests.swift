@@ -6,7 +6,7 @@ import RaftSQLite
 import TestPace
 import Testing
 
-@Suite("Commands on SQLite", .timeLimit(.minutes(5)))
+@Suite("Commands on SQLite", .timeLimit(.minutes(30)))
 struct CommandTests {
   private static let schema: SQL = """
     CREATE TABLE parent (id INTEGER PRIMARY KEY, name TEXT UNIQUE ON CONFLICT ROLLBACK);

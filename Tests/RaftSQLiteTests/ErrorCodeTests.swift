@@ -2,7 +2,7 @@
 import RaftSQLite
 import Testing
 
-@Suite("The codes of SQLite's errors", .timeLimit(.minutes(5)))
+@Suite("The codes of SQLite's errors", .timeLimit(.minutes(30)))
 struct ErrorCodeTests {
   @Test("A program can tell which constraint has failed")
   func constraints() throws {

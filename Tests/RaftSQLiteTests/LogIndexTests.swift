@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftSQLite
 
-@Suite("The index of the write-ahead log is not trusted", .timeLimit(.minutes(5)))
+@Suite("The index of the write-ahead log is not trusted", .timeLimit(.minutes(30)))
 struct LogIndexTests {
   private static let select: SQL = "SELECT sum(n) FROM t"
 

@@ -9,7 +9,7 @@ import Testing
 @testable import RaftSQLite
 @testable import RaftService
 
-@Suite("No corruption of the files of a database gives wrong rows", .timeLimit(.minutes(5)))
+@Suite("No corruption of the files of a database gives wrong rows", .timeLimit(.minutes(30)))
 struct PageHashTests {
   enum Fault: CaseIterable { case zeros, zeroedEnd, garbage, formerContent, truncation, removal }
 

@@ -2,7 +2,7 @@
 import RaftSQLite
 import Testing
 
-@Suite("Reserved bytes of pages", .timeLimit(.minutes(5)))
+@Suite("Reserved bytes of pages", .timeLimit(.minutes(30)))
 struct ReservedBytesTests {
   /// A database without tables, as a library makes it that reserves so many bytes.
   private static func empty(reserving count: Int) async throws -> [UInt8] {

@@ -16,7 +16,7 @@ private struct Holder<Value: Decodable>: Decodable {
 }
 
 // Many cases are mistakes that users of GRDB, SQLite.swift and rqlite have reported.
-@Suite("Swift's types in SQL", .timeLimit(.minutes(5)))
+@Suite("Swift's types in SQL", .timeLimit(.minutes(30)))
 struct TypeTests {
   private struct Address: Codable, Hashable {
     var city: String

@@ -178,7 +178,7 @@ struct BackupFormatTests {
     #expect(error?.kind == .foreign && error?.message.contains("newer format") == true)
   }
 
-  @Test("A transfer repeats its last piece, skips none, and expires", .timeLimit(.minutes(5)))
+  @Test("A transfer repeats its last piece, skips none, and expires", .timeLimit(.minutes(30)))
   func transfers() async throws {
     let source = try await Self.source([1, 2, 3])
     let transfers = BackupTransfers(idleTimeout: .seconds(3600))

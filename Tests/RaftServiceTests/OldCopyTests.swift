@@ -5,7 +5,7 @@ import Testing
 @testable import RaftCluster
 @testable import RaftService
 
-@Suite("An old copy does not act on its stored membership", .timeLimit(.minutes(5)))
+@Suite("An old copy does not act on its stored membership", .timeLimit(.minutes(30)))
 struct OldCopyTests {
   private typealias Cluster = TestCluster<RaftServer<Entries>>
 

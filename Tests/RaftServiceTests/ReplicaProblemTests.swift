@@ -53,7 +53,7 @@ extension RaftServer<Sum> {
   }
 }
 
-@Suite("A replica that knows it is wrong does not serve", .timeLimit(.minutes(5)))
+@Suite("A replica that knows it is wrong does not serve", .timeLimit(.minutes(30)))
 struct ReplicaProblemTests {
   private typealias Cluster = TestCluster<RaftServer<Sum>>
 

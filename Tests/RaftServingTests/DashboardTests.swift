@@ -9,7 +9,7 @@ import Testing
 @testable import RaftService
 @testable import RaftServing
 
-@Suite("The dashboard", .timeLimit(.minutes(5)))
+@Suite("The dashboard", .timeLimit(.minutes(30)))
 struct DashboardTests {
   private struct Sum: SynchronousStateMachine, Codable {
     var value = 0

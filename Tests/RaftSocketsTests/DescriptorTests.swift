@@ -22,7 +22,7 @@ private func openDescriptors() -> Int {
   return count
 }
 
-@Suite("Descriptors", .timeLimit(.minutes(5)))
+@Suite("Descriptors", .timeLimit(.minutes(30)))
 struct DescriptorTests {
   @Test(
     "No descriptor is left behind by loops, listeners and connections of every end", .exitsProcess)

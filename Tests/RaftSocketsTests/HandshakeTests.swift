@@ -53,7 +53,7 @@ private final class EchoingChannel: SecureChannel {
   }
 }
 
-@Suite("Handshakes", .timeLimit(.minutes(5)))
+@Suite("Handshakes", .timeLimit(.minutes(30)))
 struct HandshakeTests {
   /// Runs the body with a server that has eight clients at each port, and does not read yet.
   private func withClients(

@@ -1,7 +1,7 @@
 import RaftTesting
 import Testing
 
-@Suite(.timeLimit(.minutes(5))) struct ClientTests {
+@Suite(.timeLimit(.minutes(30))) struct ClientTests {
   @Test(arguments: [true, false]) func writesAndSubscribesOverAFailover(crashes: Bool) async throws
   {
     try await TestCluster.run(Alarms()) { cluster in

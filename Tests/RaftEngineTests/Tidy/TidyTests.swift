@@ -66,6 +66,16 @@ struct TidyTests {
     }
   }
 
+  @Test("Only a suite that has its turn at once has a short time limit")
+  func timeLimits() throws {
+    for file in try SourceTree.files(in: "Tests") {
+      guard !file.code.contains(where: { strstr($0, ".realTime") != nil }) else { continue }
+      for (number, line) in file.code.enumerated() where strstr(line, ".timeLimit(") != nil {
+        #expect(line.contains(".minutes(30)"), "\(file):\(number + 1): allow 30 minutes")
+      }
+    }
+  }
+
   @Test("A target imports only what the manifest gives it")
   func imports() throws {
     let (targets, manifest) = (try Self.targets(), try Self.manifest())

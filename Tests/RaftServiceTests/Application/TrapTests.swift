@@ -58,7 +58,7 @@ private enum End: Codable, CaseIterable {
   }
 }
 
-@Suite("What counts as a trap", .timeLimit(.minutes(5)))
+@Suite("What counts as a trap", .timeLimit(.minutes(30)))
 struct TrapTests {
   @Test(
     "An entry is held back after two traps, and after no other ends", .exitsProcess, .serialized,

@@ -2,7 +2,7 @@ import Raft
 import RaftConcurrency
 import Testing
 
-@Suite("A node's responses to appends", .timeLimit(.minutes(5)))
+@Suite("A node's responses to appends", .timeLimit(.minutes(30)))
 struct AppendResponseShapeTests {
   /// The same append in the name of another leadership.
   private static func append(

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("Blank entries as barriers", .timeLimit(.minutes(5)))
+@Suite("Blank entries as barriers", .timeLimit(.minutes(30)))
 struct BarrierTests {
   @Test("A barrier returns its position once everything before it is applied, and changes nothing")
   func waits() async throws {

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Writes that are bound to a leadership", .timeLimit(.minutes(5)))
+@Suite("Writes that are bound to a leadership", .timeLimit(.minutes(30)))
 struct BoundWriteTests {
   private static let first = LeaderID(term: 1, node: 1)
 

@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("Writes while the quorum is away", .timeLimit(.minutes(5)))
+@Suite("Writes while the quorum is away", .timeLimit(.minutes(30)))
 struct QuorumLossTests {
   @Test("A leader without its quorum takes no new writes, and those under way succeed afterwards")
   func comesBack() async throws {

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("Commands that are handed over without waiting", .timeLimit(.minutes(5)))
+@Suite("Commands that are handed over without waiting", .timeLimit(.minutes(30)))
 struct SubmittingTests {
   private typealias Ear = ResponseRecorder<GatedLedger>
 

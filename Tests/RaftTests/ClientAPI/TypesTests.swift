@@ -3,7 +3,7 @@ import RaftMemoryStore
 import RaftStoreTesting
 import Testing
 
-@Suite("The types of an application", .timeLimit(.minutes(5)))
+@Suite("The types of an application", .timeLimit(.minutes(30)))
 struct TypesTests {
   /// A machine whose command is a value of its own, and whose response is no value of bytes.
   private struct Counters: EmptySnapshotMachine {

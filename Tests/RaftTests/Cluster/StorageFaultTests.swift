@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Leaders whose storage has a fault hand over", .timeLimit(.minutes(5)))
+@Suite("Leaders whose storage has a fault hand over", .timeLimit(.minutes(30)))
 struct StorageFaultTests {
   private static var configuration: Configuration {
     var configuration = TestCluster.configuration

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("A minority's wrong clock does not move the log's time", .timeLimit(.minutes(5)))
+@Suite("A minority's wrong clock does not move the log's time", .timeLimit(.minutes(30)))
 struct WrongClockTests {
   private static let shifts: [Duration] = [
     .seconds(86_400), .seconds(-86_400), .seconds(3_000_000_000),

@@ -26,7 +26,7 @@ private final class SharedOwners: StateMachine, Codable, @unchecked Sendable {
   }
 }
 
-@Suite("Machines and commands that are Codable", .timeLimit(.minutes(5)))
+@Suite("Machines and commands that are Codable", .timeLimit(.minutes(30)))
 struct CodableMachineTests {
   private func context(_ index: UInt64) -> ApplyContext {
     ApplyContext(

@@ -4,7 +4,7 @@ import RaftMemoryStore
 import RaftStoreTesting
 import Testing
 
-@Suite("The suite for state machines replays what an earlier build did", .timeLimit(.minutes(5)))
+@Suite("The suite for state machines replays what an earlier build did", .timeLimit(.minutes(30)))
 struct MachineRecordingTests {
   private enum Command: Codable {
     case sell(seats: Int, note: String?)

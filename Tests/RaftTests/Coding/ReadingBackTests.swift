@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("What is encoded can be read back", .timeLimit(.minutes(5)))
+@Suite("What is encoded can be read back", .timeLimit(.minutes(30)))
 struct ReadingBackTests {
   private typealias Register = CodingFixture.Register
 

@@ -5,7 +5,7 @@ import RaftMemoryStore
 import TestPace
 import Testing
 
-@Suite("Codable snapshots are written and read in pieces", .timeLimit(.minutes(5)))
+@Suite("Codable snapshots are written and read in pieces", .timeLimit(.minutes(30)))
 struct StreamedSnapshotTests {
   private typealias Register = CodingFixture.Register
 

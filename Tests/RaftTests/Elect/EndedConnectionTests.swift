@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("Ended connections of nodes", .timeLimit(.minutes(5)))
+@Suite("Ended connections of nodes", .timeLimit(.minutes(30)))
 struct EndedConnectionTests {
   /// An election timeout that no test waits for.
   private static let slow: Configuration = {

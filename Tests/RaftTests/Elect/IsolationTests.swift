@@ -3,7 +3,7 @@ import RaftConcurrency
 import RaftMemoryStore
 import Testing
 
-@Suite("Nodes that come back from isolation", .timeLimit(.minutes(5)))
+@Suite("Nodes that come back from isolation", .timeLimit(.minutes(30)))
 struct IsolationTests {
   /// Counts how often a node asked for votes, or for the promise of one.
   private final class Askings: MetricsRecorder {

@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("Who is elected, and what becomes of the others' entries", .timeLimit(.minutes(5)))
+@Suite("Who is elected, and what becomes of the others' entries", .timeLimit(.minutes(30)))
 struct LogRuleTests {
   @Test("Only who has all that was acknowledged is elected")
   func longerLog() async throws {

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("Starting and restarting nodes", .timeLimit(.minutes(5)))
+@Suite("Starting and restarting nodes", .timeLimit(.minutes(30)))
 struct RestartTests {
   @Test("A node of no cluster leads nobody, knows no leader, and changes no membership")
   func uninitialized() async throws {

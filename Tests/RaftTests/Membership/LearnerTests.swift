@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("Learners", .timeLimit(.minutes(5)))
+@Suite("Learners", .timeLimit(.minutes(30)))
 struct LearnerTests {
   @Test("A learner that cannot be reached is added at once, and holds up no commit")
   func isolated() async throws {

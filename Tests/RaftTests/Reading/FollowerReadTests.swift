@@ -3,7 +3,7 @@ import RaftConcurrency
 import RaftMemoryStore
 import Testing
 
-@Suite("Linearizable reads on any node", .timeLimit(.minutes(5)))
+@Suite("Linearizable reads on any node", .timeLimit(.minutes(30)))
 struct FollowerReadTests {
   /// What the machine of a node shows to a read.
   private static func commands(

@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("Reads by lease beside reads that ask", .timeLimit(.minutes(5)))
+@Suite("Reads by lease beside reads that ask", .timeLimit(.minutes(30)))
 struct LeaseReadTests {
   /// Heartbeats so rare that none is sent for its own sake.
   private static var configuration: Configuration {

@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("Waiting until a restarted node shows what it showed before", .timeLimit(.minutes(5)))
+@Suite("Waiting until a restarted node shows what it showed before", .timeLimit(.minutes(30)))
 struct RecoveryWaitTests {
   @Test("The only voter is as it was before when the wait is over")
   func alone() async throws {

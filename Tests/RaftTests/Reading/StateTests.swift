@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("Looking at a node and at its machine", .timeLimit(.minutes(5)))
+@Suite("Looking at a node and at its machine", .timeLimit(.minutes(30)))
 struct StateTests {
   @Test("What a look shows contains everything that was asked of the node before")
   func looks() async throws {

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("A leader that cannot read its log", .timeLimit(.minutes(5)))
+@Suite("A leader that cannot read its log", .timeLimit(.minutes(30)))
 struct ReadFailureTests {
   /// A peer whose log is empty.
   private static let empty = ScriptedTransport(

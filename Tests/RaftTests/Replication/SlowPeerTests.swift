@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("Replication beside slow and silent peers", .timeLimit(.minutes(5)))
+@Suite("Replication beside slow and silent peers", .timeLimit(.minutes(30)))
 struct SlowPeerTests {
   @Test("Entries do not wait for heartbeats, however far apart these are")
   func rareHeartbeats() async throws {

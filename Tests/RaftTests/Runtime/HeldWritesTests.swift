@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Writes wait together while every peer has an append under way", .timeLimit(.minutes(5)))
+@Suite("Writes wait together while every peer has an append under way", .timeLimit(.minutes(30)))
 struct HeldWritesTests {
   /// Peers that hold everything they are sent, and confirm commands on request.
   private final class Peers: Transport {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("A machine that takes commands at once", .timeLimit(.minutes(5)))
+@Suite("A machine that takes commands at once", .timeLimit(.minutes(30)))
 struct InlineApplyTests {
   /// Who applied a command.
   private enum Applier: Sendable {

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("A stalled component uses bounded memory and delays no heartbeat", .timeLimit(.minutes(5)))
+@Suite("A stalled component uses bounded memory and delays no heartbeat", .timeLimit(.minutes(30)))
 struct OverloadTests {
   private static var configuration: Configuration {
     var configuration = SoloNode.configuration

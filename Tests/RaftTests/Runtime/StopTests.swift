@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Each waiting caller is resumed once, whatever stops the node", .timeLimit(.minutes(5)))
+@Suite("Each waiting caller is resumed once, whatever stops the node", .timeLimit(.minutes(30)))
 struct StopTests {
   @Test("Writers that wait for the disk learn that the outcome is unknown")
   func writersBeforeTheDisk() async throws {

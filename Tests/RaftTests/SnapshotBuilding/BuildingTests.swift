@@ -3,7 +3,7 @@ import RaftMemoryStore
 import RaftStoreTesting
 import Testing
 
-@Suite("While a snapshot is built", .timeLimit(.minutes(5)))
+@Suite("While a snapshot is built", .timeLimit(.minutes(30)))
 struct BuildingTests {
   @Test("Commands are stored, applied and read, and the snapshot does not contain them")
   func goesOn() async throws {

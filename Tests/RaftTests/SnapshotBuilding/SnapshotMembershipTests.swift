@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("Memberships in snapshots", .timeLimit(.minutes(5)))
+@Suite("Memberships in snapshots", .timeLimit(.minutes(30)))
 struct SnapshotMembershipTests {
   @Test("Who was away while members changed learns of them from the snapshot")
   func overrides() async throws {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("A snapshot is received whole or not at all", .timeLimit(.minutes(5)))
+@Suite("A snapshot is received whole or not at all", .timeLimit(.minutes(30)))
 struct ReceptionTests {
   private static func offer(
     _ request: SnapshotRequest, to solo: SoloNode

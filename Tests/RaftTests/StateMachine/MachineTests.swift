@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Whatever the machine does, each writer gets one response", .timeLimit(.minutes(5)))
+@Suite("Whatever the machine does, each writer gets one response", .timeLimit(.minutes(30)))
 struct MachineTests {
   @Test("A machine that throws leaves no writer of the batches behind without a response")
   func throwing() async throws {

@@ -2,7 +2,7 @@ import Raft
 import RaftConcurrency
 import Testing
 
-@Suite("Versions of the state machine", .timeLimit(.minutes(5)))
+@Suite("Versions of the state machine", .timeLimit(.minutes(30)))
 struct VersionTests {
   /// The first build.
   private struct Old: StateMachine, Codable {

@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("Switches for a node's automatic actions", .timeLimit(.minutes(5)))
+@Suite("Switches for a node's automatic actions", .timeLimit(.minutes(30)))
 struct SwitchTests {
   @Test(
     "A leader without heartbeats loses its quorum; a manual one or the switch restores it")

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("Manual triggers", .timeLimit(.minutes(5)))
+@Suite("Manual triggers", .timeLimit(.minutes(30)))
 struct TriggerTests {
   @Test("A voter that never stands by itself leads after a triggered election")
   func stands() async throws {

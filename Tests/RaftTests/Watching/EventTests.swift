@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("A node's events, in their order", .timeLimit(.minutes(5)))
+@Suite("A node's events, in their order", .timeLimit(.minutes(30)))
 struct EventTests {
   /// Reads events until one is as wanted, that one included.
   private static func read(

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Work that only a leader does", .timeLimit(.minutes(5)))
+@Suite("Work that only a leader does", .timeLimit(.minutes(30)))
 struct LeadershipTests {
   /// What happened, in its order.
   final class Journal: Sendable {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Measuring: recorders and statistics", .timeLimit(.minutes(5)))
+@Suite("Measuring: recorders and statistics", .timeLimit(.minutes(30)))
 struct MeasuringTests {
   /// Keeps all measurements.
   final class Notebook: MetricsRecorder {

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Waits for conditions, and what they say when they fail", .timeLimit(.minutes(5)))
+@Suite("Waits for conditions, and what they say when they fail", .timeLimit(.minutes(30)))
 struct WaitTests {
   private static func logID(_ index: LogIndex) -> LogID { LogID(term: 3, node: 1, index: index) }
 

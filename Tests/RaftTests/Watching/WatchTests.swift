@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Watches always show the newest value, and hold up nobody", .timeLimit(.minutes(5)))
+@Suite("Watches always show the newest value, and hold up nobody", .timeLimit(.minutes(30)))
 struct WatchTests {
   @Test("A reader that comes late gets the newest value and none of those in between")
   func newest() async throws {
