@@ -166,6 +166,23 @@ struct HostHookTests {
     }
   }
 
+  @Test("A write under the required version waits until the leader has heard that all support it")
+  func requiredVersion() async throws {
+    try await TestCluster.run(Versions()) {
+      $1.configuration.machineVersionMax = $0 == 3 ? 1 : 2
+    } body: { cluster in
+      try await cluster.stop(NodeID(3))
+      #expect(try await cluster[1].write(1) == 1)
+      // A host does so once the registry knows that server 3 is upgraded.
+      let server = try cluster[1]
+      server.forwarding.requireVersion(2)
+      let write = cluster.task { try await server.write(1) }
+      try await cluster.advance(by: .seconds(1))
+      try await cluster.start(3) { $0.configuration.machineVersionMax = 2 }
+      #expect(try await cluster.wait(for: write) == 2)
+    }
+  }
+
   @Test("New groups begin with a version that a command has put into force, and old ones stay")
   func raisedByCommand() async throws {
     try await TestCluster.runHosts { _ in

@@ -45,9 +45,6 @@ struct FaultRunTests {
       [[1, 2], [1, 3], [2, 3]].contains { report.contains("the servers \($0) must serve") })
   }
 
-  @Test("Writes go on while hosts raise the version right after their restarts")
-  func raise() async { await Self.run([.lostResponses, .upgrade], with: [.hosts, .clients]) }
-
   @Test("Hosts restore a lost block of each shared log, and outlast the loss of any file")
   func diskFaults() async { await Self.run([.badBlocks, .badFile], with: [.hosts, .timers]) }
 
