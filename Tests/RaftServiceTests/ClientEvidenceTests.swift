@@ -98,6 +98,14 @@ struct ClientEvidenceTests {
     #expect(rejection.cause == .otherCluster)
   }
 
+  @Test("A request that has met only a copy when its time ends is unavailable")
+  func lateCopy() {
+    var request = ClientRouter.Request(
+      .write(key: nil), [], until: SystemClock().deadline(in: .zero))
+    request.note(.init(.otherCluster, from: "balancer:1"), after: .seconds(1))
+    #expect(request.timeout.kind == .unavailable)
+  }
+
   @Test("Two servers of a copy with another name do not outvote one that is down")
   func namedCopy() async throws {
     try await TestCluster.stage(Entries(), peers: 2) { cluster in

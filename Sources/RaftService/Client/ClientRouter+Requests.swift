@@ -72,14 +72,13 @@ extension ClientRouter {
     /// The error at the deadline.
     var timeout: ClusterError {
       let last = self.lastResponse ?? self.rejection ?? self.lastSilence
-      let text = last?.message.trimmingPrefix("timeout: ") ?? "no time is left"
-      // These servers do not speak for the silent ones, which may well take the request.
-      if let silence = self.lastSilence, last?.cause == .witness || last?.cause == .otherCluster {
-        let reason = silence.message.trimmingPrefix("timeout: ")
-        return ClusterError(.unavailable, "timeout: \(reason); \(text)")
+      var text = last?.message.trimmingPrefix("timeout: ") ?? "no time is left"
+      // These servers speak neither for the silent ones, nor for others behind the same balancer.
+      let isBystander = last?.cause == .witness || last?.cause == .otherCluster
+      if isBystander, let silence = self.lastSilence {
+        text = "\(silence.message.trimmingPrefix("timeout: ")); \(text)"
       }
-      // A balancer leads only to a witness while the replicas behind it are down.
-      let mayPass = last?.kind == .misdirected || last?.cause == .witness
+      let mayPass = isBystander || last?.kind == .misdirected
       let kind = mayPass ? .unavailable : last?.kind ?? .unavailable
       return ClusterError(kind, "timeout: \(text)")
     }
