@@ -43,6 +43,21 @@ struct MissingFileTests {
     }
   }
 
+  @Test("A founder that lists only itself is rebuilt once it restarts with the longer list")
+  func founder() async throws {
+    try await TestCluster.stage(Entries()) { cluster in
+      let own = [cluster.address(1)]
+      try await cluster.start(1) { $0.peers = own }.write(1)
+      for id in 2...3 { try await cluster.start(id).waitUntilReady() }
+      try cluster.disk(1).remove("/data/IDENTITY")
+      try await cluster.advance(by: LossWatch.delay * 2)
+      #expect(cluster.failure(of: 1) == nil)
+      try await cluster.crash(1, .keepAll)
+      try await cluster.start(1).waitUntilReady()
+      #expect(try await cluster[1].read { $0.numbers } == [1])
+    }
+  }
+
   @Test("Snapshots that are removed on all servers are built again")
   func snapshots() async throws {
     try await TestCluster.run(Entries()) { cluster in

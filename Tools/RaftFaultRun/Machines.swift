@@ -45,6 +45,8 @@ final class Machines<Server: DeployedServer> {
   var losses: [Int: Set<Loss>] = [:]
   /// Whether a start lists all present servers as its peers.
   var listsCurrentPeers: Bool
+  /// The servers that run with themselves as their only peer.
+  private var listingNoOthers: Set<Int> = []
   var backupToRestore: String?
   let plan: FaultRun
   private let logger: NodeLogger
@@ -124,6 +126,8 @@ final class Machines<Server: DeployedServer> {
       error: { [wrongClock] in wrongClock.withLock { $0[number] } ?? .milliseconds(7 * number) },
       waitWhilePaused: { [network] in await network.withLock { $0.pauses[address] }?.value() })
     let current = Set(self.all + [node]).sorted()
+    self.listingNoOthers.remove(number)
+    if peers == [number] { self.listingNoOthers.insert(number) }
     let peers = (peers ?? (self.listsCurrentPeers ? current : nil))?.map(self.cluster.address)
     let marker = try Self.markerPaths(of: number, in: self.cluster)[0]
     try SystemFileSystem().createDirectory(FilePath.parent(of: marker))
@@ -212,6 +216,7 @@ final class Machines<Server: DeployedServer> {
       try self.cluster.disk(number).capacity = nil
       // As a service manager does.
       if self.cluster.failure(of: number) != nil { try await self.cutPower(of: number) }
+      if await self.needsLongerList(number) { try await self.cutPower(of: number) }
     }
     // A corrupt server waits for the others within its start.
     let (corrupt, running) = (
@@ -221,6 +226,13 @@ final class Machines<Server: DeployedServer> {
     where !running.contains(number) {
       try await self.startUnlessCorrupt(number)
     }
+  }
+
+  /// Whether a server lacks a file, and waits for the operator since it knows no peer to be rebuilt from.
+  private func needsLongerList(_ number: Int) async -> Bool {
+    guard self.listingNoOthers.contains(number), self.losses[number]?.contains(.files) == true
+    else { return false }
+    return (try? await self.cluster[number].readiness.description)?.contains("was removed") == true
   }
 
   /// A corrupt server may fail to start, since it keeps its data while the others are no majority.
