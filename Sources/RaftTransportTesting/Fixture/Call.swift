@@ -67,9 +67,3 @@ final class Call<Response: Sendable>: Sendable {
     }
   }
 }
-
-extension Duration {
-  /// The limit of a call that must end for another reason. If a slow machine reached it, the case would
-  /// miss a transport that fails to end the call.
-  static let unreached = Duration.seconds(3600)
-}

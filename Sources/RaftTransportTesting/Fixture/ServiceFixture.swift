@@ -53,12 +53,12 @@ final class ServiceFixture: Sendable {
   }
 
   /// Begins a call of the client.
-  func call(_ name: String = "test", _ body: [UInt8] = [], within limit: Duration = .unreached)
+  func call(_ name: String = "test", _ body: [UInt8] = [], within limit: Duration? = nil)
     -> Call<[UInt8]>
   {
     self.base.call("the call '\(name)'") { () async throws(TransportError) in
       try await self.client.call(
-        name, body, at: self.listener.address, member: 2, within: limit)
+        name, body, at: self.listener.address, member: 2, within: limit ?? self.base.longTimeout)
     }
   }
 

@@ -14,6 +14,9 @@ final class TransportFixture: Sendable {
 
   /// The longest wait for something that must happen.
   let timeout: Duration
+  /// The limit of a call that must end for another reason; if a slow machine reached it, the case would
+  /// miss a transport that fails to end the call.
+  var longTimeout: Duration { max(self.timeout * 4, .seconds(120)) }
   /// The limit of the factory.
   let commandBytesMax: Int?
   /// Whether nodes learn of ended connections.

@@ -15,7 +15,7 @@ enum ConnectionRules {
     let peer = try await fixture.server(2)
     for kind in try await fixture.kinds(over: own.connection(to: peer), to: peer) {
       let connection = own.connection(to: peer)
-      let call = fixture.call(kind, over: connection, within: .unreached)
+      let call = fixture.call(kind, over: connection, within: fixture.longTimeout)
       let arrival = try await peer.next(of: call)
       connection.close()
       let error = try await call.failure(because: "the connection was closed")

@@ -47,7 +47,7 @@ enum IndependenceRules {
     let byteCount = min(fixture.commandBytesMax ?? .max, 1 << 20)
     let request = Samples.append([Samples.entries(from: 1, [Samples.content(byteCount)])])
     let append = fixture.call("an append") { () async throws(TransportError) in
-      try await connection.append(request, within: .unreached)
+      try await connection.append(request, within: fixture.longTimeout)
     }
     let stored = try await peer.next(of: append)
     try await Self.expectSignals(over: connection, to: peer, on: fixture)
@@ -63,7 +63,7 @@ enum IndependenceRules {
     let content = Samples.content(3 << 20)
     let request = Samples.snapshot(content)
     let snapshot = fixture.call("a snapshot") { () async throws(TransportError) in
-      try await connection.installSnapshot(request, within: .unreached)
+      try await connection.installSnapshot(request, within: fixture.longTimeout)
     }
     let arrival = try await peer.next(of: snapshot)
     guard case .snapshot(let arrived, _) = arrival else {
