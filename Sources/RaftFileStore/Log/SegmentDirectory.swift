@@ -92,11 +92,11 @@ struct SegmentDirectory: Sendable {
       try ParityFile(of: path, self.fileSystem).remove()
       // A reader keeps the file open, and its bytes must not change.
       guard isKnownUniquelyReferenced(&segments[index]) else {
-        try Self.unlessGone { () throws(FileError) in try self.fileSystem.remove(path) }
+        try self.unlessGone { () throws(FileError) in try self.fileSystem.remove(path) }
         continue
       }
       let spare = self.layout.spare(segments[index].header.number)
-      try Self.unlessGone { () throws(FileError) in try self.fileSystem.rename(path, to: spare) }
+      try self.unlessGone { () throws(FileError) in try self.fileSystem.rename(path, to: spare) }
       if self.allocation == .prewritten, self.spares.count < self.spareLimit {
         self.spares.append(spare)
       } else {
@@ -110,14 +110,15 @@ struct SegmentDirectory: Sendable {
   mutating func removeSurplus(countMax: Int = .max) throws(FileError) {
     for _ in 0..<min(countMax, self.surplus.count) {
       let path = self.surplus.removeLast()
-      try Self.unlessGone { () throws(FileError) in try self.fileSystem.remove(path) }
+      try self.unlessGone { () throws(FileError) in try self.fileSystem.remove(path) }
     }
   }
 
   /// Gives up a file that the log no longer needs, and that another program may have removed first.
-  private static func unlessGone(_ giveUp: () throws(FileError) -> Void) throws(FileError) {
+  private func unlessGone(_ giveUp: () throws(FileError) -> Void) throws(FileError) {
     do { try giveUp() } catch {
-      guard error.code == .notFound else { throw error }
+      // A directory that was moved may come back with the file.
+      guard error.code == .notFound, !self.fileSystem.lacks(self.layout.log) else { throw error }
     }
   }
 
