@@ -49,11 +49,14 @@ struct MissingFileTests {
       let own = [cluster.address(1)]
       try await cluster.start(1) { $0.peers = own }.write(1)
       for id in 2...3 { try await cluster.start(id).waitUntilReady() }
-      try cluster.disk(1).remove("/data/IDENTITY")
+      try cluster.disk(1).removeAll("/data/log")
+      try cluster.disk(1).syncDirectory("/data")
+      try await cluster.expect(1, isNotReady: "was removed")
       try await cluster.advance(by: LossWatch.delay * 2)
       #expect(cluster.failure(of: 1) == nil)
       try await cluster.crash(1, .keepAll)
       try await cluster.start(1).waitUntilReady()
+      #expect(cluster.count(ofMessage: "corrupt data moved aside") == 1)
       #expect(try await cluster[1].read { $0.numbers } == [1])
     }
   }
