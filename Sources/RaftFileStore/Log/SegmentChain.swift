@@ -21,7 +21,10 @@ struct SegmentChain {
     let directory = dir.layout.log
     let names = try onDisk { () throws(FileError) in
       // Renames of an earlier process may not be durable yet.
-      try dir.fileSystem.syncDirectory(directory)
+      do throws(FileError) { try dir.fileSystem.syncDirectory(directory) } catch {
+        guard error.code == .notFound else { throw error }
+        return SegmentNames([])
+      }
       return SegmentNames(try dir.fileSystem.names(in: directory))
     }
     try onDisk { () throws(FileError) in
