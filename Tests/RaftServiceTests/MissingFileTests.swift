@@ -55,6 +55,10 @@ struct MissingFileTests {
       try await cluster.advance(by: LossWatch.delay * 2)
       #expect(cluster.failure(of: 1) == nil)
       try await cluster.crash(1, .keepAll)
+      // This start finds the corruption, and the next one replaces the data.
+      try await cluster.start(1)
+      try await cluster.wait { cluster.failure(of: 1) != nil }
+      try await cluster.crash(1, .keepAll)
       try await cluster.start(1).waitUntilReady()
       #expect(cluster.count(ofMessage: "corrupt data moved aside") == 1)
       #expect(try await cluster[1].read { $0.numbers } == [1])
