@@ -94,12 +94,15 @@ extension EmbeddedBench {
     of makeHost: (String, (inout RaftHostOptions) -> Void) async throws -> RaftHost<Machine>,
     body: @escaping @Sendable (RaftHost<Machine>) async throws -> Figures
   ) async throws -> Figures {
+    let clock = SlowingClock()
     let host = try await makeHost("\(try SocketAddress.freePort())") {
-      ($0.server.clock, $0.server.logger) = (SlowClock(divisor: 4), .standardError(level: .error))
+      ($0.server.clock, $0.server.logger) = (clock, .standardError(level: .error))
     }
     let figures = Promise<Figures>()
     try await host.run {
       try await host.createGroup("g", within: .seconds(60))
+      _ = try await host.group("g").read(within: .seconds(60)) { _ in true }
+      clock.slowDown()
       figures.fulfill(try await withTaskExecutorPreference(host.executor) { try await body(host) })
     }
     return figures.current ?? []
