@@ -66,6 +66,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: kv, instance: a}
             exp_annotations: {summary: "The disk of a is nearly full."}
+  - interval: 15m
+    input_series:
+      - {series: "raft_disk_free_bytes{job='kv',instance='a'}", values: 9000x24 9000-300x24}
+    alert_rule_test:
+      - {eval_time: 6h, alertname: RaftDiskFilling}
+      - eval_time: 12h
+        alertname: RaftDiskFilling
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a}
+            exp_annotations: {summary: "The disk of a has little space left, or will be full within a day."}
   - interval: 15s
     input_series:
       - {series: "raft_states_diverging{job='kv',instance='a'}", values: 0x20 1x40}

@@ -96,6 +96,13 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "Server {{ $labels.peer }} lacks more than 10,000 entries."}
+      - alert: RaftDiskFilling
+        expr: >
+          raft_server_problem{kind="disk_filling"} > 0
+          or ignoring (kind) predict_linear(raft_disk_free_bytes[6h], 24 * 3600) < 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations: {summary: "The disk of {{ $labels.instance }} has little space left, or will be full within a day."}
       - alert: RaftDiskStalled
         expr: raft_disk_stalled_milliseconds > 0
         labels: {severity: ticket}

@@ -9,9 +9,13 @@
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/statfs.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -34,6 +38,36 @@ int raft_reserve(int file, int64_t size) {
     result = posix_fallocate(file, 0, size);
   } while (result == EINTR);
   return result;
+}
+
+void raft_overwrite_in_place(int file) {
+  // From <linux/magic.h> and <linux/fs.h>, which musl does not bring.
+  enum { no_copies = 0x00800000 };
+  const uint32_t btrfs = 0x9123683E;
+  struct statfs system;
+  struct stat status;
+  struct flock lock = {.l_type = F_WRLCK};
+  int flags;
+  if (fstatfs(file, &system) != 0 || (uint32_t)system.f_type != btrfs ||
+      ioctl(file, _IOR('f', 1, long), &flags) != 0 || (flags & no_copies) ||
+      fstat(file, &status) != 0 || fcntl(file, F_GETLK, &lock) != 0 || lock.l_type != F_UNLCK) {
+    return;
+  }
+  // Only an empty file takes the flag, so the content is written again.
+  const ssize_t size = status.st_size;
+  if (size > 0 && system.f_bavail < ((uint64_t)size + (8 << 20)) / system.f_bsize) return;
+  char *content = malloc(size + 1);
+  if (content != NULL && pread(file, content, size, 0) == size && ftruncate(file, 0) == 0) {
+    flags |= no_copies;
+    ioctl(file, _IOW('f', 2, long), &flags);
+    if (size > 0 && pwrite(file, content, size, 0) == size) fdatasync(file);
+  }
+  free(content);
+}
+
+bool raft_allocate_mapping(void *start, size_t size) {
+  // MADV_POPULATE_WRITE, which older headers lack.
+  return madvise(start, size, 23) == 0 || errno != EFAULT;
 }
 
 int raft_available_bytes(const char *path, uint64_t *bytes) {

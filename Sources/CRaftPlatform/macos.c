@@ -41,6 +41,10 @@ int raft_reserve(int file, int64_t size) {
   return ftruncate(file, size) == 0 ? 0 : errno;
 }
 
+void raft_overwrite_in_place(int file) {}
+
+bool raft_allocate_mapping(void *start, size_t size) { return true; }
+
 int raft_available_bytes(const char *path, uint64_t *bytes) {
   // The counts of statvfs have only 32 bits.
   struct statfs record;

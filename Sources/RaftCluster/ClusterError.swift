@@ -9,7 +9,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case unavailable
     /// Too many writes wait, or too many idempotency keys are stored. Retry later.
     case overloaded
-    /// The leader's disk is nearly full, or no majority confirms room for a large change.
+    /// The write does not fit the disk of the leader, or those of a majority.
     case storageFull
     /// The request is not valid, or the command cannot be encoded.
     case invalid
@@ -121,7 +121,8 @@ extension ClusterError {
     case .storageFull:
       self.init(
         .storageFull,
-        "the leader's disk is nearly full, or no majority confirms room for the change")
+        "the disks of the leader or of a majority are too full for this write: free some space, or "
+          + "delete data in smaller steps")
     case .tooLarge(let bytes, let limit):
       self.init(.tooLarge, "the command takes \(bytes) bytes, and the limit is \(limit)")
     case .notEncodable(let reason), .invalid(let reason): self.init(.invalid, reason)

@@ -54,7 +54,8 @@ package struct Redundancy: Sendable {
     self.init(ofEach: [voters], where: isWorking)
   }
 
-  /// Judges a leader's committed and effective membership by the members that respond and are current.
+  /// Judges a leader's committed and effective membership by the members that respond, are current,
+  /// and have room for writes.
   ///
   /// It is `nil` unless the node leads with quorum contact.
   package init?<Machine>(of node: RaftNode<Machine>) {
@@ -65,13 +66,13 @@ package struct Redundancy: Sendable {
     let (hosting, limit) = (node.hosting, node.configuration.electionTimeoutMax.nanoseconds)
     let present = hosting?.host.present
     let peers = metrics.replication.filter { peer in
-      guard present?.contains(peer.id) != false else { return false }
+      guard present?.contains(peer.id) != false, !node.disk.isLow(at: peer.id) else { return false }
       // A quiescent leader has no recent responses, but its host monitors the other servers.
       guard hosting?.isQuiescent != true else { return metrics.holdsLog(peer) }
       let age = peer.acknowledgedAt.map { max(now, $0).nanoseconds - $0.nanoseconds }
       return metrics.isCurrent(peer) && (hosting != nil || age ?? .max < limit)
     }
-    let isFit = metrics.problems.withholding(.readiness) == nil
+    let isFit = metrics.problems.withholding(.readiness) == nil && !node.disk.isLow
     self.current = peers.map(\.id) + (isFit ? [metrics.id] : [])
   }
 

@@ -11,16 +11,16 @@ public struct FileStoreConfiguration: Hashable, Sendable {
   public var segmentAllocation: SegmentAllocation
   /// How many bytes are reserved for a full disk; 8 MiB unless set, 0 for none.
   ///
-  /// When no more than this is free beside the reserve, ``FileLogStore/shortage`` reports it, and
-  /// the node accepts no entries until there is space again. Entries accepted before, votes,
-  /// truncations and purges are still written, if necessary into the space of the reserve.
+  /// When less than this is free beside the reserve, ``FileLogStore/shortage`` reports it, and the
+  /// node accepts no more data until there is space again. Deletions, entries accepted before,
+  /// votes, truncations and purges are still written, if necessary into the space of the reserve.
   public var reserveSize: Int
   /// How many bytes of the newest entries stay in memory; 32 MiB unless set.
   ///
   /// Reading them needs no disk access. Entries that are not yet durable stay in memory in any
   /// case.
   public var tailSize: Int
-  /// How many of the newest snapshots are kept; 2 unless set, at least 1.
+  /// How many of the newest snapshots are kept; 2 unless set, at least 1, and 1 on a nearly full disk.
   public var snapshotCount: Int
   /// After how long without a write the store appends a seal; 100 ms unless set, never if `nil`.
   ///

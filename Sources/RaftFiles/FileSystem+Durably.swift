@@ -63,6 +63,17 @@ extension FileSystem {
     try self.removeDirectory(path)
   }
 
+  /// The bytes and the number of the files in a directory and below it, as far as they can be listed.
+  package func usage(of directory: String) -> (byteCount: Int, fileCount: Int) {
+    ((try? self.names(in: directory)) ?? []).reduce(into: (0, 0)) { total, name in
+      let path = FilePath.joining(directory, name)
+      guard let status = try? self.status(of: path) else { return }
+      let isInside = status.kind == .directory && !self.isLink(path)
+      let (bytes, files) = isInside ? self.usage(of: path) : (status.size, 1)
+      total = (total.0 + bytes, total.1 + files)
+    }
+  }
+
   /// Whether the path is known not to exist.
   package func lacks(_ path: String) -> Bool {
     do { return try self.status(of: path) == nil } catch { return false }

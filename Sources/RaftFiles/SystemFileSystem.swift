@@ -1,3 +1,4 @@
+import RaftConcurrency
 import RaftPlatform
 
 /// The operating system's file system.
@@ -5,8 +6,18 @@ import RaftPlatform
 /// Descriptors are closed on exec, and interrupted calls are retried. New files have mode 0640 and
 /// new directories 0750, restricted by the umask. Relative paths begin at the working directory.
 public struct SystemFileSystem: FileSystem {
+  /// How often a call is repeated, ten times a second, if the process has no descriptor left.
+  private var retryCount = 0
+
   /// Creates a value; all are equivalent.
   public init() {}
+
+  /// The same for threads whose failure would end a server: it waits up to a minute for a descriptor.
+  package static var waitingForDescriptors: Self {
+    var files = Self()
+    files.retryCount = 600
+    return files
+  }
 
   /// Opens or creates a file, depending on the mode.
   public func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
@@ -27,7 +38,9 @@ public struct SystemFileSystem: FileSystem {
 
   /// The names in a directory, sorted, without "." and "..".
   public func names(in directory: String) throws(FileError) -> [String] {
-    guard let stream = opendir(directory) else {
+    let number = try self.openDescriptor(.list, directory, O_RDONLY | O_DIRECTORY)
+    guard let stream = fdopendir(number) else {
+      defer { close(number) }
       throw FileError(.list, directory, .init(errno: errno))
     }
     defer { closedir(stream) }
@@ -137,9 +150,31 @@ public struct SystemFileSystem: FileSystem {
   private func descriptor(
     _ operation: FileOperation, _ path: String, _ flags: Int32
   ) throws(FileError) -> Descriptor {
-    let number = try retrying(operation, path) {
-      Int(RaftPlatform.open(path, flags | O_CLOEXEC, 0o640))
+    Descriptor(try self.openDescriptor(operation, path, flags))
+  }
+
+  private func openDescriptor(
+    _ operation: FileOperation, _ path: String, _ flags: Int32
+  ) throws(FileError) -> Int32 {
+    var retryCount = self.retryCount
+    while true {
+      let number = RaftPlatform.open(path, flags | O_CLOEXEC, 0o640)
+      guard number < 0, case let failure = errno else { return number }
+      guard failure != EINTR else { continue }
+      guard failure == EMFILE || failure == ENFILE, retryCount > 0 else {
+        throw FileError(operation, path, .init(errno: failure))
+      }
+      retryCount -= 1
+      // The system does not say when a descriptor is free.
+      _ = Monitor(()).wait(atMost: 100_000_000) { _ in Void?.none }
     }
-    return Descriptor(Int32(number))
+  }
+}
+
+extension FileSystem {
+  /// This file system, or if it is the system's, one that does or does not wait for descriptors.
+  package func waitingForDescriptors(_ waits: Bool) -> any FileSystem {
+    guard self is SystemFileSystem else { return self }
+    return waits ? SystemFileSystem.waitingForDescriptors : SystemFileSystem()
   }
 }

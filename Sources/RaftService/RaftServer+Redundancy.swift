@@ -39,7 +39,7 @@ struct Survey: Hashable, Sendable, Codable {
 extension RaftServer {
   /// How many more voters may fail before the cluster stops; `nil` unless this server leads it.
   ///
-  /// Only voters that respond and are current count. It is also the gauge
+  /// Only voters that respond, are current and have room for writes count. It is also the gauge
   /// `raft_failures_tolerated`.
   public var failuresTolerated: Int? {
     [Redundancy(of: self.node)?.failuresTolerated, self.host?.groupFailuresTolerated]
@@ -79,9 +79,12 @@ extension RaftServer {
     if let (_, name) = groups.first(where: { atRisk.contains($0.0) }) {
       let unready = members.map(\.id).filter { $0 != id && !ready.contains($0) }
       let apart = ready.filter { !linked.contains($0) }
+      let disk = self.disk
+      let full = ready.filter { $0 == self.node.id ? disk.isLow : disk.isLow(at: $0) }
       let cause =
         (unready.isEmpty ? "" : "; the servers \(unready) are not ready")
         + (apart.isEmpty ? "" : "; the servers \(apart) do not reach all others")
+        + (full.isEmpty ? "" : "; the disks of the servers \(full) are full")
       return ProbeResult(
         failure: "without server \(id), \(name) has no majority of current voters\(cause)")
     }

@@ -17,6 +17,7 @@ protocol GroupHost: BackedUpHost {
   var groupFailuresTolerated: Int? { get }
   /// What is wrong with the disk of the groups.
   var storageFault: StorageTrouble? { get }
+  var disk: DiskLedger { get }
   var problems: [ServerHealth.Problem] { get async }
 
   func name(of group: UInt64) -> String?

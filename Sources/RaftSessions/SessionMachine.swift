@@ -63,6 +63,14 @@ where Machine.Response: Codable {
     }
   }
 
+  /// Whether the machine's command frees space; a client needs its session to send one.
+  public static func freesSpace(_ command: SessionCommand<Machine.Command>) -> Bool {
+    switch command {
+    case .plain(let command), .once(let command, _): Machine.freesSpace(command)
+    case .open, .close: true
+    }
+  }
+
   /// Lets the machine check its command.
   @inlinable
   public static func validate(_ command: SessionCommand<Machine.Command>) throws {

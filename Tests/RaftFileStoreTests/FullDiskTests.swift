@@ -1,4 +1,5 @@
 import Raft
+import RaftConcurrency
 import RaftFileStore
 import RaftFiles
 import RaftPlatform
@@ -91,27 +92,63 @@ struct FullDiskTests {
     try await open.take(.append(term: 1, sizes: [40]), updating: &model)
     disk.failNext(.write, with: .noSpace)
     try await open.take(.append(term: 1, sizes: [40]), updating: &model)
-    #expect(disk.lacks(Self.reserve) && open.store.log.shortage != nil)
-    try await Self.awaitRoom(open)
     await open.store.close()
+    #expect(try disk.status(of: Self.reserve)?.size == Self.reserveSize)
+    #expect(try await Self.open(disk, .asWritten).readAndClose() == model)
   }
 
-  @Test("A machine on the same disk begins a shortage, and gets the reserve")
+  @Test("A machine on the same disk begins a shortage, and gets the reserve but for the log's part")
   func besideMachine() async throws {
     let disk = SimulatedFileSystem(capacity: 300_000, journal: .nothing)
     let open = try await Self.open(disk, .prewritten)
-    open.store.log.checkSpace(isFull: false)
-    #expect(open.store.log.shortage == nil)
+    let log = open.store.log
     let filler = try disk.open("/filler", .createIfMissing)
-    try filler.preallocate(to: try disk.availableBytes(at: "/") - 1000, .reserved)
-    open.store.log.checkSpace(isFull: false)
-    #expect(open.store.log.shortage != nil && !disk.lacks(Self.reserve))
-    open.store.log.checkSpace(isFull: true)
-    #expect(disk.lacks(Self.reserve))
+    try filler.preallocate(to: try disk.availableBytes(at: "/"), .reserved)
+    #expect(log.shortage == nil)
+    log.measureSpace()
+    while !log.disk.isLow { await Task.yield() }
+    #expect(log.disk.room == DiskRoom(forGrowth: 0, forDeletion: Self.reserveSize / 2))
+    #expect(try log.releaseSpace(pieces: 1) && disk.availableBytes(at: "/") == Self.reserveSize / 8)
+    while log.releaseSpace(pieces: 1) {}
+    #expect(try disk.status(of: Self.reserve)?.size == Self.reserveSize / 8)
     try filler.truncate(to: 0)
     try await Self.awaitRoom(open)
-    #expect(!disk.lacks(Self.reserve))
+    #expect(try disk.status(of: Self.reserve)?.size == Self.reserveSize)
     await open.store.close()
+  }
+
+  @Test(
+    "A store starts and votes again and again, although another program takes all that it frees")
+  func besideGreedyProgram() async throws {
+    let disk = SimulatedFileSystem(capacity: 900_000, journal: .nothing)
+    let filler = try disk.open("/filler", .createIfMissing)
+    var model = StoreModel()
+    for term in 1...30 as ClosedRange<UInt64> {
+      let open = try await Self.open(disk, .asWritten, reserveSize: 400_000, segmentSize: 1 << 20)
+      try await open.take(.vote(term), updating: &model)
+      await open.store.close()
+      try filler.preallocate(to: try filler.size() + disk.availableBytes(at: "/"), .reserved)
+    }
+    #expect(try await Self.open(disk, .asWritten, reserveSize: 400_000).readAndClose() == model)
+  }
+
+  @Test("A write that needs a new file waits for a descriptor", .exitsProcess)
+  func withoutDescriptors() async {
+    await #expect(processExitsWith: .success) {
+      let directory = makeTemporaryDirectory()
+      defer { try? SystemFileSystem().removeAll(directory) }
+      let open = try await Self.open(SystemFileSystem(), .prewritten, directory: directory)
+      let model = try await withTaskExecutorPreference(BackgroundThread(named: "test")) {
+        var model = StoreModel()
+        try await open.take(.append(term: 1, sizes: [2900]), updating: &model)
+        ProcessLimit.withholdDescriptors()
+        try await open.take(.append(term: 1, sizes: [2900]), updating: &model)
+        return model
+      }
+      await open.store.close()
+      let again = try await Self.open(SystemFileSystem(), .prewritten, directory: directory)
+      #expect(try await again.readAndClose() == model)
+    }
   }
 
   @Test("A node starts on a full disk, by the space that it had set aside")

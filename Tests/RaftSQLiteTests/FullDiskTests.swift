@@ -25,27 +25,36 @@ struct FullDiskTests {
     #expect(try store.use { try $0.checkpoint(isUrgent: false) } && store.byteCount > size)
   }
 
-  @Test("An import that a follower has no room for is rejected")
+  /// Makes a server find so many free bytes beside its database, and waits until its leader knows.
+  private static func limit(
+    _ number: Int, to byteCount: Int, in cluster: TestCluster<RaftServer<SQLMachine>>
+  ) async throws {
+    try await cluster[number].read(.local) { $0.store.layer.space }.available.withLock {
+      $0 = { byteCount }
+    }
+    try await cluster.advance(by: .seconds(2))
+  }
+
+  @Test("An import needs room on a majority")
   func importing() async throws {
-    try await TestCluster.runHosts {
-      SQLMachine(in: $0.directory)
+    try await TestCluster.run {
+      SQLMachine(in: $0)
     } body: { cluster in
-      try await cluster[1].createGroup("a")
-      let (server, path) = (try await cluster[1].group("a"), try cluster.directory + "/dump")
+      let (server, path) = (try cluster[1], try cluster.directory + "/dump")
       try SystemFileSystem().replaceFile(
         at: path, with: Array("CREATE TABLE t AS SELECT zeroblob(400000) AS x;".utf8))
-      let space = try await cluster[2].group("a").read { $0.store.layer.space }
-      space.available.withLock { $0 = { 1 << 20 } }
+      for number in [2, 3] { try await Self.limit(number, to: 1 << 20, in: cluster) }
       let error = await #expect(throws: ClusterError.self) {
         try await server.importDatabase(from: path)
       }
-      #expect(error?.kind == .storageFull && error?.message.hasPrefix("server 2") == true)
-      space.available.withLock { $0 = { 1 << 30 } }
+      #expect(error?.kind == .storageFull)
+      try await Self.limit(2, to: 1 << 30, in: cluster)
       #expect(try await server.importDatabase(from: path))
+      try await Self.limit(3, to: 1 << 30, in: cluster)
     }
   }
 
-  @Test("A large change needs room on a majority, and its rejection holds up no other write")
+  @Test("A large change needs room on a majority, and its rejection fails no other write")
   func largeChange() async throws {
     try await TestCluster.run {
       SQLMachine(in: $0)
@@ -54,15 +63,37 @@ struct FullDiskTests {
       try await server.transferLeadership(to: 1)
       try await server.execute("CREATE TABLE t (x)")
       let insert: SQL = "INSERT INTO t VALUES (zeroblob(4400000))"
-      try await cluster[2].read { $0.store.layer.space }.available.withLock { $0 = { 20 << 20 } }
+      try await Self.limit(2, to: 10 << 20, in: cluster)
       try await server.execute(insert)
-      try await cluster[3].read { $0.store.layer.space }.available.withLock { $0 = { 20 << 20 } }
+      try await Self.limit(3, to: 10 << 20, in: cluster)
+      let last = server.node.metrics.lastLogID
       let error = await #expect(throws: ClusterError.self) {
         try await server.execute(insert, within: .milliseconds(200))
       }
-      #expect(error?.kind == .storageFull)
-      try await server.execute("INSERT INTO t VALUES (1)")
-      #expect(try await cluster[3].query("SELECT count(*) FROM t") == [2])
+      #expect(error?.kind == .storageFull && server.node.metrics.lastLogID == last)
+      let writes = ["INSERT INTO t VALUES (1)", insert, "INSERT INTO t VALUES (2)"].map { sql in
+        cluster.task { try await cluster[2].execute(sql) }
+      }
+      var kinds: [ClusterError.Kind?] = []
+      for write in writes {
+        do { _ = try await cluster.wait(for: write) } catch let error as ClusterError {
+          kinds.append(error.kind)
+          continue
+        }
+        kinds.append(nil)
+      }
+      #expect(kinds == [nil, .storageFull, nil])
+      #expect(try await cluster[3].query("SELECT count(*) FROM t") == [3])
+    }
+  }
+
+  @Test("A change of the schema waits for a descriptor", .exitsProcess)
+  func withoutDescriptors() async {
+    await #expect(processExitsWith: .success) {
+      let log = try ChangeLog()
+      ProcessLimit.withholdDescriptors()
+      try log.execute("CREATE TABLE t AS SELECT 1")
+      #expect(try await log.rows("SELECT * FROM t").count == 1)
     }
   }
 
@@ -86,7 +117,9 @@ struct FullDiskTests {
         return true
       }
       defer { isFull.withLock { $0 = false } }
-      try await Servers.until { server.node.metrics.storageTrouble != nil }
+      try await Servers.until {
+        server.node.problems[.diskFull]?.description.contains("the database") == true
+      }
       try await withGrowingLimit(from: .seconds(1)) { limit in
         let error = await #expect(throws: ClusterError.self) {
           try await server.execute("INSERT INTO t VALUES (1)", within: limit)

@@ -117,7 +117,9 @@ struct StagingTests {
   private static func stageLarge(in store: SQLiteStore, at position: LogID) throws {
     let change = try store.evaluate { evaluator throws(StorageError) in
       let context = ApplyContext(logID: position, timestamp: Replica.time)
-      _ = try evaluator.run(context, workLimit: 1 << 30) { try $0.execute(Self.large) }
+      _ = try evaluator.run(context, workLimit: 1 << 30, within: .unlimited) {
+        try $0.execute(Self.large)
+      }
       return try evaluator.takeChange()
     }
     let parts = try #require(store.changes.parts)

@@ -13,11 +13,12 @@ struct FaultRunTests {
   /// - Returns: What the run has reported.
   @discardableResult
   private static func run(
-    _ steps: [FaultStep], with features: Features, checkingEachStep: Bool = false
+    _ steps: [FaultStep], with features: Features, checkingEachStep: Bool = false,
+    filling: FaultRun.Filling = .oneDisk
   ) async -> String {
     var run = FaultRun(seed: 1)
     (run.serverCount, run.steps, run.features) = (3, steps, features)
-    run.checksEachStep = checkingEachStep
+    (run.checksEachStep, run.fillings) = (checkingEachStep, [filling])
     let lines = Guarded("\(run)\n")
     do { try await run.run { line in lines.withLock { $0 += line + "\n" } } } catch {
       Issue.record(error, "\(lines.withLock { $0 })")
@@ -43,6 +44,16 @@ struct FaultRunTests {
     let report = await Self.run([step], with: [.effects], checkingEachStep: true)
     #expect(
       [[1, 2], [1, 3], [2, 3]].contains { report.contains("the servers \($0) must serve") })
+  }
+
+  @Test(
+    "On full disks, servers and hosts restart, read, back up and delete, in memory and on SQLite",
+    arguments: [(true, true), (false, false), (true, false), (false, true)].sampled(oneIn: 4))
+  func fullDisks(hosts: Bool, sqlite: Bool) async {
+    let features: Features = [.timers] + (hosts ? [.hosts] : []) + (sqlite ? [.sqlite] : [])
+    for filling in [FaultRun.Filling.byOwnWrites, .byOtherProgram] {
+      await Self.run([.fullDisk], with: features, filling: filling)
+    }
   }
 
   @Test("Hosts restore a lost block of each shared log, and outlast the loss of any file")

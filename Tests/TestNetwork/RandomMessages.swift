@@ -47,6 +47,13 @@ extension RandomVocabulary {
     return message
   }
 
+  package mutating func appendReplyWithRoom() -> AppendReplyMessage {
+    var message = self.appendReplyWithStatus()
+    message.response.status?.room = DiskRoom(
+      forGrowth: Int(self.number() >> 1), forDeletion: Int(self.number() >> 1))
+    return message
+  }
+
   package mutating func appendReply() -> AppendReplyMessage {
     let outcome: AppendOutcome =
       switch self.count(2) {
@@ -120,6 +127,7 @@ extension RandomVocabulary {
     case .append: .append(self.append())
     case .appendReply: .appendReply(self.appendReply())
     case .appendReplyWithStatus: .appendReply(self.appendReplyWithStatus())
+    case .appendReplyWithRoom: .appendReply(self.appendReplyWithRoom())
     case .heartbeat: .heartbeat(self.appendHeader())
     case .vote: .vote(self.voteRequest())
     case .voteReply: .voteReply(self.voteResponse())

@@ -29,4 +29,23 @@ public enum ProcessLimit {
     limit.rlim_cur = rlim_t(value)
     precondition(setrlimit(resource, &limit) == 0, "errno \(errno)")
   }
+
+  /// Leaves this process no descriptor for a moment.
+  ///
+  /// No task may wait for Swift's global pool meanwhile, since that can trap without descriptors.
+  public static func withholdDescriptors() {
+    Self.descriptors.set(to: 0)
+    #if canImport(Glibc)
+    var thread = pthread_t()
+    #else
+    var thread: pthread_t?
+    #endif
+    pthread_create(
+      &thread, nil,
+      { _ in
+        poll(nil, 0, 300)
+        ProcessLimit.descriptors.set(to: 1000)
+        return nil
+      }, nil)
+  }
 }

@@ -82,8 +82,11 @@ final class Deployment<Server: DeployedServer> {
 
   private func run() async throws {
     // The time must also move while the operator waits for a call, and nothing else does.
-    let time = self.cluster.task { [clock = self.cluster.clock] in
-      while !Task.isCancelled { await clock.sleep(for: .seconds(1)) }
+    let time = self.cluster.task { [cluster] in
+      while !Task.isCancelled {
+        await cluster.clock.sleep(for: .seconds(1))
+        for id in cluster.ids { try FullDisks.availableBytes(in: "\(cluster.directory)/\(id)") }
+      }
     }
     defer {
       for task in self.requests + self.subscribers + self.commands + [time] { task.cancel() }

@@ -31,6 +31,9 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     }
   }
 
+  /// Another program fills one disk or those of a majority, or the cluster's writes fill all.
+  enum Filling { case oneDisk, byOtherProgram, byOwnWrites }
+
   /// A broken promise; the text begins with the name of its check and a colon.
   struct Violation: Error, CustomStringConvertible {
     let description: String
@@ -48,6 +51,8 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   var features: [Feature]
   /// Whether the availability is checked after each step, and not after half of them.
   var checksEachStep = false
+  /// What a step with a full disk may do.
+  var fillings: [Filling] = [.oneDisk, .oneDisk, .byOtherProgram, .byOwnWrites]
 
   package init(seed: UInt64, stepCount: Int = 10) {
     var random = SeededGenerator(seed: seed)

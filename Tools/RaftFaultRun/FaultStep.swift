@@ -55,11 +55,10 @@ extension Deployment {
     case .cutLinks: self.cutLinks(&random)
     case .lostResponses: machines.network.withLock { $0.isLossy = true }
     case .fullDisk:
-      let disk = try self.cluster.disk(number)
-      disk.capacity = 1 << 40
-      disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + random.draw(0...2000)
-      machines.impaired.insert(number)
-      for load in self.loads { load.state.withLock { $0.mayMeetFullDisk = true } }
+      switch random.pick(self.plan.fillings) {
+      case .oneDisk: try self.fillDisk(of: number, leaving: random.draw(0...2000))
+      case let filling: try await self.fillDisks(byOwnWrites: filling == .byOwnWrites, &random)
+      }
     case .hangingDisk:
       self.cluster.hangDisk(of: number, limit: .milliseconds(100))
       machines.impaired.insert(number)

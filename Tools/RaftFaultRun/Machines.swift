@@ -76,7 +76,8 @@ final class Machines<Server: DeployedServer> {
     let isLarge = self.plan.uses(.largeOperations)
     return FileStoreConfiguration(
       segmentSize: isLarge ? 1 << 20 : 64 << 10, segmentAllocation: .asWritten,
-      reserveSize: isLarge ? 1 << 20 : 128 << 10, sealDelay: nil, scrubRate: nil)
+      reserveSize: isLarge || self.plan.usesSQLite ? 1 << 20 : 128 << 10, sealDelay: nil,
+      scrubRate: nil)
   }
 
   /// A transport of no server, for clients and the operator.
@@ -213,6 +214,7 @@ final class Machines<Server: DeployedServer> {
     (self.impaired, self.cutLinks) = ([], [])
     for number in self.all {
       self.resume(number)
+      try FullDisks.free(self.root(of: number))
       try self.cluster.disk(number).capacity = nil
       // As a service manager does.
       if self.cluster.failure(of: number) != nil { try await self.cutPower(of: number) }
@@ -246,9 +248,12 @@ final class Machines<Server: DeployedServer> {
 
   // MARK: Disks
 
+  /// The real directory of a server, which has its databases.
+  func root(of number: Int) throws -> String { "\(try self.cluster.directory)/\(number)" }
+
   /// The directory of a server on its simulated disk; for a host, that of its registry and of its groups.
   func directories(of number: Int) throws -> [String] {
-    let root = "\(try self.cluster.directory)/\(number)"
+    let root = try self.root(of: number)
     return self.plan.uses(.hosts) ? ["\(root)/directory", "\(root)/groups"] : ["/data"]
   }
 
@@ -270,7 +275,7 @@ final class Machines<Server: DeployedServer> {
     func files(at path: String) -> [String] {
       (try? SystemFileSystem().names(in: path))?.flatMap { files(at: "\(path)/\($0)") } ?? [path]
     }
-    return files(at: "\(try self.cluster.directory)/\(number)")
+    return files(at: try self.root(of: number))
   }
 
   func erase(_ number: Int) throws {
@@ -280,7 +285,7 @@ final class Machines<Server: DeployedServer> {
   }
 
   func image(of number: Int) throws -> Image {
-    let root = "\(try self.cluster.directory)/\(number)"
+    let root = try self.root(of: number)
     return try Image(
       disk: self.cluster.disk(number).copy(),
       files: self.files(of: number).reduce(into: [:]) {

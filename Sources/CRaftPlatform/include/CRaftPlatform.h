@@ -98,6 +98,15 @@ int raft_begin_writeback(int file, int64_t offset, int64_t count);
 /// is new.
 int raft_reserve(int file, int64_t size);
 
+/// Asks btrfs not to copy this file on write, since a write to its mapping would end the process on
+/// a full disk. Call it before the file is mapped. It does nothing on other file systems, to a file
+/// that another process has locked, or to an existing one if the disk is nearly full.
+void raft_overwrite_in_place(int file);
+
+/// Gives the pages of a shared mapping their space on the disk; `false` if that is full, so that a
+/// write to them would end the process. Only Linux can tell, from version 5.14 on.
+bool raft_allocate_mapping(void *start, size_t size);
+
 /// How many bytes this process may still write to the file system of a path; UINT64_MAX if it
 /// reports no blocks.
 int raft_available_bytes(const char *path, uint64_t *bytes);

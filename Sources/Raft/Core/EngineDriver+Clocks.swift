@@ -35,7 +35,7 @@ extension EngineDriver {
   /// has passed. So an idle leader then appends blank ones, seldom enough for a group to become quiescent.
   mutating func followClocks() {
     self.updateClocks()
-    guard self.clocks.isLogAhead, self.failure == nil, self.shortage == nil,
+    guard self.clocks.isLogAhead, self.failure == nil, self.space.shortage == nil,
       !self.engine.isQuiescent, !self.engine.isPaused, self.acceptsWrites(),
       let time = self.clocks.log.time(aheadBy: 0, at: self.now),
       time - self.engine.lastTimestamp

@@ -1,15 +1,5 @@
 import RaftConcurrency
 
-extension EntryKind {
-  /// Whether clients create such entries, so that their number is unbounded.
-  fileprivate var isOfClients: Bool {
-    switch self {
-    case .command, .session, .withheld: true
-    case .blank, .membership, .recovery: false
-    }
-  }
-}
-
 extension EngineDriver {
   /// Passes an event to the engine; messages that are not for this node are rejected first.
   mutating func handle(_ event: consuming Event) {
@@ -84,9 +74,7 @@ extension EngineDriver {
       reply(.failure(rejection))
       return
     }
-    // A nearly full disk rejects only client entries. The leader's own are small, and a new leader
-    // cannot commit anything without its no-op.
-    if self.shortage != nil, request.entries.contains(where: { $0.run.kind.isOfClients }) {
+    guard self.hasRoom(for: request.entries, of: self.core) else {
       reply(.failure(.busy))
       return
     }
@@ -158,6 +146,7 @@ extension EngineDriver {
     respond.status = MemberStatus(
       time: core.clock.timestamp(), machineVersion: core.machineVersion,
       isPaused: self.engine.isPaused || self.problems.withheld.contains(.requests))
+    respond.status?.room = self.reportedRoom(of: core)
     reply(.success(respond))
   }
 

@@ -15,7 +15,7 @@ extension EngineDriver {
     }
   }
 
-  /// Notes what a peer's response says about its software and its clock.
+  /// Notes what a peer's response says about its software, its disk and its clock.
   mutating func noteStatus(
     _ status: MemberStatus?, _ sent: SentRequest, by incarnation: Incarnation?
   ) {
@@ -24,6 +24,9 @@ extension EngineDriver {
       isAnnounced: status != nil, isPaused: status?.isPaused ?? false)
     guard let isNews = self.engine.isSupportChanged(support, sent, by: incarnation) else { return }
     if isNews { self.step(.supportLearned(support, of: sent.peer)) }
+    self.core.disk.note(
+      status?.room, of: sent.peer,
+      until: self.now.advanced(byNanoseconds: self.engine.configuration.electionTimeoutMax))
     self.clocks.note(status?.time, of: sent.peer, readBetween: sent.at, and: self.now)
   }
 

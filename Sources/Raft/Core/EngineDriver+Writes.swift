@@ -20,7 +20,7 @@ extension EngineDriver {
     if self.problems.withheld.contains(.requests) {
       return core.machine.reject(self.takeBatch().writers, .notLeader(self.leaderHint))
     }
-    if self.shortage != nil && self.engine.isLeader
+    if self.space.isExhausted && self.engine.isLeader
       || self.engine.isPaused && self.leaderHint == nil
     {
       self.plan.recorder?.add(1, to: .refusals)
@@ -31,6 +31,7 @@ extension EngineDriver {
     if time == nil || !self.batch.writes.needs.isEmpty, self.acceptsWrites() {
       guard time != nil, self.provideVersions() else { return }
     }
+    if self.engine.leadershipNow() != nil { self.rejectWritesWithoutRoom(of: core) }
     guard !self.batch.writes.ends.isEmpty, self.failure == nil else { return }
     if self.isMeasuring { self.note(self.batch.writes.ends.count, in: .writeBatch) }
     for peer in self.batch.writes.forwarders {

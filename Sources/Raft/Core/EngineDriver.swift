@@ -31,10 +31,7 @@ struct EngineDriver {
   var received: (any StoredSnapshot)?
   /// The writes that the log store has taken and not reported as durable.
   var unflushed = UnflushedWrites()
-  /// The store's error while its disk is nearly full.
-  var shortage: StorageError?
-  /// Whether the machine waits for space on its disk.
-  var isMachineFull = false
+  var space: SpaceState
   /// The state digests of this node and, on a leader, of its peers.
   var states: DigestTracker
   /// The vote of the newest write that is known to be durable.
@@ -106,6 +103,7 @@ struct EngineDriver {
   init(_ core: RaftCore, _ recovery: Recovery) throws(StorageError) {
     self.core = core
     self.incarnation = recovery.incarnation
+    self.space = SpaceState(of: core)
     self.states = DigestTracker(
       of: core.id, aligningTo: UInt64(core.configuration.digestInterval))
     self.now = core.clock.now()
@@ -238,6 +236,7 @@ struct EngineDriver {
       self.storeCurrentRequest()
     }
     if !self.batch.writes.ends.isEmpty, self.failure == nil { self.proposeWrites(of: core) }
+    self.settleSpace(of: core)
   }
 
   private mutating func sendResponses() {

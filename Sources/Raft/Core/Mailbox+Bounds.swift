@@ -12,7 +12,8 @@ extension Mailbox.WriteBatch {
     self.takeWriters(at: Set(self.needs.lazy.filter { $0.version >= version }.map(\.writer)))
   }
 
-  private mutating func takeWriters(at locations: Set<Int>) -> [Writer] {
+  /// Removes the writes of the writers with these numbers, and returns the writers.
+  mutating func takeWriters(at locations: Set<Int>) -> [Writer] {
     guard !locations.isEmpty else { return [] }
     var moved: [Int: Int] = [:]
     var kept = Mailbox.WriteBatch()

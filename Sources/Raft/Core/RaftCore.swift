@@ -12,6 +12,10 @@ final class RaftCore: Sendable {
   let configuration: Configuration
   let logStore: any LogStore
   let snapshotStore: any SnapshotStore
+  /// The log store, if it measures its disk.
+  let reserve: (any ReservingStore)?
+  let disk: DiskLedger
+  let isMeasuringMachine = Atomic(false)
   /// The frozen state that is being sent to peers.
   let shared = Guarded(FrozenSnapshot.Shared())
   let transport: any Transport
@@ -54,7 +58,7 @@ final class RaftCore: Sendable {
   let flight = Guarded<FlightMapping?>(nil)
   let setup = Guarded(Setup())
   /// The next time at which an input `.elapsed` is due, in nanoseconds of the node's clock.
-  private let deadline = Atomic<Int64>(0)
+  let deadline = Atomic<Int64>(0)
   /// How often the ticker checks whether the deadline has moved, in nanoseconds.
   let tickInterval: Int64
   private let phase = Guarded(Phase.made)
@@ -71,7 +75,7 @@ final class RaftCore: Sendable {
     /// Called with every input of the engine; read once, when the core begins to run.
     var observer: (@Sendable (Input) -> Void)?
     /// Timers of the executor on which the core runs; `nil` if it offers none.
-    fileprivate var timer: (any TimingExecutor)?
+    var timer: (any TimingExecutor)?
   }
 
   private enum Phase {
@@ -91,6 +95,8 @@ final class RaftCore: Sendable {
     self.configuration = configuration
     self.logStore = logStore
     self.snapshotStore = snapshotStore
+    self.reserve = logStore as? any ReservingStore
+    self.disk = self.reserve?.disk ?? DiskLedger(reserveSize: 0)
     self.transport = transport
     self.clock = clock
     self.seed = seed
@@ -224,6 +230,7 @@ final class RaftCore: Sendable {
     if self.clock is SystemClock {
       self.setup.withLock { $0.timer = executor as? any TimingExecutor }
     }
+    self.diskUser?.observeDisk(self.disk) { [weak self] in self?.note($0) == true }
     let start: (Recovery, MachineWorker.Position)
     do throws(NodeFailure) {
       start = try await self.completeUnsafeRecovery(self.recover())
@@ -333,6 +340,7 @@ final class RaftCore: Sendable {
 
   /// Fails all pending requests, except writers that were passed to the machine, which fails them.
   private func finish(_ failure: NodeFailure, _ driver: inout EngineDriver) {
+    driver.space.claim.close()
     self.machine.reject(driver.takeWriters(), .outcomeUnknown)
     self.machine.reject(driver.takeBatch().writers, .stopped(failure))
     for request in driver.takePendingRequests() { request.stop(failure) }
@@ -361,38 +369,5 @@ final class RaftCore: Sendable {
     self.events.end(metrics, failure, at: self.timestamp(of: self.clock.now()))
     self.ended.fulfill(failure)
     self.hosting?.nodeStopped()
-  }
-
-  /// Sends the core `.elapsed` when its deadline has passed.
-  ///
-  /// Deadlines shorter than the tick interval get a timer of their own.
-  private func tick() async {
-    while !Task.isCancelled {
-      let now = self.clock.now()
-      let deadline = Instant(nanoseconds: self.deadline.load(ordering: .relaxed))
-      if deadline <= now {
-        // The core's next turn sets a new deadline.
-        self.setDeadline(.distantFuture)
-        self.post(.input(.elapsed))
-      }
-      let next = Instant(nanoseconds: self.deadline.load(ordering: .relaxed))
-      await self.sleep(until: min(next, now.advanced(byNanoseconds: self.tickInterval)))
-    }
-  }
-
-  /// Sends the core `.elapsed` after some nanoseconds; `false` if its executor has no timers.
-  func postElapsed(after nanoseconds: Int64) -> Bool {
-    guard let timer = self.setup.withLock({ $0.timer }) else { return false }
-    timer.run(after: max(0, nanoseconds)) { self.post(.input(.elapsed)) }
-    return true
-  }
-
-  /// Waits until this time, or until the task is cancelled; for the tasks of the core.
-  func sleep(until deadline: Instant) async {
-    guard let timer = self.setup.withLock({ $0.timer }) else {
-      return await self.clock.sleep(until: deadline)
-    }
-    let nanoseconds = self.clock.now().nanoseconds(to: deadline)
-    if nanoseconds > 0 { await timer.sleep(nanoseconds: nanoseconds) }
   }
 }

@@ -24,8 +24,8 @@ extension WriteError: CustomStringConvertible {
     case .overloaded:
       "too many writes are waiting, the command did not take effect: try again later"
     case .storageFull:
-      "the leader's disk is nearly full, the command did not take effect: free some space there, or "
-        + "let another node lead, then try again"
+      "the leader's disk is nearly full, or those of a majority; the command did not take effect: "
+        + "free some space, then try again"
     case .tooLarge(let bytes, let limit):
       "the command has \(bytes) bytes, more than the limit of \(limit)"
     case .invalid(let reason):

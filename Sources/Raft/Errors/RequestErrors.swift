@@ -55,8 +55,8 @@ public enum WriteError: Error, Hashable, Sendable, Codable {
   /// Too many bytes wait to be durable, committed, applied or acknowledged; the command did not
   /// take effect. Retry later.
   case overloaded
-  /// The leader accepts no commands because its disk is nearly full; the command did not take
-  /// effect. Free some space there, or let another node lead, then try again.
+  /// The command does not fit the disk of the leader, or those of a majority; it did not take
+  /// effect. Free some space, then try again.
   case storageFull
   /// The command, or all commands of one call together, have more bytes than the limit; nothing
   /// took effect. Trying again does not help.

@@ -85,6 +85,7 @@ enum FlightFile {
   private static func begin(
     _ path: String, _ capacity: Int, _ descriptor: Int32
   ) throws(StorageError) -> Opened {
+    raft_overwrite_in_place(descriptor)
     let failure = raft_reserve(descriptor, Int64(FlightMapping.byteCount(capacity)))
     guard failure == 0 else {
       close(descriptor)

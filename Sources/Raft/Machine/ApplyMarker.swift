@@ -38,6 +38,7 @@ package final class MarkerFile: Sendable {
   private static func map(_ path: String, growing: Bool) -> FlightMapping? {
     let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0o640)
     guard descriptor >= 0 else { return nil }
+    if !growing { raft_overwrite_in_place(descriptor) }
     let found = max(Int(lseek(descriptor, 0, SEEK_END)), 0)
     let (least, size) = (FlightMapping.byteCount(0), growing ? 2 * found : found)
     // A file of another size has no markers. Space is reserved, since a write to the mapping on a

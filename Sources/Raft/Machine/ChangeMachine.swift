@@ -22,6 +22,9 @@ package protocol ChangeStore: AnyObject, Sendable {
   /// Whether all replicas have a common base, so that changes take the place of commands.
   var takesChanges: Bool { get }
 
+  /// Sets what the next change may cost; a command beyond that fails for a lack of space, and a base throws.
+  func limitChange(to room: DiskRoom)
+
   /// Returns the change that gives all replicas this one's state as their common base.
   func copyBase() throws(StorageError) -> any StateChange
 
@@ -58,6 +61,7 @@ package typealias WorkScheduler = @Sendable (Duration, @escaping @Sendable () ->
 
 extension ChangeStore {
   package var lastFailure: CommandFailure? { nil }
+  package func limitChange(to room: DiskRoom) {}
 }
 
 /// A failure that a command has not asked for.
@@ -66,7 +70,7 @@ package struct CommandFailure: Sendable {
     /// The command does not fit the state, or exceeds a limit.
     case command
     case quota
-    /// This server lacks space for now.
+    /// This server or a majority lacks space for now.
     case space
     /// This server has run out of time or memory, which may not happen again.
     case resources
@@ -100,15 +104,15 @@ package protocol StateChange: AnyObject {
   /// Whether all parts so far must be applied before the next part is taken, or a command runs.
   var needsAppliedLog: Bool { get }
 
-  /// The free bytes that a replica needs for it, asked before its first part; 0 if they are few or unknown.
-  var space: Int { get }
+  /// The bytes that its remaining parts may take on a replica's disk.
+  var cost: Int { get }
 
   /// Returns the next part, which exceeds the given size by a few kilobytes at most.
   func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool)
 }
 
 extension StateChange {
-  package var space: Int { 0 }
+  package var cost: Int { 0 }
 }
 
 /// Takes the commands of ``RaftNode/write(_:)`` while the log takes only changes.

@@ -18,6 +18,10 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func finishSkipped()
   /// The command that an envelope would apply, without any effect.
   func command(in envelope: PayloadReader) -> PayloadReader?
+  /// The command that follows an envelope, if there is one; for any thread.
+  func writtenCommand(in envelope: PayloadReader) -> PayloadReader?
+  /// Whether the room for this envelope was checked before it was proposed; for any thread.
+  func isAdmitted(_ envelope: PayloadReader) -> Bool
   /// Through which index it knows enough of the later entries; `nil` if it never needs them.
   var previewedThrough: LogIndex? { get }
   /// Shows it an envelope some time before that is opened; some are left out, or shown twice.

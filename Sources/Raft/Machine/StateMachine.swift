@@ -44,6 +44,12 @@ public protocol StateMachine: Sendable {
   /// ``WriteError/unsupportedVersion(_:)`` while a member lacks it.
   static func version(of command: Command) -> Int
 
+  /// Whether the command only removes data, so that a cluster with full disks still takes it; `false` by
+  /// default.
+  ///
+  /// It is not asked for commands over 64 KiB, or where SQLite shows whether a command adds pages.
+  static func freesSpace(_ command: Command) -> Bool
+
   /// The names of `Codable` fields that earlier versions wrote and this one ignores; none by
   /// default.
   ///
@@ -130,6 +136,9 @@ extension StateMachine {
 
   /// Every version understands the command.
   @inlinable public static func version(of command: Command) -> Int { 1 }
+
+  /// The command may add data.
+  @inlinable public static func freesSpace(_ command: Command) -> Bool { false }
 
   /// No field was removed.
   public static var retiredFields: Set<String> { [] }

@@ -16,6 +16,7 @@ final class WitnessMachine: UntypedMachine {
   func makeDurablePart() -> DurablePart? { nil }
   func adopt(_ terms: Membership.Terms) {}
   func nameOfCommand(in slice: EntrySlice) -> String? { nil }
+  func mayUseReserve(_ payload: PayloadReader) -> Bool { false }
   func skip(_ slice: EntrySlice) {}
   var previewedThrough: LogIndex? { nil }
   func preview(_ slices: @autoclosure () -> [EntrySlice]) {}

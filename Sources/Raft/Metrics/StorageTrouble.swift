@@ -7,7 +7,7 @@ public enum StorageTrouble: Hashable, Sendable {
   /// The disk is stalled: writes are pending and none has completed since this time, for longer
   /// than ``Configuration/diskStallLimit``.
   case stalled(since: Timestamp)
-  /// The disk is nearly full, and the log store takes no commands; the error is the store's.
+  /// The disk is nearly full, and the log store takes no more data; the error is the store's.
   case short(StorageError)
 }
 

@@ -172,8 +172,10 @@ public struct Configuration: Hashable, Sendable {
   ///
   /// Unless this or ``entriesKeptForPeers`` is above its default, the kept entries have at most
   /// about 64 MiB, or twice the length of the snapshot if that is more. With the default, a
-  /// ``DurableStateMachine`` also keeps about 32 MiB and a tenth of its size.
-  public var entriesKept = 1000
+  /// ``DurableStateMachine`` also keeps about 32 MiB and a tenth of its size, and a nearly full
+  /// disk keeps none.
+  public var entriesKept = Self.defaultEntriesKept
+  static let defaultEntriesKept = 1000
   /// How many more entries stay in a leader's log while a peer that responds needs them; default
   /// 10,000.
   ///

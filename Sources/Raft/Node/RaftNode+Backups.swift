@@ -11,7 +11,7 @@ extension RaftNode {
     return try await self.core.worker.recover().kept
   }
 
-  /// A stored snapshot with all that the machine has applied, which is built if there is none.
+  /// A snapshot with all that the machine has applied; it is built and stored if necessary and possible.
   ///
   /// - Throws: `StorageError`, of the kind `application` if the machine or the store declines.
   package func currentSnapshot() async throws(StorageError) -> any StoredSnapshot {
@@ -24,7 +24,7 @@ extension RaftNode {
       throw StorageError(.missing, "this server has not applied its log yet")
     }
     let deadline = core.clock.now() + self.configuration.snapshotTimeout
-    let first = core.snapshotFailures.withLock { $0.count }
+    let first = core.snapshotFailures.withLock { $0 }
     var requestedAfter: Int?
     while true {
       let failures = core.snapshotFailures.withLock { $0 }
@@ -33,8 +33,11 @@ extension RaftNode {
       {
         return snapshot
       }
+      guard failures.fullCount == first.fullCount else { return try await core.frozenSnapshot() }
       // The first failure may belong to an attempt that began before this call.
-      guard failures.count < first + 2 else { throw StorageError(.application, failures.reason) }
+      guard failures.count < first.count + 2 else {
+        throw StorageError(.application, failures.reason)
+      }
       if let failure = self.metrics.failure ?? self.metrics.pause?.failure {
         throw StorageError(.closed, "\(failure)")
       }

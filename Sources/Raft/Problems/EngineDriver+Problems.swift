@@ -143,26 +143,11 @@ extension EngineDriver {
 }
 
 extension EngineDriver {
-  /// Reads whether a disk is nearly full; returns whether the engine was told of a change.
-  ///
-  /// The engine's only response is to avoid leading, so other problems count as a shortage there.
-  mutating func notesShortage(of core: RaftCore) -> Bool {
-    var shortage = core.logStore.shortage
-    if self.isMachineFull {
-      shortage = StorageError(.full, "the disk of the database is full: free some space")
-    }
-    if (shortage == nil) != (self.shortage == nil) { self.shortage = shortage }
-    let isShort = shortage != nil || self.problems.withheld.contains(.leading)
-    guard isShort != self.engine.isLowOnDiskSpace else { return false }
-    self.step(.shortageChanged(isShort: isShort))
-    return true
-  }
-
   /// The fault of the storage: a stalled or nearly full disk; `nil` if it is healthy.
   mutating func presentStorageFault() -> StorageTrouble? {
     if let since = self.engine.stalledSinceNow() {
       return .stalled(since: self.core.timestamp(of: since))
     }
-    return self.shortage.map { .short($0) }
+    return self.space.shortage.map { .short($0) }
   }
 }

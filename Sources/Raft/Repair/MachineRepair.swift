@@ -5,30 +5,8 @@ package protocol RepairableState: Sendable {
   /// Called before the machine is opened, unless repairs are off.
   func allowRepairs(with peers: RepairPeers)
 
-  /// Takes the function that learns how it uses the disk, and says whether a write should wait for space.
-  func observeDisk(_ handler: @escaping @Sendable (DiskEvent) -> Bool)
-
-  /// The free bytes of its disk, if they are known.
-  var availableBytes: Int? { get }
-
   /// Responds to the request of another replica; `nil` if this one cannot help.
   func respond(toRepair request: [UInt8]) async -> [UInt8]?
-}
-
-/// What a machine tells the log, with which it may share a disk.
-package enum DiskEvent: Sendable {
-  /// It has written some more.
-  case written
-  /// A write lacks space.
-  case full
-  /// That write has ended.
-  case resumed
-}
-
-/// A log store that keeps some space for a full disk.
-package protocol ReservingStore: Sendable {
-  /// Begins a shortage if other files have nearly filled the disk; if it is full, frees that space.
-  func checkSpace(isFull: Bool)
 }
 
 /// The other replicas of a ``RepairableState``.
@@ -52,18 +30,6 @@ package struct RepairPeers: Sendable {
   }
 }
 
-extension RaftNode {
-  /// The free bytes on the disk of the machine's database, if they are known.
-  package var availableMachineBytes: Int? {
-    (self.core.worker.durability?.store as? any RepairableState)?.availableBytes
-  }
-
-  package func logLackOfSpace(at peer: NodeID, needed: Int, free: Int) {
-    self.core.log(
-      .warning, "peer has no room for a change", ["peer": peer, "needed": needed, "free": free])
-  }
-}
-
 extension Repairer {
   var machineState: (any RepairableState)? {
     self.core.worker.durability?.store as? any RepairableState
@@ -82,16 +48,8 @@ extension Repairer {
     }
   }
 
-  /// Rejects commands while the machine lacks space for committed ones; returns whether it should wait.
-  func note(_ event: DiskEvent) -> Bool {
-    guard self.core.clock is SystemClock else { return false }
-    (self.core.logStore as? any ReservingStore)?.checkSpace(isFull: event == .full)
-    if event != .written { self.core.send(DriverRequest { $0.isMachineFull = event == .full }) }
-    return self.mayBlockMachine
-  }
-
   /// A host shares its threads and starts its replica again instead; a virtual clock would stop.
-  private var mayBlockMachine: Bool {
+  var mayBlockMachine: Bool {
     self.core.clock is SystemClock && self.core.hosting == nil
       && self.state.withLock { $0.isRunning } && self.stopping.current == nil
   }

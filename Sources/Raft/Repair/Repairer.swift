@@ -46,7 +46,6 @@ final class Repairer: Sendable {
     self.store = options.isEnabled ? core.logStore as? any RepairableLogStore : nil
     self.store?.allowRepairs { [weak self] in self?.note($0) }
     if options.isEnabled { self.machineState?.allowRepairs(with: self.machinePeers) }
-    self.machineState?.observeDisk { [weak self] in self?.note($0) == true }
   }
 
   func close(_ failure: NodeFailure) {

@@ -60,7 +60,7 @@ public protocol LogStore: AnyObject, Sendable {
   /// it can take them.
   ///
   /// This is an early warning: a leader rejects writes, and transfers leadership if another node
-  /// can lead; a follower rejects messages with commands, which are sent again. The store must
+  /// can lead; a follower tells its leader, and rejects messages with commands. The store must
   /// still accept votes, truncations, purges, the few entries that leaders write themselves, and
   /// commands that were already in flight. The node asks in each turn, so this must be fast.
   var shortage: StorageError? { get }

@@ -19,6 +19,11 @@ extension ReplicatedState {
     command.operation.requiredVersion
   }
 
+  /// Whether the operation says that it only removes data.
+  public static func freesSpace(_ command: AnyOperation<Self>) -> Bool {
+    command.operation.freesSpace
+  }
+
   /// Checks that the operation is listed, and lets it check itself.
   public static func validate(_ command: AnyOperation<Self>) throws { try command.check() }
 
@@ -56,6 +61,10 @@ public protocol WriteOperation<State>: RaftOperation {
   /// The same for all operations of this type; the default of the property above.
   static var requiredVersion: Int { get }
 
+  /// Whether it only removes data from a state in memory, so that a cluster with full disks still takes it;
+  /// `false` by default.
+  var freesSpace: Bool { get }
+
   /// Checks the operation before it enters the log; the default accepts it.
   ///
   /// - Throws: Any error; the write fails with a ``ClusterError`` of the kind `invalid`.
@@ -68,6 +77,9 @@ extension WriteOperation {
 
   /// The version that the type requires.
   public var requiredVersion: Int { Self.requiredVersion }
+
+  /// The operation may add data.
+  public var freesSpace: Bool { false }
 
   /// Accepts the operation.
   public func validate() throws {}

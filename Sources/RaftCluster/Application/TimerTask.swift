@@ -231,7 +231,9 @@ struct TimerTask<Machine: StateMachine> {
   /// Otherwise all timers wait, and keep their order. So a timer counts as failed only if it is rejected
   /// three times in a row, although the log takes the confirmations in between.
   private mutating func isTooLarge(_ batch: [Stamp]) -> Bool {
-    guard batch.count == 1, let due = batch.first else { return false }
+    guard batch.count == 1, let due = batch.first, self.runner.node.room.forGrowth > 0 else {
+      return false
+    }
     self.rejections = (due, self.rejections.timer == due ? self.rejections.count + 1 : 1)
     self.settled = .epoch
     return self.rejections.count >= 3 || self.application.read { $0.timers[due]?.failure != nil }

@@ -9,7 +9,6 @@ import RaftConcurrency
 final class ChangePipeline<Machine: StateMachine>: Sendable {
   let store: any ChangeStore
   private let node: RaftNode<Machine>
-  private let caller: any ServiceCaller
   private let queue: ChangeQueue
   private let sequencer: ChangeSequencer
   private let executor: (any TaskExecutor)?
@@ -40,26 +39,18 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
   /// Creates it before the node runs.
   init(
     _ node: RaftNode<Machine>, _ store: any ChangeStore, _ applier: EnvelopeApplier,
-    caller: any ServiceCaller, on executor: (any TaskExecutor)?
+    on executor: (any TaskExecutor)?
   ) {
-    (self.node, self.store, self.caller, self.executor) = (node, store, caller, executor)
+    (self.node, self.store, self.executor) = (node, store, executor)
     let pendingBytesMax = node.configuration.pendingBytesMax
     self.queue = ChangeQueue(bytesMax: pendingBytesMax)
     self.sequencer = ChangeSequencer(
-      self.queue, store, applier,
+      self.queue, store, applier, claim: DiskClaim(on: node.disk),
       partBytes: max(1, min(1 << 18, node.entryBytesMax / 8, pendingBytesMax / 32)),
       makeThreads: node.makeCommandThreads)
     applier.changes = (store, self.sequencer)
     self.sequencer.wake = { [weak self] in self?.wake() }
-    self.sequencer.checkSpace = { [weak self] byteCount, result in
-      guard let self else { return }
-      Task.detached(executorPreference: self.executor) {
-        await SpaceCheck.ask(for: byteCount, peersOf: self.node, by: self.caller) {
-          result.fulfill($0)
-          self.wake()
-        }
-      }
-    }
+    self.sequencer.room = { [weak self] in self?.node.room ?? .zero }
     self.sequencer.evaluator.onQuota = { [weak self] in self?.node.noteFailedWrite(.quota, $0) }
     self.sequencer.timing = { [weak self, clock = node.clock] work in
       let start = clock.now()
@@ -92,7 +83,10 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
   func noteLeadershipChange() { if self.queue.first != nil || self.isOccupied { self.wake() } }
 
   /// Fails all present and future jobs.
-  func close() { self.queue.close(.stopped(self.node.metrics.failure ?? .shutdown)) }
+  func close() {
+    self.queue.close(.stopped(self.node.metrics.failure ?? .shutdown))
+    self.sequencer.claim.close()
+  }
 
   /// Lets the sequencer look at the queue again, unless it is about to.
   func wake() {

@@ -15,7 +15,6 @@ final class ChangeSequencer: @unchecked Sendable {
     var writes: [ChangeEntry.Write] = []
     var group = JobGroup()
     var version = 1
-    var space = SpaceCheck()
   }
 
   typealias Prepared = (entries: PreparedEntries, tag: Proposal)
@@ -24,8 +23,10 @@ final class ChangeSequencer: @unchecked Sendable {
   var wake: @Sendable () -> Void = {}
   /// Runs and times a batch of commands; set before the node runs.
   var timing: @Sendable (() -> Void) -> Void = { $0() }
-  /// Asks the peers, and requests a call when it has the result; set before the node runs.
-  var checkSpace: SpaceCheck.Start = { $1.fulfill(.granted) }
+  /// What further changes may cost; set before the node runs.
+  var room: @Sendable () -> DiskRoom = { .unlimited }
+  /// The cost of the parts that are not applied yet.
+  let claim: DiskClaim
   private let queue: ChangeQueue
   private let store: any ChangeStore
   private let holder: MachineHolder
@@ -53,13 +54,20 @@ final class ChangeSequencer: @unchecked Sendable {
   private var lastCopyStart = Timestamp.epoch
 
   init(
-    _ queue: ChangeQueue, _ store: any ChangeStore, _ applier: EnvelopeApplier, partBytes: Int,
-    makeThreads: @escaping () -> CommandThreads?
+    _ queue: ChangeQueue, _ store: any ChangeStore, _ applier: EnvelopeApplier, claim: DiskClaim,
+    partBytes: Int, makeThreads: @escaping () -> CommandThreads?
   ) {
     (self.queue, self.store, self.partBytes, self.makeThreads) = (
       queue, store, partBytes, makeThreads
     )
     (self.evaluator, self.holder) = (WriteEvaluator(store, applier), applier.holder)
+    self.claim = claim
+  }
+
+  /// Ends each call that may have changed what is pending.
+  private func settle() {
+    self.claim.byteCount = self.inFlight.reduce(self.remainder?.change?.cost ?? 0) { $0 + $1.cost }
+    self.check()
   }
 
   /// Traps in debug builds unless the caller has the machine, and the state is consistent.
@@ -84,7 +92,7 @@ final class ChangeSequencer: @unchecked Sendable {
 
   /// Notes that an entry of the chain has taken effect.
   func noteApplied(_ number: UInt64, at logID: LogID) {
-    defer { self.check() }
+    defer { self.settle() }
     guard logID.leader == self.leadership, let proposal = self.inFlight.first,
       proposal.number == number
     else { return }
@@ -99,7 +107,7 @@ final class ChangeSequencer: @unchecked Sendable {
 
   /// Notes that the machine has reached a leadership; `nil` if a snapshot replaces its state.
   func reach(_ leadership: LeaderID?) {
-    defer { self.check() }
+    defer { self.settle() }
     if let own = self.leadership, own != leadership {
       for group in self.reset() { group.complete(with: .failure(.outcomeUnknown)) }
       self.leadership = nil
@@ -133,7 +141,7 @@ final class ChangeSequencer: @unchecked Sendable {
   func prepare(after applied: ApplyContext?, as leadership: LeaderID?, at time: Timestamp?)
     -> Prepared?
   {
-    defer { self.check() }
+    defer { self.settle() }
     self.queue.beginTurn()
     guard self.recoverFromFailure(), self.rejectMisplacedJobs(leadership), let leadership,
       self.finishBarrier(), let applied
@@ -236,8 +244,13 @@ final class ChangeSequencer: @unchecked Sendable {
         batch.group.complete(with: .failure(.notLeader(nil)))
         batch.failure = StorageError(.full, "the pending pages were discarded")
       }
-      try self.finish(batch)
+      _ = try self.finish(batch)
+      // Other groups may have claimed the room meanwhile. The leader's own quarter of the cost is written.
+      guard self.remainder?.change?.cost ?? 0 <= self.room().forDeletion / 3 * 4 else {
+        throw StorageError(.full, "the room for the change is gone")
+      }
     }
+    self.evaluator.limitChange(to: self.room())
     if !self.store.takesChanges {
       if self.remainder == nil, self.queue.first?.mayCopyBase == true,
         context.timestamp >= self.nextCopy
@@ -263,7 +276,10 @@ final class ChangeSequencer: @unchecked Sendable {
     guard load < partsMax * self.partBytes else { return nil }
     if self.remainder == nil {
       guard self.queue.first != nil else { return nil }
-      if knowsTime { try self.runJobs(in: context) }
+      if knowsTime, try !self.runJobs(in: context) {
+        self.wake()
+        return nil
+      }
       guard self.running == nil else { return nil }
       // The first job waits for the log. An empty entry tells the time if nothing else does.
       if self.remainder == nil, self.inFlight.isEmpty { self.remainder = Remainder() }
@@ -291,15 +307,17 @@ final class ChangeSequencer: @unchecked Sendable {
     return nil
   }
 
-  /// Runs the first jobs, unless they have to wait; their change becomes the remainder.
-  private func runJobs(in context: ApplyContext) throws(StorageError) {
+  /// Runs the first jobs, unless they have to wait; `false` if all were rejected, and left no remainder.
+  private func runJobs(in context: ApplyContext) throws(StorageError) -> Bool {
     // A job of another leadership may have come since the misplaced ones were rejected.
-    guard let first = self.queue.first, first.leadership == context.logID.leader else { return }
+    guard let first = self.queue.first, first.leadership == context.logID.leader else {
+      return true
+    }
     if case .replacement(let makeChange) = first.work {
-      guard self.inFlight.isEmpty, self.queue.take(if: { _ in true }) != nil else { return }
+      guard self.inFlight.isEmpty, self.queue.take(if: { _ in true }) != nil else { return true }
       self.remainder = Remainder(group: JobGroup([first]))
       self.remainder?.change = try makeChange()
-      return
+      return true
     }
     let batch = WriteEvaluator.Batch()
     let loan = MachineLoan(
@@ -316,44 +334,44 @@ final class ChangeSequencer: @unchecked Sendable {
       self.store.runCommands(under: loan)
       guard loan.start(on: threads.commands, work) else {
         self.running = (loan, batch)
-        return self.queue.noteUnfinished(batch.group)
+        self.queue.noteUnfinished(batch.group)
+        return true
       }
     } else {
       work()
     }
-    try self.finish(batch)
+    return try self.finish(batch)
   }
 
-  private func finish(_ batch: WriteEvaluator.Batch) throws(StorageError) {
-    if self.running.take() != nil, batch.version == nil { self.queue.noteUnfinished(nil) }
+  private func finish(_ batch: WriteEvaluator.Batch) throws(StorageError) -> Bool {
+    let isOver = batch.version == nil || batch.isRejected
+    if self.running.take() != nil, isOver { self.queue.noteUnfinished(nil) }
     self.store.runCommands(under: nil)
-    guard let version = batch.version else { return }
+    guard let version = batch.version else { return true }
+    // Otherwise clients that retry would fill the log with their failures.
+    guard !batch.isRejected else {
+      self.evaluator.forget(batch)
+      batch.group.complete(with: .failure(.storageFull))
+      return false
+    }
     self.remainder = Remainder(
       responses: batch.responses[...], writes: batch.writes + batch.coordination,
       group: batch.group,
       version: version)
     if let failure = batch.failure { throw failure }
     self.remainder?.change = try self.store.takeChange()
+    return true
   }
 
   /// Proposes the next piece of the remainder: first long responses, then the parts of the change.
   private func nextEntry(in context: ApplyContext) throws(StorageError) -> Prepared? {
     guard var rest = self.remainder else { return nil }
-    switch rest.space.verdict(on: rest.change, self.checkSpace) {
-    case .granted: break
-    case .pending:
-      self.remainder = rest
-      self.queue.noteUnfinished(rest.group)
-      return nil
-    case .rejected(let error):
-      rest.group.complete(with: .failure(error))
-      throw StorageError(.full, "no majority has room for the change")
-    }
     var entry = ChangeEntry(number: context.logID.index.rawValue, previous: self.lastNumber)
     entry.time = self.evaluator.time
     entry.responses = Array(rest.responses.prefix(self.partBytes))
     rest.responses = rest.responses.dropFirst(self.partBytes)
     var isLast = rest.responses.isEmpty
+    let cost = rest.change?.cost ?? 0
     if isLast, let change = rest.change {
       (entry.part, isLast) = try change.nextPart(bytes: self.partBytes)
       self.isDraining = change.needsAppliedLog
@@ -366,7 +384,9 @@ final class ChangeSequencer: @unchecked Sendable {
       self.evaluator.noteProposed(as: entry.number)
     }
     entries.append(entry.bytes)
-    let proposal = Proposal(entries, .entry(number: entry.number, isLast: isLast), rest.group)
+    let proposal = Proposal(
+      entries, .entry(number: entry.number, isLast: isLast), rest.group,
+      cost: max(0, cost - (rest.change?.cost ?? 0)))
     self.inFlight.append(proposal)
     self.nextIndex = context.logID.index + entries.count
     (self.lastNumber, self.remainder) = (entry.number, isLast ? nil : rest)

@@ -23,9 +23,13 @@ final class Proposal: Sendable {
   let content: Content
   let group: JobGroup
   let byteCount: Int
+  /// What its part of a change may take on a disk.
+  let cost: Int
   private let state = Guarded(Outcome.pending)
 
-  init(_ entries: EncodedEntries, _ content: Content, _ group: JobGroup = JobGroup()) {
+  init(_ entries: EncodedEntries, _ content: Content, _ group: JobGroup = JobGroup(), cost: Int = 0)
+  {
+    self.cost = cost
     (self.content, self.group, self.byteCount) = (content, group, entries.bytes.count)
   }
 

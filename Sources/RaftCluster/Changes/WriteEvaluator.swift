@@ -16,6 +16,18 @@ final class WriteEvaluator {
     /// These take effect after the writes, whose fences were decided without them.
     var coordination: [ChangeEntry.Write] = []
     var byteCount = 0
+    /// How many of the writes have found no room.
+    var unfitCount = 0
+    /// Whether a timer waits for room, so that the later ones wait too.
+    var holdsTimers = false
+    /// The evaluator's version before it.
+    var formerVersion = 1
+
+    /// Whether nothing has happened but rejections for a lack of room.
+    var isRejected: Bool {
+      (self.unfitCount > 0 || self.holdsTimers) && self.unfitCount == self.writes.count
+        && self.coordination.isEmpty && self.failure == nil
+    }
   }
 
   /// What writes will do to the keys, locks and timers when their entry is applied.
@@ -45,9 +57,17 @@ final class WriteEvaluator {
   private(set) var time = Timestamp.epoch
   /// The version of the last pending command, which is in force before the next one takes effect.
   private var version = 1
+  /// Whether the cluster takes no more data at all.
+  private var isFull = false
 
   init(_ store: any ChangeStore, _ applier: EnvelopeApplier) {
     (self.store, self.applier) = (store, applier)
+  }
+
+  /// Sets what the next change may cost.
+  func limitChange(to room: DiskRoom) {
+    self.isFull = room.forGrowth == 0
+    self.store.limitChange(to: room)
   }
 
   /// Whether the applied keys and locks suffice to decide the job's writes.
@@ -103,6 +123,7 @@ final class WriteEvaluator {
     throws(StorageError)
   {
     batch.group.add(job)
+    if batch.version == nil { batch.formerVersion = self.version }
     batch.version = job.version
     batch.byteCount += job.byteCount
     self.time = max(self.time, first.timestamp, self.applier.state.changeTime)
@@ -124,7 +145,7 @@ final class WriteEvaluator {
       switch envelope.body {
       case .command: break
       case .timer(let due):
-        guard let fired = self.fire(due) else { continue }
+        guard !batch.holdsTimers, let fired = self.fire(due) else { continue }
         (timer, reader) = (fired, PayloadReader(fired.command))
       case .coordination, .leaseExtension:
         self.unproposed.hasCoordination = true
@@ -139,7 +160,14 @@ final class WriteEvaluator {
         actions: buffer)
       // What a failed command has left must not count for the next one.
       defer { _ = buffer?.take() }
-      let (kind, response) = try self.run(reader, in: envelope, context)
+      var lacksRoom = false
+      let (kind, response) = try self.run(reader, in: envelope, context, lacksRoom: &lacksRoom)
+      if lacksRoom, let due = envelope.timer, self.isFull {
+        self.unproposed.firedTimers.remove(due)
+        batch.holdsTimers = true
+        continue
+      }
+      if lacksRoom, timer == nil { batch.unfitCount += 1 }
       let actions = kind == .ran ? self.takeActions(reader, context, of: timer, envelope) : []
       batch.writes.append(.init(envelope, kind, responseLength: response.count))
       batch.writes[batch.writes.count - 1].actionsLength = actions.count
@@ -192,7 +220,8 @@ final class WriteEvaluator {
   }
 
   private func run(
-    _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext
+    _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext,
+    lacksRoom: inout Bool
   ) throws(StorageError) -> (ChangeEntry.Write.Kind, response: [UInt8]) {
     func failure(_ error: ClusterError) -> (ChangeEntry.Write.Kind, [UInt8]) {
       var writer = PayloadWriter()
@@ -229,6 +258,7 @@ final class WriteEvaluator {
     }
     let unmeant = self.store.lastFailure
     if let unmeant {
+      lacksRoom = unmeant.cause == .space
       if unmeant.cause == .quota { self.onQuota(unmeant.message) }
       // A timer stays pending, and a key stays free. A writer at the node itself has neither.
       if envelope.timer != nil || unmeant.cause == .space && envelope.origin != 0 {
@@ -264,6 +294,9 @@ final class WriteEvaluator {
     let additions = exchange(&self.unproposed, with: Additions())
     if !additions.isEmpty { self.proposed.append((number, additions)) }
   }
+
+  /// Forgets a batch that has only been rejected.
+  func forget(_ batch: Batch) { self.version = batch.formerVersion }
 
   /// Forgets the writes that will not be proposed.
   func forgetUnproposed() {

@@ -132,6 +132,11 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
 
   package static var version: Int { 2 }
 
+  /// The others are few and short, and an operator needs them to remove or move a group.
+  package static func freesSpace(_ command: Command) -> Bool {
+    if case .create = command { false } else { true }
+  }
+
   package static func version(of command: Command) -> Int {
     switch command {
     case .describe, .raise: 2

@@ -26,6 +26,8 @@ package final class HostHeartbeats: Sendable {
     package var machineVersion: Int?
     /// The revision of the registry whose versions all its replicas have reached.
     package var raisedRevision: UInt64?
+    /// The room on its disk, of which a quiescent leader would otherwise know nothing.
+    package var room: DiskRoom?
     /// Changes with each start, and whenever a node stops.
     var number: UInt64 = 0
 
@@ -68,6 +70,7 @@ package final class HostHeartbeats: Sendable {
   private let caller: any ServiceCaller
   private let seed: UInt64
   private let timeout: Duration
+  private let disk: DiskLedger?
   private let own: @Sendable () -> Heartbeat
   private let peers = Guarded<[NodeID: Peer]>([:])
   private let failed = Guarded<Set<UInt64>>([])
@@ -76,10 +79,11 @@ package final class HostHeartbeats: Sendable {
   ///
   /// - Parameter timeout: How long a server may take to respond.
   package init(
-    _ host: NodeHost, caller: any ServiceCaller, timeout: Duration,
+    _ host: NodeHost, caller: any ServiceCaller, timeout: Duration, disk: DiskLedger? = nil,
     seed: UInt64 = .random(in: .min ... .max), own: @escaping @Sendable () -> Heartbeat
   ) {
     (self.host, self.caller, self.timeout, self.seed, self.own) = (host, caller, timeout, seed, own)
+    self.disk = disk
   }
 
   /// The pause between two heartbeats.
@@ -150,6 +154,7 @@ package final class HostHeartbeats: Sendable {
       var beat = await self.ask(server)
       beat?.number &+= UInt64(self.failed.withLock { $0.count })
       guard !Task.isCancelled else { return }
+      if let beat { self.disk?.note(beat.room, of: server.id, until: clock.now() + self.timeout) }
       self.peers.withLock { peers in
         if peers[server.id]?.beat == nil { peers[server.id]?.since = clock.now() }
         peers[server.id]?.beat = beat
@@ -208,7 +213,7 @@ package final class HostHeartbeats: Sendable {
     table.handle(Calls.pulse) { _, _ in
       var beat = self.own()
       (beat.number, beat.leaderCount) = (self.seed &+ self.host.stopCount, self.host.leaderCount)
-      beat.present = self.host.present
+      (beat.present, beat.room) = (self.host.present, self.disk?.room)
       return beat
     }
   }

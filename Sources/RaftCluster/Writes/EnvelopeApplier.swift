@@ -217,6 +217,14 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     }
   }
 
+  func writtenCommand(in envelope: PayloadReader) -> PayloadReader? {
+    var reader = envelope
+    guard case .command? = try? WriteEnvelope(from: &reader).body else { return nil }
+    return reader
+  }
+
+  func isAdmitted(_ envelope: PayloadReader) -> Bool { ChangeEntry.isNext(in: envelope) }
+
   func keep(
     _ response: [UInt8], _ value: (any Sendable)?, for key: WriteEnvelope.Key,
     in context: ApplyContext

@@ -95,19 +95,6 @@ extension Forwarding {
     return members == []
   }
 
-  /// Throws if another replica says that it has less space beside its database.
-  package func checkSpaceOfPeers(for byteCount: Int) async throws(ClusterError) {
-    let peers = (self.node.metrics.effectiveMembership.membership?.members ?? [])
-      .filter { $0.role == .replica && $0.id != self.node.id }
-    let results = await self.caller.ask(
-      Calls.space, of: peers.map { ($0.id, $0.address, $0.id) }, within: .seconds(2))
-    for case (let peer, .success(let free?)) in zip(peers, results) where free < byteCount {
-      throw ClusterError(
-        .storageFull,
-        "server \(peer.id) needs \(byteCount >> 20) MiB of free space, and has \(free >> 20)")
-    }
-  }
-
   /// Replaces the state of a machine with changes; this server must lead.
   ///
   /// - Parameter makeChange: Is called with access to the machine, while no change is pending.

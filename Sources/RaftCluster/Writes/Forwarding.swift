@@ -88,7 +88,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       [coder, weak keys] in Self.encode($0, coder, keys)
     }
     self.pipeline = node.takeChangeStore().map { [applier] in
-      ChangePipeline(node, $0, applier, caller: caller, on: executor)
+      ChangePipeline(node, $0, applier, on: executor)
     }
     sender.forwarding = self
     self.applier.announceCommit = node.announceCommit

@@ -100,7 +100,7 @@ struct WaitingWrites {
     guard let index = self.index(of: number) else { return false }
     var batch = self.take(index)
     // If one bad command may be the reason, each call gets a batch of its own.
-    let isSuspect = !error.isTransient && batch.writes.count > 1
+    let isSuspect = (!error.isTransient || error.kind == .storageFull) && batch.writes.count > 1
     let waits = error.kind == .unavailable || !isSuspect && batch.version <= version
     if !waits, !isSuspect {
       self.count -= batch.waitingCount

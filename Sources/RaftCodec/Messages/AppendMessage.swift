@@ -76,6 +76,9 @@ extension ByteWriter {
     self.write(status.time.nanoseconds)
     self.write(status.machineVersion)
     self.write(flag: status.isPaused)
+    guard let room = status.room else { return }
+    self.write(UInt64(clamping: room.forGrowth))
+    self.write(UInt64(clamping: room.forDeletion))
   }
 }
 
@@ -115,6 +118,21 @@ extension ByteReader {
       machineVersion: try self.readUInt16("a member's version"),
       isPaused: try self.readFlag("whether a member has paused"))
     return message
+  }
+
+  mutating func readAppendReplyWithRoom() throws(CodecError) -> AppendReplyMessage {
+    var message = try self.readAppendReplyWithStatus()
+    message.response.status?.room = DiskRoom(
+      forGrowth: try self.readRoom(), forDeletion: try self.readRoom())
+    return message
+  }
+
+  private mutating func readRoom() throws(CodecError) -> Int {
+    let start = self
+    guard let byteCount = Int(exactly: try self.readUInt64("a member's room")) else {
+      throw start.error(.invalid("more bytes than a disk can have"), "a member's room")
+    }
+    return byteCount
   }
 
   mutating func readAppendReplyMessage() throws(CodecError) -> AppendReplyMessage {

@@ -77,5 +77,7 @@ public enum WireMessage: Hashable, Sendable {
     case call = 98
     /// See ``WireMessage/callReply(_:)``.
     case callReply = 99
+    /// A ``WireMessage/appendReply(_:)`` with the member's status and the room on its disk.
+    case appendReplyWithRoom = 20
   }
 }

@@ -7,7 +7,8 @@ extension WireMessage {
     case .refusal: .refusal
     case .append: .append
     case .appendReply(let reply):
-      reply.response.status == nil ? .appendReply : .appendReplyWithStatus
+      reply.response.status.map { $0.room == nil ? .appendReplyWithStatus : .appendReplyWithRoom }
+        ?? .appendReply
     case .heartbeat: .heartbeat
     case .vote: .vote
     case .voteReply: .voteReply
@@ -57,6 +58,7 @@ extension ByteReader {
     case .append: .append(try self.readAppendMessage())
     case .appendReply: .appendReply(try self.readAppendReplyMessage())
     case .appendReplyWithStatus: .appendReply(try self.readAppendReplyWithStatus())
+    case .appendReplyWithRoom: .appendReply(try self.readAppendReplyWithRoom())
     case .heartbeat: .heartbeat(try self.readAppendHeader())
     case .vote: .vote(try self.readVoteRequest())
     case .voteReply: .voteReply(try self.readVoteResponse())

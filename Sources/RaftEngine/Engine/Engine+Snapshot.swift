@@ -78,6 +78,15 @@ extension Engine {
     self.snapshotAttempted()
   }
 
+  /// What a runtime needs to know to keep room for the next snapshot.
+  ///
+  /// It is mutating so that the engine is not copied.
+  package mutating func snapshotOutlook()
+    -> (lastSize: Int, logSize: Int, bytesSinceAttempt: Int, isBuilding: Bool)
+  {
+    (self.growth.snapshotSize, self.growth.byteCount, self.bytesApplied, self.isBuildingSnapshot)
+  }
+
   /// Notes that a durable machine has stored a mark in place of a snapshot.
   package mutating func noteMark(size: UInt64, stateSize: UInt64) {
     self.growth.mark(size: size, stateSize: stateSize)
@@ -287,8 +296,12 @@ extension Engine {
   ///
   /// A peer that gets a snapshot needs the entries after it. Otherwise it would need another
   /// snapshot at once.
-  package var firstNeeded: LogIndex? {
+  package var firstNeeded: LogIndex? { self.firstNeeded(evenIfFailing: true) }
+
+  /// The same, perhaps without the peers that take no entries, as one with a full disk does.
+  package func firstNeeded(evenIfFailing: Bool) -> LogIndex? {
     self.lead?.progress.compactMap { progress -> LogIndex? in
+      guard evenIfFailing || progress.fault == nil else { return nil }
       // A database takes long to send, so its receiver counts even while it does not respond. The
       // transfer has its own timeout.
       guard !progress.hasLostData, progress.pendingRemoval == nil,

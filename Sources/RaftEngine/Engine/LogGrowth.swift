@@ -27,7 +27,9 @@ struct LogGrowth: Hashable {
   /// The rule; `nil` if no snapshot becomes due by growth.
   private let rule: SnapshotGrowth?
   /// The applied entries after the newest snapshot, in bytes.
-  private var byteCount = 0
+  private(set) var byteCount = 0
+  /// The length of that snapshot.
+  private(set) var snapshotSize = 0
   /// `byteCount` when the last attempt to build a snapshot began.
   private var tried = 0
   /// `byteCount` at which the next attempt begins.
@@ -69,6 +71,7 @@ struct LogGrowth: Hashable {
   /// Notes that the snapshot of the last attempt is complete.
   mutating func succeed(snapshotSize: UInt64) {
     self.bytesForPeers = SnapshotGrowth(byteCountMin: 64 << 20).limit(after: snapshotSize)
+    self.snapshotSize = Int(min(snapshotSize, 1 << 58))
     self.byteCount -= self.tried
     self.tried = 0
     if let rule = self.rule { self.limit = rule.limit(after: snapshotSize) }

@@ -6,6 +6,8 @@ public struct MemberStatus: Hashable, Sendable {
   public var machineVersion: UInt16
   /// Whether it has paused applying, or serves no clients for another reason.
   public var isPaused: Bool
+  /// The room on its disk; without it, the leader takes the member to have room for any write.
+  public var room: DiskRoom?
 
   /// Creates a status.
   public init(time: Timestamp, machineVersion: UInt16, isPaused: Bool = false) {

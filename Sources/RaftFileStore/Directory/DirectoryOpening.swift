@@ -16,6 +16,7 @@ struct DirectoryOpening: Sendable {
   let node: NodeID
   let cluster: ClusterID?
   let configuration: FileStoreConfiguration
+  let reserve: DiskReserve
   var isShared = false
 
   /// Locks the directory, and creates the store if there is none or it is incomplete.
@@ -144,15 +145,10 @@ struct DirectoryOpening: Sendable {
   }
 
   private func write(_ identity: DirectoryIdentity) throws(StorageError) {
-    var reserve = self.reserve
     try onDisk { () throws(FileError) in
-      try reserve.retryingIfFull { () throws(FileError) in
+      try self.reserve.retryingIfFull { () throws(FileError) in
         try self.fileSystem.replaceFile(at: self.layout.identity, with: identity.encoded)
       }
     }
-  }
-
-  private var reserve: DiskReserve {
-    DiskReserve(self.layout, self.fileSystem, size: self.configuration.reserveSize)
   }
 }

@@ -1,90 +1,103 @@
 internal import Raft
+internal import RaftConcurrency
 internal import RaftFiles
 
-/// A file that reserves space and is removed when the disk is full.
+/// A file that reserves space, and the measurements of its disk; all calls block.
 ///
-/// The space is then used for writes that must still succeed: votes, truncations, purges, and
-/// entries that were accepted before the shortage was noticed. The content of the file means
-/// nothing, so it is never synced.
-struct DiskReserve: Sendable {
-  let layout: DirectoryLayout
-  let fileSystem: any FileSystem
-  /// The size of the reserve in bytes; 0 for none.
-  let size: Int
-  /// Whether the file exists with its full size.
-  private(set) var isHeld = false
+/// When a write finds the disk full, the file shrinks by no more than that needs, since another program may
+/// take whatever becomes free. Its content means nothing, so it is never synced.
+final class DiskReserve: Sendable {
+  let ledger: DiskLedger
+  private let layout: DirectoryLayout
+  private let fileSystem: any FileSystem
+  /// Orders the changes of the file's size.
+  private let lock = Monitor(())
 
   init(_ layout: DirectoryLayout, _ fileSystem: any FileSystem, size: Int) {
-    self.layout = layout
-    self.fileSystem = fileSystem
-    self.size = size
+    (self.layout, self.fileSystem) = (layout, fileSystem)
+    self.ledger = DiskLedger(reserveSize: size)
   }
 
-  /// Whether less than `size + byteCount` bytes are free; always `false` without a reserve.
-  func isDiskLow(before byteCount: Int = 0) throws(FileError) -> Bool {
-    guard self.size > 0 else { return false }
-    return try self.available < self.size + byteCount
-  }
+  /// The size of the whole reserve in bytes; 0 for none.
+  var size: Int { self.ledger.reserveSize }
 
-  /// Allocates the file if at least twice its size is free; returns whether the reserve is
-  /// complete, or none is wanted.
-  mutating func take() throws(FileError) -> Bool {
-    self.isHeld = false
-    let status = try self.fileSystem.status(of: self.layout.reserve)
-    if let status, self.size > 0, status.size == self.size {
-      self.isHeld = true
-      return true
-    }
-    if status != nil { try self.remove() }
-    guard self.size > 0 else { return true }
-    guard try self.available >= 2 * self.size else { return false }
-    do throws(FileError) {
-      let file = try self.fileSystem.open(self.layout.reserve, .createNew)
-      defer { file.close() }
-      try file.preallocate(to: self.size, .reserved)
-    } catch {
-      try? self.fileSystem.remove(self.layout.reserve)
-      guard error.code == .noSpace else { throw error }
-      return false
-    }
-    self.isHeld = true
-    return true
-  }
-
-  /// Removes the file, also that of an earlier process; returns whether it existed.
-  mutating func release() throws(FileError) -> Bool {
-    self.isHeld = false
-    guard try self.fileSystem.status(of: self.layout.reserve) != nil else { return false }
-    try self.remove()
-    return true
-  }
-
-  /// The machine's thread may do so first.
-  private func remove() throws(FileError) {
-    do { try self.fileSystem.remove(self.layout.reserve) } catch {
-      guard error.code == .notFound else { throw error }
-    }
-  }
-
-  /// Runs the body; if the disk is full, removes the reserve and runs the body once more.
-  ///
-  /// The body must be repeatable from its beginning. A failed sync is never repeated.
-  mutating func retryingIfFull<Value>(
-    _ body: () throws(FileError) -> Value
-  ) throws(FileError) -> Value {
-    do throws(FileError) {
-      return try body()
-    } catch {
-      // The machine's thread may just have removed it.
-      let wasHeld = self.isHeld
-      guard error.isLackOfSpace, try self.release() || wasHeld else { throw error }
-      return try body()
-    }
-  }
+  /// The least that is released at once.
+  private var piece: Int { max(1, min(64 << 10, self.size / 8)) }
 
   /// The free bytes of the disk.
   var available: Int {
     get throws(FileError) { try self.fileSystem.availableBytes(at: self.layout.root) }
+  }
+
+  private var reserved: Int { (try? self.fileSystem.status(of: self.layout.reserve)?.size) ?? 0 }
+
+  /// Notes the free bytes, unless the reserve is in use; it is quick enough for each allocation.
+  func noteFreeSpace() {
+    guard let free = try? self.available else { return }
+    self.ledger.update { if $0.reserved == self.size { $0.free = free } }
+  }
+
+  /// Gives the file as much of its size as there is space for, and notes the result.
+  ///
+  /// - Parameter isLast: Whether to leave nothing for the writes that are under way.
+  func refill(isLast: Bool = false) {
+    self.lock.withLock { _ in
+      if self.size == 0 || self.reserved > self.size {
+        try? self.fileSystem.remove(self.layout.reserve)
+      }
+      guard var free = try? self.available else { return }
+      var reserved = self.reserved
+      if reserved < self.size, free >= (isLast ? 1 : 2 * self.piece) {
+        let usable = isLast ? free : free - self.piece
+        try? self.grow(from: reserved, to: reserved + min(self.size - reserved, usable))
+        (reserved, free) = (self.reserved, (try? self.available) ?? 0)
+      }
+      // Under a quota, the disk's free bytes are not ours.
+      self.ledger.update {
+        ($0.reserved, $0.free) = (reserved, reserved < self.size ? min(free, self.piece) : free)
+      }
+    }
+  }
+
+  /// Allocates in steps, since btrfs frees no part of an extent.
+  private func grow(from start: Int, to end: Int) throws(FileError) {
+    let file = try self.fileSystem.open(self.layout.reserve, .createIfMissing)
+    defer { file.close() }
+    let step = max(self.size / 16, 128 << 10)
+    for size in stride(from: start, to: end, by: step) {
+      try file.preallocate(to: min(size + step, end), .reserved)
+    }
+  }
+
+  /// Shrinks the file, also that of an earlier process; returns `false` if it has no more than it must keep.
+  func release(pieces count: Int, keeping least: Int) -> Bool {
+    self.lock.withLock { _ in
+      guard case let reserved = self.reserved, reserved > least,
+        let file = try? self.fileSystem.open(self.layout.reserve, .readWrite)
+      else { return false }
+      defer { file.close() }
+      let rest = max(least, reserved - count * self.piece)
+      guard (try? file.truncate(to: rest)) != nil else { return false }
+      self.ledger.update { ($0.reserved, $0.free) = (rest, 0) }
+      return true
+    }
+  }
+
+  /// Runs the body again and again while the disk is full, and gives it growing parts of the reserve.
+  ///
+  /// The body must be repeatable from its beginning. A failed sync is never repeated.
+  func retryingIfFull<Value>(keeping least: Int = 0, _ body: () throws(FileError) -> Value)
+    throws(FileError) -> Value
+  {
+    var count = 1
+    while true {
+      do throws(FileError) { return try body() } catch {
+        // Far beyond the whole reserve, the space that it frees is evidently of no use to the body.
+        guard error.isLackOfSpace, count < 1 << 24, self.release(pieces: count, keeping: least)
+        else { throw error }
+        count *= 2
+      }
+    }
   }
 }
 

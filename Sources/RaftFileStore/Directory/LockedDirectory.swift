@@ -12,6 +12,9 @@ final class LockedDirectory: Sendable {
   /// The thread that opens the directory and later serves the snapshots.
   let thread: WorkerThread
   let corrections: Corrections
+  let reserve: DiskReserve
+  /// After how many more calls ``measureDataIfDue()`` does so.
+  private let dataPause = Guarded(0)
   private let lock: (any FileLock)?
   private let expectedCluster: ClusterID?
 
@@ -23,15 +26,11 @@ final class LockedDirectory: Sendable {
       segmentSize: configuration.segmentSize)
   }
 
-  /// The reserve for a full disk.
-  func reserve(_ configuration: FileStoreConfiguration) -> DiskReserve {
-    DiskReserve(self.layout, self.fileSystem, size: configuration.reserveSize)
-  }
-
   private init(
     _ opened: DirectoryOpening.Opened, layout: DirectoryLayout, fileSystem: any FileSystem,
-    cluster: ClusterID?, thread: WorkerThread, corrections: Corrections
+    cluster: ClusterID?, thread: WorkerThread, corrections: Corrections, reserve: DiskReserve
   ) {
+    self.reserve = reserve
     self.layout = layout
     self.fileSystem = fileSystem
     self.identity = opened.identity
@@ -49,7 +48,8 @@ final class LockedDirectory: Sendable {
     self.init(
       .init(lock: lock, identity: identity), layout: layout, fileSystem: fileSystem, cluster: nil,
       thread: try WorkerThread(name: "raft-snapshots"),
-      corrections: Corrections(on: fileSystem, areAllowed: false))
+      corrections: Corrections(on: fileSystem, areAllowed: false),
+      reserve: DiskReserve(layout, fileSystem, size: 0))
   }
 
   /// Opens or creates the directory.
@@ -57,10 +57,13 @@ final class LockedDirectory: Sendable {
     _ directory: String, node: NodeID, cluster: ClusterID?, fileSystem: any FileSystem,
     configuration: FileStoreConfiguration, isShared: Bool = false
   ) async throws(StorageError) -> LockedDirectory {
-    let layout = DirectoryLayout(root: directory)
+    let (layout, fileSystem) = (
+      DirectoryLayout(root: directory), fileSystem.waitingForDescriptors(true)
+    )
+    let reserve = DiskReserve(layout, fileSystem, size: configuration.reserveSize)
     let opening = DirectoryOpening(
       layout: layout, fileSystem: fileSystem, node: node, cluster: cluster,
-      configuration: configuration, isShared: isShared)
+      configuration: configuration, reserve: reserve, isShared: isShared)
     let thread = try WorkerThread(name: "raft-snapshots")
     let opened = try await thread.run { () throws(StorageError) in try opening.open() }
     let corrections = Corrections(on: fileSystem, areAllowed: opening.corrects)
@@ -69,7 +72,7 @@ final class LockedDirectory: Sendable {
     }
     return LockedDirectory(
       opened, layout: layout, fileSystem: fileSystem, cluster: cluster, thread: thread,
-      corrections: corrections)
+      corrections: corrections, reserve: reserve)
   }
 
   /// Reads the log; blocks.
@@ -78,7 +81,7 @@ final class LockedDirectory: Sendable {
   ) throws(StorageError) -> RecoveredLog {
     let recovery = LogRecovery(
       directory: self.segments(configuration), identity: self.identity,
-      reserve: self.reserve(configuration), report: report)
+      reserve: self.reserve, report: report)
     var recovered = try recovery.run()
     let own = recovered.state.cluster
     if let cluster = self.identity.cluster {
@@ -94,15 +97,28 @@ final class LockedDirectory: Sendable {
     // The log is synced before the identity file, so it may name a cluster that the file does not.
     if own != self.identity.cluster {
       recovered.identity.cluster = own
-      var reserve = self.reserve(configuration)
       try onDisk { () throws(FileError) in
-        try reserve.retryingIfFull { () throws(FileError) in
+        try self.reserve.retryingIfFull { () throws(FileError) in
           try self.fileSystem.replaceFile(
             at: self.layout.identity, with: recovered.identity.encoded)
         }
       }
     }
     return recovered
+  }
+
+  /// Adds up the sizes of all files on the snapshots' thread; the more there are, the more calls it skips.
+  func measureDataIfDue() {
+    let isDue = self.dataPause.withLock { pause in
+      pause = pause == 0 ? .max : pause - 1
+      return pause == .max
+    }
+    guard isDue else { return }
+    _ = self.thread.submit {
+      let usage = self.fileSystem.waitingForDescriptors(false).usage(of: self.layout.root)
+      self.reserve.ledger.update { $0.dataSize = usage.byteCount }
+      self.dataPause.withLock { $0 = max(4, usage.fileCount / 100) }
+    }
   }
 
   /// Finishes the work on snapshots and releases the directory.

@@ -46,7 +46,7 @@ public final class FileLogStore: LogStore {
   let writing: WorkerThread
   private let reading: WorkerThread
   let scrubber: Scrubber?
-  private let freeSpace = FreeSpace()
+  private let isMeasuring = Guarded(false)
   let configuration: FileStoreConfiguration
 
   /// Starts the threads of the log in an open directory; `catalog` holds the snapshots to be
@@ -92,13 +92,13 @@ public final class FileLogStore: LogStore {
   ///   corrupt; the log then rejects all calls.
   public func load() async throws(StorageError) -> StoredLog {
     try self.shared.withLock { (shared) throws(StorageError) in try shared.queue.requireUnloaded() }
-    let (directory, configuration, freeSpace) = (self.directory, self.configuration, self.freeSpace)
+    let (directory, configuration) = (self.directory, self.configuration)
     let report = self.repairs.report == nil ? nil : self.reportCorrection
     let (recovered, writer) = try await self.writing.run { () throws(StorageError) in
       let recovered = try directory.recoverLog(configuration, correcting: report)
       let writer = try LogWriter(
         recovered, segmentSize: configuration.segmentSize,
-        reserve: directory.reserve(configuration), freeSpace: freeSpace, repeatsVote: report != nil)
+        reserve: directory.reserve, repeatsVote: report != nil)
       return (recovered, writer)
     }
     self.writer.withLock { $0 = writer }
@@ -154,22 +154,17 @@ public final class FileLogStore: LogStore {
 
   /// The error that says that the disk is nearly full; `nil` if it is not.
   ///
-  /// It is set when at most ``FileStoreConfiguration/reserveSize`` bytes are free, or when the
-  /// reserve has been released. The store still accepts writes; a disk without any space stops the
-  /// log. Each read of this property starts another check of the disk, so the log continues by
-  /// itself once there is space.
+  /// It is set when less than ``FileStoreConfiguration/reserveSize`` bytes are free beside the
+  /// reserve. The store still accepts writes; a disk without any space stops the log. Each read of
+  /// this property then starts another check of the disk, so the log continues by itself once
+  /// there is space.
   public var shortage: StorageError? {
-    guard self.freeSpace.isLow else { return nil }
-    if self.freeSpace.beginCheck() {
-      let (shared, writer) = (self.shared, self.writer)
-      _ = self.writing.submit {
-        Self.attempt(shared, writer) { writer throws(StorageError) in try writer.checkFreeSpace() }
-      }
-    }
+    guard self.disk.isLow else { return nil }
+    self.checkSpace()
     return StorageError(
       .full,
-      "the disk of \(self.directory.layout.root) is nearly full, and takes no entries: free some space, "
-        + "and the log goes on by itself")
+      "the disk of \(self.directory.layout.root) is nearly full, and takes no more data: free some "
+        + "space, and the log goes on by itself")
   }
 
   /// Reads entries from `first` on.
@@ -314,5 +309,23 @@ public final class FileLogStore: LogStore {
 }
 
 extension FileLogStore: ReservingStore {
-  package func checkSpace(isFull: Bool) { self.freeSpace.check(in: self.directory, isFull: isFull) }
+  package var disk: DiskLedger { self.directory.reserve.ledger }
+
+  package func measureSpace() {
+    self.checkSpace()
+    self.directory.measureDataIfDue()
+  }
+
+  package func releaseSpace(pieces count: Int) -> Bool {
+    self.directory.reserve.release(pieces: count, keeping: self.disk.reserveOfLog)
+  }
+
+  private func checkSpace() {
+    let (shared, writer, isMeasuring) = (self.shared, self.writer, self.isMeasuring)
+    guard !isMeasuring.withLock({ exchange(&$0, with: true) }) else { return }
+    _ = self.writing.submit {
+      isMeasuring.withLock { $0 = false }
+      Self.attempt(shared, writer) { writer throws(StorageError) in try writer.checkFreeSpace() }
+    }
+  }
 }

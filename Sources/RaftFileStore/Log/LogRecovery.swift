@@ -215,15 +215,18 @@ struct LogRecovery {
     }
     try onDisk { () throws(FileError) in
       let file = try segment.file()
-      if case .torn(_, let leftoverEnd) = verdict {
-        try file.writeZeros(end.offset..<max(end.offset, leftoverEnd))
-      }
-      for (stripe, range) in known.tail where stripe.range.upperBound > end.offset {
-        try file.writeZeros(range)
-      }
       let unsure = min(tail.syncedEnd, end.offset)..<end.offset
       let bytes = try file.read(exactly: unsure.count, at: unsure.lowerBound)
-      try file.write(bytes, at: unsure.lowerBound)
+      // A file system that copies on write needs space for this.
+      try self.reserve.retryingIfFull { () throws(FileError) in
+        if case .torn(_, let leftoverEnd) = verdict {
+          try file.writeZeros(end.offset..<max(end.offset, leftoverEnd))
+        }
+        for (stripe, range) in known.tail where stripe.range.upperBound > end.offset {
+          try file.writeZeros(range)
+        }
+        try file.write(bytes, at: unsure.lowerBound)
+      }
       try file.sync()
     }
     recovered.encoder = SegmentEncoder(segment.header, resumingAt: end)
@@ -234,10 +237,9 @@ struct LogRecovery {
   ) throws(StorageError) {
     let header = segment.header
     var directory = recovered.directory
-    var reserve = self.reserve
     let state = recovered.state
     let made = try onDisk { () throws(FileError) in
-      try reserve.retryingIfFull { () throws(FileError) in
+      try self.reserve.retryingIfFull { () throws(FileError) in
         try directory.make(
           header.number, state: state, previousEnd: header.previousEnd,
           previousIndexOffset: header.previousIndexOffset)

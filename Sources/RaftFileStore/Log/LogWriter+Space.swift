@@ -39,7 +39,20 @@ extension LogWriter {
       }
     }
     if !isLarge { self.preparedEnd = goal }
-    try self.updateFreeSpace()
+    self.reserve.noteFreeSpace()
+  }
+
+  /// Whether a batch of this size begins a new segment.
+  func endsSegment(_ size: Int) -> Bool {
+    self.encoder.position.offset + size > self.segmentSize || self.isSegmentTooLong
+  }
+
+  /// Whether the segment should end since the disk is tight: a purge frees only segments that have ended.
+  private var isSegmentTooLong: Bool {
+    let (disk, least) = (self.reserve.ledger, 2 * SegmentDirectory.preparedSize)
+    guard disk.isTight, disk.slack > least + disk.reserveOfLog else { return false }
+    // A former spare is longer than its records.
+    return (try? self.current.file().size()) ?? 0 > max(least, disk.slack / 16)
   }
 
   /// Whether a purge through this position covers the oldest segment.
@@ -70,19 +83,13 @@ extension LogWriter {
     try onDisk { () throws(FileError) in try self.reserve.available < byteCount }
   }
 
-  /// Runs a body that needs disk space; if there is none, removes the spares and runs it again,
-  /// then removes the reserve and runs it again.
+  /// Runs a body that needs disk space; if there is none, gives it that of the spares, and then the reserve.
   mutating func withReserve<Value>(
     _ body: (LogWriter) throws(FileError) -> Value
   ) throws(StorageError) -> Value {
-    var reserve = self.reserve
     var writer = self
-    defer {
-      if self.reserve.isHeld, !reserve.isHeld { self.freeSpace.isLow = true }
-      self.reserve = reserve
-      self.directory = writer.directory
-    }
-    return try onDisk { () throws(FileError) in
+    defer { self.directory = writer.directory }
+    return try onDisk { [reserve] () throws(FileError) in
       try reserve.retryingIfFull { () throws(FileError) in
         do throws(FileError) {
           return try body(writer)
@@ -95,9 +102,8 @@ extension LogWriter {
   }
 
   /// Writes bytes whose space was free when it was checked, but may have been taken since.
-  mutating func writeToSegment(_ bytes: [UInt8], at offset: Int) throws(StorageError) {
-    let (segment, wasHeld) = (self.current, self.reserve.isHeld)
-    defer { if wasHeld, !self.reserve.isHeld { self.freeSpace.isLow = true } }
+  func writeToSegment(_ bytes: [UInt8], at offset: Int) throws(StorageError) {
+    let segment = self.current
     try onDisk { () throws(FileError) in
       try self.reserve.retryingIfFull { () throws(FileError) in
         try segment.file().write(bytes, at: offset)
@@ -105,34 +111,23 @@ extension LogWriter {
     }
   }
 
-  /// Before a file grows by `byteCount`: notes a nearly full disk, and removes surplus files and
-  /// the reserve if their space is needed.
-  mutating func prepareToGrow(for byteCount: Int) throws(StorageError) {
+  /// Before a file grows by `byteCount`: removes surplus files if their space is needed.
+  private mutating func prepareToGrow(for byteCount: Int) throws(StorageError) {
     if !self.directory.surplus.isEmpty, try self.lacksSpace(for: byteCount + self.reserve.size) {
       try onDisk { () throws(FileError) in try self.directory.removeSurplus() }
     }
-    guard try onDisk({ () throws(FileError) in try self.reserve.isDiskLow(before: byteCount) })
-    else { return }
-    self.freeSpace.isLow = true
-    guard try self.lacksSpace(for: byteCount) else { return }
-    try onDisk { () throws(FileError) in _ = try self.reserve.release() }
+    self.reserve.noteFreeSpace()
   }
 
-  /// Notes whether the disk has become nearly full.
-  func updateFreeSpace() throws(StorageError) {
-    let isLow = try onDisk { () throws(FileError) in try self.reserve.isDiskLow() }
-    if isLow { self.freeSpace.isLow = true }
-  }
-
-  /// Checks whether there is space for entries, and allocates the reserve again.
+  /// Measures the disk and refills the reserve; if it is tight, frees the spares and says what to purge.
   mutating func checkFreeSpace() throws(StorageError) {
-    defer { self.freeSpace.endCheck() }
-    self.freeSpace.isLow = try onDisk { () throws(FileError) in
-      if try self.reserve.isDiskLow(before: self.reserve.size) {
-        _ = try self.directory.removeSpares()
-      }
-      guard try self.reserve.take() else { return true }
-      return try self.reserve.isDiskLow(before: self.freeSpace.isLow ? self.reserve.size / 2 : 0)
+    self.reserve.refill()
+    guard self.reserve.ledger.isTight else { return }
+    if try onDisk({ () throws(FileError) in try self.directory.removeSpares() }) {
+      self.reserve.refill()
     }
+    let ended = self.isSegmentTooLong ? self.segments[...] : self.segments.dropLast()
+    let target = ended.compactMap(\.highest).max()
+    self.reserve.ledger.update { $0.purgeTarget = target }
   }
 }

@@ -51,8 +51,7 @@ struct LogWriter: Sendable {
   private static let voteInterval = (batch: 1 << 16, seal: 1 << 10)
 
   var directory: SegmentDirectory
-  var reserve: DiskReserve
-  let freeSpace: FreeSpace
+  let reserve: DiskReserve
   let segmentSize: Int
   private(set) var identity: DirectoryIdentity
   private(set) var state: LogState
@@ -84,12 +83,10 @@ struct LogWriter: Sendable {
 
   /// Continues where recovery ended.
   init(
-    _ recovered: RecoveredLog, segmentSize: Int, reserve: DiskReserve, freeSpace: FreeSpace,
-    repeatsVote: Bool = false
+    _ recovered: RecoveredLog, segmentSize: Int, reserve: DiskReserve, repeatsVote: Bool = false
   ) throws(StorageError) {
     self.directory = recovered.directory
     self.reserve = reserve
-    self.freeSpace = freeSpace
     self.segmentSize = segmentSize
     self.identity = recovered.identity
     self.state = recovered.state
@@ -128,12 +125,11 @@ struct LogWriter: Sendable {
   mutating func commit(
     _ batch: inout LogBatch, joinedBy more: (_ sizeMax: Int) -> LogBatch?
   ) throws(StorageError) -> CommitResult {
-    if self.freeSpace.isLow { try self.checkFreeSpace() }
     try self.purgeAhead(of: &batch)
     var seals: [CommitResult.Seal] = []
     let start = self.encoder.position.offset
     let size = batch.estimatedSize
-    if start > self.preludeEnd, start + size > self.segmentSize, !self.isIndexPartial {
+    if start > self.preludeEnd, self.endsSegment(size), !self.isIndexPartial {
       seals.append(try self.beginSegment())
     }
     try self.prepare(for: size)
@@ -160,9 +156,8 @@ struct LogWriter: Sendable {
   mutating func commit(_ records: [GroupRecord], estimatedSize size: Int) throws(StorageError)
     -> (segment: SegmentFile, ranges: [Range<Int>])
   {
-    if self.freeSpace.isLow { try self.checkFreeSpace() }
     let start = self.encoder.position.offset
-    if start > self.preludeEnd, start + size > self.segmentSize { _ = try self.beginSegment() }
+    if start > self.preludeEnd, self.endsSegment(size) { _ = try self.beginSegment() }
     try self.prepare(for: size)
     var ranges: [Range<Int>] = []
     for (group, record) in records {
@@ -172,6 +167,7 @@ struct LogWriter: Sendable {
     }
     try self.sync()
     try self.recordEnd()
+    if self.reserve.ledger.isTight { try self.checkFreeSpace() }
     return (self.current, ranges)
   }
 
@@ -201,6 +197,8 @@ struct LogWriter: Sendable {
   mutating func close() throws(StorageError) {
     defer { for segment in self.segments { segment.file.release() } }
     defer { self.syncedEnd.close() }
+    // Until the next start, another program could take what is free.
+    defer { self.reserve.refill(isLast: true) }
     try self.removeSurplus { true }
     // The loss of the seal is none.
     let end = self.encoder.synced.offset
@@ -223,6 +221,7 @@ struct LogWriter: Sendable {
     var gone: [SegmentFile] = []
     while self.freesSegment(self.state.purged) { gone.append(self.segments.removeFirst().file) }
     try self.discard(&gone)
+    if self.reserve.ledger.isTight { try self.checkFreeSpace() }
   }
 
   /// Removes the oldest segment of a shared log, which no group needs any more.

@@ -17,7 +17,7 @@ struct ParityFile: Sendable {
 
   /// Begins the stripes of the file at this path.
   init(of path: String, _ fileSystem: any FileSystem) {
-    (self.path, self.fileSystem) = (path + Self.suffix, fileSystem)
+    (self.path, self.fileSystem) = (path + Self.suffix, fileSystem.waitingForDescriptors(false))
   }
 
   /// The names of parity files whose segment or snapshot is gone.

@@ -82,8 +82,7 @@ extension LogWriter {
       directory: directory, identity: self.identity, reserve: self.reserve
     ).run()
     self = try LogWriter(
-      recovered, segmentSize: directory.segmentSize, reserve: self.reserve,
-      freeSpace: self.freeSpace, repeatsVote: true)
+      recovered, segmentSize: directory.segmentSize, reserve: self.reserve, repeatsVote: true)
     return recovered.index
   }
 }

@@ -136,7 +136,7 @@ struct Compaction: Sendable {
       } else {
         if self.changedAt + Self.spareTime <= self.clock.now() { try writer.removeSpares() }
         let isErasing = writer.segments[0].file.header.number <= self.erasure.newest
-        guard self.isOverBudget || isErasing || shared.freeSpace.isLow else { return }
+        guard self.isOverBudget || isErasing || shared.disk.isTight else { return }
       }
       self.horizon = end.0
     }
@@ -153,7 +153,7 @@ struct Compaction: Sendable {
     let total = writer.segments.dropFirst().reduce(0) {
       $0 + ($1.file.header.previousEnd?.offset ?? 0)
     }
-    let sizeMax = shared.freeSpace.isLow ? 0 : self.sizeMax
+    let sizeMax = shared.disk.isTight ? 0 : self.sizeMax
     let logs = shared.state.withLock { Array($0.groups.values) }
     var (needed, neededOfOldest, users) = (0, 0, [GroupLog]())
     for log in logs {
@@ -174,10 +174,9 @@ struct Compaction: Sendable {
     if !users.isEmpty || isCurrent {
       // A full disk in the middle of the copies would stop all groups.
       let available = try onDisk { [writer] () throws(FileError) in try writer.reserve.available }
-      let reserved = writer.reserve.isHeld ? writer.reserve.size : 0
-      guard neededOfOldest + 2 * SegmentDirectory.preparedSize - reserved < available else {
-        return
-      }
+      let reserved = shared.disk.measurements.reserved
+      let margin = 2 * min(SegmentDirectory.preparedSize, writer.segmentSize)
+      guard neededOfOldest + margin - reserved < available else { return }
     }
     if isCurrent { _ = try writer.beginSegment() }
     self.erasure.noteCopied(neededOfOldest)

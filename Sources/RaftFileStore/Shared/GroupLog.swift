@@ -210,7 +210,12 @@ package final class GroupLog: RepairableLogStore, @unchecked Sendable {
 }
 
 extension GroupLog: ReservingStore {
-  package func checkSpace(isFull: Bool) {
-    self.log.freeSpace.check(in: self.log.directory, isFull: isFull)
+  package var disk: DiskLedger { self.log.disk }
+
+  /// The host's probes do the rest of a measurement.
+  package func measureSpace() { self.log.directory.reserve.noteFreeSpace() }
+
+  package func releaseSpace(pieces count: Int) -> Bool {
+    self.log.directory.reserve.release(pieces: count, keeping: self.disk.reserveOfLog)
   }
 }

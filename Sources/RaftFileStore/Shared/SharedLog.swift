@@ -60,7 +60,6 @@ final class SharedLog: Sendable {
   let directory: LockedDirectory
   let state = Guarded(State())
   let reading: WorkerThread
-  let freeSpace = FreeSpace()
   /// Kept with the first failure of the disk, which ends all groups.
   let failure = Promise<StorageError>()
   /// `nil` before the log is read, and after a failure.
@@ -78,8 +77,10 @@ final class SharedLog: Sendable {
     self.reading = try WorkerThread(name: "raft-log-reads")
   }
 
+  var disk: DiskLedger { self.directory.reserve.ledger }
+
   var shortage: StorageError? {
-    guard self.freeSpace.isLow else { return nil }
+    guard self.disk.isLow else { return nil }
     return StorageError(.full, "the disk of \(self.directory.layout.root) is nearly full")
   }
 
@@ -222,7 +223,8 @@ final class SharedLog: Sendable {
     if batch.isProbe {
       let missing = writer.missingFile
       self.state.withLock { $0.missingFile = missing }
-      if self.freeSpace.isLow { try writer.checkFreeSpace() }
+      try writer.checkFreeSpace()
+      self.directory.measureDataIfDue()
       try writer.removeSurplus { self.state.withLock { $0.withWrites.isEmpty } }
       if batch.records.isEmpty { try self.probe() }
     }
@@ -248,7 +250,8 @@ final class SharedLog: Sendable {
   private func probe() throws(StorageError) {
     do throws(FileError) {
       let path = FilePath.joining(self.directory.layout.root, "PROBE")
-      let file = try self.directory.fileSystem.open(path, .createIfMissing)
+      let file = try self.directory.fileSystem.waitingForDescriptors(false)
+        .open(path, .createIfMissing)
       defer { file.close() }
       // A device rejects a short write to a bad block.
       try file.write([UInt8](repeating: 1, count: 4096), at: 0)

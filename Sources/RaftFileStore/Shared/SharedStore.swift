@@ -79,7 +79,9 @@ package final class SharedStore: Sendable {
     self.log.state.withLock { Array($0.groups.values) }.sorted { $0.group < $1.group }
   }
 
-  /// Why no group should take commands now.
+  package var disk: DiskLedger { self.log.disk }
+
+  /// Why no group should take more data now.
   package var shortage: StorageError? { self.log.shortage }
 
   /// A file of the log that the last ``probe()`` or a write did not find.
@@ -148,7 +150,7 @@ package final class SharedStore: Sendable {
 
   /// Writes the waiting commit marks and syncs; returns when the disk has shown that it works.
   ///
-  /// Call it regularly: it also frees space, and ends a ``shortage``.
+  /// Call it regularly: it also measures the disk, frees space, and ends a ``shortage``.
   package func probe() async throws(StorageError) { try await self.log.perform(.probe) }
 
   /// Writes the rest, ends the threads, and releases the directory.
@@ -186,8 +188,7 @@ package final class SharedStore: Sendable {
     try onDisk { () throws(FileError) in try recovered.directory.removeSurplus() }
     let writer = try LogWriter(
       recovered, segmentSize: configuration.segmentSize,
-      reserve: self.directory.reserve(configuration),
-      freeSpace: self.log.freeSpace)
+      reserve: self.directory.reserve)
     self.log.state.withLock { state in
       for file in files { state.segments[file.header.number] = file }
       for case (let group, var index) in indexes {

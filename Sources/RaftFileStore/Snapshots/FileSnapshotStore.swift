@@ -73,10 +73,14 @@ public final class FileSnapshotStore: SnapshotStore {
         && !directory.fileSystem.lacks(self.layout.identity)
       if isLost || self.replica != nil && (try? self.newest()) == nil {
         try onDisk { () throws(FileError) in
-          try directory.fileSystem.createDirectoryDurably(self.layout.snapshots)
+          try directory.reserve.retryingIfFull(keeping: directory.reserve.ledger.reserveOfLog) {
+            () throws(FileError) in
+            try directory.fileSystem.createDirectoryDurably(self.layout.snapshots)
+          }
         }
       }
-      return try SnapshotDraft(meta, path: path, fileSystem: directory.fileSystem)
+      if directory.reserve.ledger.isTight { self.retire() }
+      return try SnapshotDraft(meta, path: path, in: directory)
     }
     return DraftSnapshotWriter(draft, on: directory.thread) {
       (draft) throws(StorageError) in try self.commit(&draft)
@@ -109,12 +113,16 @@ public final class FileSnapshotStore: SnapshotStore {
     let meta = try draft.finish()
     let file = try draft.publish(in: self.layout.snapshots)
     let snapshot = FileSnapshot(meta, file: file, path: draft.path, in: directory)
-    let superseded = self.catalog.withLock { catalog in
-      catalog.list.add(self.replica == nil ? snapshot : snapshot.closed)
-      return catalog.retire(keeping: self.snapshotCount)
-    }
-    Self.remove(superseded, from: directory)
+    self.catalog.withLock { $0.list.add(self.replica == nil ? snapshot : snapshot.closed) }
+    self.retire()
     return snapshot
+  }
+
+  /// Removes superseded snapshots; on a tight disk, all but the newest, since the log is purged through it.
+  private func retire() {
+    let count = self.directory.reserve.ledger.isTight ? 1 : self.snapshotCount
+    Self.remove(self.catalog.withLock { $0.retire(keeping: count) }, from: self.directory)
+    self.directory.reserve.noteFreeSpace()
   }
 
   /// Removes superseded files; if that fails, the next opening removes them.

@@ -16,6 +16,7 @@ struct SnapshotDraft: SnapshotDraftProtocol {
   /// The description given by the caller.
   let announced: SnapshotMeta
   private let fileSystem: any FileSystem
+  private let reserve: DiskReserve
   private let file: any File
   private var encoder: SnapshotFileEncoder
   private var buffer: ByteWriter
@@ -31,8 +32,10 @@ struct SnapshotDraft: SnapshotDraftProtocol {
 
   /// Begins a snapshot.
   init(
-    _ meta: SnapshotMeta, path: String, fileSystem: any FileSystem
+    _ meta: SnapshotMeta, path: String, in directory: LockedDirectory
   ) throws(StorageError) {
+    let (fileSystem, reserve) = (directory.fileSystem, directory.reserve)
+    self.reserve = reserve
     self.path = path
     self.announced = meta
     self.fileSystem = fileSystem
@@ -40,7 +43,10 @@ struct SnapshotDraft: SnapshotDraftProtocol {
     self.buffer = ByteWriter(reserving: Self.pieceSize + 1024)
     self.encoder = SnapshotFileEncoder(SnapshotDescription(meta: meta), into: &self.buffer)
     self.file = try onDisk { () throws(FileError) in
-      let file = try fileSystem.open(DirectoryLayout.unfinished(path), .createIfMissing)
+      let file = try reserve.retryingIfFull(keeping: reserve.ledger.reserveOfLog) {
+        () throws(FileError) in
+        try fileSystem.open(DirectoryLayout.unfinished(path), .createIfMissing)
+      }
       try file.truncate(to: 0)
       return file
     }
@@ -109,8 +115,12 @@ struct SnapshotDraft: SnapshotDraftProtocol {
   }
 
   private mutating func flush() throws(StorageError) {
+    // A short snapshot frees the log. A long one may not fit at all, and so leaves more of the reserve.
+    let kept = self.reserve.ledger.reserveOfLog + self.offset
     try onDisk { () throws(FileError) in
-      try self.file.write(self.buffer.bytes, at: self.offset)
+      try self.reserve.retryingIfFull(keeping: kept) { () throws(FileError) in
+        try self.file.write(self.buffer.bytes, at: self.offset)
+      }
     }
     self.offset += self.buffer.count
     self.parity.stripe.append(self.buffer.bytes)

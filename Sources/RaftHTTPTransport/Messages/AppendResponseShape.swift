@@ -44,6 +44,9 @@ extension AppendResponseShape: JSONWritable {
       headers.append(
         RaftHeader.status, "\(status.time.nanoseconds):\(status.machineVersion):\(status.isPaused)")
     }
+    if let room = self.response.status?.room {
+      headers.append(RaftHeader.room, "\(max(0, room.forGrowth)):\(max(0, room.forDeletion))")
+    }
     return headers
   }
 
@@ -60,6 +63,15 @@ extension AppendResponseShape: JSONWritable {
       flushAge: try headers.number(RaftHeader.flushAge, as: UInt32.self) ?? 0)
     self.response.status = try headers.single(
       RaftHeader.status, as: "nanoseconds, a version and true or false, with colons", Self.status)
+    let room = try headers.single(
+      RaftHeader.room, as: "two numbers of bytes, with a colon", Self.room)
+    self.response.status?.room = room
+  }
+
+  private static func room(_ text: String) -> DiskRoom? {
+    let parts = text.split(separator: ":", omittingEmptySubsequences: false).map { Int($0) ?? -1 }
+    guard parts.count == 2, parts.allSatisfy({ $0 >= 0 }) else { return nil }
+    return DiskRoom(forGrowth: parts[0], forDeletion: parts[1])
   }
 
   private static func status(_ text: String) -> MemberStatus? {

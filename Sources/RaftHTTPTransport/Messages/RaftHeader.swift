@@ -33,6 +33,8 @@ enum RaftHeader {
   static let flushAge = "Raft-Flush-Age"
   /// In the response to an append: the receiver's time, version and pause, separated by colons.
   static let status = "Raft-Status"
+  /// The room on the disk of an append's receiver.
+  static let room = "Raft-Room"
 }
 
 extension HTTPHeaders {

@@ -21,14 +21,7 @@ final class BaseCopy: StateChange {
   /// After so many rounds they are held too, since they change pages faster than these are sent.
   private static let roundsMax = 8
 
-  /// A replica has the parts of a base in its log and in a file, and the database that they make up.
-  static func space(forPages count: Int) -> Int {
-    let size = count * Page.size
-    // Its log takes no entries once little more than its reserve is free.
-    return 3 * size + size / 5 + min(4 * size, 24 << 20)
-  }
-
-  var space: Int { Self.space(forPages: self.pages.count) }
+  var cost: Int { DiskSpace.cost(ofPages: self.pages.count) }
   private(set) var needsAppliedLog = false
   private let source: any PageSource
   private let statePage: () throws(StorageError) -> Int
@@ -40,14 +33,21 @@ final class BaseCopy: StateChange {
   private var roundSize: Int
   private var (round, partCount, isSealed) = (1, 0, false)
 
+  /// Throws if the copy does not fit the room.
   init(
-    of source: any PageSource, live: Live? = nil, progress: @escaping (Double) -> Void = { _ in },
+    of source: any PageSource, within room: DiskRoom = .unlimited, live: Live? = nil,
+    progress: @escaping (Double) -> Void = { _ in },
     statePage: @escaping () throws(StorageError) -> Int
   ) throws(StorageError) {
     (self.source, self.live, self.progress, self.statePage) = (source, live, progress, statePage)
     try source.read(1, into: self.page)
     self.pages = Array((1...self.page[header: .pageCount]).reversed())
     self.roundSize = self.pages.count
+    guard self.cost > room.forGrowth else { return }
+    throw StorageError(
+      .full,
+      "a copy of the database needs \(self.cost >> 20) MiB of free space on the leader and on a "
+        + "majority, which have room for \(room.forGrowth >> 20)")
   }
 
   var admitsCommands: Bool { self.live != nil && !self.isSealed && !self.isLastRound }
@@ -104,7 +104,8 @@ final class BaseImage {
 
   init(beside database: String, _ space: DiskSpace) throws {
     self.space = space
-    self.file = try SystemFileSystem().open(database + Self.suffix, .createIfMissing)
+    self.file = try SystemFileSystem.waitingForDescriptors
+      .open(database + Self.suffix, .createIfMissing)
     try self.file.truncate(to: 0)
   }
 

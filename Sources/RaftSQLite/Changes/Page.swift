@@ -26,6 +26,7 @@ final class Page {
 
   enum HeaderField: Int {
     case pageCount = 28
+    case freePageCount = 36
     case schemaVersion = 40
   }
 

@@ -26,7 +26,7 @@ final class PartsFile {
   private(set) var leadership: LeaderID?
   /// Whether there is a seal among the parts, and no command was applied after it.
   private(set) var isSealed = false
-  private let files = SystemFileSystem()
+  private let files = SystemFileSystem.waitingForDescriptors
   private let path: String
   private var isSynced = true
 

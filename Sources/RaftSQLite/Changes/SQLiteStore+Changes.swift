@@ -4,6 +4,7 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 import RaftFiles
+import Synchronization
 
 /// The changes of a ``SQLiteMachine``: the pages that its commands change on the leader.
 final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
@@ -23,6 +24,8 @@ final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
 
   var takesChanges: Bool { self.store.takesChanges == true }
 
+  func limitChange(to room: DiskRoom) { self.store.changes.room = room }
+
   func copyBase() throws(StorageError) -> any StateChange {
     self.store.conversion == nil ? try self.store.copyBase() : self.store.beginConversion()
   }
@@ -33,7 +36,8 @@ final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
     guard loan?.isCancelled != true else { throw StorageError.discarded }
     let result = try self.store.evaluate { (evaluator) throws(StorageError) in
       let result = try evaluator.run(
-        context, workLimit: command.workLimit, isText: Command.self == SQLCommand.self, under: loan
+        context, workLimit: command.workLimit, within: self.store.changes.room,
+        isText: Command.self == SQLCommand.self, under: loan
       ) { try command.applyWhole(to: $0, in: context) }
       guard loan?.isCancelled != true, self.store.changes.evaluator === evaluator else {
         throw .discarded
@@ -95,7 +99,7 @@ final class WatchedChange: StateChange {
     (self.change, self.store) = (change, store)
   }
 
-  var space: Int { self.change.space }
+  var cost: Int { self.change.cost }
   var admitsCommands: Bool { self.change.admitsCommands }
   var needsAppliedLog: Bool { self.change.needsAppliedLog }
 
@@ -133,6 +137,9 @@ extension SQLiteStore {
     var evaluator: Evaluator?
     var loan: MachineLoan?
     var lastFailure: CommandFailure?
+    /// What the next change may cost.
+    var room = DiskRoom.unlimited
+    var wasDiskTight = false
     var schedule: WorkScheduler?
     var isUpkeepScheduled = false
     /// For how many seconds no further part has been staged.
@@ -179,31 +186,33 @@ extension SQLiteStore {
   }
 
   func copyBase() throws(StorageError) -> any StateChange {
-    try self.checkRoom(forBaseOf: Int(self.byteCount))
-    let copy = try self.use { _ in
-      self.layer.changedPages = []
-      let live = BaseCopy.Live { [layer = self.layer] in
-        exchange(&layer.changedPages, with: []) ?? []
-      } willSeal: { [status = self.changes.status] in
-        status.withLock { $0.takesCommands = false }
-      }
-      return try BaseCopy(of: AppliedPages(store: self), live: live) { () throws(StorageError) in
+    let live = BaseCopy.Live { [layer = self.layer] in
+      exchange(&layer.changedPages, with: []) ?? []
+    } willSeal: { [status = self.changes.status] in
+      status.withLock { $0.takesCommands = false }
+    }
+    try self.use { _ in self.layer.changedPages = [] }
+    let copy = try self.failingUnlessFull { () throws(StorageError) in
+      try self.makeBase(of: AppliedPages(store: self), live: live) { () throws(StorageError) in
         try self.use { try $0.connection.statePage() }
       }
     }
     return WatchedChange(copy, self)
   }
 
-  func checkRoom(forBaseOf byteCount: Int) throws(StorageError) {
-    let needed = BaseCopy.space(forPages: byteCount / Page.size)
-    guard let available = self.availableBytes, available < needed else { return }
-    self.logger.log(
-      .warning, "a database cannot be copied to the replicas",
-      [
-        "reason":
-          "each server needs \(needed >> 20) MiB of free space, and this has \(available >> 20)"
-      ])
-    throw StorageError(.full, "the disk of \(self.path) needs \(needed >> 20) MiB of free space")
+  /// Begins a copy for all replicas, or logs and throws that it does not fit.
+  func makeBase(
+    of source: any PageSource, live: BaseCopy.Live? = nil,
+    progress: @escaping (Double) -> Void = { _ in },
+    statePage: @escaping () throws(StorageError) -> Int
+  ) throws(StorageError) -> BaseCopy {
+    do {
+      return try BaseCopy(
+        of: source, within: self.changes.room, live: live, progress: progress, statePage: statePage)
+    } catch {
+      self.logger.log(.warning, "a database cannot be copied to the replicas", ["reason": error])
+      throw error
+    }
   }
 
   func discardPending() {
@@ -357,6 +366,8 @@ extension SQLiteStore {
   /// Lets queries see a new schema, and notes whether this version of SQLite can read it.
   func checkSchema() throws(StorageError) {
     self.readers.noteSchemaChange()
+    self.layer.checksSchema.store(true, ordering: .relaxed)
+    defer { self.layer.checksSchema.store(false, ordering: .relaxed) }
     let connection = try Connection(
       self.path, vfs: self.layer.systems.reader, isReadOnly: true, repair: self.layer.repair)
     // A function that SQLite does not accept is thus found at the start, and not by the first leader.

@@ -3,6 +3,7 @@ import CSQLite
 import RaftCodec
 import RaftConcurrency
 import RaftPlatform
+import Synchronization
 
 /// Lies between SQLite and the system's files, as two of its *virtual file systems*.
 ///
@@ -37,6 +38,8 @@ final class ChecksumVFS: @unchecked Sendable {
   var willWriteLog: (() -> Void)?
   let temporaryFiles = TemporaryFiles()
   let space: DiskSpace
+  /// Set while the machine opens a reading connection, whose failure would end the server.
+  let checksSchema = Atomic(false)
   let repair: PageRepair
   let index: LogIndexCopy
   /// The hashes, as page 0, of the pages that this process has written to the write-ahead log or
@@ -153,7 +156,11 @@ final class ChecksumVFS: @unchecked Sendable {
     let code =
       name == nil
       ? layer.temporaryFiles.open(with: own.system, file, flags, result)
-      : own.system.pointee.xOpen(own.system, name, file, flags, result)
+      : waitingForDescriptors(
+        if: vfs == layer.systems.writer?.base || layer.checksSchema.load(ordering: .relaxed)
+      ) {
+        openAsAsked(name, in: own.system, file, flags, result)
+      }
     // Journals of savepoints are left out: their size depends on the batch.
     let temporary = SQLITE_OPEN_TEMP_JOURNAL | SQLITE_OPEN_TRANSIENT_DB
     let kind: Kind? =
@@ -177,9 +184,7 @@ final class ChecksumVFS: @unchecked Sendable {
         methods.pointee.base.xWrite = { ChecksumVFS.write($0, $1, $2, $3) }
         methods.pointee.base.xTruncate = { ChecksumVFS.truncate($0, $1) }
         if system.pointee.iVersion > 1, system.pointee.xShmMap != nil {
-          methods.pointee.base.xShmMap = { file, region, size, extends, start in
-            ChecksumVFS.waitingForSpace(file) { $0.xShmMap(file, region, size, extends, start) }
-          }
+          methods.pointee.base.xShmMap = { ChecksumVFS.mapIndex($0, $1, $2, $3, $4) }
         }
       case .log:
         methods.pointee.base.xRead = { ChecksumVFS.readLog($0, $1, $2, $3) }
@@ -325,14 +330,29 @@ final class ChecksumVFS: @unchecked Sendable {
     return code
   }
 
+  /// SQLite allocates only the last block of each page, and blocks can be smaller than pages.
+  private static func mapIndex(
+    _ file: File, _ region: Int32, _ size: Int32, _ extends: Int32,
+    _ start: UnsafeMutablePointer<UnsafeMutableRawPointer?>?
+  ) -> Int32 {
+    Self.waitingForSpace(file) { system in
+      let code = waitingForDescriptors { system.xShmMap(file, region, size, extends, start) }
+      guard code == SQLITE_OK, extends != 0, let memory = start?.pointee else { return code }
+      guard !raft_allocate_mapping(memory, Int(size)) else { return code }
+      start?.pointee = nil
+      return SQLITE_FULL
+    }
+  }
+
   private static func waitingForSpace(_ file: File, _ call: (sqlite3_io_methods) -> Int32) -> Int32
   {
     let methods = Self.extended(file)
-    return (unretained(methods.owner) as ChecksumVFS).space.retrying {
+    let space = (unretained(methods.owner) as ChecksumVFS).space
+    return space.retrying {
       $0 == SQLITE_FULL || $0 & 0xFF == SQLITE_IOERR && (errno == ENOSPC || errno == EDQUOT)
     } _: {
       errno = 0
-      return call(methods.system.pointee)
+      return space.rejectsWrite ? SQLITE_FULL : call(methods.system.pointee)
     }
   }
 

@@ -7,15 +7,19 @@ import Synchronization
 
 /// Lets the writes of committed entries outlast a full disk, which all replicas may meet at once.
 final class DiskSpace: Sendable {
+  typealias Handler = @Sendable (DiskEvent) -> Bool
+
   /// Of all databases, since many small ones fill a disk too.
   private static let writtenBytes = Atomic(0)
 
   /// Whether checkpoints must come early, while they still fit.
-  let isTight = Atomic(false)
-  /// Learns how the disk is used, and says whether a write should wait for space.
-  let handler = Guarded<(@Sendable (DiskEvent) -> Bool)?>(nil)
+  let needsEarlyCheckpoints = Atomic(false)
+  /// The node's ledger, and its function that says whether a write without space should be tried again.
+  let node = Guarded<(ledger: DiskLedger, handler: Handler)?>(nil)
   /// The free bytes, if they are known.
   let available: Guarded<@Sendable () -> Int?>
+  /// Whether writes fail while ``available`` has less than a page, as on the simulated disk of a test.
+  let isSimulated = Atomic(false)
 
   init(of path: String) {
     self.available = Guarded {
@@ -23,31 +27,45 @@ final class DiskSpace: Sendable {
     }
   }
 
+  /// The bytes that a replica needs for so many changed pages: in its log, its parts, and its write-ahead log.
+  static func cost(ofPages count: Int) -> Int { count * Page.size * 13 / 4 }
+
+  var availableBytes: Int? { self.available.withLock { $0 }() }
+  var isTight: Bool { self.node.withLock { $0?.ledger.isTight == true } }
+  /// Whether the next write must fail without being tried.
+  var rejectsWrite: Bool {
+    self.isSimulated.load(ordering: .relaxed) && self.availableBytes ?? .max < Page.size
+  }
+
   /// Whether the database file can grow by so much, and leave room for writes in flight.
   func admits(growth: Int) -> Bool {
-    growth <= 0 || self.available.withLock { $0 }() ?? .max >= growth + 1 << 20
+    guard growth > 0, let free = self.availableBytes else { return true }
+    guard let ledger = self.node.withLock({ $0?.ledger }), ledger.reserveSize > 0 else {
+      return free >= growth + 1 << 20
+    }
+    return free >= growth + 2 * ledger.reserveOfLog - ledger.measurements.reservedForMachine
   }
 
   /// Looks at the disk after each MiB, since a short entry can change many pages.
   func noteWritten(_ count: Int) {
     let (before, after) = Self.writtenBytes.wrappingAdd(count, ordering: .relaxed)
     guard before >> 20 != after >> 20 else { return }
-    self.isTight.store(!self.admits(growth: 128 << 20), ordering: .relaxed)
-    _ = self.handler.withLock { $0 }?(.written)
+    self.needsEarlyCheckpoints.store(!self.admits(growth: 128 << 20), ordering: .relaxed)
+    _ = self.node.withLock { $0 }?.handler(.written)
   }
 
-  /// Repeats a write for as long as it lacks space and the node wants to wait; blocks.
+  /// Repeats a write for as long as it lacks space, and the node frees some or wants to wait; blocks.
   func retrying<Value>(while isFull: (Value) -> Bool, _ write: () -> Value) -> Value {
     var value = write()
-    guard isFull(value), let handler = self.handler.withLock({ $0 }) else { return value }
+    guard isFull(value), let handler = self.node.withLock({ $0?.handler }) else { return value }
     defer { _ = handler(.resumed) }
-    while true {
-      // The node gives up its reserve, so one more attempt is worthwhile in any case.
-      let waits = handler(.full)
-      sqlite3_sleep(50)
+    for attempts in 0... {
+      guard handler(.full(attempts: attempts)) else { break }
+      if attempts >= DiskEvent.quickAttempts { sqlite3_sleep(50) }
       value = write()
-      guard isFull(value), waits else { return value }
+      guard isFull(value) else { break }
     }
+    return value
   }
 
   /// The same for a write that does not go through SQLite.
@@ -56,7 +74,7 @@ final class DiskSpace: Sendable {
       guard case .failure(let error as FileError) = result else { return false }
       return error.code == .noSpace && [.open, .write].contains(error.operation)
     } _: {
-      Result(catching: write)
+      self.rejectsWrite ? .failure(FileError(.write, "a file", .noSpace)) : Result(catching: write)
     }.get()
   }
 }

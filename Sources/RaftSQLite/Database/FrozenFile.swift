@@ -12,10 +12,14 @@ final class FrozenFile: FrozenState {
     var copies: (any File)?
     /// Where the copy of the page at an offset is.
     var indices: [Int: Int] = [:]
+    /// The copies for which the disk had no space, by the offsets of their pages.
+    var inMemory: [Int: [UInt8]] = [:]
     var failure: StorageError?
   }
 
   private static let pieceSize = 256 << 10
+  /// Enough for a write-ahead log that a full disk keeps out of the file.
+  private static let pagesInMemoryMax = (128 << 20) / Page.size
 
   private let file: any File
   private let path: String
@@ -76,14 +80,22 @@ final class FrozenFile: FrozenState {
   private func save(at offset: Int, _ read: () throws -> [UInt8]) {
     guard offset < self.size else { return }
     self.state.withLock { state in
-      guard state.failure == nil, state.indices[offset] == nil else { return }
+      guard state.failure == nil, state.indices[offset] == nil, state.inMemory[offset] == nil else {
+        return
+      }
       do throws(StorageError) {
         try onDisk {
-          let copies = try state.copies ?? createUnnamedFile(at: self.path + "-frozen")
-          let index = state.indices.count * ChecksumVFS.pageSize
-          state.copies = copies
-          try copies.write(try read(), at: index)
-          state.indices[offset] = index
+          let (bytes, index) = (try read(), state.indices.count * ChecksumVFS.pageSize)
+          do {
+            let copies = try state.copies ?? createUnnamedFile(at: self.path + "-frozen")
+            state.copies = copies
+            try copies.write(bytes, at: index)
+            state.indices[offset] = index
+          } catch let error as FileError
+            where error.code == .noSpace && state.inMemory.count < Self.pagesInMemoryMax
+          {
+            state.inMemory[offset] = bytes
+          }
         }
       } catch {
         state = State(failure: error)
@@ -145,6 +157,10 @@ final class FrozenFile: FrozenState {
           try stride(from: range.lowerBound, to: range.upperBound, by: Page.size).first { offset in
             let start = offset - range.lowerBound
             let page = UnsafeMutableRawBufferPointer(rebasing: bytes[start..<start + Page.size])
+            if let copy = state.inMemory[offset] {
+              page.copyBytes(from: copy)
+              return false
+            }
             guard let index = state.indices[offset], let copies = state.copies else {
               return !self.stamp(page, at: offset)
             }

@@ -1,6 +1,7 @@
 #if SQLite
 import CSQLite
 import RaftConcurrency
+import RaftPlatform
 
 /// A file layer for SQLite, which starts as a copy of the system's; it must outlive its connections.
 ///
@@ -55,5 +56,33 @@ extension raft_sqlite_vfs {
   init(_ vfs: UnsafeMutablePointer<sqlite3_vfs>?) {
     self = UnsafeRawPointer(vfs)?.load(as: Self.self) ?? Self()
   }
+}
+
+/// Repeats a call of SQLite's own file system for up to a minute, while the process has no descriptor left.
+func waitingForDescriptors(if waits: Bool = true, _ call: () -> Int32) -> Int32 {
+  for _ in 0..<(waits ? 600 : 0) {
+    errno = 0
+    let code = call()
+    guard code & 0xFF == SQLITE_CANTOPEN, errno == EMFILE || errno == ENFILE else { return code }
+    sqlite3_sleep(100)
+  }
+  return call()
+}
+
+/// Opens a file in SQLite's own file system, which settles for reading if its first attempt had no descriptor.
+func openAsAsked(
+  _ name: UnsafePointer<CChar>?, in system: UnsafeMutablePointer<sqlite3_vfs>,
+  _ file: UnsafeMutablePointer<sqlite3_file>?, _ flags: Int32,
+  _ result: UnsafeMutablePointer<Int32>?
+) -> Int32 {
+  errno = 0
+  let code = system.pointee.xOpen(system, name, file, flags, result)
+  guard code == SQLITE_OK, case let failure = errno, failure == EMFILE || failure == ENFILE,
+    (result?.pointee ?? 0) & ~flags & SQLITE_OPEN_READONLY != 0
+  else { return code }
+  _ = file?.pointee.pMethods.pointee.xClose(file)
+  file?.pointee.pMethods = nil
+  errno = failure
+  return SQLITE_CANTOPEN
 }
 #endif

@@ -62,15 +62,16 @@ final class Evaluator {
   /// Runs a command, which has no effect if it fails.
   ///
   /// - Parameters:
+  ///   - room: What it may cost, together with the commands since the last change.
   ///   - isText: Whether the command consists of SQL alone.
   ///   - loan: Lets the machine go on, except while the command reads its pages.
   func run<Output>(
-    _ context: ApplyContext, workLimit: Int, isText: Bool = false, under loan: MachineLoan? = nil,
-    _ body: (SQLiteDatabase) throws -> Output
+    _ context: ApplyContext, workLimit: Int, within room: DiskRoom, isText: Bool = false,
+    under loan: MachineLoan? = nil, _ body: (SQLiteDatabase) throws -> Output
   ) throws(StorageError) -> Result<Output, SQLiteError> {
     _ = try self.connect()
     let (database, writeCount) = (self.files.database, self.files.database.writeCount)
-    (database.isUndoable, database.loan) = (true, loan)
+    (database.isUndoable, database.loan, database.room) = (true, loan, room)
     defer { (database.isUndoable, database.loan) = (false, nil) }
     func run() throws(StorageError) -> Result<Output, SQLiteError> {
       try self.runOnConnection(context, workLimit, isText, body)
@@ -109,7 +110,9 @@ final class Evaluator {
       if let verdict = rules.verdict { throw verdict }
       try rules.finish(isText: isText)
       // Most commands write only now, and then cannot fail.
-      if self.files.database.writeCount == writeCount, !rules.wantsVacuum {
+      if self.files.database.writeCount == writeCount, !rules.wantsVacuum,
+        self.files.database.hasRoomForCache
+      {
         self.files.database.isUndoable = false
       }
       // The commit lets virtual tables write.

@@ -17,6 +17,8 @@ final class PendingDatabase: VirtualFile, PageSource {
       (self.old, self.new, self.file) = (state, state, file)
     }
 
+    var cost: Int { PendingDatabase.cost(ofPages: self.offsets.count) }
+
     /// Returns `false` if the page is as it was before the change.
     func read(_ number: Int, into page: Page) throws(StorageError) -> Bool {
       if let offset = self.offsets[number] {
@@ -54,6 +56,8 @@ final class PendingDatabase: VirtualFile, PageSource {
   private(set) var writeCount = 0
   /// Set while a command runs without the machine, which owns all pages below the top layer.
   var loan: MachineLoan?
+  /// What the top layer may cost.
+  var room = DiskRoom.unlimited
   private let path: String
   private let proposed: Proposed
   /// The layer that commands write to, or whose parts are being taken.
@@ -69,9 +73,17 @@ final class PendingDatabase: VirtualFile, PageSource {
     self.top = Layer(on: state, in: ScratchFile(beside: path))
   }
 
+  /// The leader needs room for its own file of the pages too; later, the database grows into that.
+  private static func cost(ofPages count: Int) -> Int {
+    DiskSpace.cost(ofPages: count) + count * Page.size
+  }
+
   var size: Int { self.top.new.pageCount * Page.size }
 
   var hasChanges: Bool { !self.top.offsets.isEmpty || self.top.new != self.top.old }
+
+  /// Whether the pages in SQLite's cache are certain to fit, so that a commit need not be undoable.
+  var hasRoomForCache: Bool { self.top.cost + 128 << 20 <= self.room.forGrowth }
 
   var droppedPageCount: Int { self.top.old.pageCount - self.top.new.pageCount }
 
@@ -109,6 +121,11 @@ final class PendingDatabase: VirtualFile, PageSource {
     self.page.start.copyMemory(from: bytes, byteCount: Page.contentSize)
     if offset == 0 { self.page.setHasLog(true) }
     try self.write(offset / Page.size + 1)
+    guard let before = self.undo?.state.pageCount, case let cost = self.top.cost else { return }
+    let left = self.top.new.pageCount > before ? self.room.forGrowth : self.room.forDeletion
+    guard cost > left else { return }
+    throw StorageError(
+      .full, "the disks of the leader and a majority have room for only \(left >> 10) KiB of it")
   }
 
   private func write(_ number: Int) throws(StorageError) {
@@ -177,7 +194,7 @@ final class PendingDatabase: VirtualFile, PageSource {
   private final class Changes: StateChange {
     let admitsCommands = false
     let needsAppliedLog = false
-    var space: Int { self.pages.count < 1024 ? 0 : 4 * self.pages.count * Page.size + 16 << 20 }
+    var cost: Int { PendingDatabase.cost(ofPages: self.pages.count) }
     private let database: PendingDatabase
     private let flags: ChangePart.Flags
     private let before = Page()

@@ -142,7 +142,9 @@ final class PendingVFS {
   {
     Self.use(file) { opened in
       guard let bytes else { return SQLITE_IOERR }
-      let size = opened.content.size
+      let (size, database) = (opened.content.size, opened.system.database)
+      guard opened.content === database || size <= ScratchFile.memoryMax + database.room.forDeletion
+      else { throw StorageError(.full, "the disks have no room for its temporary files") }
       try opened.content.write(bytes, count: count, at: offset)
       if opened.isTemporary { opened.system.temporaryBytes += opened.content.size - size }
       if opened.content.size > size { opened.system.didGrow() }

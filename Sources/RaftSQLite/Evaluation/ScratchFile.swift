@@ -16,16 +16,12 @@ protocol VirtualFile: AnyObject {
 ///
 /// Its errors have the kind `full`, since none of them harms the database.
 final class ScratchFile: VirtualFile {
-  private static let memoryMax = 4 << 20
-  /// Smaller files need no look at the disk's free space.
-  private static let uncheckedMax = 256 << 10
+  static let memoryMax = 4 << 20
 
   private(set) var size = 0
   private let path: String
   private var memory: (start: UnsafeMutableRawPointer?, capacity: Int) = (nil, 0)
   private var file: (any File)?
-  /// The size up to which the disk is known to have room.
-  private var checkedSize = ScratchFile.uncheckedMax
 
   init(beside database: String) { self.path = database + "-scratch" }
   deinit { free(self.memory.start) }
@@ -43,7 +39,6 @@ final class ScratchFile: VirtualFile {
   }
 
   func write(_ bytes: UnsafeRawPointer, count: Int, at offset: Int) throws(StorageError) {
-    try self.checkRoom(for: offset + count)
     let (head, used) = (
       max(0, min(count, Self.memoryMax - offset)), min(offset + count, Self.memoryMax)
     )
@@ -75,25 +70,8 @@ final class ScratchFile: VirtualFile {
     let former = exchange(&self.size, with: min(self.size, size))
     guard size <= Self.memoryMax else { return }
     releaseUnnamed(self.file.take(), size: former)
-    self.checkedSize = Self.uncheckedMax
     guard size == 0, self.memory.capacity > 256 << 10 else { return }
     free(exchange(&self.memory, with: (nil, 0)).start)
-  }
-
-  /// Keeps room for the copies that a replica makes of a change: in its log, its parts, and the database
-  /// with its write-ahead log.
-  private func checkRoom(for size: Int) throws(StorageError) {
-    guard size > self.checkedSize else { return }
-    let size = size + Self.memoryMax
-    let available = try Self.onScratchDisk {
-      try SystemFileSystem().availableBytes(at: FilePath.parent(of: self.path))
-    }
-    guard available >= 4 * size else {
-      throw StorageError(
-        .full,
-        "the leader needs \((5 * size) >> 20) MiB of free space for \(size >> 20) MiB of changes")
-    }
-    self.checkedSize = size
   }
 
   private static func onScratchDisk<Value>(_ body: () throws -> Value) throws(StorageError) -> Value

@@ -45,6 +45,7 @@ private final class ConversionChange: StateChange {
 
   init(_ store: SQLiteStore) { self.store = store }
 
+  var cost: Int { self.base?.cost ?? 0 }
   var needsAppliedLog: Bool { self.base?.needsAppliedLog ?? true }
 
   func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool) {
@@ -89,16 +90,15 @@ extension SQLiteStore: DeferredStore {
     let statePage = try self.use { try $0.connection.statePage() }
     // Replicas ignore a copy whose seal a command has followed.
     guard let conversion, conversion.version > 1, let seal = conversion.copy?.seal else {
-      return try BaseCopy(of: applied) { statePage }
+      return try self.makeBase(of: applied) { statePage }
     }
     let state = PageState(pageCount: page[header: .pageCount], statePage: statePage, checksum: 0)
     let evaluator = Evaluator(on: applied, in: state, at: self.path, self.extensions)
     self.logger.log(.info, "converting the state to SQLite", [:])
     do {
-      try evaluator.run(seal, workLimit: .max, conversion.write).get()
+      try evaluator.run(seal, workLimit: .max, within: self.changes.room, conversion.write).get()
       let (pages, statePage) = try evaluator.pendingPages()
-      try self.checkRoom(forBaseOf: pages.size)
-      return try BaseCopy(of: pages) { statePage }
+      return try self.makeBase(of: pages) { statePage }
     } catch {
       self.logger.log(.error, "the state cannot be converted to SQLite", ["reason": "\(error)"])
       throw StorageError(.full, "\(error)")

@@ -11,8 +11,8 @@ extension RaftServer {
   ///
   /// Call it on one voter that has the file. That server takes over the leadership, and sends the pages through
   /// the log in bounded memory. Writes wait meanwhile, and queries see the former state until the import takes
-  /// effect as a whole. Each server needs over three times the size of the database as free space, and this one
-  /// four times.
+  /// effect as a whole. A majority needs over three times the size of the database as free space, and this
+  /// server four times.
   ///
   /// - Parameters:
   ///   - path: The file. Its content is not changed, and the application may have it open.
@@ -31,9 +31,6 @@ extension RaftServer {
     let copy = try await onExecutor(thread) {
       try await DatabaseImport.make(of: path, for: store) { progress($0 / 2) }
     }
-    // Unlike a command, it can wait until it fills no disk at all.
-    try await self.forwarding.checkSpaceOfPeers(
-      for: BaseCopy.space(forPages: copy.pageCount))
     let isKept = Guarded(false)
     let deadline = self.node.clock.deadline(in: .seconds(60))
     while true {
@@ -75,8 +72,7 @@ extension SQLiteStore {
     by copy: DatabaseImport, onlyIfEmpty: Bool, progress: @escaping (Double) -> Void
   ) throws(StorageError) -> (any StateChange)? {
     if onlyIfEmpty, try self.use({ try $0.connection.hasTables() }) { return nil }
-    try self.checkRoom(forBaseOf: copy.pageCount * Page.size)
-    return try BaseCopy(of: copy, progress: progress) { copy.statePage }
+    return try self.makeBase(of: copy, progress: progress) { copy.statePage }
   }
 }
 #endif

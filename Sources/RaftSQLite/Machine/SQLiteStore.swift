@@ -21,7 +21,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// The path of the database file.
   public let path: String
-  let files = SystemFileSystem()
+  let files = SystemFileSystem.waitingForDescriptors
   let layer: ChecksumVFS
   let readers: Readers
   let extensions: SQLExtensions
@@ -136,7 +136,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
     try self.layer.temporaryFiles.prepare(beside: self.path)
     let isNew = try onDisk { try self.files.status(of: self.path) == nil }
-    if isNew { try self.removeDatabase() }
+    if isNew { try self.removeDatabase() } else { self.prepareLogIndex(isAtStart: true) }
     try self.connect()
     if !isNew, self.writer?.position == nil { try self.reset() }
     if self.writer?.position != nil { self.conversion = nil }
@@ -166,10 +166,12 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   func openFiles() throws -> Writer {
     let writer: Writer
+    self.prepareLogIndex()
     do { writer = try Writer(self.path, self.layer, self.readers) } catch {
       // SQLITE_IOERR_SHMSIZE: the index is built anew anyway, and a new file has other blocks.
       guard error.message.hasSuffix("error \(SQLITE_IOERR | 19 << 8))") else { throw error }
       try self.remove("-shm")
+      self.prepareLogIndex()
       writer = try Writer(self.path, self.layer, self.readers)
     }
     (self.writer, self.asleep) = (writer, nil)
@@ -347,6 +349,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       try self.changes.parts?.sync()
       writer.position = position
       if let budget = self.account?.budget { writer.limitLog(to: budget.logBytesShare) }
+      if self.layer.space.isTight { writer.checkpoints.needsEmptyLog = true }
       if writer.log.suspendedCount > 0 {
         writer.pages?.keep(notes)
       } else {

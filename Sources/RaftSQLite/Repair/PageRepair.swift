@@ -225,12 +225,6 @@ extension SQLiteStore: RepairableState {
     self.layer.repair.peers.withLock { $0 = peers }
   }
 
-  package var availableBytes: Int? { self.layer.space.available.withLock { $0 }() }
-
-  package func observeDisk(_ handler: @escaping @Sendable (DiskEvent) -> Bool) {
-    self.layer.space.handler.withLock { $0 = handler }
-  }
-
   /// Waits neither for the database nor for its own repair, so replicas can repair each other.
   package func respond(toRepair request: [UInt8]) async -> [UInt8]? {
     // The peer asks again, and then finds the pages that were only in memory.

@@ -27,6 +27,7 @@ extension ClientRouter {
     private var lastResponse: ClusterError?
     private var lastSilence: ClusterError?
     var lastDoubt: ClusterError?
+    private var fullSince: Instant?
     private var attemptLimit = ClientRouter.firstLimit
 
     var generatedKey: String?
@@ -67,6 +68,13 @@ extension ClientRouter {
       let most: Duration =
         if case .read(.events) = self.job { .seconds(16) } else { ClientRequest.limitMax }
       self.attemptLimit = min(self.attemptLimit * 2, most)
+    }
+
+    /// Whether the disks have been full for longer than a leader needs to purge its log, or to hand over.
+    mutating func staysFull(after error: ClusterError, at now: Instant) -> Bool {
+      guard error.kind == .storageFull, !self.window.isInDoubt else { return false }
+      self.fullSince = self.fullSince ?? now
+      return self.fullSince.map { $0 + .seconds(1) <= now } == true
     }
 
     /// The error at the deadline.

@@ -111,7 +111,8 @@ final class ClientRouter: Sendable {
           self.servers.withLock { $0.noteResult(of: address) }
           return result
         } catch {
-          guard error.cause != .final else { throw request.explained(error.error) }
+          guard error.cause != .final, !request.staysFull(after: error.error, at: self.clock.now())
+          else { throw request.explained(error.error) }
           // A witness speaks for no replica, and may be one of several servers behind a balancer.
           failures[address] = error.error.cause == .witness ? .redirection : error.cause
           request.note(error, after: self.clock.now() - start)

@@ -139,6 +139,8 @@ extension RaftHost {
     }
   }
 
+  var disk: DiskLedger { self.store.disk }
+
   var storageFault: StorageTrouble? {
     guard let stall = self.health.stall else { return self.store.shortage.map { .short($0) } }
     let now = self.registry.node.now.nanoseconds

@@ -133,7 +133,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       machineVersion: Self.machineVersionMax(options))
     self.heartbeats = HostHeartbeats(
       self.nodes, caller: self.network.view(of: GroupNetwork.hostGroup),
-      timeout: options.configuration.electionTimeoutMax
+      timeout: options.configuration.electionTimeoutMax, disk: self.store.disk
     ) { [health] in health.beat }
     self.replicas = ReplicaSupervisor(
       ReplicaFactory(options, registry, self.nodes, self.network, self.heartbeats, makeNode),

@@ -6,6 +6,9 @@ import RaftTCPTransport
 
 // Decides what is wrong with a server, for its status and its gauges alike.
 extension RaftServer {
+  /// The ledger of the disk that has the application's data.
+  var disk: DiskLedger { self.host?.disk ?? self.node.disk }
+
   /// The health, with what only the host knows about its groups.
   func health(readiness: ProbeResult, groups: [ServerHealth.Problem]) -> ServerHealth {
     let (monitor, now) = (self.shared.monitor, self.node.clock.now())
@@ -14,6 +17,10 @@ extension RaftServer {
     var problems = self.replicaProblems() + groups + self.failedWrites(at: now)
     problems += self.slowStages(times) + self.placementRisks
     problems += [self.forwarding.application].compactMap(\.self).problems
+    let space = self.disk.measurements
+    if self.disk.isFilling, !self.disk.isLow, let free = space.leastFree {
+      problems.append(.init(.diskFilling, "its disk has only \(free >> 20) MiB of free space"))
+    }
     if let failure = self.node.snapshotFailure {
       problems.append(.init(.snapshotFailing, "the last snapshot failed: \(failure)"))
     }
@@ -36,7 +43,8 @@ extension RaftServer {
       sync: .init(times[0]), commit: .init(times[1]), apply: .init(times[2]),
       writeCount: monitor.writeCount,
       failedWriteCount: monitor.failureCounts.values.reduce(0, +),
-      lastBackup: backup?.last, backupInterval: backup?.interval, isHost: self.isRegistry)
+      lastBackup: backup?.last, backupInterval: backup?.interval, isHost: self.isRegistry,
+      dataBytes: space.dataSize, freeBytes: space.leastFree)
   }
 
   private func replicaProblems() -> [ServerHealth.Problem] {
@@ -141,6 +149,7 @@ extension ServerHealth {
     case quota, placement, clock, repaired, application, certificate
     case notReady = "not_ready"
     case writesFailing = "writes_failing"
+    case diskFilling = "disk_filling"
     case slowDisk = "slow_disk"
     case slowCommits = "slow_commits"
     case slowMachine = "slow_machine"
@@ -167,6 +176,7 @@ extension ServerHealth.Problem {
       case .notReady:
         "Start the servers that are down, and read this one's log. If a majority is lost for good, see 'raftctl recover --help'."
       case .writesFailing: "Mend the other problems first; if there are none, reduce the load."
+      case .diskFilling: "Enlarge the disk or delete data, before writes fail."
       case .slowDisk: "Find what else uses the disk, or move the data to a faster one."
       case .slowCommits: "Check the disks of the voters, and the network between them."
       case .slowMachine: "Make the commands shorter, or give the server more processor time."
@@ -196,7 +206,7 @@ extension ServerHealth.Problem {
       case .diskStalled: "Check the disk."
       case .rolledBack: "Start the other servers, which refill this one."
       case .corrupt: "Start the other servers, which supply the data."
-      case .diskFull: "Free some space."
+      case .diskFull: "Free some space, or delete data."
       }
     let affects = kind.withheld.contains(.requests) || [.diskStalled, .diskFull].contains(kind)
     self.init(kind: kind.rawValue, affectsWrites: affects, description: description, remedy: remedy)

@@ -49,4 +49,8 @@ public struct ServerHealth: Hashable, Sendable, Codable {
   public let backupInterval: Int?
   /// Whether the server is a ``RaftHost``.
   public let isHost: Bool
+  /// The bytes in the data directory, counted every few seconds; `nil` with a store of the application.
+  public let dataBytes: Int?
+  /// The free bytes on its disk, without the reserve; `nil` if they are unknown.
+  public let freeBytes: Int?
 }

@@ -27,13 +27,15 @@ extension WriteMonitor {
 }
 
 extension ServerHealth {
-  /// A sample for each kind of problem that is present.
+  /// A sample for each kind of problem that is present, and the use of the disk.
   var prometheusText: String {
     var page = PrometheusText()
     let samples = Set(self.problems.map(\.kind)).sorted().map { kind in
       ("{kind=\"\(kind)\"}", self.problems.count { $0.kind == kind })
     }
     page.family("raft_server_problem", "gauge", "The problems that the status lists.", samples)
+    page.gauge("raft_data_bytes", self.dataBytes, "The size of the data directory.")
+    page.gauge("raft_disk_free_bytes", self.freeBytes, "The free space on its disk.")
     return page.text
   }
 }

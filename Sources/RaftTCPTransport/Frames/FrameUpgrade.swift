@@ -17,6 +17,8 @@ enum FrameUpgrade {
   /// The field by which a client asks for the member's status in responses to appends; other
   /// clients cannot read it.
   static let statusField = "Raft-Accept-Status"
+  /// The same for the room on the member's disk.
+  static let roomField = "Raft-Accept-Room"
 
   /// The field by which a `RaftClient` asks for frames that carry only its calls.
   static let clientField = "Raft-Client"
@@ -34,7 +36,7 @@ enum FrameUpgrade {
   static func request(to address: SocketAddress, from contact: Contact?) -> [UInt8] {
     let path = contact == nil ? ServiceRoute.clientPath : self.path
     var text = "GET \(path) HTTP/1.1\r\nHost: \(address)\r\nConnection: Upgrade\r\n"
-    text += "Upgrade: \(self.name)\r\n\(self.statusField): 1\r\n"
+    text += "Upgrade: \(self.name)\r\n\(self.statusField): 1\r\n\(self.roomField): 1\r\n"
     for field in contact?.headers ?? [self.clientField: "1"] {
       text += "\(field.name): \(field.value)\r\n"
     }
@@ -111,6 +113,7 @@ extension FrameUpgrade {
       }
       let service = FrameService(connection, from: contact, at: port)
       service.sendsStatus = !request.headers.values(named: self.statusField).isEmpty
+      service.sendsRoom = !request.headers.values(named: self.roomField).isEmpty
       return .accepted(service, fields)
     }
   }

@@ -15,6 +15,8 @@ final class FrameService: UpgradedConnection {
   private let upgradeContact: Contact
   /// Whether the client reads the member's status in responses to appends.
   var sendsStatus = false
+  /// Whether it also reads the room on the disk.
+  var sendsRoom = false
   private var reader: FrameReader
   private var responses = ByteWriter()
   private var isFlushDue = false
@@ -197,11 +199,12 @@ final class FrameService: UpgradedConnection {
     let (session, group) = (request.header.session, request.contact.group)
     self.hold(byteCount, of: group)
     let service = LoopConfined(self, to: self.connection.loop)
-    endpoint.append(request) { [sendsStatus] result in
+    endpoint.append(request) { [sendsStatus, sendsRoom] result in
       let message: WireMessage
       switch result {
       case .success(var response):
         if !sendsStatus { response.status = nil }
+        if !sendsRoom { response.status?.room = nil }
         message = .appendReply(AppendReplyMessage(session: session, response: response))
       case .failure(let error): message = .refusal(error.rejection)
       }

@@ -16,11 +16,13 @@ struct GoldenFrameTests {
       membership: try Membership(voters: [Member(id: 1, address: "a")]))
   }
 
-  /// One message of each kind, in the order of the kinds' numbers.
+  /// One message of each kind, in the order of the kinds.
   private static func messages() throws -> [WireMessage] {
     var response = AppendResponse(outcome: .matched(through: nil))
     response.status = MemberStatus(
       time: Timestamp(nanoseconds: 0x0102_0304_0506_0708), machineVersion: 3, isPaused: true)
+    var withRoom = response
+    withRoom.status?.room = DiskRoom(forGrowth: 0x1100, forDeletion: 0x2200)
     return [
       .refusal(.contact(.wrongNode(meant: 2, reached: 3))),
       .append(AppendMessage(header: header, blocks: [EntryBlockTests.commands])),
@@ -51,6 +53,7 @@ struct GoldenFrameTests {
       .appendReply(AppendReplyMessage(session: 6, response: response)),
       .call("pulse", [1, 2]),
       .callReply([7]),
+      .appendReply(AppendReplyMessage(session: 6, response: withRoom)),
     ]
   }
 
@@ -215,6 +218,12 @@ struct GoldenFrameTests {
     f54d5347016300007900000000000000240000009dccecf800000000017a076f
     0100000000000000000000000001000000000000000002000000000000000001
     00000007
+    """,
+    """
+    f54d5347011400007a000000000000004a000000c2c03ca90000000078c6d640
+    0100000000000000000000000001000000000000000002000000000000000006
+    0000000000000000000000000000000807060504030201030001001100000000
+    00000022000000000000
     """,
   ]
 }

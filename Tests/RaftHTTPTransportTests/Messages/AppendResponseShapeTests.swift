@@ -87,6 +87,9 @@ struct AppendResponseShapeTests {
     response.status = MemberStatus(
       time: Timestamp(nanoseconds: 17), machineVersion: 2, isPaused: true)
     try Self.expect(response, is: #""Success""#, ["Raft-Status": "17:2:true"])
+    response.status?.room = DiskRoom(forGrowth: 0, forDeletion: 4096)
+    try Self.expect(
+      response, is: #""Success""#, ["Raft-Status": "17:2:true", "Raft-Room": "0:4096"])
   }
 
   @Test(
@@ -97,7 +100,8 @@ struct AppendResponseShapeTests {
       (#""PartialSuccess""#, [:]), (#"{"HigherVote":null}"#, [:]), ("7", [:]), ("{}", [:]),
       (#""Success""#, ["Raft-Digest": "64"]),
       (#""Success""#, ["Raft-Digest": "18446744073709551615:00000000000000ab"]),
-      (#""Success""#, ["Raft-Flush-Age": "-1"]),
+      (#""Success""#, ["Raft-Flush-Age": "-1"]), (#""Success""#, ["Raft-Room": "-1:2"]),
+      (#""Success""#, ["Raft-Room": "7"]),
       (#""Success""#, ["Raft-Flush-Age": "4294967296"]),
       (#""Success""#, ["Raft-Incarnation": "3"]),
     ] as [(String, HTTPHeaders)])

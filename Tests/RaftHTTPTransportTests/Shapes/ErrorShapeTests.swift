@@ -55,8 +55,8 @@ struct ErrorShapeTests {
     try expect(
       WriteError.storageFull,
       is: """
-        {"StorageFull":{"message":"the leader's disk is nearly full, the command did not take \
-        effect: free some space there, or let another node lead, then try again"}}
+        {"StorageFull":{"message":"the leader's disk is nearly full, or those of a majority; the \
+        command did not take effect: free some space, then try again"}}
         """)
     try expect(
       WriteError.tooLarge(bytes: 9, limit: 8), is: #"{"TooLarge":{"bytes":9,"limit":8}}"#)

@@ -102,7 +102,10 @@ struct StorageFaultTests {
       _ = try await cluster.node(rest[1]).until(.servingLeader)
       #expect(old.metrics.storageTrouble == .short(error))
       #expect(old.metrics.description.hasSuffix("; nearly full"))
+      await #expect(throws: WriteError.storageFull) { try await new.write([1]) }
       cluster.disk(of: old.id).setShortage(nil)
+      // The responses to a read tell the leader of the room.
+      while new.room.forGrowth == 0 { try await new.linearizableRead() }
       _ = try await new.write([1])
       try await old.until(Self.healthy)
       await #expect(throws: TransferError.self) { try await new.transferLeadership(to: rest[0]) }

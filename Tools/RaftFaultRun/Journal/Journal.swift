@@ -82,6 +82,8 @@ package protocol JournalMachine: StateMachine, RaftApplication
 where Event == JournalEntry, Effect == JournalEntry {
   static func make(in directory: String) -> Self
   static func command(_ entry: JournalEntry) -> Command
+  /// Adds so many bytes beside the journal, or deletes them all; its number is how many there were.
+  static func ballast(_ byteCount: Int?) -> Command
   static func number(in response: Response) throws -> Int
   static func entries(_ numbers: ClosedRange<Int>, at server: RaftServer<Self>) async throws
     -> [JournalEntry]
@@ -108,6 +110,17 @@ package struct Journal: ReplicatedState, JournalMachine {
     }
   }
 
+  struct Ballast: ReplicatedOperation {
+    let text: String?
+
+    var freesSpace: Bool { self.text == nil }
+
+    func apply(to journal: inout Journal, in step: Step<Journal>) -> Int {
+      defer { journal.ballast = self.text.map { (journal.ballast ?? "") + $0 } }
+      return journal.ballast?.utf8.count ?? 0
+    }
+  }
+
   struct Read: ReplicatedQuery {
     let numbers: ClosedRange<Int>
 
@@ -117,14 +130,21 @@ package struct Journal: ReplicatedState, JournalMachine {
   }
 
   package static let version = 2
-  package static let operations: Operations<Journal> = ["append": Append.self, "read": Read.self]
+  package static let operations: Operations<Journal> = [
+    "append": Append.self, "read": Read.self, "ballast": Ballast.self,
+  ]
   var entries: [JournalEntry] = []
+  var ballast: String?
 
   package init() {}
 
   package static func make(in directory: String) -> Self { Self() }
   package static func command(_ entry: JournalEntry) -> AnyOperation<Self> {
     .init(Append(entry: entry))
+  }
+
+  package static func ballast(_ byteCount: Int?) -> AnyOperation<Self> {
+    .init(Ballast(text: byteCount.map { String(repeating: "b", count: $0) }))
   }
 
   package static func number(in response: OperationResult) throws -> Int {
@@ -183,6 +203,20 @@ package enum SQLiteJournal: SQLiteApplication {
     }
   }
 
+  struct Ballast: SQLiteOperation {
+    let byteCount: Int?
+
+    func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) throws -> Int {
+      let before = try database.query(
+        "SELECT ifnull(sum(length(text)), 0) FROM padding WHERE typeof(text) = 'blob'", as: Int.self
+      )
+      try database.execute(
+        self.byteCount.map { "INSERT INTO padding VALUES (randomblob(\($0)))" }
+          ?? "DELETE FROM padding")
+      return before[0]
+    }
+  }
+
   struct Read: SQLiteQuery {
     typealias State = SQLiteJournal
     let first: Int, last: Int
@@ -195,11 +229,21 @@ package enum SQLiteJournal: SQLiteApplication {
   }
 
   package static let version = 2
-  package static let operations: Operations<Self> = ["append": Append.self, "read": Read.self]
+  package static let operations: Operations<Self> = [
+    "append": Append.self, "read": Read.self, "ballast": Ballast.self,
+  ]
 }
 
 extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
-  package static func make(in directory: String) -> Self { Self(in: directory) }
+  package static func make(in directory: String) -> Self {
+    let machine = Self(in: directory)
+    machine.store.simulateDisk { FullDisks.availableBytes(in: directory) }
+    return machine
+  }
+
+  package static func ballast(_ byteCount: Int?) -> AnyOperation<SQLiteJournal> {
+    AnyOperation(SQLiteJournal.Ballast(byteCount: byteCount))
+  }
 
   package static func command(_ entry: JournalEntry) -> AnyOperation<SQLiteJournal> {
     AnyOperation(SQLiteJournal.Append(entry: entry))

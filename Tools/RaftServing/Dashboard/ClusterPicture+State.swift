@@ -37,6 +37,7 @@ extension ClusterPicture {
       "age": self.servers[member.id].map { (self.now - $0.time).json },
       "lag": seen?.lag, "applied": status?.applied?.rawValue,
       "replicas": host?.replicaCount, "leads": host?.leaderCount,
+      "data_bytes": status?.health?.dataBytes, "free_bytes": status?.health?.freeBytes,
       "percentiles": stages.map { $0.percentile99?.json },
     ]
   }

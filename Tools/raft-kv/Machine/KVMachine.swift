@@ -7,6 +7,17 @@ struct KVMachine: KVMap, SynchronousStateMachine {
 
   static let mediaType = "application/json"
 
+  static func freesSpace(_ command: KVCommand) -> Bool {
+    switch command {
+    case .set, .compareAndSet: false
+    case .expire: true
+    case .transaction(let parts):
+      !(parts.operations + parts.alternatives).contains {
+        if case .set = $0 { true } else { false }
+      }
+    }
+  }
+
   private(set) var values = ValueMap()
   private(set) var expiries = ExpiryIndex()
   var history = ChangeHistory()

@@ -16,6 +16,10 @@ struct KVReplica: SynchronousStateMachine, PartlyDurableMachine {
     if case .plain(let command) = command { command.version } else { 2 }
   }
 
+  static func freesSpace(_ command: SessionCommand<KVCommand>) -> Bool {
+    SessionMachine<KVMachine>.freesSpace(command)
+  }
+
   /// The size of the map, unless it is in RocksDB.
   let size = MapSize()
   private var memory = SessionMachine(KVMachine())

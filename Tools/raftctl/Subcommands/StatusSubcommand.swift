@@ -53,7 +53,7 @@ struct StatusSubcommand {
     var cells = [
       [
         "NODE", "ADDRESS", "STATE", "READY", "TERM", "LAST", "COMMITTED", "APPLIED", "SNAPSHOT",
-        "LAG", "SYNC", "COMMIT", "APPLY", "ZONE",
+        "LAG", "SYNC", "COMMIT", "APPLY", "ZONE", "DATA", "FREE",
       ]
     ]
     var notes: [String] = []
@@ -69,7 +69,8 @@ struct StatusSubcommand {
         text(status?.lastLogIndex), text(status?.committed), text(status?.applied),
         text(status?.snapshot), text(member?.lag), Self.text(status?.health?.sync),
         Self.text(status?.health?.commit), Self.text(status?.health?.apply),
-        text(member?.member.zone),
+        text(member?.member.zone), Self.size(status?.health?.dataBytes),
+        Self.size(status?.health?.freeBytes),
       ])
       if let error = row.error { notes.append(error) }
       if let status { notes += Self.notes(on: status) }
@@ -92,6 +93,10 @@ struct StatusSubcommand {
       }
     }
     return TextTable.aligned(cells, left: 4) + ([summary] + notes).map { "\($0)\n" }.joined()
+  }
+
+  private static func size(_ byteCount: Int?) -> String {
+    byteCount.map { $0 < 10 << 30 ? "\($0 >> 20)MiB" : "\($0 >> 30)GiB" } ?? "-"
   }
 
   /// The median in milliseconds.
@@ -176,5 +181,7 @@ struct StatusSubcommand {
     }
     writer.member("failed_writes", health.failedWriteCount)
     writer.member("last_backup", health.lastBackup)
+    writer.member("data_bytes", health.dataBytes)
+    writer.member("free_bytes", health.freeBytes)
   }
 }

@@ -52,6 +52,7 @@ const counted = (count, noun) => `${number(count)} ${noun}${count === 1 ? "" : "
 const sentence = (text) => text.replace(/^[a-z]+(?= |$)/, (word) => word[0].toUpperCase() + word.slice(1));
 const rate = (value) => (value == null ? none : value >= 1e4 ? `${rough(value / 1000)}k` : rough(value));
 const latency = (value) => (value == null ? none : value >= 1 ? `${rough(value)} s` : `${rough(value * 1000)} ms`);
+const byteSize = (bytes) => (bytes == null ? null : bytes >= 2 ** 30 ? `${rough(bytes / 2 ** 30)} GiB` : `${rough(bytes / 2 ** 20)} MiB`);
 
 function duration(seconds) {
   const [size, unit] = [[86400, "d"], [3600, "h"], [60, "min"]].find(([size]) => seconds >= size * 2 || seconds === size) ?? [1, "s"];
@@ -123,6 +124,8 @@ function showMembers({ members, host }) {
     ...(host
       ? [["Replicas", "number.medium", (member) => number(member.replicas)], ["Leads", "number.medium", (member) => number(member.leads)]]
       : [["Applied", "number.medium", (member) => number(member.applied)]]),
+    ["Data", "number.medium", (member) => byteSize(member.data_bytes), "The size of its data directory"],
+    ["Free", "number.medium", (member) => byteSize(member.free_bytes), "The free space on its disk"],
     ...["Sync", "Commit", "Apply"].map(stage),
   ];
   const zones = [...new Set(members.map((member) => member.zone))].sort();

@@ -1,0 +1,187 @@
+import RaftConcurrency
+
+/// What a core keeps in order to stay within the room on its disk.
+struct SpaceState {
+  /// The bytes of entries that are not yet durable here, or on a leader not yet applied.
+  let claim: DiskClaim
+  /// Why the disk is nearly full.
+  var shortage: StorageError?
+  /// Whether the machine waits for space on its disk.
+  var isMachineFull = false
+  /// What the ledger was last told about the next snapshot.
+  fileprivate var nextSnapshot: DiskLedger.NextSnapshot?
+  /// When it last asked for a snapshot to free space.
+  fileprivate var lastAttempt: Instant?
+  /// The end of the last pause between two such snapshots for which a timer was set.
+  fileprivate var alarm: Instant?
+  private let storeHasReserve: Bool
+  /// An application that has switched snapshots off needs its whole log.
+  fileprivate let mayCompact: Bool
+  fileprivate let isStateInMemory: Bool
+
+  init(of core: RaftCore) {
+    let settings = core.configuration
+    self.claim = DiskClaim(on: core.disk)
+    self.storeHasReserve = core.reserve != nil
+    self.mayCompact =
+      self.storeHasReserve
+      && (settings.snapshotAfter != nil || settings.snapshotAfterBytes != nil
+        || settings.snapshotInterval != nil)
+    self.isStateInMemory = core.worker.durability == nil && settings.role != .witness
+  }
+
+  /// Whether no command at all can be stored, since there is no reserve to draw on.
+  var isExhausted: Bool { self.isMachineFull || !self.storeHasReserve && self.shortage != nil }
+}
+
+// A leader appends a command only if it fits the room of the leader and of a majority.
+extension EngineDriver {
+  /// Reads whether a disk is nearly full; returns whether the engine was told of a change.
+  ///
+  /// The engine's only response is to avoid leading, so other problems count as a shortage there.
+  mutating func notesShortage(of core: RaftCore) -> Bool {
+    var shortage = core.logStore.shortage
+    if self.space.isMachineFull {
+      shortage = StorageError(.full, "the disk of the database is full: free some space")
+    }
+    if shortage != nil || self.space.shortage != nil { self.space.shortage = shortage }
+    let isShort = shortage != nil || self.problems.withheld.contains(.leading)
+    guard isShort != self.engine.isLowOnDiskSpace else { return false }
+    self.step(.shortageChanged(isShort: isShort))
+    return true
+  }
+
+  /// The room for this node's responses; a witness stores too little of a write to be compared with its cost.
+  mutating func reportedRoom(of core: RaftCore) -> DiskRoom? {
+    guard !self.space.isExhausted else { return .zero }
+    guard let room = core.disk.room else { return nil }
+    return room.forGrowth > 0 && core.configuration.role == .witness ? nil : room
+  }
+
+  /// Whether a follower can store these entries.
+  ///
+  /// Those of the leader itself are small, and it cannot commit anything without its first one.
+  mutating func hasRoom(for entries: [EntrySlice], of core: RaftCore) -> Bool {
+    guard self.space.isExhausted || core.disk.slack < DiskRoom.bytesMax else { return true }
+    var byteCount: Int?
+    for slice in entries where slice.run.kind.isOfClients {
+      byteCount = (byteCount ?? 0) + slice.byteCount
+    }
+    return byteCount.map { !self.space.isExhausted && core.disk.takes($0) } ?? true
+  }
+
+  /// Takes the writes that do not fit out of a leader's batch, and rejects them.
+  mutating func rejectWritesWithoutRoom(of core: RaftCore) {
+    guard let membership = self.engine.effective else { return }
+    let room = core.disk.room(of: core.id, in: membership, at: self.now)
+    let forGrowth = room.forGrowth - core.disk.claimed
+    guard self.batch.writes.memoryByteCount > forGrowth else { return }
+    // The claims of others include that of the very change whose part this may be.
+    let forDeletion = room.forDeletion - self.space.claim.byteCount
+    var (used, rejected) = (0, Set<Int>())
+    for (number, writer) in self.batch.writes.writers.enumerated() {
+      let commands = self.batch.writes.commands(of: writer)
+      let total = commands.reduce(used) { $0 + $1.count + EntryChunk.entryOverhead }
+      if total <= forGrowth
+        || total <= forDeletion && commands.allSatisfy(core.machine.mayUseReserve)
+      {
+        used = total
+      } else {
+        rejected.insert(number)
+      }
+    }
+    guard !rejected.isEmpty else { return }
+    self.plan.recorder?.add(1, to: .refusals)
+    core.machine.reject(self.batch.writes.takeWriters(at: rejected), .storageFull)
+  }
+
+  /// Tells the ledger what this node needs, and frees space if that is tight; at the end of a turn.
+  mutating func settleSpace(of core: RaftCore) {
+    let isIdle = self.space.claim.byteCount == 0 && core.disk.slack == DiskRoom.bytesMax
+    guard !isIdle else { return }
+    self.space.claim.byteCount =
+      self.engine.leadershipNow() == nil ? self.unflushed.byteCount : self.tail.unappliedBytes
+    guard self.space.mayCompact, self.failure == nil else { return }
+    if core.disk.isTight { self.compact(core) }
+    guard self.space.isStateInMemory else { return }
+    let (outlook, known) = (self.engine.snapshotOutlook(), self.space.nextSnapshot)
+    let size = outlook.lastSize + outlook.logSize
+    guard
+      abs(size - (known?.size ?? 0)) > core.disk.reserveOfLog
+        || known.map({ $0.isBuilding != outlook.isBuilding }) == true
+    else { return }
+    self.space.nextSnapshot = .init(size: size, isBuilding: outlook.isBuilding)
+    self.space.claim.keep(for: self.space.nextSnapshot)
+  }
+
+  /// Builds a snapshot that frees a file of the log, or that lacks what was deleted, and purges that file.
+  ///
+  /// The shared log of a host asks its groups for what it needs.
+  @inline(never)
+  private mutating func compact(_ core: RaftCore) {
+    let (outlook, isLow) = (self.engine.snapshotOutlook(), core.disk.isLow)
+    let target = self.isHosted ? nil : core.disk.measurements.purgeTarget
+    let helpsLog = target.map { self.engine.snapshot.nextIndex <= $0 } ?? false
+    let hasNews = outlook.bytesSinceAttempt > (isLow ? 0 : outlook.lastSize / 8)
+    let isWorthwhile = hasNews ? helpsLog || self.space.isStateInMemory && isLow : helpsLog && isLow
+    if isWorthwhile, !outlook.isBuilding, !self.engine.isPaused {
+      // A whole state takes long to write, and may not fit at all.
+      let seconds = !hasNews ? 60 : self.space.isStateInMemory ? 1 + outlook.lastSize >> 24 : 0
+      let due = self.space.lastAttempt.map { $0 + .seconds(seconds) } ?? self.now
+      if due <= self.now {
+        self.space.lastAttempt = self.now
+        self.step(.snapshotRequested)
+      } else if exchange(&self.space.alarm, with: due) != due {
+        self.spawn {
+          await core.sleep(until: due)
+          core.post(.watched)
+        }
+      }
+    }
+    // A peer that lacked the entries would need room for a whole snapshot.
+    let kept = core.configuration.entriesKept
+    if let target, let end = self.engine.snapshot?.index.next,
+      case let count = kept > Configuration.defaultEntriesKept ? UInt64(kept) : 0,
+      case let limit = LogIndex(end.rawValue - min(count, end.rawValue)),
+      let last = min(target.next, limit, self.engine.firstNeeded(evenIfFailing: false) ?? end)
+        .previous,
+      last >= self.engine.log.first
+    {
+      self.step(.purgeRequested(through: last))
+    }
+    self.execute()
+  }
+}
+
+extension EntryKind {
+  /// Whether clients create such entries, so that their number is unbounded.
+  fileprivate var isOfClients: Bool {
+    switch self {
+    case .command, .session, .withheld: true
+    case .blank, .membership, .recovery: false
+    }
+  }
+}
+
+extension Mailbox.WriteBatch {
+  fileprivate func commands(of writer: Writer) -> [PayloadReader] {
+    (writer.first...writer.last).map {
+      PayloadReader(
+        self.payloads.buffer, ($0 == 0 ? 0 : Int(self.ends[$0 - 1]))..<Int(self.ends[$0]))
+    }
+  }
+}
+
+extension MachineBox {
+  /// The core decodes the command, so a long one never counts.
+  @usableFromInline
+  func mayUseReserve(_ payload: PayloadReader) -> Bool {
+    var command: PayloadReader? = payload
+    if payload.isEnvelope, let envelopes {
+      guard !envelopes.isAdmitted(payload) else { return true }
+      command = envelopes.writtenCommand(in: payload)
+    }
+    guard let command, command.count <= 1 << 16 else { return false }
+    return (try? Machine.decode(command)).map(Machine.freesSpace) ?? false
+  }
+}

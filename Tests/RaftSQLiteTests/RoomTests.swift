@@ -1,0 +1,92 @@
+#if SQLite
+import RaftFileStore
+import RaftMemoryStore
+import RaftSQLite
+import RaftService
+import RaftTesting
+import Testing
+
+@Suite("Operations on SQLite when the disks of a majority are full")
+struct RoomTests {
+  private enum Notes: SQLiteApplication {
+    static let version = 2
+    static let operations: Operations<Notes> = ["insert": Insert.self, "plan": Plan.self]
+  }
+
+  private typealias Cluster = TestCluster<RaftServer<Notes.Machine>>
+
+  /// Responds with the version under which it has run.
+  private struct Insert: SQLiteOperation {
+    var size: Int
+    var requiredVersion = 1
+
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) throws -> Int {
+      try database.execute("CREATE TABLE IF NOT EXISTS notes (text)")
+      try database.execute("INSERT INTO notes VALUES (randomblob(\(self.size)))")
+      return step.context.version
+    }
+  }
+
+  private struct Plan: SQLiteOperation {
+    var sizes: [Int]
+
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) {
+      for (number, size) in self.sizes.enumerated() {
+        step.schedule(Insert(size: size), at: step.now + .seconds(10 + number))
+      }
+    }
+  }
+
+  /// Runs the body while the followers are full, and checks the sizes of all notes after they have room again.
+  private static func whileFull(
+    after first: Plan = Plan(sizes: []), expecting sizes: [Int],
+    _ body: @Sendable (Cluster) async throws -> Void
+  ) async throws {
+    let store = FileStoreConfiguration(
+      segmentSize: 64 << 10, segmentAllocation: .asWritten, reserveSize: 512 << 10, sealDelay: nil,
+      scrubRate: nil)
+    try await TestCluster.stage(peers: 3, machine: { Notes.Machine(in: $0) }, alongside: { _ in }) {
+      cluster in
+      for number in 1...3 { try await cluster.start(number, store: store) }
+      try await cluster[1].write(Insert(size: 1))
+      try await cluster[1].transferLeadership(to: 1)
+      try await cluster[1].write(first)
+      for disk in try [2, 3].map(cluster.disk) {
+        disk.capacity = 1 << 40
+        disk.capacity = try 1 << 40 - disk.availableBytes(at: "/")
+      }
+      try await cluster.advance(by: .seconds(3))
+      try await body(cluster)
+      for number in 2...3 { try cluster.disk(number).capacity = nil }
+      try await cluster.advance(by: .seconds(5))
+      #expect(try await Self.sizes(in: cluster) == sizes)
+    }
+  }
+
+  private static func sizes(in cluster: Cluster) async throws -> [Int] {
+    try await cluster[2].query("SELECT length(text) FROM notes ORDER BY rowid", as: Int.self)
+  }
+
+  @Test("A timer that adds pages waits without failing, and so do those after it")
+  func timers() async throws {
+    try await Self.whileFull(after: Plan(sizes: [20_000, 2]), expecting: [1, 20_000, 2]) {
+      cluster in
+      try await cluster.advance(by: .seconds(30))
+      #expect(try await Self.sizes(in: cluster) == [1])
+      #expect(!cluster.logRecords.contains { $0.message == "timers cannot fire" })
+    }
+  }
+
+  @Test("A rejected operation puts no version into force, and one that adds no page works")
+  func version() async throws {
+    try await Self.whileFull(expecting: [1, 2]) { cluster in
+      let error = await #expect(throws: ClusterError.self) {
+        try await cluster[1].write(Insert(size: 20_000, requiredVersion: 2))
+      }
+      #expect(error?.kind == .storageFull)
+      let version = try await cluster[1].write(Insert(size: 2))
+      #expect(version == 1)
+    }
+  }
+}
+#endif

@@ -1,0 +1,118 @@
+import RaftConcurrency
+import RaftFileStore
+import RaftFiles
+import RaftMemoryStore
+import RaftService
+import RaftTesting
+
+// "Without room on a majority, a cluster is read-only", and deleting data is a way out.
+extension Deployment {
+  func fillDisk(of number: Int, leaving free: Int) throws {
+    try FullDisks.fill(
+      self.cluster.disk(number), beside: self.machines.root(of: number), leaving: free)
+    self.machines.impaired.insert(number)
+    for load in self.loads { load.state.withLock { $0.mayMeetFullDisk = true } }
+  }
+
+  /// Lets another program or the cluster's own writes fill the disks of a majority, and finds the way out.
+  func fillDisks(byOwnWrites isByOwnWrites: Bool, _ random: inout SeededGenerator) async throws {
+    try await self.awaitHealth()
+    let all = self.machines.all
+    // A group is on some of the hosts, and a witness stores too little to fill its disk.
+    let mayLeaveSome = !isByOwnWrites && !self.plan.uses(.hosts) && self.plan.witness == nil
+    let spared = mayLeaveSome ? random.draw(0...(all.count - 1) / 2) : 0
+    let full = all.shuffled(using: &random).dropFirst(spared).sorted()
+    self.report("\(isByOwnWrites ? "writes fill" : "another program fills") the disks of \(full)")
+    for number in full {
+      try self.fillDisk(
+        of: number, leaving: isByOwnWrites ? 4 * self.machines.store.reserveSize : 0)
+    }
+    await self.cluster.clock.sleep(for: .seconds(3))
+    let byteCount = try await self.writeUntilRejected()
+    for _ in 0..<2 {
+      try await self.restartAll(&random, refilling: isByOwnWrites ? [] : full)
+      for access in self.accesses {
+        _ = try await self.retrying("a read") {
+          try await Server.Machine.entries(1...1, by: access.client, .linearizable)
+        }
+      }
+    }
+    let path = "\(try self.cluster.directory)/backup-\(random.next())"
+    try await self.retrying("a backup") { try await self.cluster[all[0]].writeBackup(to: path) }
+    try await Server.verifyBackup(at: path)
+    let found = try await self.retrying("a deletion") { try await self.changeBallast(by: nil) }
+    guard found == byteCount else {
+      throw Violation("false error: \(byteCount) bytes were acknowledged, and \(found) written")
+    }
+    if isByOwnWrites {
+      _ = try await self.retrying("a write after a deletion") {
+        try await self.changeBallast(by: self.ballastSize)
+      }
+      _ = try await self.retrying("a deletion") { try await self.changeBallast(by: nil) }
+    }
+    try await self.machines.endFaults()
+  }
+
+  private var ballastSize: Int { min(32 << 10, self.machines.store.reserveSize / 16) }
+
+  /// Adds so many bytes, or deletes all; returns how many there were before.
+  private func changeBallast(by byteCount: Int?) async throws -> Int {
+    try Server.Machine.number(
+      in: await self.accesses[0].client.write(Server.Machine.ballast(byteCount)))
+  }
+
+  /// Returns the acknowledged bytes when writes have been rejected for three seconds.
+  private func writeUntilRejected() async throws -> Int {
+    var (byteCount, rejections) = (0, 0)
+    while rejections < 4 {
+      guard byteCount < 8 * self.machines.store.reserveSize else {
+        throw Violation("not read-only: the disks take \(byteCount) bytes")
+      }
+      let start = self.cluster.clock.now()
+      do {
+        _ = try await self.changeBallast(by: self.ballastSize)
+        (byteCount, rejections) = (byteCount + self.ballastSize, 0)
+      } catch {
+        guard (error as? ClusterError)?.kind == .storageFull,
+          self.cluster.clock.now() < start + .seconds(2)
+        else { throw Violation("not read-only: a write is not rejected at once: \(error)") }
+        rejections += 1
+        await self.cluster.clock.sleep(for: .seconds(1))
+      }
+    }
+    return byteCount
+  }
+
+  /// Ends all servers in one way or the other; the other program takes what they have freed.
+  private func restartAll(_ random: inout SeededGenerator, refilling full: [Int]) async throws {
+    for number in self.machines.all {
+      // A real file system makes the reserve durable within seconds, without being asked.
+      let disk = try self.cluster.disk(number)
+      for directory in try self.machines.directories(of: number) {
+        try disk.open(directory + "/RESERVE", .createIfMissing).sync()
+        try disk.syncDirectory(directory)
+      }
+      if random.happens(oneIn: 2) {
+        try await self.machines.cutPower(of: number)
+      } else {
+        try self.machines.checkExit(of: number)
+        try await self.cluster.stop(number)
+      }
+    }
+    for number in full { try self.fillDisk(of: number, leaving: 0) }
+    for number in self.machines.all { try await self.machines.start(number) }
+  }
+
+  private func retrying<Value>(_ name: String, _ call: () async throws -> Value) async throws
+    -> Value
+  {
+    let deadline = self.cluster.clock.deadline(in: .seconds(20))
+    while true {
+      do { return try await call() } catch {
+        guard await deadline.pause(for: .milliseconds(500)) else {
+          throw Violation("down on full disks: \(name) fails: \(error)")
+        }
+      }
+    }
+  }
+}
