@@ -144,6 +144,7 @@ struct SpaceTests {
   func backup() async throws {
     try await Self.run { cluster in
       try await cluster[1].write(String(repeating: "a", count: 2 * Self.reserve))
+      try await cluster.advance(by: .seconds(1))
       try await Self.fill([1, 2, 3], in: cluster)
       let path = try cluster.directory + "/backup"
       try await cluster[2].backUp(to: path)

@@ -38,7 +38,11 @@ extension Deployment {
       }
     }
     let path = "\(try self.cluster.directory)/backup-\(random.next())"
-    try await self.retrying("a backup") { try await self.cluster[all[0]].writeBackup(to: path) }
+    try await self.retrying("a backup") {
+      // A minority can have filled up first, and then lags.
+      let leader = all.first { (try? self.cluster[$0].metrics.state) == .leader }
+      try await self.cluster[leader ?? all[0]].writeBackup(to: path)
+    }
     try await Server.verifyBackup(at: path)
     let found = try await self.retrying("a deletion") { try await self.changeBallast(by: nil) }
     guard found == byteCount else {
@@ -64,6 +68,9 @@ extension Deployment {
   /// Returns the acknowledged bytes when writes have been rejected for three seconds.
   private func writeUntilRejected() async throws -> Int {
     var (byteCount, rejections) = (0, 0)
+    // A client gives up after a second. A full leader may try a transfer meanwhile, and a balancer may
+    // lead several attempts to a witness.
+    let limit = Duration.seconds(self.plan.uses(.balancer) && self.plan.witness != nil ? 9 : 5)
     while rejections < 4 {
       guard byteCount < 8 * self.machines.store.reserveSize else {
         throw Violation("not read-only: the disks take \(byteCount) bytes")
@@ -74,7 +81,7 @@ extension Deployment {
         (byteCount, rejections) = (byteCount + self.ballastSize, 0)
       } catch {
         guard (error as? ClusterError)?.kind == .storageFull,
-          self.cluster.clock.now() < start + .seconds(2)
+          self.cluster.clock.now() < start + limit
         else { throw Violation("not read-only: a write is not rejected at once: \(error)") }
         rejections += 1
         await self.cluster.clock.sleep(for: .seconds(1))
@@ -86,20 +93,23 @@ extension Deployment {
   /// Ends all servers in one way or the other; the other program takes what they have freed.
   private func restartAll(_ random: inout SeededGenerator, refilling full: [Int]) async throws {
     for number in self.machines.all {
-      // A real file system makes the reserve durable within seconds, without being asked.
-      let disk = try self.cluster.disk(number)
+      // A real file system makes the reserve durable by itself, and a removal before it reuses that space.
+      let (disk, root) = try (self.cluster.disk(number), self.machines.root(of: number))
       for directory in try self.machines.directories(of: number) {
         try disk.open(directory + "/RESERVE", .createIfMissing).sync()
-        try disk.syncDirectory(directory)
+        for name in ["", "/log", "/snapshots"] { try disk.syncDirectory(directory + name) }
       }
+      let before = SystemFileSystem().usage(of: root).byteCount
       if random.happens(oneIn: 2) {
         try await self.machines.cutPower(of: number)
       } else {
         try self.machines.checkExit(of: number)
         try await self.cluster.stop(number)
       }
+      // On one real disk, the reserve would have taken what a closed database has freed.
+      let freed = max(0, before - SystemFileSystem().usage(of: root).byteCount)
+      if full.contains(number) { try self.fillDisk(of: number, leaving: freed) }
     }
-    for number in full { try self.fillDisk(of: number, leaving: 0) }
     for number in self.machines.all { try await self.machines.start(number) }
   }
 

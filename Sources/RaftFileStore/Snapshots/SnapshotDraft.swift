@@ -116,7 +116,7 @@ struct SnapshotDraft: SnapshotDraftProtocol {
 
   private mutating func flush() throws(StorageError) {
     // A short snapshot frees the log. A long one may not fit at all, and so leaves more of the reserve.
-    let kept = self.reserve.ledger.reserveOfLog + self.offset
+    let kept = self.reserve.ledger.reserveOfLog + self.offset + self.buffer.count
     try onDisk { () throws(FileError) in
       try self.reserve.retryingIfFull(keeping: kept) { () throws(FileError) in
         try self.file.write(self.buffer.bytes, at: self.offset)

@@ -68,7 +68,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// it a row.
   ///
   /// - Throws: What the body throws; ``SQLiteError`` after the limit; `StorageError`; `ClusterError` if
-  ///   this server's SQLite is too old for the schema, or its database was removed.
+  ///   this server's SQLite is too old for the schema, its database was removed, or its disk is full.
   public func query<Value: Sendable>(
     within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
@@ -80,8 +80,9 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     {
       if error.kind == .corrupted || (try? self.layer.index.check()) == nil { self.fail(error) }
       // A query can miss the file before the server does.
-      guard error.kind == .io, let path = self.lostPath else { throw error }
-      throw ClusterError(.unavailable, StorageError.lostFile(path).message)
+      let lost = error.kind == .io ? self.lostPath.map(StorageError.lostFile) : nil
+      guard lost != nil || error.kind == .full else { throw error }
+      throw ClusterError(.unavailable, (lost ?? error).message)
     }
   }
 
