@@ -45,8 +45,10 @@ struct RoomTests {
     let store = FileStoreConfiguration(
       segmentSize: 64 << 10, segmentAllocation: .asWritten, reserveSize: 512 << 10, sealDelay: nil,
       scrubRate: nil)
-    try await TestCluster.stage(peers: 3, machine: { Notes.Machine(in: $0) }, alongside: { _ in }) {
-      cluster in
+    try await TestCluster.stage(peers: 3) {
+      Notes.Machine(in: $0)
+    } alongside: { _ in
+    } body: { cluster in
       for number in 1...3 { try await cluster.start(number, store: store) }
       try await cluster[1].write(Insert(size: 1))
       try await cluster[1].transferLeadership(to: 1)

@@ -200,6 +200,8 @@ final class Machines<Server: DeployedServer> {
   func isExplained(_ error: any Error, at number: Int) -> Bool {
     var cause = error as? StorageError
     if case NodeFailure.storage(let stored) = error { cause = stored }
+    // A database that lacks space would wait for it, but must not block the thread of a virtual clock.
+    if cause?.kind == .full, cause?.message.contains("state.sqlite") == true { return true }
     guard let cause, let losses = self.losses[number] else { return false }
     return cause.kind == .io
       ? losses.contains(.access)
