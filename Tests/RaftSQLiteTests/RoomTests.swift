@@ -1,5 +1,6 @@
 #if SQLite
 import RaftFileStore
+import RaftFiles
 import RaftMemoryStore
 import RaftSQLite
 import RaftService
@@ -76,6 +77,27 @@ struct RoomTests {
       try await cluster.advance(by: .seconds(30))
       #expect(try await Self.sizes(in: cluster) == [1])
       #expect(!cluster.logRecords.contains { $0.message == "timers cannot fire" })
+    }
+  }
+
+  @Test("On a small disk, every replica makes checkpoints while they still fit")
+  func checkpoints() async throws {
+    try await TestCluster.stage(peers: 3) {
+      let machine = Notes.Machine(in: $0)
+      machine.store.simulateDisk { 4 << 20 }
+      return machine
+    } alongside: { _ in
+    } body: { (cluster: Cluster) in
+      for number in 1...3 { try await cluster.start(number) }
+      try await cluster[1].write(Insert(size: 1))
+      try await cluster.advance(by: .seconds(3))
+      for _ in 0..<40 { try await cluster[1].write(Insert(size: 20_000)) }
+      for number in 1...3 {
+        let count = try await cluster[number].query("SELECT count(*) FROM notes", as: Int.self)
+        let path = try "\(cluster.directory)/\(number)/state.sqlite"
+        let size = try SystemFileSystem().status(of: path)?.size
+        #expect(count == [41] && size ?? 0 > 500_000)
+      }
     }
   }
 

@@ -12,16 +12,16 @@ final class DiskSpace: Sendable {
   /// Of all databases, since many small ones fill a disk too.
   private static let writtenBytes = Atomic(0)
 
-  /// Whether checkpoints must come early, while they still fit.
-  let needsEarlyCheckpoints = Atomic(false)
   /// The node's ledger, and its function that says whether a write without space should be tried again.
   let node = Guarded<(ledger: DiskLedger, handler: Handler)?>(nil)
   /// The free bytes, if they are known.
   let available: Guarded<@Sendable () -> Int?>
   /// Whether writes fail while ``available`` has less than a page, as on the simulated disk of a test.
   let isSimulated = Atomic(false)
+  private let path: String
 
   init(of path: String) {
+    self.path = path
     self.available = Guarded {
       try? SystemFileSystem().availableBytes(at: FilePath.parent(of: path))
     }
@@ -32,6 +32,8 @@ final class DiskSpace: Sendable {
 
   var availableBytes: Int? { self.available.withLock { $0 }() }
   var isTight: Bool { self.node.withLock { $0?.ledger.isTight == true } }
+  /// The pages after which a checkpoint must come, since it needs as much room again.
+  var logPagesMax: Int { max(16, self.node.withLock { $0?.ledger.slack ?? .max } / 32 / Page.size) }
   /// Whether the next write must fail without being tried.
   var rejectsWrite: Bool {
     self.isSimulated.load(ordering: .relaxed) && self.availableBytes ?? .max < Page.size
@@ -49,9 +51,12 @@ final class DiskSpace: Sendable {
   /// Looks at the disk after each MiB, since a short entry can change many pages.
   func noteWritten(_ count: Int) {
     let (before, after) = Self.writtenBytes.wrappingAdd(count, ordering: .relaxed)
-    guard before >> 20 != after >> 20 else { return }
-    self.needsEarlyCheckpoints.store(!self.admits(growth: 128 << 20), ordering: .relaxed)
-    _ = self.node.withLock { $0 }?.handler(.written)
+    guard before >> 20 != after >> 20, let node = self.node.withLock({ $0 }) else { return }
+    _ = node.handler(.written)
+    // A host's databases are on the disk of its log.
+    guard node.ledger.measurements.machine.free < DiskRoom.bytesMax, let free = self.availableBytes
+    else { return }
+    node.ledger.update { $0.machine.free = free }
   }
 
   /// Repeats a write for as long as it lacks space, and the node frees some or wants to wait; blocks.
@@ -74,7 +79,7 @@ final class DiskSpace: Sendable {
       guard case .failure(let error as FileError) = result else { return false }
       return error.code == .noSpace && [.open, .write].contains(error.operation)
     } _: {
-      self.rejectsWrite ? .failure(FileError(.write, "a file", .noSpace)) : Result(catching: write)
+      self.rejectsWrite ? .failure(FileError(.write, self.path, .noSpace)) : Result(catching: write)
     }.get()
   }
 }

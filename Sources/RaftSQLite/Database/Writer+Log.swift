@@ -18,9 +18,10 @@ extension Writer {
     var phase = Phase.idle
     /// Whether the files have space or deleted rows that the next checkpoint must remove.
     var needsEmptyLog = false
-    var isDiskTight = false
+    /// The interval for which the disk has room.
+    var affordable = Int.max
 
-    var nextLength: Int { self.logPagesLeft + min(self.interval, self.isDiskTight ? 512 : .max) }
+    var nextLength: Int { self.logPagesLeft + min(self.interval, self.affordable) }
     var isDue: Bool { self.logPages >= self.nextLength }
     var isUnfinished: Bool { self.needsEmptyLog || self.phase != .idle }
     /// Whether queries that prevent a checkpoint are interrupted; never for a single large change.

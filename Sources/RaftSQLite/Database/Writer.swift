@@ -299,7 +299,7 @@ final class Writer {
       try self.commitCommands(notes: notes)
       self.readers.noteCommit()
     }
-    self.checkpoints.isDiskTight = self.layer.space.needsEarlyCheckpoints.load(ordering: .relaxed)
+    self.checkpoints.affordable = self.layer.space.logPagesMax
     if self.checkpoints.isDue { try self.continueCheckpoint() }
   }
 
