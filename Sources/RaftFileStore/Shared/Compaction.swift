@@ -195,7 +195,7 @@ struct Compaction: Sendable {
       let isLarge = usage.size > max(share, LogUsage.sizeMin)
       if isLarge, usage.kept > 0 { ask(log.group, .purge) }
       if isWorthSnapshot, isLarge || usage.oldestOfEntries < segment,
-        log.beginSnapshotRequest(after: usage.snapshotEnd, at: now)
+        log.beginSnapshotRequest(for: usage, at: now)
       {
         ask(log.group, .snapshot)
       }

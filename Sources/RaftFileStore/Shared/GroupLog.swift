@@ -23,7 +23,7 @@ package final class GroupLog: RepairableLogStore, @unchecked Sendable {
   // Only on the writer's thread.
   /// `nil` after a change of the index.
   var usage: LogUsage?
-  var snapshotRequest: (after: LogIndex, time: Instant)?
+  var snapshotRequest: (usage: LogUsage, time: Instant)?
 
   enum QueueRegistration { case none, marks, writes }
 

@@ -57,13 +57,17 @@ extension GroupLog {
     return (usage, usage.recent >= max(LogUsage.sizeMin, Int(clamping: size)))
   }
 
-  /// Whether to ask for a snapshot now; one that is slow or fails is asked for again only after a
-  /// while.
-  func beginSnapshotRequest(after snapshotEnd: LogIndex, at now: Instant) -> Bool {
-    if let last = self.snapshotRequest, last.after == snapshotEnd, now < last.time + .seconds(10) {
+  /// Whether to ask for a snapshot now.
+  ///
+  /// One that is slow, has failed, or came before the entries were applied is asked for again after a while,
+  /// or when the entries have doubled.
+  func beginSnapshotRequest(for usage: LogUsage, at now: Instant) -> Bool {
+    if let last = self.snapshotRequest, last.usage.snapshotEnd == usage.snapshotEnd,
+      now < last.time + .seconds(10), usage.recent < 2 * last.usage.recent
+    {
       return false
     }
-    self.snapshotRequest = (snapshotEnd, now)
+    self.snapshotRequest = (usage, now)
     return true
   }
 }

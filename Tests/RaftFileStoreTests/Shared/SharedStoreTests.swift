@@ -106,6 +106,20 @@ struct SharedStoreTests {
     #expect(asked.withLock { $0 } == [3])
   }
 
+  @Test("A group that has built no snapshot is asked again whenever its entries have doubled")
+  func asksAgain() async throws {
+    let run = try await Self.start(on: SimulatedFileSystem(journal: .nothing))
+    let count = Guarded(0)
+    run.store.observe { group, request in
+      if group == 3, request == .snapshot { count.withLock { $0 += 1 } }
+    } corruption: { _ in
+    }
+    try await run.create(3)
+    for _ in 0..<200 { try await run.take(.append(term: 1, sizes: [500]), in: 3) }
+    await run.store.close()
+    #expect(count.withLock { $0 } >= 3)
+  }
+
   @Test("A store starts on a full disk, says so, and takes writes when there is space")
   func fullDisk() async throws {
     // tikv/raft-engine#344
