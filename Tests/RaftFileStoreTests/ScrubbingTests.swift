@@ -1,7 +1,9 @@
 import Raft
 import RaftFileStore
 import RaftFiles
+import RaftMemoryStore
 import RaftStoreTesting
+import TestPace
 import Testing
 
 @Suite("Cold files are read again, and corruption is reported")
@@ -55,5 +57,31 @@ struct ScrubbingTests {
     #expect(corruption.kind == .corrupted && corruption.message.contains(path), "\(corruption)")
     #expect(store.log.damage == [corruption])
     await store.close()
+  }
+}
+
+@Suite("The space of a removed snapshot", .realTime, .timeLimit(.minutes(10)))
+struct RemovedSnapshotTests {
+  @Test("Neither a slow scrub nor a closed store keeps it")
+  func removedSnapshot() async throws {
+    let (disk, clock) = (SimulatedFileSystem(journal: .nothing), SystemClock())
+    let store = try await FileStore.open(
+      directory: OpenStore.directory, node: 7, fileSystem: disk,
+      configuration: FileStoreConfiguration(snapshotCount: 1, scrubRate: 64 << 10))
+    _ = try await store.log.load()
+    // A whole read of the first one takes over four minutes.
+    for (index, size) in [(LogIndex(9), 16 << 20), (10, 1)] {
+      let last = LogID(term: 1, node: 1, index: index)
+      let writer = try await store.snapshots.begin(SnapshotMeta(lastLogID: last, membership: .none))
+      try await writer.write([UInt8](repeating: 7, count: size))
+      _ = try await writer.commit()
+      await clock.sleep(for: .milliseconds(500))
+    }
+    let deadline = clock.deadline(in: .seconds(120))
+    while !disk.removedOpenFiles.isEmpty, await deadline.pause(for: .milliseconds(100)) {}
+    #expect(disk.removedOpenFiles == [])
+    await store.close()
+    try disk.remove("/data/node/snapshots/00000000000000000002.snapshot")
+    withExtendedLifetime(store) { #expect(disk.removedOpenFiles == []) }
   }
 }

@@ -48,6 +48,7 @@ public final class FileLogStore: LogStore {
   let scrubber: Scrubber?
   private let isMeasuring = Guarded(false)
   let configuration: FileStoreConfiguration
+  private let catalog: Monitor<SnapshotCatalog>
 
   /// Starts the threads of the log in an open directory; `catalog` holds the snapshots to be
   /// scrubbed.
@@ -56,7 +57,7 @@ public final class FileLogStore: LogStore {
     configuration: FileStoreConfiguration
   ) throws(StorageError) {
     self.directory = directory
-    self.configuration = configuration
+    (self.configuration, self.catalog) = (configuration, catalog)
     let writer = Monitor<LogWriter?>(nil)
     let shared = self.shared
     self.writer = writer
@@ -304,6 +305,8 @@ public final class FileLogStore: LogStore {
     await self.writing.stop()
     await self.reading.stop()
     await self.directory.close()
+    // A closed store must not keep the space of files that its successor removes.
+    self.catalog.withLock { $0.list.snapshots = $0.list.snapshots.map(\.closed) }
     self.shared.withLock { $0.repairs.report = nil }
   }
 }

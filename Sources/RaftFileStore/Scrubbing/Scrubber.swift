@@ -130,25 +130,38 @@ final class Scrubber: Sendable {
       let time = Int64(Double(count) / Double(rate) * 1e9)
       if Self.mustStop(within: time, state) { throw .storeClosed }
     }
+    // An open file keeps its space, and a read can take hours.
+    let removed = StorageError(.missing, "the file was removed")
     var previous: UInt64?
     while let segment = next(previous) {
       let number = segment.file.header.number
       previous = number
       guard segment.isComplete || state.withLock({ $0.beginRead(ofCurrent: number) }) else { break }
       let isGoingOn = Self.attempt(.segment(number), state) { () throws(StorageError) in
-        _ = try Self.read(segment, skipping: { isKnown($0, number) }, before: pause)
+        _ = try Self.read(segment, skipping: { isKnown($0, number) }) {
+          (count) throws(StorageError) in
+          try pause(for: count)
+          if segment.file.fileSystem.lacks(segment.file.path) { throw removed }
+        }
       }
       guard isGoingOn else { return false }
     }
     let sources = catalogs()
     for source in sources {
       guard let snapshot = source.catalog.withLock({ $0.list.snapshots.last }) else { continue }
+      func goOn(after count: Int) throws(StorageError) {
+        try pause(for: count)
+        let isKept = source.catalog.withLock { catalog in
+          !catalog.isRemoved && catalog.list.snapshots.contains { $0.path == snapshot.path }
+        }
+        guard isKept else { throw removed }
+      }
       let isGoingOn = Self.attempt(.snapshot(group: source.group, snapshot.meta.lastLogID), state) {
         () throws(StorageError) in
-        guard let directory = source.directory else { return try snapshot.scrub(after: pause) }
+        guard let directory = source.directory else { return try snapshot.scrub(after: goOn) }
         // Many small snapshots must not keep an idle host busy.
         try pause(for: Self.chunkSize)
-        try FileSnapshot(openedAt: snapshot.path, in: directory).scrub(after: pause)
+        try FileSnapshot(openedAt: snapshot.path, in: directory).scrub(after: goOn)
       }
       guard isGoingOn else { return false }
     }

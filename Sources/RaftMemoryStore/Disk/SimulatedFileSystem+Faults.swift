@@ -116,6 +116,14 @@ extension SimulatedFileSystem {
     set { self.disk.withLock { $0.capacity = newValue } }
   }
 
+  /// The former paths of removed files that still take space, since they are open.
+  package var removedOpenFiles: [String] {
+    self.disk.withLock { disk in
+      let named = Set(disk.directories.values.flatMap(\.cached.values))
+      return disk.handles.values.filter { !named.contains($0.node) }.map(\.path.description)
+    }
+  }
+
   /// Inverts a bit on the medium, as a decaying disk may; bit 0 is the lowest of the byte.
   ///
   /// Throws `FileError.Code.notFound`, or `FileError.Code.tooShort(missing:)` for a byte that is
