@@ -99,6 +99,16 @@ struct ClientRetryTests {
     #expect(servers.attempts.withLock { $0.map(\.end) } == [.seconds(2), .seconds(10)])
   }
 
+  @Test("One full server does not end a write while the others elect a leader")
+  func fullFollower() async throws {
+    let full = ClusterError(.storageFull, "this server's disk is full", cause: .ownDisk)
+    let round: [ScriptedServers.Step] = [
+      .fail(full), .fail(ClusterError(.unavailable, "no leader")),
+    ]
+    let servers = ScriptedServers((0..<15).flatMap { _ in round } + [.respond(1)])
+    #expect(try await servers.client().write(1) == 1)
+  }
+
   @Test("An attempt that comes too late does not hide the error before it")
   func lateAttempt() async throws {
     let servers = ScriptedServers([.fail(ClusterError(.overloaded, "full")), .fail(.tooLate)])

@@ -109,13 +109,33 @@ struct SpaceTests {
   func neighbours(server: Int) async throws {
     try await Self.run { cluster in
       try await Self.fill([2, 3], leaving: 3 * Self.reserve, in: cluster)
-      let writes = ["a", String(repeating: "b", count: 4 * Self.reserve), "c"].map { text in
-        cluster.task { await Self.failure { try await cluster[server].write(text) } }
+      let texts = ["a", "b", String(repeating: "c", count: 3 * Self.reserve), "d"]
+      let forwarding = try cluster[server].replica.forwarding
+      let calls = try texts.map { try forwarding.prepare($0, key: nil, keysMax: nil) }
+      let kinds = await forwarding.outbox.submit(calls, within: .seconds(10)).map {
+        outcome -> ClusterError.Kind? in
+        if case .failed(let error) = outcome { error.kind } else { nil }
       }
-      var kinds: [ClusterError.Kind?] = []
-      for write in writes { kinds.append(try await cluster.wait(for: write)) }
-      #expect(kinds == [nil, .storageFull, nil])
-      #expect(try await cluster[3].read { $0.texts.sorted() } == ["a", "c", "first"])
+      #expect(kinds == [nil, nil, .storageFull, nil])
+      #expect(try await cluster[3].read { $0.texts.sorted() } == ["a", "b", "d", "first"])
+    }
+  }
+
+  @Test(
+    "A follower that is out of room rejects writes at once, and takes them again when it has caught up",
+    arguments: [1 << 10, Self.reserve])
+  func stuckFollower(size: Int) async throws {
+    try await Self.run { cluster in
+      try await Self.fill([3], in: cluster)
+      for _ in 0..<Self.reserve / size {
+        try await cluster[1].write(String(repeating: "a", count: size))
+      }
+      try await cluster.advance(by: .seconds(1))
+      #expect(await Self.failure { try await cluster[3].write("second") } == .storageFull)
+      try cluster.disk(3).capacity = nil
+      try await cluster.advance(by: .seconds(30))
+      try await cluster[3].write("second")
+      #expect(try await cluster[1].read { $0.texts.count { $0 == "second" } } == 1)
     }
   }
 

@@ -74,7 +74,7 @@ extension EngineDriver {
       reply(.failure(rejection))
       return
     }
-    guard self.hasRoom(for: request.entries, of: self.core) else {
+    guard self.hasRoom(for: request, of: self.core) else {
       reply(.failure(.busy))
       return
     }

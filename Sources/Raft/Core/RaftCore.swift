@@ -30,6 +30,8 @@ final class RaftCore: Sendable {
   let logClock = Guarded<LogClock?>(nil)
   /// The raw value of the duties that reported problems withhold.
   let withheld = Atomic<UInt8>(0)
+  /// Whether this follower has no room for the leader's next entries.
+  let isStuckForSpace = Atomic(false)
   /// While the newest snapshot is missing: how many builds had failed before.
   let failuresBeforeLostSnapshot = Guarded<Int?>(nil)
   /// How many snapshots could not be built, how many of them for lack of space, and the last error

@@ -1,4 +1,5 @@
 import RaftConcurrency
+import Synchronization
 
 /// What a core keeps in order to stay within the room on its disk.
 struct SpaceState {
@@ -10,8 +11,10 @@ struct SpaceState {
   var isMachineFull = false
   /// What the ledger was last told about the next snapshot.
   fileprivate var nextSnapshot: DiskLedger.NextSnapshot?
-  /// When it last asked for a snapshot to free space.
-  fileprivate var lastAttempt: Instant?
+  /// The end of the log, while the entries after it do not fit.
+  fileprivate var stuckAfter: LogID?
+  /// When it last asked for a snapshot to free space, and the newest one then.
+  fileprivate var lastAttempt: (time: Instant, snapshot: LogID?)?
   /// The end of the last pause between two such snapshots for which a timer was set.
   fileprivate var alarm: Instant?
   private let storeHasReserve: Bool
@@ -61,13 +64,21 @@ extension EngineDriver {
   /// Whether a follower can store these entries.
   ///
   /// Those of the leader itself are small, and it cannot commit anything without its first one.
-  mutating func hasRoom(for entries: [EntrySlice], of core: RaftCore) -> Bool {
+  mutating func hasRoom(for request: borrowing AppendRequest, of core: RaftCore) -> Bool {
     guard self.space.isExhausted || core.disk.slack < DiskRoom.bytesMax else { return true }
     var byteCount: Int?
-    for slice in entries where slice.run.kind.isOfClients {
+    for slice in request.entries where slice.run.kind.isOfClients {
       byteCount = (byteCount ?? 0) + slice.byteCount
     }
-    return byteCount.map { !self.space.isExhausted && core.disk.takes($0) } ?? true
+    guard let byteCount, self.space.isExhausted || !core.disk.takes(byteCount) else { return true }
+    // No progress would follow a request that is repeated, or that comes from a former leader.
+    if let end = self.engine.log.last, request.header.vote == self.engine.vote,
+      request.entries.last?.run.last ?? 0 > end.index
+    {
+      self.space.stuckAfter = end
+      core.isStuckForSpace.store(true, ordering: .relaxed)
+    }
+    return false
   }
 
   /// Takes the writes that do not fit out of a leader's batch, and rejects them.
@@ -97,6 +108,10 @@ extension EngineDriver {
 
   /// Tells the ledger what this node needs, and frees space if that is tight; at the end of a turn.
   mutating func settleSpace(of core: RaftCore) {
+    if let end = self.space.stuckAfter, end != self.engine.log.last {
+      self.space.stuckAfter = nil
+      core.isStuckForSpace.store(false, ordering: .relaxed)
+    }
     let isIdle = self.space.claim.byteCount == 0 && core.disk.slack == DiskRoom.bytesMax
     guard !isIdle else { return }
     self.space.claim.byteCount =
@@ -126,10 +141,12 @@ extension EngineDriver {
     let isWorthwhile = hasNews ? helpsLog || self.space.isStateInMemory && isLow : helpsLog && isLow
     if isWorthwhile, !outlook.isBuilding, !self.engine.isPaused {
       // A whole state takes long to write, and may not fit at all.
-      let seconds = !hasNews ? 60 : self.space.isStateInMemory ? 1 + outlook.lastSize >> 24 : 0
-      let due = self.space.lastAttempt.map { $0 + .seconds(seconds) } ?? self.now
+      let last = self.space.lastAttempt
+      let isQuick = !self.space.isStateInMemory && last?.snapshot != self.engine.snapshot
+      let seconds = !hasNews ? 60 : isQuick ? 0 : 1 + outlook.lastSize >> 24
+      let due = last.map { $0.time + .seconds(seconds) } ?? self.now
       if due <= self.now {
-        self.space.lastAttempt = self.now
+        self.space.lastAttempt = (self.now, self.engine.snapshot)
         self.step(.snapshotRequested)
       } else if exchange(&self.space.alarm, with: due) != due {
         self.spawn {

@@ -87,6 +87,11 @@ extension Forwarding {
     do { try Machine.validate(command) } catch {
       throw ClusterError(.invalid, (error as? ClusterError)?.message ?? "\(error)")
     }
+    // The others could commit the command, but this server would not get its response.
+    if self.node.isOutOfRoom, !self.node.isLeader {
+      let text = "this server's disk is full: free some space, or write through another server"
+      throw self.counting(ClusterError(.storageFull, text, cause: .ownDisk))
+    }
     return max(Machine.version(of: command), self.versionMin.load(ordering: .relaxed))
   }
 

@@ -72,7 +72,9 @@ extension ClientRouter {
 
     /// Whether the disks have been full for longer than a leader needs to purge its log, or to hand over.
     mutating func staysFull(after error: ClusterError, at now: Instant) -> Bool {
-      guard error.kind == .storageFull, !self.window.isInDoubt else { return false }
+      guard error.kind == .storageFull, error.cause != .ownDisk, !self.window.isInDoubt else {
+        return false
+      }
       self.fullSince = self.fullSince ?? now
       return self.fullSince.map { $0 + .seconds(1) <= now } == true
     }
