@@ -24,8 +24,13 @@ extension Deployment {
     let full = all.shuffled(using: &random).dropFirst(spared).sorted()
     self.report("\(isByOwnWrites ? "writes fill" : "another program fills") the disks of \(full)")
     for number in full {
-      try self.fillDisk(
-        of: number, leaving: isByOwnWrites ? 4 * self.machines.store.reserveSize : 0)
+      // A state in memory also keeps room for its next snapshot.
+      let (reserve, used) = try (
+        self.machines.store.reserveSize, self.cluster.disk(number).usage(of: "/").byteCount
+      )
+      let data =
+        try self.plan.usesSQLite ? 0 : used - self.machines.directories(of: number).count * reserve
+      try self.fillDisk(of: number, leaving: isByOwnWrites ? 4 * reserve + max(0, data) : 0)
     }
     await self.cluster.clock.sleep(for: .seconds(3))
     let byteCount = try await self.writeUntilRejected()
@@ -36,6 +41,10 @@ extension Deployment {
           try await Server.Machine.entries(1...1, by: access.client, .linearizable)
         }
       }
+    }
+    try await self.retrying("freeing the space of removed files") {
+      let open = try all.flatMap { try self.cluster.disk($0).removedOpenFiles }
+      guard open.isEmpty else { throw Violation("\(open) are open") }
     }
     let path = "\(try self.cluster.directory)/backup-\(random.next())"
     try await self.retrying("a backup") {
@@ -57,6 +66,27 @@ extension Deployment {
     try await self.machines.endFaults()
   }
 
+  /// The free bytes and the long files of each server, for the report of a failure.
+  private var files: String {
+    func list(_ directory: String, on disk: any FileSystem) -> [String] {
+      ((try? disk.names(in: directory)) ?? []).sorted().flatMap { name -> [String] in
+        let path = FilePath.joining(directory, name)
+        guard let status = try? disk.status(of: path) else { return [] }
+        if status.kind == .directory { return list(path, on: disk) }
+        return status.size < 8 << 10 ? [] : ["\(name) \(status.size >> 10)"]
+      }
+    }
+    return self.machines.all.map { number in
+      guard let disk = try? self.cluster.disk(number),
+        let root = try? self.machines.root(of: number)
+      else { return "" }
+      let free = FullDisks.availableBytes(in: root).map { "free \($0 >> 10)" } ?? "no limit"
+      let removed = disk.removedOpenFiles.map { "removed but open: \($0)" }
+      let files = [free] + removed + list("/", on: disk) + list(root, on: SystemFileSystem())
+      return "\nKiB on server \(number): \(files.joined(separator: ", "))"
+    }.joined()
+  }
+
   private var ballastSize: Int { min(32 << 10, self.machines.store.reserveSize / 16) }
 
   /// Adds so many bytes, or deletes all; returns how many there were before.
@@ -71,8 +101,12 @@ extension Deployment {
     // A client gives up after a second. A full leader may try a transfer meanwhile, and a balancer may
     // lead several attempts to a witness.
     let limit = Duration.seconds(self.plan.uses(.balancer) && self.plan.witness != nil ? 9 : 5)
+    // Logs, snapshots and free pages make room too.
+    let sizeMax =
+      try self.machines.all.compactMap { FullDisks.size(of: try self.machines.root(of: $0)) }.max()
+      ?? 0
     while rejections < 4 {
-      guard byteCount < 8 * self.machines.store.reserveSize else {
+      guard byteCount <= sizeMax else {
         throw Violation("not read-only: the disks take \(byteCount) bytes")
       }
       let start = self.cluster.clock.now()
@@ -82,7 +116,9 @@ extension Deployment {
       } catch {
         guard (error as? ClusterError)?.kind == .storageFull,
           self.cluster.clock.now() < start + limit
-        else { throw Violation("not read-only: a write is not rejected at once: \(error)") }
+        else {
+          throw Violation("not read-only: a write is not rejected at once: \(error)\(self.files)")
+        }
         rejections += 1
         await self.cluster.clock.sleep(for: .seconds(1))
       }
@@ -100,10 +136,9 @@ extension Deployment {
         for name in ["", "/log", "/snapshots"] { try disk.syncDirectory(directory + name) }
       }
       let before = SystemFileSystem().usage(of: root).byteCount
-      if random.happens(oneIn: 2) {
+      if random.happens(oneIn: 2) || self.cluster.failure(of: number) != nil {
         try await self.machines.cutPower(of: number)
       } else {
-        try self.machines.checkExit(of: number)
         try await self.cluster.stop(number)
       }
       // On one real disk, the reserve would have taken what a closed database has freed.
@@ -120,7 +155,7 @@ extension Deployment {
     while true {
       do { return try await call() } catch {
         guard await deadline.pause(for: .milliseconds(500)) else {
-          throw Violation("down on full disks: \(name) fails: \(error)")
+          throw Violation("down on full disks: \(name) fails: \(error)\(self.files)")
         }
       }
     }

@@ -69,6 +69,13 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     self.steps = (0..<stepCount).map { _ in random.pick(FaultStep.allCases) }
   }
 
+  /// Replaces the last step by one that fills the disks of a majority.
+  package mutating func endWithFullDisks() {
+    (self.steps, self.fillings) = (
+      self.steps.dropLast() + [.fullDisk], [.byOtherProgram, .byOwnWrites]
+    )
+  }
+
   package var usesSQLite: Bool { self.uses(.sqlite) }
 
   var witness: Int? { self.uses(.witness) ? self.serverCount : nil }

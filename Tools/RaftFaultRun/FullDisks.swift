@@ -17,6 +17,8 @@ enum FullDisks {
     }
   }
 
+  static func size(of root: String) -> Int? { Self.limits.withLock { $0[root]?.size } }
+
   static func free(_ root: String) { Self.limits.withLock { $0[root] = nil } }
 
   /// Counts the real files anew, and returns the free bytes for a directory; `nil` without a limit.

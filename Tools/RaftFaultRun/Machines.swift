@@ -47,6 +47,8 @@ final class Machines<Server: DeployedServer> {
   var listsCurrentPeers: Bool
   /// The servers that run with themselves as their only peer.
   private var listingNoOthers: Set<Int> = []
+  /// The servers whose databases have lacked space since the faults last ended.
+  private var withoutSpace: Set<Int> = []
   var backupToRestore: String?
   let plan: FaultRun
   private let logger: NodeLogger
@@ -201,7 +203,10 @@ final class Machines<Server: DeployedServer> {
     var cause = error as? StorageError
     if case NodeFailure.storage(let stored) = error { cause = stored }
     // A database that lacks space would wait for it, but must not block the thread of a virtual clock.
-    if cause?.kind == .full, cause?.message.contains("state.sqlite") == true { return true }
+    if cause?.kind == .full, cause?.message.contains("state.sqlite") == true {
+      self.withoutSpace.insert(number)
+      return 2 * self.withoutSpace.count < self.all.count
+    }
     guard let cause, let losses = self.losses[number] else { return false }
     return cause.kind == .io
       ? losses.contains(.access)
@@ -214,6 +219,7 @@ final class Machines<Server: DeployedServer> {
     self.cluster.hangDisk(of: nil)
     self.network.withLock { $0.isLossy = false }
     (self.impaired, self.cutLinks) = ([], [])
+    defer { self.withoutSpace = [] }
     for number in self.all {
       self.resume(number)
       try FullDisks.free(self.root(of: number))

@@ -13,6 +13,7 @@ struct ServersSubcommand: Equatable {
       Help.Option("steps", "N", "How many faults and acts each run has. Default: 10."),
       Help.Option("jobs", "N", "How many processes run at once. Default: 1."),
       Help.Option("sqlite", nil, "Of several seeds, run only those that use SQLite."),
+      Help.Option("full-disks", nil, "Let the last step fill the disks of a majority."),
       Help.Option("logs", nil, "Print the servers' logs between the steps."),
     ],
     text: """
@@ -27,10 +28,11 @@ struct ServersSubcommand: Equatable {
   private let jobs: Int
   private let showsLogs: Bool
   private let needsSQLite: Bool
+  private let fillsDisks: Bool
 
   init(_ words: Arguments) throws(UsageError) {
     self.seeds = try RunOptions.seeds(words.value("seeds") ?? "1..100")
-    self.needsSQLite = words.has("sqlite")
+    (self.needsSQLite, self.fillsDisks) = (words.has("sqlite"), words.has("full-disks"))
     self.steps = try words.number("steps", in: 0...40) ?? 10
     (self.jobs, self.showsLogs) = (try words.number("jobs", in: 1...256) ?? 1, words.has("logs"))
   }
@@ -50,7 +52,8 @@ struct ServersSubcommand: Equatable {
   }
 
   private func runHere() async throws {
-    let run = FaultRun(seed: self.seeds.lowerBound, stepCount: self.steps)
+    var run = FaultRun(seed: self.seeds.lowerBound, stepCount: self.steps)
+    if self.fillsDisks { run.endWithFullDisks() }
     Output.write("\(run)\n")
     // This ends a run whose virtual time stands still.
     alarm(UInt32(300 + 30 * self.steps))
@@ -90,7 +93,8 @@ struct ServersSubcommand: Equatable {
 
   /// The steps and the error of a run; `nil` if it passes.
   private func failure(of seed: UInt64, errors: String) async throws -> String? {
-    let words = ["servers", "--seeds", "\(seed)", "--steps", "\(self.steps)"]
+    var words = ["servers", "--seeds", "\(seed)", "--steps", "\(self.steps)"]
+    if self.fillsDisks { words.append("--full-disks") }
     let child = try await ChildProcess.start(
       CurrentExecutable.path(), words + (self.showsLogs ? ["--logs"] : []), standardError: errors)
     defer { unlink(errors) }
