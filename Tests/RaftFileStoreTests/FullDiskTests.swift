@@ -34,6 +34,22 @@ struct FullDiskTests {
     #expect(count < 10_000, "the disk was never full")
   }
 
+  @Test("A snapshot that does not fit gives back at once what it has drawn from the reserve")
+  func failedSnapshot() async throws {
+    let disk = SimulatedFileSystem(capacity: 1 << 30, journal: .nothing)
+    let open = try await Self.open(disk, .asWritten, reserveSize: 1 << 20)
+    disk.capacity = try 1 << 30 - disk.availableBytes(at: "/")
+    let meta = SnapshotMeta(lastLogID: LogID(term: 1, node: 1, index: 9), membership: .none)
+    let writer = try await open.store.snapshots.begin(meta)
+    await #expect(throws: StorageError.self) {
+      for _ in 0..<8 { try await writer.write([UInt8](repeating: 7, count: 1 << 18)) }
+      _ = try await writer.commit()
+    }
+    await writer.abandon()
+    #expect(try disk.status(of: Self.reserve)?.size ?? 0 >= 15 << 16)
+    await open.store.close()
+  }
+
   /// Asks until the store takes entries again.
   private static func awaitRoom(_ open: OpenStore) async throws {
     let deadline = ContinuousClock.now.advanced(by: .generous)

@@ -139,6 +139,24 @@ struct SpaceTests {
     }
   }
 
+  @Test("A follower that has no room for the snapshot which it needs rejects writes at once")
+  func stuckAtSnapshot() async throws {
+    try await Self.run { cluster in
+      try await cluster.stop(3)
+      for _ in 0..<4 { try await cluster[1].write(String(repeating: "a", count: Self.reserve)) }
+      try cluster[1].node.triggers.buildSnapshot()
+      try await cluster.advance(by: .seconds(1))
+      try cluster[1].node.triggers.purgeLog(through: LogIndex(.max))
+      try await Self.fill([3], leaving: Self.reserve, in: cluster)
+      try await cluster.start(3, store: Self.store)
+      try await cluster.advance(by: .seconds(10))
+      #expect(await Self.failure { try await cluster[3].write("second") } == .storageFull)
+      try cluster.disk(3).capacity = nil
+      try await cluster.advance(by: .seconds(30))
+      try await cluster[3].write("second")
+    }
+  }
+
   @Test("When its own writes have filled the disks, a cluster deletes, and takes writes again")
   func wayOut() async throws {
     try await Self.run { cluster in

@@ -32,6 +32,8 @@ extension EngineDriver {
       self.received = nil
     case .receptionFailed(let requestID, let error):
       if case .request(let offer as SnapshotOffer)? = self.takePendingRequest(requestID) {
+        let isNews = offer.request.snapshot.lastLogID.index >= self.engine.log.last.nextIndex
+        if error.kind == .full, isNews, offer.request.vote == self.engine.vote { self.noteStuck() }
         offer.reply.resume(returning: .failure(.interrupted(error)))
       }
       self.step(.snapshotReceptionFailed(requestID))

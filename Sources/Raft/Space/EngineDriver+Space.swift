@@ -72,13 +72,16 @@ extension EngineDriver {
     }
     guard let byteCount, self.space.isExhausted || !core.disk.takes(byteCount) else { return true }
     // No progress would follow a request that is repeated, or that comes from a former leader.
-    if let end = self.engine.log.last, request.header.vote == self.engine.vote,
-      request.entries.last?.run.last ?? 0 > end.index
-    {
-      self.space.stuckAfter = end
-      core.isStuckForSpace.store(true, ordering: .relaxed)
-    }
+    let isNews = request.entries.last?.run.last ?? 0 >= self.engine.log.last.nextIndex
+    if isNews, request.header.vote == self.engine.vote { self.noteStuck() }
     return false
+  }
+
+  /// Notes that what the leader has sent does not fit, until the log next changes.
+  mutating func noteStuck() {
+    guard let end = self.engine.log.last, !self.engine.isLeader else { return }
+    self.space.stuckAfter = end
+    self.core.isStuckForSpace.store(true, ordering: .relaxed)
   }
 
   /// Takes the writes that do not fit out of a leader's batch, and rejects them.

@@ -41,10 +41,8 @@ extension RaftNode {
     return disk.room(of: self.id, in: membership, at: self.clock.now()).less(disk.claimed)
   }
 
-  /// Whether this replica has stopped, or is about to stop, following the log for lack of space.
-  package var isOutOfRoom: Bool {
-    self.core.isStuckForSpace.load(ordering: .relaxed) || self.core.disk.room?.forDeletion == 0
-  }
+  /// Whether this follower has no room for what its leader sends.
+  package var isStuckForSpace: Bool { self.core.isStuckForSpace.load(ordering: .relaxed) }
 
   /// The free bytes on the disk of the machine's database, for which older releases ask.
   package var availableMachineBytes: Int? { self.core.diskUser?.availableBytes }

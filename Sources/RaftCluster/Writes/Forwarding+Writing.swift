@@ -88,7 +88,8 @@ extension Forwarding {
       throw ClusterError(.invalid, (error as? ClusterError)?.message ?? "\(error)")
     }
     // The others could commit the command, but this server would not get its response.
-    if self.node.isOutOfRoom, !self.node.isLeader {
+    let isNearlyStuck = self.node.disk.room?.forDeletion == 0 && !Machine.freesSpace(command)
+    if self.node.isStuckForSpace || isNearlyStuck, !self.node.isLeader {
       let text = "this server's disk is full: free some space, or write through another server"
       throw self.counting(ClusterError(.storageFull, text, cause: .ownDisk))
     }

@@ -101,6 +101,8 @@ struct SnapshotDraft: SnapshotDraftProtocol {
     // If this fails, the next opening removes the file.
     try? self.fileSystem.remove(self.unfinished)
     try? self.parity.remove()
+    // Otherwise another program could take what the file has drawn from the reserve.
+    if self.reserve.ledger.isTight { self.reserve.refill() }
   }
 
   private mutating func write(pieces range: Range<Int>) throws(StorageError) {
