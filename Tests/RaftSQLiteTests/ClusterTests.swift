@@ -67,6 +67,11 @@ struct ClusterTests {
       }
 
       let file = site.directory + "/extracted.sqlite"
+      try SystemFileSystem().replaceFile(at: file + "-wal", with: [1])
+      await #expect(throws: StorageError.self) {
+        try await BackupInfo.extractState(of: site.file, to: file)
+      }
+      try SystemFileSystem().remove(file + "-wal")
       try await BackupInfo.extractState(of: site.file, to: file)
       await #expect(throws: StorageError.self) {
         try await BackupInfo.extractState(of: site.file, to: file)

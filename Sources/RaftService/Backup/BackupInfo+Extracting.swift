@@ -7,14 +7,22 @@ extension BackupInfo {
   /// That leaves out the locks, idempotency keys and sessions. Of a `SQLiteMachine`, the file is a
   /// database that `sqlite3` opens.
   ///
-  /// - Throws: `StorageError`, also if the file exists.
+  /// - Throws: `StorageError`, also if the file exists, or one that SQLite would take for its journal.
   @discardableResult
   public static func extractState(of path: String, to output: String) async throws(StorageError)
     -> BackupInfo
   {
     let backup = try await BackupFile(verifying: path)
     let volume = BackupVolume.of(output)
-    let file = try await volume.run { try $0.open(output, .createNew) }
+    @Sendable func checkNames(_ files: any FileSystem) throws {
+      for name in [output, output + "-wal", output + "-journal"]
+      where try files.status(of: name) != nil { throw FileError(.open, name, .alreadyExists) }
+    }
+    let draft = "\(output).\(UInt32.random(in: 0 ... .max)).new"
+    let file = try await volume.run { files in
+      try checkNames(files)
+      return try files.open(draft, .createNew)
+    }
     do {
       let content = try await backup.machineContent()
       var offset = 0
@@ -22,10 +30,15 @@ extension BackupInfo {
         try await volume.append(piece, to: file, at: offset)
         offset += piece.count
       }
-      try await volume.run { _ in try file.sync() }
+      try await volume.run { files in
+        try file.sync()
+        try checkNames(files)
+        try files.rename(draft, to: output)
+        try? files.syncDirectory(volume.directory)
+      }
       return backup.info
     } catch {
-      await volume.cleanUp { try $0.remove(output) }
+      await volume.cleanUp { try $0.remove(draft) }
       throw error as? StorageError ?? StorageError(.foreign, "\(path): \(error)")
     }
   }
