@@ -51,6 +51,7 @@ extension ChangeLog {
 
 @Suite("Replicated SQL against plain SQLite", .longRun)
 struct PlainComparisonTests {
+  @TaskLocal private static var hasOtherDefaults = false
   private static let tables = ["a", "b", "c", "d", "e"]
 
   /// There are few different texts, so that most come from the cache of statements.
@@ -165,6 +166,83 @@ struct PlainComparisonTests {
       "PRAGMA foreign_keys = 00; CREATE TABLE c (p PRIMARY KEY, q REFERENCES c); INSERT INTO c VALUES (1, 2)",
     ])
   func words(text: String) throws { #expect(try ChangeLog().error(SQL(text: text)) == nil) }
+
+  @Test("PRAGMA foreign_keys does nothing within a transaction")
+  func keysInTransaction() throws {
+    let log = try ChangeLog()
+    try log.execute("CREATE TABLE c (p PRIMARY KEY, q REFERENCES c)")
+    let orphan = "PRAGMA foreign_keys = OFF; INSERT INTO c VALUES (1, 2)"
+    for text in ["BEGIN; \(orphan); COMMIT", "SAVEPOINT a; \(orphan); RELEASE a"] {
+      #expect(try log.error(SQL(text: text))?.constraint == .foreignKey)
+    }
+  }
+
+  @Test("A VACUUM comes before later migrations, and is undone with them")
+  func vacuumInOrder() async throws {
+    let log = try ChangeLog()
+    let steps = [
+      "CREATE TABLE t (x); INSERT INTO t VALUES ('a'), ('b')",
+      "DELETE FROM t WHERE x = 'a'; VACUUM",
+      "CREATE TABLE u AS SELECT rowid AS x FROM t",
+    ]
+    let failure = try log.run(SQLCommand([], migrations: steps + ["SELECT * FROM missing"]))
+    #expect(throws: SQLiteError.self) { try failure.get() }
+    #expect(try log.error("SELECT * FROM t")?.message.contains("no such table") == true)
+    _ = try log.run(SQLCommand([], migrations: steps)).get()
+    for part in try log.takeParts() { try log.append(.part(part)) }
+    #expect(try await log.rows("SELECT x FROM u") == [[.integer(1)]])
+  }
+
+  @Test("A VACUUM keeps savepoints, settings and the last row ID, and many of them meet the limits")
+  func aroundVacuum() throws {
+    let log = try ChangeLog()
+    try log.execute(
+      "CREATE TABLE c (p INTEGER PRIMARY KEY, q REFERENCES c); CREATE VIEW v AS SELECT 1")
+    _ = try log.run(SQLCommand([], migrations: ["SAVEPOINT a; VACUUM; RELEASE a"])).get()
+    let result = try log.execute(
+      """
+      INSERT INTO c VALUES (500, NULL); PRAGMA defer_foreign_keys = ON; VACUUM;
+      INSERT INTO c VALUES (1, last_insert_rowid() + 1); VACUUM; INSERT INTO c VALUES (501, NULL);
+      SELECT q FROM c WHERE p = 1
+      """)
+    #expect(result.rows == [[.integer(501)]])
+    try log.execute("CREATE TABLE large AS SELECT zeroblob(20000000)")
+    #expect(try log.error("VACUUM; SELECT 1", workLimit: 1_000_000) == nil)
+    #expect(
+      try log.error("VACUUM; VACUUM; SELECT 1; VACUUM; SELECT 1", workLimit: 1_000_000)?.kind
+        == .limit)
+  }
+
+  @Test("A long JSON array is not taken for a list of matches")
+  func longArray() throws {
+    let log = try ChangeLog()
+    try log.execute(
+      "CREATE TABLE t (x); \(numbers(4000)) INSERT INTO t SELECT hex(zeroblob(150)) FROM n")
+    for length in 264...280 {
+      try log.execute("UPDATE t SET x = substr(hex(zeroblob(500)), 1, \(length)) WHERE rowid = 1")
+      #expect(try log.error("SELECT length(json_group_array(x)) FROM t") == nil)
+    }
+  }
+
+  @Test("Other defaults of a build of SQLite change no result")
+  func defaults() throws {
+    let entry: @convention(c) (OpaquePointer?, OpaquePointer?, OpaquePointer?) -> Int32 = {
+      handle, _, _ in
+      guard PlainComparisonTests.hasOtherDefaults else { return SQLITE_OK }
+      let text =
+        "PRAGMA legacy_alter_table = 1; PRAGMA recursive_triggers = 1; PRAGMA automatic_index = 0"
+      return sqlite3_exec(handle, text, nil, nil, nil)
+    }
+    let untyped = unsafeBitCast(entry, to: (@convention(c) () -> Void).self)
+    sqlite3_auto_extension(untyped)
+    defer { sqlite3_cancel_auto_extension(untyped) }
+    try Self.$hasOtherDefaults.withValue(true) {
+      let log = try ChangeLog()
+      for (name, value) in CommandScript.settings {
+        #expect(try log.execute(SQL(text: "PRAGMA \(name)")).rows[0][0].bits == value, "\(name)")
+      }
+    }
+  }
 
   @Test("Functions with a limit of cost have SQLite's own results")
   func functions() throws {

@@ -94,6 +94,12 @@ struct ScriptTests {
           """)
     }
     try expectError(
+      "malformed JSON",
+      after: """
+        CREATE TABLE t AS SELECT '[1' AS a; CREATE INDEX i ON t (length(a)); PRAGMA writable_schema = ON;
+        UPDATE sqlite_master SET sql = replace(sql, 'length', 'json')
+        """)
+    try expectError(
       "order",
       after: """
         CREATE TABLE t (a PRIMARY KEY DESC) WITHOUT ROWID; INSERT INTO t VALUES (1), (2), (3);
@@ -132,14 +138,22 @@ struct ScriptTests {
       "DELETE FROM users WHERE id = (SELECT min(id) FROM users)", "INSERT INTO depth VALUES (0)",
       "PRAGMA recursive_triggers = ON; INSERT INTO depth VALUES (0); PRAGMA recursive_triggers = OFF",
       "PRAGMA legacy_alter_table = ON; \(rebuild); PRAGMA legacy_alter_table = OFF", rebuild,
+      "PRAGMA foreign_keys = OFF; \(rebuild); PRAGMA foreign_keys = ON",
     ]
+    // SQLite rejects it within a transaction.
+    let vacuum = """
+      INSERT INTO depth VALUES (7), (8); DELETE FROM depth WHERE n = 7; VACUUM;
+      UPDATE depth SET n = 100 + rowid WHERE n = 8
+      """
     let controls = [
       "BEGIN", "COMMIT", "SAVEPOINT a", "SAVEPOINT b", "RELEASE a", "RELEASE B", "ROLLBACK TO a",
     ]
-    return (0..<Int.random(in: 1...5, using: &random)).map { _ in
-      let choices = Int.random(in: 0..<5, using: &random) < 2 ? controls : changes
-      return choices[Int.random(in: choices.indices, using: &random)]
-    }
+    let first = Int.random(in: 0..<5, using: &random) == 0 ? [vacuum] : []
+    return first
+      + (0..<Int.random(in: 1...5, using: &random)).map { _ in
+        let choices = Int.random(in: 0..<5, using: &random) < 2 ? controls : changes
+        return choices[Int.random(in: choices.indices, using: &random)]
+      }
   }
 
   @Test(
@@ -173,7 +187,8 @@ struct ScriptTests {
       "BEGIN", "BEGIN; DELETE FROM users", "COMMIT", "SAVEPOINT a; DELETE FROM users",
       "PRAGMA defer_foreign_keys = ON", "PRAGMA foreign_keys = OFF",
       "DELETE FROM users; PRAGMA legacy_alter_table = 1",
-      "PRAGMA auto_vacuum = FULL", "VACUUM; PRAGMA max_page_count = 9",
+      "PRAGMA auto_vacuum = FULL", "BEGIN; VACUUM; PRAGMA max_page_count = 9; COMMIT",
+      "CREATE TEMP TABLE kept (x); VACUUM; SELECT 1",
       "PRAGMA foreign_keys = OFF; PRAGMA foreign_keys; PRAGMA defer_foreign_keys = ON; SELECT 1",
     ])
   func leftOver(text: String) async throws {

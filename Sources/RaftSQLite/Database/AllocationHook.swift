@@ -61,7 +61,9 @@ enum AllocationHook {
   ) -> UnsafeMutableRawPointer? {
     guard let connection else { return allocate() }
     let oldSize = Self.size(of: old)
-    guard connection.mayAllocate(Int(size), replacing: oldSize) else { return nil }
+    guard connection.mayAllocate(Int(size), replacing: .init(start: old, count: oldSize)) else {
+      return nil
+    }
     guard let new = allocate() else {
       connection.wasDeniedMemory = true
       return nil
@@ -99,14 +101,17 @@ extension Connection {
   ///
   /// A rollback must not fail, and can begin within any step. It needs pages and bitmaps of about 512
   /// bytes, so medium sizes are always granted. No parser gets far without smaller ones.
-  fileprivate func mayAllocate(_ size: Int, replacing oldSize: Int) -> Bool {
+  fileprivate func mayAllocate(_ size: Int, replacing old: UnsafeRawBufferPointer) -> Bool {
     guard let limits = self.rules?.limits else { return true }
     guard !self.isTooDeep(allocating: size) else {
       limits.exceed("is nested too deeply")
       return false
     }
     // snippet() compares all pairs of matches without allocating, and FTS5 offers no way to wrap it.
-    if case let count = self.allocations.matchCount, oldSize > 0, size == 24 * count {
+    if case let count = self.allocations.matchCount, size == 24 * count, old.count >= 12 * count,
+      // Each has a phrase, a column and an offset; text that grows alike has no such small numbers.
+      [4, 6 * count + 4].allSatisfy({ old.load(fromByteOffset: $0, as: UInt32.self) < 1 << 15 })
+    {
       if count * count > limits.costMax { limits.exceed("has too many matches in one row") }
       self.allocations.matchCount *= 2
     }
@@ -120,7 +125,7 @@ extension Connection {
       sqlite3_limit(self.handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, min(former, length))
     }
     if isLarge || self.allocations.count % 256 == 0 || self.allocations.matchCount > 4096 {
-      self.allocations.isDenied = !limits.allows(memory: self.allocatedBytes + size - oldSize)
+      self.allocations.isDenied = !limits.allows(memory: self.allocatedBytes + size - old.count)
     }
     return !self.allocations.isDenied || (size >= 256 && !isLarge)
   }

@@ -51,8 +51,8 @@ extension Connection {
     return try self.temporaryObjectError()
   }
 
-  func temporaryObjectError() throws(StorageError) -> SQLiteError? {
-    guard sqlite3_txn_state(self.handle, "temp") == SQLITE_TXN_WRITE,
+  func temporaryObjectError(hasCommitted: Bool = false) throws(StorageError) -> SQLiteError? {
+    guard hasCommitted || sqlite3_txn_state(self.handle, "temp") == SQLITE_TXN_WRITE,
       try !self.runInternal("SELECT 1 FROM sqlite_temp_master").isEmpty
     else { return nil }
     return SQLiteError(.rejected, "temporary objects must be dropped before the command ends")

@@ -44,9 +44,13 @@ enum Sandbox {
       throw StorageError(.io, "cannot open \(path): \(String(cString: sqlite3_errstr(code)))")
     }
     for name in Self.modules { sqlite3_create_module(handle, name, nil, nil) }
+    // The defaults depend on how SQLite was built. These pragmas do not read the file.
+    sqlite3_exec(handle, "PRAGMA automatic_index = 1; PRAGMA recursive_triggers = 0", nil, nil, nil)
     for (option, value) in [
       (SQLITE_DBCONFIG_DEFENSIVE, 1), (SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1),
       (SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0), (SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0),
+      (SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 0), (SQLITE_DBCONFIG_LEGACY_FILE_FORMAT, 0),
+      (SQLITE_DBCONFIG_ENABLE_TRIGGER, 1), (SQLITE_DBCONFIG_ENABLE_VIEW, 1),
     ] as [(Int32, Int32)] {
       _ = raft_sqlite_configure(handle, option, value)
     }

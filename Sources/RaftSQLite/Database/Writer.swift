@@ -72,8 +72,7 @@ final class Writer {
       """
       PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA journal_mode = WAL;
       PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = \(SQL(text: "\(Self.logBytesKept)"));
-      PRAGMA cache_size = -16384; PRAGMA secure_delete = 0; PRAGMA recursive_triggers = 0;
-      PRAGMA temp_store = FILE
+      PRAGMA cache_size = -16384; PRAGMA secure_delete = 0; PRAGMA temp_store = FILE
       """)
     let isEmpty = try self.connection.runInternal("SELECT 1 FROM sqlite_master LIMIT 1").isEmpty
     self.log = try WriteAheadLog(self.connection, layer)

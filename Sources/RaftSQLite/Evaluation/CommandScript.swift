@@ -36,6 +36,9 @@ struct CommandScript {
   /// The settings that no statement has followed yet.
   private var unusedSettings: [String] = []
 
+  /// Whether plain SQLite would be within a transaction.
+  var isInTransaction: Bool { self.hasBegun || !self.savepoints.isEmpty }
+
   /// The statements that store settings.
   static func text(storing settings: [String: UInt64]) -> String {
     """
@@ -53,12 +56,12 @@ struct CommandScript {
       self.unusedSettings.append(name)
       if Self.storedSettings.contains(name) { self.changesStoredSettings = true }
     case .begin:
-      guard !self.hasBegun, self.savepoints.isEmpty else {
+      guard !self.isInTransaction else {
         throw SQLiteError(.invalid, "cannot start a transaction within a transaction")
       }
       self.hasBegun = true
     case .commit:
-      guard self.hasBegun || !self.savepoints.isEmpty else { throw Self.split("COMMIT", "BEGIN") }
+      guard self.isInTransaction else { throw Self.split("COMMIT", "BEGIN") }
       (self.hasBegun, self.savepoints, self.unusedSettings) = (false, [], [])
     case .savepoint(let name):
       self.savepoints.append((name, false))

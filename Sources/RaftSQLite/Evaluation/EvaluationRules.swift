@@ -1,6 +1,7 @@
 #if SQLite
 import CSQLite
 import Raft
+import Synchronization
 
 /// The rules of a command that only the leader runs: its limits, and what cannot be replicated as pages.
 final class EvaluationRules: WritingRules, LocalLimits {
@@ -14,8 +15,12 @@ final class EvaluationRules: WritingRules, LocalLimits {
   private(set) var hasAnalyzed = false
   /// Whether a statement may have given or referred to a name that the authorizer does not see.
   private(set) var needsNameCheck = false
-  /// Whether the command has a `VACUUM`, which cannot run within its transaction.
+  /// Whether a `VACUUM` is due, before the command's next statement or after its commit.
   private(set) var wantsVacuum = false
+  private let isVacuuming = Atomic(false)
+  private var hasVacuumed = false
+  /// At least as many as the running migration has open.
+  private var savepointsOfStep = 0
   /// Whether the command has turned foreign keys off.
   private(set) var ignoresForeignKeys = false
   var needsKeyCheck = false
@@ -50,7 +55,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     (self.verdict, self.hasAnalyzed, self.needsKeyCheck) = (nil, false, false)
     (self.wantsVacuum, self.ignoresForeignKeys, self.needsNameCheck) = (false, false, false)
     (self.work, self.workLimit, self.files.temporaryBytes) = (0, workLimit, 0)
-    self.loan = self.files.database.loan
+    (self.loan, self.hasVacuumed) = (self.files.database.loan, false)
     self.start = (self.files.database.size, self.now)
     (self.script, self.needsVacuum, self.formerOrphans) = (CommandScript(), false, nil)
     self.connection.resetMemory()
@@ -66,7 +71,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     }
     (self.isMigrating, self.needsKeyCheck) = (true, true)
     // The migrations end with foreign keys enforced.
-    defer { (self.isMigrating, self.ignoresForeignKeys) = (false, false) }
+    defer { (self.isMigrating, self.ignoresForeignKeys, self.savepointsOfStep) = (false, false, 0) }
     try step()
     guard self.script.hasChangedConnection else { return }
     // A step must do the same whether or not the one before it runs in the same command.
@@ -85,7 +90,9 @@ final class EvaluationRules: WritingRules, LocalLimits {
     if let former = self.formerOrphans {
       try Orphans(in: self.connection, under: self).check(against: former)
     }
-    if let error = try self.connection.temporaryObjectError() { throw error }
+    if let error = try self.connection.temporaryObjectError(hasCommitted: self.hasVacuumed) {
+      throw error
+    }
     if self.script.changesStoredSettings { try self.connection.storeSettings() }
   }
 
@@ -156,7 +163,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
       return SQLITE_DENY
     }
     traits.control = .setting(name, value: value)
-    // SQLite ignores it within a transaction, but a dump begins with it.
+    // SQLite would ignore it within the command's own transaction.
     guard name != "foreign_keys" else { return SQLITE_IGNORE }
     // The commit ends it.
     guard name != "defer_foreign_keys" else { return SQLITE_OK }
@@ -182,12 +189,15 @@ final class EvaluationRules: WritingRules, LocalLimits {
     {
       self.needsNameCheck = true
     }
+    try self.vacuumIfDue()
     var control = traits.control
     if case .setting(let name, _) = control {
       guard name != "max_page_count" || !self.wantsVacuum || self.isMigrating else {
-        throw SQLiteError(.rejected, "a VACUUM runs last: set max_page_count in the next command")
+        throw SQLiteError(.rejected, "set max_page_count in the command after the VACUUM")
       }
     } else if self.isMigrating {
+      if case .savepoint = control { self.savepointsOfStep += 1 }
+      if case .release = control { self.savepointsOfStep -= 1 }
       // A step cannot be corrected once it has run somewhere, and is part of one transaction anyway.
       control = nil
     }
@@ -204,6 +214,36 @@ final class EvaluationRules: WritingRules, LocalLimits {
     self.steps.append(0)
   }
 
+  /// Commits around the `VACUUM`, which renumbers rows; if the command fails later, its pages are dropped.
+  private func vacuumIfDue() throws {
+    guard self.wantsVacuum, self.steps.isEmpty, !self.script.isInTransaction,
+      self.savepointsOfStep <= 0, !self.connection.hasDeferredViolations
+    else { return }
+    let (start, temporaryBytes) = (self.now, self.files.temporaryBytes)
+    let rowID = sqlite3_last_insert_rowid(self.connection.handle)
+    self.isVacuuming.store(true, ordering: .sequentiallyConsistent)
+    defer {
+      // Only the first one is exempt from the command's limits.
+      if !exchange(&self.hasVacuumed, with: true) {
+        self.files.temporaryBytes = temporaryBytes
+        self.start.time += self.now - start
+      }
+      (self.wantsVacuum, self.needsVacuum) = (false, false)
+      sqlite3_set_last_insert_rowid(self.connection.handle, rowID)
+      self.isVacuuming.store(false, ordering: .sequentiallyConsistent)
+    }
+    do {
+      let defers = try self.connection.setting("defer_foreign_keys") ?? 0
+      _ = try self.connection.run("COMMIT", under: nil) { _, _ in }
+      try self.connection.vacuum(through: self.files.system)
+      try self.connection.runInternal(SQL(text: "BEGIN; PRAGMA defer_foreign_keys = \(defers)"))
+    } catch {
+      // A function could catch the error, and go on outside of a transaction.
+      self.verdict = error as? SQLiteError ?? SQLiteError(limit: "\(error)", cause: .space)
+      throw error
+    }
+  }
+
   private func objectionsToTriggers() throws -> Set<String> {
     try Sandbox.objectionsToTriggers(in: self.connection.handle, self.connection.texts)
   }
@@ -212,7 +252,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
     self.add(work: max(0, steps - self.steps.removeLast()))
     _ = self.allows(memory: self.connection.memory)
     switch traits.control {
-    case .setting("foreign_keys", let value) where !self.isMigrating:
+    case .setting("foreign_keys", let value)
+    where !self.isMigrating && !self.script.isInTransaction:
       self.ignoresForeignKeys = Connection.meaning(of: value, for: "foreign_keys") == 0
       self.connection.enforceForeignKeys(!self.ignoresForeignKeys)
     case .setting("auto_vacuum", let value):
@@ -240,7 +281,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
 
   var seconds: Int { Self.seconds(for: self.workLimit) }
   var isOverdue: Bool {
-    self.loan?.isCancelled == true || self.now - self.start.time > .seconds(self.seconds)
+    guard !self.isVacuuming.load(ordering: .sequentiallyConsistent) else { return false }
+    return self.loan?.isCancelled == true || self.now - self.start.time > .seconds(self.seconds)
   }
   private var now: ContinuousClock.Instant { self.loan?.workTime ?? .now }
 

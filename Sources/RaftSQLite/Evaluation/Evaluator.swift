@@ -36,7 +36,7 @@ final class Evaluator {
         """
         PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = TRUNCATE; PRAGMA synchronous = OFF;
         PRAGMA cache_size = -\(SQL(text: self.budget == nil ? "16384" : "4096")); PRAGMA secure_delete = 0;
-        PRAGMA recursive_triggers = 0; PRAGMA temp_store = FILE
+        PRAGMA temp_store = FILE
         """)
       // These are left from the time when the log had no responses.
       if try !connection.runInternal("SELECT 1 FROM _raft_notes LIMIT 1").isEmpty {

@@ -255,8 +255,13 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       "+-0123456789".contains($0.first ?? "a") ? "1000" : $0
     }
     for table in Set(tables).sorted() {
-      let findings =
-        (try? self.run("PRAGMA integrity_check(\(Sandbox.quoted(table)))", on: handle)) ?? []
+      guard
+        let findings = try? self.run("PRAGMA integrity_check(\(Sandbox.quoted(table)))", on: handle)
+      else {
+        let reason = String(cString: sqlite3_errmsg(handle))
+        let advice = reason.contains("function") ? "; pass that function to the machine" : ""
+        throw self.error("the check of its rows and indexes has failed: \(reason)\(advice)")
+      }
       if let finding = findings.first(where: { $0 != "ok" && !$0.contains(" value in ") }) {
         throw self.error("it is corrupt: \(finding); run REINDEX on it, or import its dump")
       }
