@@ -213,6 +213,19 @@ struct PlainComparisonTests {
         == .limit)
   }
 
+  @Test("A VACUUM that fails leaves no temporary table")
+  func failedVacuum() throws {
+    let log = try ChangeLog()
+    try log.importDump(
+      """
+      CREATE TABLE t (x COLLATE NOCASE); PRAGMA writable_schema = ON;
+      UPDATE sqlite_master SET sql = replace(sql, 'NOCASE', 'missing');
+      """)
+    let error = try log.error("CREATE TEMP TABLE kept (x); VACUUM; SELECT 1")
+    #expect(error?.message.contains("collation") == true)
+    #expect(try log.error("SELECT * FROM kept") != nil)
+  }
+
   @Test("A long JSON array is not taken for a list of matches")
   func longArray() throws {
     let log = try ChangeLog()

@@ -18,7 +18,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
   /// Whether a `VACUUM` is due, before the command's next statement or after its commit.
   private(set) var wantsVacuum = false
   private let isVacuuming = Atomic(false)
-  private var hasVacuumed = false
+  /// Whether one has run, and so has committed what came before it.
+  private(set) var hasVacuumed = false
   /// At least as many as the running migration has open.
   private var savepointsOfStep = 0
   /// Whether the command has turned foreign keys off.
@@ -84,6 +85,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
   /// Ends a command before its commit; throws if it must not take effect.
   func finish(isText: Bool) throws {
     try self.script.finish(isText: isText) { try self.connection.setting($0) }
+    if self.needsVacuum, self.hasVacuumed { self.wantsVacuum = true }
     guard !self.needsVacuum || self.wantsVacuum else {
       throw SQLiteError(.rejected, "PRAGMA auto_vacuum needs a VACUUM in the same command")
     }

@@ -127,8 +127,9 @@ final class Evaluator {
     }
     if rules.ignoresForeignKeys { connection.enforceForeignKeys(true) }
     if rules.script.hasChangedConnection { self.open = nil }
-    // Its schema may have been loaded under the limits that the watchdog has lowered.
-    if rules.isOverdue, case .failure = result { self.open = nil }
+    // Its schema may have been loaded under the limits that the watchdog has lowered, and a `VACUUM` may
+    // have committed temporary objects.
+    if rules.isOverdue || rules.hasVacuumed, case .failure = result { self.open = nil }
     self.hasAnalyzed = self.hasAnalyzed || rules.hasAnalyzed || rules.script.changesStoredSettings
     guard case .success = result, rules.wantsVacuum else { return result }
     return try self.attempt(on: connection) { try connection.vacuum(through: self.files.system) }
