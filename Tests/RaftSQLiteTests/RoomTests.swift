@@ -91,12 +91,17 @@ struct RoomTests {
       for number in 1...3 { try await cluster.start(number) }
       try await cluster[1].write(Insert(size: 1))
       try await cluster.advance(by: .seconds(3))
-      for _ in 0..<40 { try await cluster[1].write(Insert(size: 20_000)) }
+      for count in 2...41 {
+        try await cluster[1].write(Insert(size: 20_000))
+        // Without queries, the pages of a quick burst stay in memory, and need no checkpoint.
+        for number in 1...3 {
+          let rows = try await cluster[number].query("SELECT count(*) FROM notes", as: Int.self)
+          #expect(rows == [count])
+        }
+      }
       for number in 1...3 {
-        let count = try await cluster[number].query("SELECT count(*) FROM notes", as: Int.self)
         let path = try "\(cluster.directory)/\(number)/state.sqlite"
-        let size = try SystemFileSystem().status(of: path)?.size
-        #expect(count == [41] && size ?? 0 > 500_000)
+        #expect(try SystemFileSystem().status(of: path)?.size ?? 0 > 500_000)
       }
     }
   }
