@@ -3,6 +3,60 @@ import Glibc
 import RaftHTTP
 import RaftService
 
+#if SQLITE
+import RaftSQLite
+
+/// The released build migrates by an operation; today's declares its migrations, and has one more.
+enum Reminders: SQLiteApplication {
+  typealias Event = String
+  typealias Effect = String
+
+  static let firstStep = "CREATE TABLE fired (name TEXT)"
+  #if TODAY
+  // The released build writes `Migrate` at each start.
+  static let operations: Operations<Reminders> = [
+    "add": Add.self, "fire": InternalOperation<Fire>.self, "list": List.self,
+    "migrate": InternalOperation<Migrate>.self,
+  ]
+  static let migrations: SQLiteMigrations = [firstStep, "ALTER TABLE fired ADD note TEXT"]
+  static let condition: SQL = "note IS NULL"
+  #else
+  static let operations: Operations<Reminders> = [
+    "add": Add.self, "fire": Fire.self, "list": List.self, "migrate": Migrate.self,
+  ]
+  static let condition: SQL = "true"
+  #endif
+}
+
+typealias Machine = Reminders.Machine
+
+struct Migrate: SQLiteOperation {
+  var steps = [Reminders.firstStep]
+
+  func apply(to database: SQLiteDatabase, in step: Step<Reminders>) throws {
+    try database.migrate(self.steps)
+  }
+}
+
+extension Add: SQLiteOperation {
+  func apply(to database: SQLiteDatabase, in step: Step<Reminders>) { self.schedule(in: step) }
+}
+
+extension Fire: SQLiteOperation {
+  func apply(to database: SQLiteDatabase, in step: Step<Reminders>) throws {
+    _ = try List().run(on: database)
+    try database.execute("INSERT INTO fired (name) VALUES (\(self.fire(in: step)))")
+  }
+}
+
+struct List: SQLiteQuery {
+  typealias State = Reminders
+
+  func run(on database: SQLiteDatabase) throws -> [String] {
+    try database.query("SELECT name FROM fired WHERE \(Reminders.condition) ORDER BY rowid")
+  }
+}
+#else
 struct Reminders: ReplicatedState {
   typealias Event = String
   typealias Effect = String
@@ -13,29 +67,43 @@ struct Reminders: ReplicatedState {
   var fired: [String] = []
 }
 
-struct Add: ReplicatedOperation {
+typealias Machine = Reminders
+
+extension Add: ReplicatedOperation {
+  func apply(to reminders: inout Reminders, in step: Step<Reminders>) { self.schedule(in: step) }
+}
+
+extension Fire: ReplicatedOperation {
+  func apply(to reminders: inout Reminders, in step: Step<Reminders>) {
+    reminders.fired.append(self.fire(in: step))
+  }
+}
+
+struct List: ReplicatedQuery {
+  func run(on reminders: Reminders) -> [String] { reminders.fired }
+}
+#endif
+
+struct Add {
   var name: String
 
-  func apply(to reminders: inout Reminders, in step: Step<Reminders>) {
+  func schedule(in step: Step<Reminders>) {
     // With few different times, no backlog after a failover ends the rollback.
     let due = Timestamp(secondsSince1970: (step.now.secondsSince1970 + 2).rounded(.up))
     step.schedule(Fire(name: self.name, due: due), at: due)
   }
 }
 
-struct Fire: ReplicatedOperation {
+struct Fire {
   var name: String
   var due: Timestamp
 
-  func apply(to reminders: inout Reminders, in step: Step<Reminders>) {
-    reminders.fired.append(step.now < self.due ? "\(self.name) is early" : self.name)
+  /// Returns the line for the state.
+  func fire(in step: Step<Reminders>) -> String {
     step.publish(self.name)
     step.perform(self.name)
+    return step.now < self.due ? "\(self.name) is early" : self.name
   }
-}
-
-struct List: ReplicatedQuery {
-  func run(on reminders: Reminders) -> [String] { reminders.fired }
 }
 
 @main struct Program {
@@ -46,7 +114,7 @@ struct List: ReplicatedQuery {
     guard words[3] != "serve" else {
       return try await Self.serve(name, at: words[5], api: words[6], in: work, peers: peers)
     }
-    let client = try RaftClient<Reminders>(peers)
+    let client = try RaftClient<Machine>(peers)
     switch words[3] {
     case "write":
       for number in 1... {
@@ -68,9 +136,13 @@ struct List: ReplicatedQuery {
   static func serve(_ id: String, at address: String, api: String, in work: String, peers: [String])
     async throws
   {
-    let server = try await RaftServer(
-      Reminders(), at: address, in: "\(work)/data-\(id)", peers: peers
-    ) {
+    let directory = "\(work)/data-\(id)"
+    #if SQLITE
+    let machine = Machine(in: directory)
+    #else
+    let machine = Machine()
+    #endif
+    let server = try await RaftServer(machine, at: address, in: directory, peers: peers) {
       $0.allowsClients = true
       ($0.configuration.snapshotAfter, $0.configuration.entriesKept) = (40, 5)
       $0.configuration.entriesKeptForPeers = 5
@@ -79,12 +151,15 @@ struct List: ReplicatedQuery {
       do {
         try await server.waitUntilReady(within: .seconds(1))
         if request.path == "/lead" { try await server.transferLeadership(to: server.node.id) }
-        return .text(try await server.read { $0.fired.map { "\($0)\n" }.joined() })
+        return .text(try await server.read(List()).map { "\($0)\n" }.joined())
       } catch {
         return .text("\(error)\n", .serviceUnavailable)
       }
     }
     try await server.runUntilTerminated {
+      #if SQLITE && !TODAY
+      try await server.write(Migrate(), within: .seconds(60))
+      #endif
       try await server.performEffects { name, id in
         // Some effects are under way whenever a leader stops.
         try await Task.sleep(for: .milliseconds(100))

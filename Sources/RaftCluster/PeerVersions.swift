@@ -23,6 +23,8 @@ package final class PeerVersions: Sendable {
 
     /// Each ``LeaseExtension``.
     static let leaseExtensions = Feature.confirmations
+    /// The command of a ``Migrator``, which only the leader reads.
+    static let migrations = Feature.confirmationParts
 
     static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
   }

@@ -13,9 +13,11 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   package let administration: Administration<Machine>
   /// `nil` for the replica of a group, whose members the host decides on.
   package let formation: Formation<Machine>?
+  /// `nil` unless the application declares migrations.
+  package let migrator: Migrator<Machine>?
 
   /// Set when the shutdown begins.
-  package let stopping = Promise<Void>()
+  package let stopping: Promise<Void>
   /// Set when the application's work is over, and locks must be released.
   package let releasing = Promise<Void>()
   /// Set when the node takes no more requests.
@@ -32,6 +34,11 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     self.administration = Administration(
       forwarding.node, caller: forwarding.caller, peers: formation?.identity.peers ?? [])
     self.application = ApplicationRunner(forwarding: forwarding)
+    self.stopping = Promise()
+    self.migrator =
+      forwarding.changeStore?.status.hasMigrations == true
+      ? Migrator(forwarding, self.administration, until: self.stopping) : nil
+    self.migrator?.start()
     self.application.start(on: executor)
     self.node.observeProblems {
       [outbox = forwarding.outbox, weak application = forwarding.application] in
@@ -75,7 +82,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     let problems = self.node.problems.filter { $0.kind != .failed }
     guard error.kind == .unavailable || error.kind == .outcomeUnknown,
       let cause = problems.withholding(.requests)?.description ?? self.formation?.waitReason
-        ?? problems.first?.description
+        ?? problems.first?.description ?? self.migrator?.schema.obstacle
     else { return error }
     return ClusterError(error.kind, cause)
   }
@@ -86,6 +93,16 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
       return "the server is shutting down"
     }
     return await self.node.notReadyReason(self.formation, needsLeader: needsLeader)
+  }
+
+  /// Runs the migrations again, after the SQL of a correction; an application may run them itself instead.
+  package func migrate(after correction: String?, within limit: Duration) async throws(ClusterError)
+  {
+    guard
+      let migrator = self.migrator
+        ?? Migrator(self.forwarding, self.administration, until: self.stopping)
+    else { throw ClusterError(.unsupported, "\(Machine.self) keeps no state in SQLite") }
+    try await migrator.migrate(after: correction, within: limit)
   }
 
   /// Runs a body that takes a lock, in such a way that a shutdown cancels it and waits for it.

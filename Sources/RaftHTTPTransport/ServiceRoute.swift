@@ -9,7 +9,9 @@ package enum ServiceRoute {
 
   /// The longest body of an operator's request; SQL and the pieces of a restore have up to 256 KiB.
   static func operatorBytesMax(of request: HTTPRequest) -> Int {
-    let paths = ["host-backup", "query"].map { Self.prefix + ServiceRequest.operatorPrefix + $0 }
+    let paths = ["host-backup", "query", "migrate"].map {
+      Self.prefix + ServiceRequest.operatorPrefix + $0
+    }
     return paths.contains { $0 == request.path } ? 257 << 10 : 1024
   }
 

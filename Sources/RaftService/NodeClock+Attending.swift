@@ -1,9 +1,9 @@
-import Raft
+package import Raft
 import RaftConcurrency
 
 extension NodeClock {
   /// Runs a call that may need time, so that a test's clock moves while the test waits for it.
-  func attending<Value: Sendable, Failure: Error>(
+  package func attending<Value: Sendable, Failure: Error>(
     _ call: @Sendable () async throws(Failure) -> Value
   ) async throws(Failure) -> Value {
     guard let clock = self.executing else { return try await call() }

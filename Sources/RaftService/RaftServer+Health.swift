@@ -29,12 +29,16 @@ extension RaftServer {
   ///
   /// It is a member with contact to a leader, has its vote unless it is a learner for good, and is not
   /// shutting down. It has applied all that was committed when the leader first reached it, and is
-  /// at most five seconds behind.
+  /// at most five seconds behind. A database that is in use has this build's migrations.
   public var readiness: ProbeResult {
     get async {
       if let host { return await host.readiness }
-      return ProbeResult(failure: await self.replica.notReadyReason())
+      return ProbeResult(failure: await self.notReadyReason())
     }
+  }
+
+  private func notReadyReason() async -> String? {
+    await self.replica.notReadyReason() ?? self.replica.migrator?.schema.obstacle
   }
 
   /// Waits until ``readiness`` passes.
@@ -42,7 +46,7 @@ extension RaftServer {
   /// - Throws: `ClusterError` with the reason why the server is not ready.
   public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
     let deadline = self.node.clock.deadline(in: limit)
-    while let reason = await self.replica.notReadyReason() {
+    while let reason = await self.notReadyReason() {
       guard self.replica.stopping.current == nil, await deadline.pause(for: .milliseconds(10))
       else { throw ClusterError(.unavailable, reason) }
     }

@@ -6,6 +6,8 @@ struct Survey: Hashable, Sendable, Codable {
   struct Response: Hashable, Sendable, Codable {
     /// Only if the request names neither groups nor servers.
     var isReady: Bool?
+    /// With it, why replicas are not migrated or prepared, by their groups; they are ready otherwise.
+    var unprepared: [UInt64: String]?
     /// The servers that a host has contact with; without groups, the `available` ones that respond.
     var present: [NodeID] = []
     /// The named groups that the server leads with quorum contact.
@@ -24,6 +26,8 @@ struct Survey: Hashable, Sendable, Codable {
   let groups: [UInt64]
   let available: [NodeID]?
   var stopping: NodeID?
+  /// Release 0.5.0 does not read ``Response/unprepared``, and is told that such a server is not ready.
+  var readsUnprepared: Bool? = true
 
   /// Adds what a replica knows if it leads.
   func describe<Machine>(
@@ -49,7 +53,8 @@ extension RaftServer {
   /// Passes if the cluster keeps a majority of ready voters without this member; call it on any
   /// server.
   ///
-  /// The members are asked now, also whether they reach each other. The result holds only until
+  /// The members are asked now, also whether they reach each other. A replica that is not migrated or
+  /// prepared does not count, unless this member's is not either. The result holds only until
   /// another server fails or is stopped, so let one process at a time stop servers.
   ///
   /// - Throws: `ClusterError`, of the kind `notFound` if there is no such member, and `unavailable`
@@ -71,12 +76,24 @@ extension RaftServer {
     let ready = states.filter { $0.key != id && $0.value?.isReady != false }.keys.sorted()
     let linked = await self.fullyConnectedMembers(
       members.filter { ready.contains($0.id) }, within: time)
-    let groups = [(0, "the cluster")] + (await self.host?.groups(on: id) ?? [])
+    let groups = [(0, "the cluster", self.node.voterIDs)] + (await self.host?.groups(on: id) ?? [])
+    let unprepared = states.compactMapValues { $0?.unprepared }
+    // A server that does not serve the group either may stop, so that it can get another build.
+    for (number, name, servers) in groups where states[id] != nil && unprepared[id]?[number] == nil
+    {
+      let prepared = linked.filter { unprepared[$0]?[number] == nil }
+      guard let other = servers.first(where: { unprepared[$0]?[number] != nil }),
+        !Redundancy(of: servers, where: prepared.contains).works()
+      else { continue }
+      return ProbeResult(
+        failure: "without server \(id), \(name) has no majority of prepared replicas; on server "
+          + "\(other), \(unprepared[other]?[number] ?? "")")
+    }
     let responses = await self.survey(
       members.filter { states[$0.id] != nil }, of: groups.map(\.0), available: linked, within: time)
     let led = Set(responses.values.flatMap { $0?.led ?? [] })
     let atRisk = Set(responses.values.flatMap { $0?.atRisk ?? [] })
-    if let (_, name) = groups.first(where: { atRisk.contains($0.0) }) {
+    if let (_, name, _) = groups.first(where: { atRisk.contains($0.0) }) {
       let unready = members.map(\.id).filter { $0 != id && !ready.contains($0) }
       let apart = ready.filter { !linked.contains($0) }
       let disk = self.disk
@@ -88,7 +105,7 @@ extension RaftServer {
       return ProbeResult(
         failure: "without server \(id), \(name) has no majority of current voters\(cause)")
     }
-    guard let (_, name) = groups.first(where: { !led.contains($0.0) }) else {
+    guard let (_, name, _) = groups.first(where: { !led.contains($0.0) }) else {
       return ProbeResult(failure: nil)
     }
     guard !responses.values.contains(nil) else {
@@ -162,7 +179,17 @@ extension RaftServer {
     }
     if survey.groups.isEmpty {
       guard let available = survey.available else {
-        return await .init(isReady: self.readiness.passes)
+        let own = self.replica.migrator?.schema.obstacle.map { [UInt64(0): $0] }
+        let unprepared = (self.host?.unpreparedReplicas ?? own ?? [:]).mapValues {
+          String($0.prefix(200))
+        }
+        let isReady =
+          if let host { await host.readiness.passes } else {
+            await self.replica.notReadyReason() == nil
+          }
+        return .init(
+          isReady: isReady && (survey.readsUnprepared == true || unprepared.isEmpty),
+          unprepared: unprepared)
       }
       let members = self.node.metrics.effectiveMembership.membership?.members ?? []
       let responses = await self.survey(

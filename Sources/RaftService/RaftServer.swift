@@ -206,6 +206,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   @inline(__always) var options: ServerOptions { self.shared.options }
   var transport: any ServerTransport { self.shared.transport }
   package var forwarding: Forwarding<Machine> { self.replica.forwarding }
+  package var migrator: Migrator<Machine>? { self.replica.migrator }
   var formation: Formation<Machine>? { self.replica.formation }
 
   /// The directory of a server that has opened it itself, and can be rebuilt from its peers.

@@ -19,10 +19,12 @@ protocol GroupHost: BackedUpHost {
   var storageFault: StorageTrouble? { get }
   var disk: DiskLedger { get }
   var problems: [ServerHealth.Problem] { get async }
+  /// Why replicas here are not migrated or prepared, by their groups.
+  var unpreparedReplicas: [UInt64: String] { get }
 
   func name(of group: UInt64) -> String?
-  /// The numbers of the groups with a replica on a server, and their names for messages.
-  func groups(on server: NodeID) async -> [(UInt64, String)]
+  /// The numbers of the groups with a replica on a server, their names for messages, and who serves them.
+  func groups(on server: NodeID) async -> [(UInt64, String, [NodeID])]
   func describeGroups(of survey: Survey, in response: inout Survey.Response)
   func obstacle(toRemoving id: NodeID) async -> String?
   func registerOperatorCalls(in table: inout ServiceTable)

@@ -311,6 +311,8 @@ struct ApplicationTests {
     } body: { servers, raftctl in
       try await Self.operate(servers, with: Tables.Remind.self, by: raftctl)
       try await Self.query(by: raftctl)
+      try await raftctl.expect(
+        .failed, "no migrations are declared", from: "migrate", "--after", "DELETE FROM notes")
       try await servers[0].write(Tables.Stumble(), within: Self.limit)
       try await LoopbackSite.until { try await raftctl.json("timers")["failing"] == 1 }
       let failing = try await raftctl.json("timers")["timers"]?[0]
@@ -323,6 +325,22 @@ struct ApplicationTests {
       await servers.first { $0.member.address != raftctl.address }?.shutdown()
       #expect(try await raftctl("query", "SELECT 1", "--timeout", "1").code == .failed)
       #expect(try await raftctl.json("query", "SELECT 1", "--local")["rows"] == [[1]])
+    }
+  }
+
+  @Test("A migration that fails is run after the SQL that lets it succeed")
+  func migration() async throws {
+    try await Self.withServers(1) {
+      let machine = Tables.Machine(in: $0)
+      machine.store.declare(["CREATE INDEX names ON notes (name)"])
+      return machine
+    } body: { _, raftctl in
+      try await raftctl.expect(.failed, "migration 1: no such table", from: "migrate")
+      let long = "CREATE TABLE notes (name) /* \(String(repeating: "x", count: 100_000)) */"
+      #expect(try await raftctl.json("migrate", "--after", long) == ["done": true])
+      #expect(try await raftctl("migrate").output == "done\n")
+      try await raftctl.expect(
+        .failed, "no pending", from: "migrate", "--after", "DROP TABLE notes")
     }
   }
 

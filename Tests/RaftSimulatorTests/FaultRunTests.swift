@@ -56,6 +56,15 @@ struct FaultRunTests {
     }
   }
 
+  @Test(
+    "New builds migrate under faults, and one that fails for a journal halts its upgrade",
+    arguments: [true, false].sampled(oneIn: 2))
+  func migrations(hosts: Bool) async {
+    let report = await Self.run(
+      [.rollingRestart, .powerCutOfAll], with: [.sqlite, .timers] + (hosts ? [.hosts] : []))
+    #expect(report.contains("corrects the rows"))
+  }
+
   @Test("Hosts restore a lost block of each shared log, and outlast the loss of any file")
   func diskFaults() async { await Self.run([.badBlocks, .badFile], with: [.hosts, .timers]) }
 

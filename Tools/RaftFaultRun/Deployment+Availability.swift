@@ -59,7 +59,7 @@ extension Deployment {
   }
 
   /// Sets a timer by a client, and waits for its event, its firing and its effect.
-  private func call(_ load: Load, _ access: Load.Access) async throws {
+  func call(_ load: Load, _ access: Load.Access) async throws {
     var entry = load.plainEntry()
     (entry.kind, entry.delay) = (.set, 300)
     let start = try await access.client.eventPosition()

@@ -92,7 +92,11 @@ final class Deployment<Server: DeployedServer> {
       for task in self.requests + self.subscribers + self.commands + [time] { task.cancel() }
       self.cluster.hangDisk(of: nil)
       for number in self.machines.all { self.machines.resume(number) }
+      for case let root? in self.machines.builds.keys.map({ try? self.machines.root(of: $0) }) {
+        Build.install(nil, in: root)
+      }
     }
+    self.machines.build.onFault = self.loads[0].fail
     if self.plan.uses(.changedBuilds) {
       self.cluster.allowMistakes { $0.contains("than at the leader, whose record is used") }
     }

@@ -76,6 +76,12 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     )
   }
 
+  /// Moves the run to SQLite, and replaces its last step by the deployment of a migration.
+  package mutating func endWithMigration() {
+    if !self.usesSQLite { self.features.append(.sqlite) }
+    self.steps = self.steps.dropLast() + [.rollingRestart]
+  }
+
   package var usesSQLite: Bool { self.uses(.sqlite) }
 
   var witness: Int? { self.uses(.witness) ? self.serverCount : nil }

@@ -24,6 +24,11 @@ enum FaultStep: CaseIterable {
     }
   }
 
+  /// Whether it starts a server, which may then have a newer build.
+  var mayBringBuild: Bool {
+    [.powerCut, .powerCutInWrite, .powerCutOfAll, .addServer, .newDisk, .oldDisk].contains(self)
+  }
+
   /// Whether its server loses data.
   var losesData: Bool {
     [.newDisk, .oldDisk, .oldDiskAlone, .oldDiskInElection, .removedFile, .badFile].contains(self)
@@ -42,6 +47,11 @@ extension Deployment {
       number = witness
     }
     self.report("\(step) at server \(number)")
+    // Other faults then meet servers with different builds, and migrations that are under way.
+    if self.plan.usesSQLite, step.mayBringBuild, random.happens(oneIn: 2) {
+      machines.build.number += 1
+      self.report("servers now start with build \(machines.build.number)")
+    }
     switch step {
     case .powerCut:
       try await machines.cutPower(of: number)
@@ -94,7 +104,9 @@ extension Deployment {
     case .badFile: try await self.corruptFile(of: number, &random)
     case .badBlocks: try await self.corruptAllServers(&random)
     case .removeServer: try await self.removeServer(number)
-    case .rollingRestart, .upgrade: try await self.restartAll(upgrading: step == .upgrade)
+    case .rollingRestart, .upgrade:
+      if self.plan.usesSQLite { try await self.deployMigration(&random) }
+      try await self.restartAll(upgrading: step == .upgrade)
     }
   }
 

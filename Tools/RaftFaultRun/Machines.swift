@@ -50,6 +50,9 @@ final class Machines<Server: DeployedServer> {
   /// The servers whose databases have lacked space since the faults last ended.
   private var withoutSpace: Set<Int> = []
   var backupToRestore: String?
+  /// What each server runs from its next start on, and the numbers of the builds that they run now.
+  var build = Build()
+  private(set) var builds: [Int: Int] = [:]
   let plan: FaultRun
   private let logger: NodeLogger
   private let configure: @Sendable (inout Configuration) -> Void
@@ -134,6 +137,8 @@ final class Machines<Server: DeployedServer> {
     let peers = (peers ?? (self.listsCurrentPeers ? current : nil))?.map(self.cluster.address)
     let marker = try Self.markerPaths(of: number, in: self.cluster)[0]
     try SystemFileSystem().createDirectory(FilePath.parent(of: marker))
+    Build.install(self.build, in: try self.root(of: number))
+    self.builds[number] = self.build.number
     try await self.cluster.start(number, as: NodeID(UInt64(node)), store: self.store) {
       [plan, logger, network, configure, backup = backup ?? self.backupToRestore] options in
       (options.clock, options.logger, options.restore) = (clock, logger, backup)

@@ -16,7 +16,7 @@ package protocol ChangeStore: AnyObject, Sendable {
   /// For any thread.
   var status: ChangeStatus { get }
 
-  /// Calls the function whenever ``ChangeStatus/obstacle`` may have changed.
+  /// Adds a function that is called when the status has another obstacle, schema or count of replacements.
   func observeStatus(_ observer: @escaping @Sendable () -> Void)
 
   /// Whether all replicas have a common base, so that changes take the place of commands.
@@ -54,6 +54,15 @@ package protocol ChangeStore: AnyObject, Sendable {
   ///
   /// The state changes only with the last part. The earlier ones are kept until then, also in snapshots.
   func apply(_ part: PayloadReader, in context: ApplyContext) throws
+
+  /// The machine's command that runs this SQL, and then this build's migrations; for any thread.
+  func migrationCommand(after correction: String?) -> (any Sendable)?
+
+  /// Looks again whether the state has this build's migrations.
+  func checkMigrations()
+
+  /// Changes ``ChangeStatus/schema``, unless that is current or would become less telling; for any thread.
+  func note(_ schema: ChangeStatus.Schema)
 }
 
 /// Runs work after a pause, with access to the machine.
@@ -62,6 +71,9 @@ package typealias WorkScheduler = @Sendable (Duration, @escaping @Sendable () ->
 extension ChangeStore {
   package var lastFailure: CommandFailure? { nil }
   package func limitChange(to room: DiskRoom) {}
+  package func migrationCommand(after correction: String?) -> (any Sendable)? { nil }
+  package func checkMigrations() {}
+  package func note(_ schema: ChangeStatus.Schema) {}
 }
 
 /// A failure that a command has not asked for.
@@ -74,6 +86,8 @@ package struct CommandFailure: Sendable {
     case space
     /// This server has run out of time or memory, which may not happen again.
     case resources
+    /// The command has not run, since a migration of this build fails.
+    case migration
   }
 
   package let cause: Cause
@@ -84,6 +98,24 @@ package struct CommandFailure: Sendable {
 
 /// What other threads know of a ``ChangeStore``.
 package struct ChangeStatus: Sendable {
+  /// How the applied state stands to the migrations of this build.
+  package enum Schema: Equatable, Sendable {
+    case current
+    /// It is empty, and stays so until its first use, so that an import finds it empty.
+    case unused
+    case outdated
+    case failed(String)
+
+    /// Why the state cannot be used, although it is wanted.
+    package var obstacle: String? {
+      switch self {
+      case .current, .unused: nil
+      case .outdated: "the database has not been migrated yet"
+      case .failed(let reason): "the database cannot be migrated: \(reason)"
+      }
+    }
+  }
+
   /// Whether a command that is appended to the log now can expect to be applied.
   package var takesCommands = false
   /// Whether no command has changed the state, which has no base yet.
@@ -92,6 +124,11 @@ package struct ChangeStatus: Sendable {
   package var obstacle: String?
   /// The machine version that must be in force for a copy of the base, and then suffices for it.
   package var baseVersion: Int?
+  /// Whether this build declares migrations; only the leader then runs commands, since builds differ in them.
+  package var hasMigrations = false
+  package var schema = Schema.current
+  /// How often an import or a snapshot has replaced the state.
+  package var replacementCount = 0
 
   package init() {}
 }

@@ -31,6 +31,7 @@ package struct ReplicaProblem: Error, Hashable, Sendable, Codable, CustomStringC
     case diverged
     case paused
     case unfitMachine = "unfit_machine"
+    case migrationFailed = "migration_failed"
     case copy
     case leftBehind = "left_behind"
     case removed
@@ -53,7 +54,7 @@ package struct ReplicaProblem: Error, Hashable, Sendable, Codable, CustomStringC
       case .unfitMachine, .diskStalled: [.readiness, .leading]
       case .leftBehind, .removed: [.readiness, .subscribers]
       case .copy, .rolledBack: .readiness
-      case .diskFull: .leading
+      case .diskFull, .migrationFailed: .leading
       case .corrupt: []
       }
     }

@@ -13,13 +13,41 @@ public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryL
   ///
   /// - Precondition: No name occurs twice.
   public init(dictionaryLiteral elements: (String, any RaftOperation<Application>.Type)...) {
-    var entries: [ListedOperation] = []
-    for (name, type) in elements { entries.append(ListedOperation(name, type)) }
+    var (entries, internals) = ([ListedOperation](), [any RaftOperation.Type]())
+    for (_, type) in elements {
+      if let listing = type as? any InternalListing.Type { internals.append(listing.operation) }
+    }
+    for (name, listed) in elements {
+      let type: any RaftOperation.Type = (listed as? any InternalListing.Type)?.operation ?? listed
+      entries.append(ListedOperation(name, type, isInternal: internals.contains { $0 == type }))
+    }
     self.byName = Dictionary(entries.map { ($0.name, $0) }) { entry, _ in
       preconditionFailure("\(Application.self).operations has the name '\(entry.name)' twice")
     }
     self.byType = Dictionary(entries.map { (ObjectIdentifier($0.type), $0) }) { first, _ in first }
   }
+}
+
+/// Lists an operation that only servers and timers apply, and that no `RaftClient` can send.
+///
+/// ```swift
+/// static let operations: Operations<Shop> = ["order": PlaceOrder.self, "expire": InternalOperation<Expire>.self]
+/// ```
+///
+/// Write and schedule the operation itself, as any other. It is stored alike, so any build can change this.
+public struct InternalOperation<Operation: RaftOperation>: RaftOperation {
+  /// The application of the operation.
+  public typealias State = Operation.State
+  /// The type only stands in a list, and has no response.
+  public typealias Response = Void
+}
+
+private protocol InternalListing {
+  static var operation: any RaftOperation.Type { get }
+}
+
+extension InternalOperation: InternalListing {
+  fileprivate static var operation: any RaftOperation.Type { Operation.self }
 }
 
 /// One type among the operations of an application.
@@ -35,11 +63,20 @@ package final class ListedOperation: Sendable {
   package let results: ResultCoder
   /// `nil` for a query; a cast to this protocol for each command would be slow.
   let writeType: (any WriteOperation.Type)?
+  private let isInternal: Bool
 
-  init(_ name: String, _ type: any RaftOperation.Type) {
+  init(_ name: String, _ type: any RaftOperation.Type, isInternal: Bool) {
+    self.isInternal = isInternal
     (self.name, self.type, self.results) = (name, type, ResultCoder(of: type))
     self.writeType = type as? any WriteOperation.Type
     self.applier = (type as? any ReplicatedOperation.Type)?.applier(self.results)
+  }
+
+  /// Throws if the operation is internal, and a client's request is being decoded, which may nest it.
+  package func checkSender() throws(ClusterError) {
+    guard self.isInternal, RequestLimits.current.get() != nil else { return }
+    throw ClusterError(
+      .invalid, "the operation '\(self.name)' is internal, so no client can send it")
   }
 }
 
@@ -66,6 +103,13 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
     self.entry = Application.operations.byType[ObjectIdentifier(Operation.self)]
   }
 
+  /// Wraps an operation of the library, which no application lists, and which this type does not decode.
+  package init<Operation: WriteOperation<Application>>(_ operation: Operation, named name: String) {
+    (self.operation, self.entry) = (
+      operation, ListedOperation(name, Operation.self, isInternal: true)
+    )
+  }
+
   /// Decodes an operation of the type that is listed under its name.
   public init(from decoder: any Decoder) throws {
     let (name, value) = try decoder.onlyElement ?? Self.element(of: decoder)
@@ -74,6 +118,7 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
     else {
       throw Self.unknown(name, in: decoder)
     }
+    try entry.checkSender()
     (self.operation, self.entry) = (try type.decode(from: value), entry)
   }
 

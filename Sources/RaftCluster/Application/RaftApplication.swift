@@ -63,6 +63,19 @@ public struct Step<Application: RaftApplication> {
     self.schedule(command: command, at: time, id: id)
   }
 
+  /// Sets a timer for this long after ``now``.
+  public func schedule<Operation: WriteOperation<Application>>(
+    _ operation: Operation, after delay: Duration, id: String? = nil
+  ) {
+    self.schedule(operation, at: self.now + delay, id: id)
+  }
+
+  /// Sets a timer with a command for this long after ``now``.
+  public func schedule(_ command: Application.Command, after delay: Duration, id: String? = nil)
+  where Application: StateMachine {
+    self.schedule(command: command, at: self.now + delay, id: id)
+  }
+
   /// Cancels the pending timer with this ID, if there is one; it then never fires.
   public func cancelTimer(_ id: String) { self.buffer?.add(.cancel(id: id)) }
 

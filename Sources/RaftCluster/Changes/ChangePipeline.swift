@@ -30,7 +30,8 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
       completion: @escaping @Sendable (Result<AppliedCommands, WriteError>) -> Void
     ) -> WriteError? {
       var job = ChangeJob(.commands(.init(commands)), version: version, as: leadership, completion)
-      job.mayCopyBase = self.store.status.baseVersion == 1
+      let status = self.store.status
+      job.mayCopyBase = status.baseVersion == 1 || status.hasMigrations
       defer { self.pipeline?.wake() }
       return self.queue.add(job)
     }

@@ -113,6 +113,26 @@ final class ChangeQueue: Sendable {
     }
   }
 
+  /// Proposes the envelopes of the first job as they are, for replicas that run commands themselves.
+  func takeCommands(as leadership: LeaderID) -> ChangeSequencer.Prepared? {
+    while let job = self.take(if: { $0.leadership == leadership }) {
+      guard case .envelopes(let envelopes) = job.work else {
+        job.complete(.failure(.noQuorum))
+        continue
+      }
+      guard envelopes.count > 0 else {
+        job.complete(.failure(.invalid("the batch is empty")))
+        continue
+      }
+      return (
+        PreparedEntries(
+          envelopes, version: job.version, as: leadership, forwarders: job.forwarders),
+        Proposal(envelopes, .commands, JobGroup([job]))
+      )
+    }
+    return nil
+  }
+
   /// Puts jobs back in front of the others.
   func putBack(_ jobs: [ChangeJob]) {
     let closed = self.state.withLock { state in

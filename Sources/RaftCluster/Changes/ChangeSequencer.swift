@@ -258,8 +258,11 @@ final class ChangeSequencer: @unchecked Sendable {
         self.lastCopyStart = context.timestamp
         self.remainder = Remainder(change: try self.store.copyBase())
       }
-      if self.remainder?.change?.admitsCommands ?? true,
-        let prepared = self.passOnCommands(as: context.logID.leader)
+      if self.store.status.hasMigrations {
+        // The commands need the base, whose last copy has not fitted.
+        if self.remainder == nil { self.queue.rejectAll(.storageFull) }
+      } else if self.remainder?.change?.admitsCommands ?? true,
+        let prepared = self.queue.takeCommands(as: context.logID.leader)
       {
         return prepared
       }
@@ -285,26 +288,6 @@ final class ChangeSequencer: @unchecked Sendable {
       if self.remainder == nil, self.inFlight.isEmpty { self.remainder = Remainder() }
     }
     return try self.nextEntry(in: context)
-  }
-
-  /// Proposes the envelopes of the first job as they are, for replicas that run commands themselves.
-  private func passOnCommands(as leadership: LeaderID) -> Prepared? {
-    while let job = self.queue.take(if: { $0.leadership == leadership }) {
-      guard case .envelopes(let envelopes) = job.work else {
-        job.complete(.failure(.noQuorum))
-        continue
-      }
-      guard envelopes.count > 0 else {
-        job.complete(.failure(.invalid("the batch is empty")))
-        continue
-      }
-      return (
-        PreparedEntries(
-          envelopes, version: job.version, as: leadership, forwarders: job.forwarders),
-        Proposal(envelopes, .commands, JobGroup([job]))
-      )
-    }
-    return nil
   }
 
   /// Runs the first jobs, unless they have to wait; `false` if all were rejected, and left no remainder.
@@ -351,7 +334,7 @@ final class ChangeSequencer: @unchecked Sendable {
     // Otherwise clients that retry would fill the log with their failures.
     guard !batch.isRejected else {
       self.evaluator.forget(batch)
-      batch.group.complete(with: .failure(.storageFull))
+      batch.group.complete(with: .failure(batch.rejection))
       return false
     }
     self.remainder = Remainder(

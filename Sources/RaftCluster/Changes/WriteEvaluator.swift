@@ -16,14 +16,14 @@ final class WriteEvaluator {
     /// These take effect after the writes, whose fences were decided without them.
     var coordination: [ChangeEntry.Write] = []
     var byteCount = 0
-    /// How many of the writes have found no room.
-    var unfitCount = 0
-    /// Whether a timer waits for room, so that the later ones wait too.
+    /// How many of the writes have found no room, or a failed migration, and the error for a batch of such.
+    var (unfitCount, rejection) = (0, WriteError.storageFull)
+    /// Whether a timer waits for such a reason, so that the later ones wait too.
     var holdsTimers = false
     /// The evaluator's version before it.
     var formerVersion = 1
 
-    /// Whether nothing has happened but rejections for a lack of room.
+    /// Whether nothing has happened but such rejections.
     var isRejected: Bool {
       (self.unfitCount > 0 || self.holdsTimers) && self.unfitCount == self.writes.count
         && self.coordination.isEmpty && self.failure == nil
@@ -160,14 +160,16 @@ final class WriteEvaluator {
         actions: buffer)
       // What a failed command has left must not count for the next one.
       defer { _ = buffer?.take() }
-      var lacksRoom = false
-      let (kind, response) = try self.run(reader, in: envelope, context, lacksRoom: &lacksRoom)
-      if lacksRoom, let due = envelope.timer, self.isFull {
+      var cause: CommandFailure.Cause?
+      let (kind, response) = try self.run(reader, in: envelope, context, failure: &cause)
+      // The writers try again, and find the successor that this leader is looking for.
+      if cause == .migration { batch.rejection = .notLeader(nil) }
+      if let due = envelope.timer, cause == .migration || cause == .space && self.isFull {
         self.unproposed.firedTimers.remove(due)
         batch.holdsTimers = true
         continue
       }
-      if lacksRoom, timer == nil { batch.unfitCount += 1 }
+      if cause == .space || cause == .migration, timer == nil { batch.unfitCount += 1 }
       let actions = kind == .ran ? self.takeActions(reader, context, of: timer, envelope) : []
       batch.writes.append(.init(envelope, kind, responseLength: response.count))
       batch.writes[batch.writes.count - 1].actionsLength = actions.count
@@ -221,7 +223,7 @@ final class WriteEvaluator {
 
   private func run(
     _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext,
-    lacksRoom: inout Bool
+    failure cause: inout CommandFailure.Cause?
   ) throws(StorageError) -> (ChangeEntry.Write.Kind, response: [UInt8]) {
     func failure(_ error: ClusterError) -> (ChangeEntry.Write.Kind, [UInt8]) {
       var writer = PayloadWriter()
@@ -258,12 +260,13 @@ final class WriteEvaluator {
     }
     let unmeant = self.store.lastFailure
     if let unmeant {
-      lacksRoom = unmeant.cause == .space
-      if unmeant.cause == .quota { self.onQuota(unmeant.message) }
+      cause = unmeant.cause
+      if cause == .quota { self.onQuota(unmeant.message) }
+      let kind: ClusterError.Kind? =
+        cause == .space ? .storageFull : cause == .migration ? .unavailable : nil
       // A timer stays pending, and a key stays free. A writer at the node itself has neither.
-      if envelope.timer != nil || unmeant.cause == .space && envelope.origin != 0 {
-        let kind: ClusterError.Kind = unmeant.cause == .space ? .storageFull : .invalid
-        return failure(ClusterError(kind, "\(unmeant.message.prefix(300))"))
+      if envelope.timer != nil || kind != nil && envelope.origin != 0 {
+        return failure(ClusterError(kind ?? .invalid, "\(unmeant.message.prefix(300))"))
       }
     }
     if let key = envelope.key {

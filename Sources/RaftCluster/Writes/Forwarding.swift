@@ -108,6 +108,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   /// Lets each further write put at least this version of the state machine into force.
   package func requireVersion(_ version: Int) { self.versionMin.max(version, ordering: .relaxed) }
 
+  /// `nil` unless the machine has changes.
+  package var changeStore: (any ChangeStore)? { self.pipeline?.store }
+
   /// Whether no write waits.
   var isIdle: Bool { self.outbox.isEmpty }
 

@@ -1,114 +1,9 @@
 #if SQLite
 import CSQLite
 import Raft
-import RaftCluster
 import RaftConcurrency
 import RaftFiles
 import Synchronization
-
-/// The changes of a ``SQLiteMachine``: the pages that its commands change on the leader.
-final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
-  private let store: SQLiteStore
-
-  init(_ store: SQLiteStore) { self.store = store }
-
-  var status: ChangeStatus { self.store.changes.status.withLock { $0 } }
-
-  func observeStatus(_ observer: @escaping @Sendable () -> Void) {
-    self.store.changes.observer.withLock { $0 = observer }
-  }
-
-  func deferWork(with schedule: @escaping WorkScheduler) {
-    self.store.changes.schedule = schedule
-  }
-
-  var takesChanges: Bool { self.store.takesChanges == true }
-
-  func limitChange(to room: DiskRoom) { self.store.changes.room = room }
-
-  func copyBase() throws(StorageError) -> any StateChange {
-    self.store.conversion == nil ? try self.store.copyBase() : self.store.beginConversion()
-  }
-
-  func run(_ command: PayloadReader, in context: ApplyContext) throws -> [UInt8] {
-    let command = try SQLiteMachine<Command>.decode(command)
-    let loan = self.store.changes.loan
-    guard loan?.isCancelled != true else { throw StorageError.discarded }
-    let result = try self.store.evaluate { (evaluator) throws(StorageError) in
-      let result = try evaluator.run(
-        context, workLimit: command.workLimit, within: self.store.changes.room,
-        isText: Command.self == SQLCommand.self, under: loan
-      ) { try command.applyWhole(to: $0, in: context) }
-      guard loan?.isCancelled != true, self.store.changes.evaluator === evaluator else {
-        throw .discarded
-      }
-      return result
-    }
-    self.store.changes.lastFailure = nil
-    if case .failure(let error) = result {
-      context.actions?.discard(because: error)
-      if !command.declares(error) {
-        self.store.changes.lastFailure = CommandFailure(error.cause, error.message)
-      }
-    }
-    if Command.self == SQLCommand.self, let results = (try? result.get()) as? [SQLResult] {
-      return DirectCoding.bytes(of: results)
-    }
-    if Command.Output.self == OperationResult.self, Command.conversionVersion == nil,
-      case .success(let output) = result,
-      let bytes = DirectCoding.bytes(of: unsafeBitCast(output, to: OperationResult.self))
-    {
-      return bytes
-    }
-    var writer = PayloadWriter()
-    writer.encode(SQLiteResponse(result))
-    if Command.conversionVersion != nil { writer.write(UInt8(1)) }
-    return (try? writer.checked()) ?? []
-  }
-
-  var lastFailure: CommandFailure? { self.store.changes.lastFailure }
-
-  func runCommands(under loan: MachineLoan?) { self.store.changes.loan = loan }
-
-  func takeChange() throws(StorageError) -> (any StateChange)? {
-    guard let evaluator = self.store.changes.evaluator else { return nil }
-    let isLong = evaluator.droppedPageCount > LongWork.droppedPagesMin
-    if isLong { self.store.longWork.begin(in: self.store.account?.budget) }
-    defer { if isLong { self.store.longWork.end() } }
-    return try self.store.evaluate { (evaluator) throws(StorageError) in try evaluator.takeChange()
-    }
-    .map { WatchedChange($0, self.store) }
-  }
-
-  func discardPending() { self.store.discardPending() }
-
-  func apply(_ part: PayloadReader, in context: ApplyContext) throws {
-    if let conversion = self.store.conversion {
-      return try self.store.apply(ChangePart(part), to: conversion, in: context)
-    }
-    try self.store.apply(ChangePart(part), bytes: part, at: context.logID)
-  }
-}
-
-/// Stops the node if the pages of a change cannot be read.
-final class WatchedChange: StateChange {
-  private let change: any StateChange
-  private let store: SQLiteStore
-
-  init(_ change: any StateChange, _ store: SQLiteStore) {
-    (self.change, self.store) = (change, store)
-  }
-
-  var cost: Int { self.change.cost }
-  var admitsCommands: Bool { self.change.admitsCommands }
-  var needsAppliedLog: Bool { self.change.needsAppliedLog }
-
-  func nextPart(bytes: Int) throws(StorageError) -> (bytes: [UInt8], isLast: Bool) {
-    try self.store.failingUnlessFull { () throws(StorageError) in
-      try self.change.nextPart(bytes: bytes)
-    }
-  }
-}
 
 /// The pages of the store's database; unlike its log, this does not keep a connection open.
 final class AppliedPages: PageSource {
@@ -130,10 +25,12 @@ final class AppliedPages: PageSource {
 }
 
 extension SQLiteStore {
-  /// What a store needs for changes; but for the first two, only whoever has the machine uses it.
+  /// What a store needs for changes; but for the first three, only whoever has the machine uses it.
   final class ChangeState {
     let status = Guarded(ChangeStatus())
-    let observer = Guarded<@Sendable () -> Void>({})
+    let observers = Guarded<[@Sendable () -> Void]>([])
+    /// `nil` if this build declares none; it is set before the node is created.
+    var migrations: SQLiteMigrations?
     var evaluator: Evaluator?
     var loan: MachineLoan?
     var lastFailure: CommandFailure?
@@ -219,7 +116,8 @@ extension SQLiteStore {
     self.changes.loan?.cancel()
     (self.changes.evaluator, self.layer.changedPages) = (nil, nil)
     // Without its former machine, a replica skips the commands before a conversion.
-    let takesCommands = self.takesChanges == false && self.conversion?.version != 1
+    let takesCommands =
+      self.takesChanges == false && self.conversion?.version != 1 && self.changes.migrations == nil
     self.changes.status.withLock { $0.takesCommands = takesCommands }
   }
 
@@ -276,7 +174,7 @@ extension SQLiteStore {
     guard isComplete else { return }
     let wasShared = self.writer?.pages != nil
     try self.guarded { try self.installNext() }
-    try self.connect()
+    try self.connect(isReplacement: wasShared || !self.changes.status.withLock { $0.isNew })
     if !wasShared { self.logger.log(.info, "SQL commands now run only on the leader", [:]) }
   }
 
@@ -363,8 +261,8 @@ extension SQLiteStore {
     }
   }
 
-  /// Lets queries see a new schema, and notes whether this version of SQLite can read it.
-  func checkSchema() throws(StorageError) {
+  /// Lets queries see a new schema, and notes whether this build and its SQLite can use it.
+  func checkSchema(isReplacement: Bool = false) throws(StorageError) {
     self.readers.noteSchemaChange()
     self.layer.checksSchema.store(true, ordering: .relaxed)
     defer { self.layer.checksSchema.store(false, ordering: .relaxed) }
@@ -373,7 +271,7 @@ extension SQLiteStore {
     // A function that SQLite does not accept is thus found at the start, and not by the first leader.
     try self.extensions.add(to: connection.handle)
     let code = sqlite3_exec(connection.handle, "SELECT 1 FROM _raft_state", nil, nil, nil)
-    var obstacle: String?
+    var (obstacle, schema) = (String?.none, ChangeStatus.Schema.current)
     if code & 0xFF == SQLITE_CORRUPT || code == SQLITE_ERROR {
       obstacle =
         "SQLite \(String(cString: sqlite3_libversion())) cannot read the schema, so this server only "
@@ -382,15 +280,14 @@ extension SQLiteStore {
       try connection.check(code)
       try connection.loadSettings()
       self.writer?.erasesDeletedRows = try connection.setting("secure_delete") != 0
+      schema = try self.schema(in: connection)
     }
-    guard self.changes.status.withLock({ exchange(&$0.obstacle, with: obstacle) }) != obstacle
-    else {
-      return
+    self.updateStatus {
+      $0.obstacle = obstacle
+      if isReplacement { $0.replacementCount += 1 }
+      // A failure stands until the next attempt.
+      if isReplacement || schema == .current || $0.schema.obstacle == nil { $0.schema = schema }
     }
-    if let obstacle {
-      self.logger.log(.error, "this server serves no queries", ["reason": obstacle])
-    }
-    self.changes.observer.withLock { $0 }()
   }
 }
 #endif

@@ -24,16 +24,14 @@ extension SQLiteQuery {
   fileprivate func result<Command>(
     at server: RaftServer<SQLiteMachine<Command>>, _ consistency: ReadConsistency, _ limit: Duration
   ) async throws -> Result<Response, Failure> {
-    try await server.query(consistency, within: limit) { database in
-      do { return .success(try self.run(on: database)) } catch let failure as Failure {
-        return .failure(failure)
-      } catch let error as SQLiteError {
-        throw error
-      } catch let error as StorageError {
-        throw error
-      } catch {
-        throw SQLiteError(.application, "\(error)")
-      }
+    try await server.query(consistency, within: limit) { try self.result(on: $0) }
+  }
+
+  func result(on database: SQLiteDatabase) throws -> Result<Response, Failure> {
+    do { return .success(try self.run(on: database)) } catch let failure as Failure {
+      return .failure(failure)
+    } catch  where !(error is SQLiteError || error is StorageError) {
+      throw SQLiteError(undeclared: error)
     }
   }
 

@@ -15,7 +15,7 @@ extension SQLiteStore: QueriedStore {
       throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
     }
     do {
-      return try await self.query(within: limit) { try $0.rows(of: sql, rowsMax, bytesMax) }
+      return try await self.inspect(within: limit) { try $0.rows(of: sql, rowsMax, bytesMax) }
     } catch let error as SQLiteError {
       throw ClusterError(error.isTimeout ? .unavailable : .invalid, "\(error)")
     } catch {

@@ -53,6 +53,8 @@ final class Connection {
   ///
   /// The pages have their checksums, so the SQL is the likely cause, on every replica.
   var isInDoubt = false
+  /// Whether the database is known to have this build's migrations.
+  var isMigrated = false
   /// The rules of the running statement; `nil` for the library's own.
   private(set) var rules: (any StatementRules)?
   /// What SQLite has allocated for the application's statements since ``resetMemory()``.

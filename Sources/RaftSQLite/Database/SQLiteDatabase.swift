@@ -30,6 +30,23 @@ public struct SQLiteDatabase {
     try self.execute(sql).decode(as: type)
   }
 
+  /// Runs a statement to its end, and decodes its first row; `nil` if there is none.
+  ///
+  /// The result is also `nil` for a lone `NULL` that is no `Row`, such as the `max` of no rows.
+  public func queryFirst<Row: Decodable>(_ sql: SQL, as type: Row.Type = Row.self) throws -> Row? {
+    try sql.validate()
+    var first: RowDecoder?
+    _ = try self.connection.run(sql, under: self.rules) { _ in
+      first = nil
+    } row: {
+      first = first ?? RowDecoder(columns: $0, values: $1)
+    }
+    guard let first else { return nil }
+    do { return try first.decode(type) } catch is DecodingError where first.decodeNil() {
+      return nil
+    }
+  }
+
   /// Passes each row to the body, without keeping them in memory.
   public func forEach<Row: Decodable>(
     _ sql: SQL, as type: Row.Type = Row.self, _ body: (Row) throws -> Void
@@ -56,11 +73,8 @@ public struct SQLiteDatabase {
   @discardableResult
   public func migrate(_ migrations: [String]) throws -> Int {
     guard let rules = self.rules as? any WritingRules else { throw SQLiteError.readOnly }
-    let done = try self.connection.runInternal("SELECT sql FROM _raft_migrations ORDER BY number")
-    for (number, (old, new)) in zip(1..., zip(done, migrations))
-    where old[0].text?.hasSameBytes(as: new) != true
-      && Self.words(old[0].text ?? "") != Self.words(new)
-    {
+    let done = try self.connection.appliedMigrations()
+    for (number, (old, new)) in zip(1..., zip(done, migrations)) where !old.isSameStep(as: new) {
       throw SQLiteError(.rejected, "migration \(number) differs from the one that was applied")
     }
     guard migrations.count > done.count else { return 0 }
@@ -81,21 +95,33 @@ public struct SQLiteDatabase {
     return migrations.count - done.count
   }
 
-  /// Whether ``migrate(_:)`` would find all of these applied.
-  func hasRun(_ migrations: [String]) throws -> Bool {
-    let done = try self.connection.runInternal("SELECT sql FROM _raft_migrations ORDER BY number")
-    return done.map { Self.words($0[0].text ?? "") }.starts(with: migrations.map(Self.words))
+  func hasRun(_ migrations: [String]) throws -> Bool { try self.connection.hasRun(migrations) }
+}
+
+extension Connection {
+  fileprivate func appliedMigrations() throws(StorageError) -> [String] {
+    try self.runInternal("SELECT sql FROM _raft_migrations ORDER BY number").map {
+      $0[0].text ?? ""
+    }
   }
 
-  /// Indentation and line ends do not count.
-  private static func words(_ text: String) -> [[UInt8]] {
-    text.utf8.split { $0 <= UInt8(ascii: " ") }.map(Array.init)
+  /// Whether ``SQLiteDatabase/migrate(_:)`` would find all of these applied.
+  func hasRun(_ migrations: [String]) throws(StorageError) -> Bool {
+    try self.appliedMigrations().starts(with: migrations) { $0.isSameStep(as: $1) }
   }
 }
 
 extension String {
   func hasSameBytes(as other: String) -> Bool {
     self.utf8.count == other.utf8.count && memcmp(self, other, self.utf8.count) == 0
+  }
+
+  /// Indentation and line ends do not count.
+  fileprivate func isSameStep(as other: String) -> Bool {
+    func words(_ text: String) -> [[UInt8]] {
+      text.utf8.split { $0 <= UInt8(ascii: " ") }.map(Array.init)
+    }
+    return self.hasSameBytes(as: other) || words(self) == words(other)
   }
 }
 

@@ -11,8 +11,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
   ])
 
   private(set) var verdict: SQLiteError?
-  /// Whether the command may have changed statistics, of which SQLite keeps no version.
-  private(set) var hasAnalyzed = false
+  /// Whether the command may have changed statistics or the migrations, of which SQLite keeps no version.
+  private(set) var needsReload = false
   /// Whether a statement may have given or referred to a name that the authorizer does not see.
   private(set) var needsNameCheck = false
   /// Whether a `VACUUM` is due, before the command's next statement or after its commit.
@@ -53,7 +53,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
 
   /// Forgets the last command.
   func begin(workLimit: Int) {
-    (self.verdict, self.hasAnalyzed, self.needsKeyCheck) = (nil, false, false)
+    (self.verdict, self.needsReload, self.needsKeyCheck) = (nil, false, false)
     (self.wantsVacuum, self.ignoresForeignKeys, self.needsNameCheck) = (false, false, false)
     (self.work, self.workLimit, self.files.temporaryBytes) = (0, workLimit, 0)
     (self.loan, self.hasVacuumed) = (self.files.database.loan, false)
@@ -70,7 +70,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
       }
       self.formerOrphans = try Orphans(in: self.connection, under: self)
     }
-    (self.isMigrating, self.needsKeyCheck) = (true, true)
+    (self.isMigrating, self.needsKeyCheck, self.needsReload) = (true, true, true)
     // The migrations end with foreign keys enforced.
     defer { (self.isMigrating, self.ignoresForeignKeys, self.savepointsOfStep) = (false, false, 0) }
     try step()
@@ -118,7 +118,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     case SQLITE_TRANSACTION: objection = "the command has a ROLLBACK, so it has no effect"
     case SQLITE_PRAGMA: return self.authorize(pragma: action, &traits)
     case SQLITE_ANALYZE:
-      (traits.changesSchema, self.hasAnalyzed) = (true, true)
+      (traits.changesSchema, self.needsReload) = (true, true)
       // Statistics of the library's tables would differ from their local rows.
       if action.first.hasPrefix(CommandRules.prefix) { return SQLITE_IGNORE }
     case SQLITE_CREATE_VTABLE: traits.needsTriggerCheck = true

@@ -13,8 +13,8 @@ final class Evaluator {
   private let budget: DatabaseBudget?
   /// `nil` until the next command needs it.
   private var open: (connection: Connection, rules: EvaluationRules)?
-  /// Whether statistics or settings may have changed, which queries must load anew.
-  private var hasAnalyzed = false
+  /// Whether statistics, settings or the migrations may have changed, which replicas must load anew.
+  private var needsReload = false
 
   init(
     on applied: any PageSource, in state: PageState, at path: String, _ extensions: SQLExtensions,
@@ -49,6 +49,12 @@ final class Evaluator {
     } catch {
       throw self.files.failure ?? error
     }
+  }
+
+  /// Whether the database has the migrations, with all that is pending.
+  func has(_ migrations: SQLiteMigrations) throws(StorageError) -> Bool {
+    let connection = try self.connect().connection
+    do { return try connection.has(migrations) } catch { throw self.files.failure ?? error }
   }
 
   var isConnected: Bool { self.open != nil }
@@ -130,7 +136,7 @@ final class Evaluator {
     // Its schema may have been loaded under the limits that the watchdog has lowered, and a `VACUUM` may
     // have committed temporary objects.
     if rules.isOverdue || rules.hasVacuumed, case .failure = result { self.open = nil }
-    self.hasAnalyzed = self.hasAnalyzed || rules.hasAnalyzed || rules.script.changesStoredSettings
+    self.needsReload = self.needsReload || rules.needsReload || rules.script.changesStoredSettings
     guard case .success = result, rules.wantsVacuum else { return result }
     return try self.attempt(on: connection) { try connection.vacuum(through: self.files.system) }
       .flatMap { result }
@@ -167,8 +173,8 @@ final class Evaluator {
   func takeChange() throws(StorageError) -> (any StateChange)? {
     if let budget { self.open?.connection.limitCache(to: budget.cacheBytesShare) }
     guard self.files.database.hasChanges else { return nil }
-    let hasAnalyzed = exchange(&self.hasAnalyzed, with: false)
-    let isChanged = try self.files.database.hasChangedSchema() || hasAnalyzed
+    let needsReload = exchange(&self.needsReload, with: false)
+    let isChanged = try self.files.database.hasChangedSchema() || needsReload
     let statePage = isChanged ? try self.connect().connection.statePage() : nil
     return try self.files.database.takeChange(statePage: statePage)
   }

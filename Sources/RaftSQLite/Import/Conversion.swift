@@ -137,10 +137,7 @@ extension SQLiteStore: DeferredStore {
   func skipFormerState() throws(StorageError) {
     try self.dropConvertedCopy()
     guard let conversion, !exchange(&conversion.isSkipped, with: true) else { return }
-    let reason = SQLiteError.formerState.message
-    self.changes.status.withLock { $0.obstacle = reason }
-    self.logger.log(.warning, "this server serves no queries", ["reason": reason])
-    self.changes.observer.withLock { $0 }()
+    self.updateStatus { $0.obstacle = SQLiteError.formerState.message }
   }
 }
 

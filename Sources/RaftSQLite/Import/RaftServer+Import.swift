@@ -12,7 +12,7 @@ extension RaftServer {
   /// Call it on one voter that has the file. That server takes over the leadership, and sends the pages through
   /// the log in bounded memory. Writes wait meanwhile, and queries see the former state until the import takes
   /// effect as a whole. A majority needs over three times the size of the database as free space, and this
-  /// server four times.
+  /// server four times. Declared migrations then run on the imported tables.
   ///
   /// - Parameters:
   ///   - path: The file. Its content is not changed, and the application may have it open.
@@ -26,23 +26,26 @@ extension RaftServer {
     progress: @escaping @Sendable (Double) -> Void = { _ in }
   ) async throws -> Bool where Machine == SQLiteMachine<Command> {
     let store = try await self.read(within: .seconds(60)) { $0.store }
-    if !replacing, try await store.query({ try $0.connection.hasTables() }) { return false }
+    if !replacing, try await store.inspect({ try $0.connection.hasTables() }) { return false }
     let thread = try BackgroundThread(named: "raft-import")
     let copy = try await onExecutor(thread) {
       try await DatabaseImport.make(of: path, for: store) { progress($0 / 2) }
     }
     let isKept = Guarded(false)
     let deadline = self.node.clock.deadline(in: .seconds(60))
+    func send() async throws(ClusterError) {
+      if !self.node.isLeader { try await self.transferLeadership(to: self.node.id) }
+      try await self.forwarding.replaceState { () throws(StorageError) in
+        let change = try store.replacement(by: copy, onlyIfEmpty: !replacing) {
+          progress(0.5 + $0 / 2)
+        }
+        isKept.withLock { $0 = change == nil }
+        return change
+      }
+    }
     while true {
       do throws(ClusterError) {
-        if !self.node.isLeader { try await self.transferLeadership(to: self.node.id) }
-        try await self.forwarding.replaceState { () throws(StorageError) in
-          let change = try store.replacement(by: copy, onlyIfEmpty: !replacing) {
-            progress(0.5 + $0 / 2)
-          }
-          isKept.withLock { $0 = change == nil }
-          return change
-        }
+        if let migrator { try await migrator.allowingLeadership(send) } else { try await send() }
         return isKept.withLock { !$0 }
       } catch {
         guard error.kind == .unavailable, !deadline.isOver else { throw error }
@@ -59,7 +62,7 @@ extension DatabaseImport {
   fileprivate static func make(
     of path: String, for store: SQLiteStore, progress: @Sendable (Double) -> Void
   ) async throws -> DatabaseImport {
-    let settings = try await store.query { try $0.connection.storedSettings() }
+    let settings = try await store.inspect { try $0.connection.storedSettings() }
     return try DatabaseImport(of: path, beside: store.path, store.extensions, settings: settings) {
       try Task.checkCancellation()
       progress($0)

@@ -77,15 +77,23 @@ extension RaftServer {
   ) async throws -> Value where Machine == SQLiteMachine<Command> {
     let deadline = self.node.clock.deadline(in: limit)
     let store = try await self.durableStore(consistency, within: limit) as SQLiteStore
-    guard await store.readers.awaitCommit(within: max(deadline.remaining, .seconds(1))) else {
-      try Task.checkCancellation()
-      throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
-    }
-    do { return try await store.query(within: limit, body) } catch let error as StorageError
-      where error == .storeClosed || store.hasFailed
-    {
-      // Another server can respond.
-      throw ClusterError(.unavailable, error == .storeClosed ? self.node.stopReason : error.message)
+    while true {
+      guard await store.readers.awaitCommit(within: max(deadline.remaining, .seconds(1))) else {
+        try Task.checkCancellation()
+        throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
+      }
+      do { return try await store.query(within: limit, body) } catch let error as StorageError
+        where error == .storeClosed || store.hasFailed
+      {
+        // Another server can respond.
+        let reason = error == .storeClosed ? self.node.stopReason : error.message
+        throw ClusterError(.unavailable, reason)
+      } catch let error as ClusterError where error == .notMigrated && !deadline.isOver {
+        guard let migrator else { throw error }
+        try await self.node.clock.attending { () throws(ClusterError) in
+          try await migrator.awaitSchema(until: deadline)
+        }
+      }
     }
   }
 
@@ -95,6 +103,14 @@ extension RaftServer {
     within limit: Duration = .seconds(10)
   ) async throws -> [Row] where Machine == SQLiteMachine<Command> {
     try await self.query(consistency, within: limit) { try $0.query(sql, as: type) }
+  }
+
+  /// Runs a statement in that way, and decodes its first row as ``SQLiteDatabase/queryFirst(_:as:)`` does.
+  public func queryFirst<Command, Row: Decodable & Sendable>(
+    _ sql: SQL, as type: Row.Type = Row.self, consistency: ReadConsistency = .linearizable,
+    within limit: Duration = .seconds(10)
+  ) async throws -> Row? where Machine == SQLiteMachine<Command> {
+    try await self.query(consistency, within: limit) { try $0.queryFirst(sql, as: type) }
   }
 }
 

@@ -130,6 +130,7 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   ) {
     let extensions = SQLExtensions(functions: functions, collations: collations)
     self.store = SQLiteStore(in: directory, extensions, logger: logger)
+    self.store.declare((Command.self as? any ApplicationCommand.Type)?.migrations ?? [])
   }
 
   /// The database.
@@ -164,8 +165,17 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
     var payload = payload
     if Command.conversionVersion == nil { SQLiteVersions.note(try payload.read()) }
     guard Command.self == SQLCommand.self, let direct = DirectCoding.command(from: payload.bytes)
-    else { return try Coding.decode(payload).admitted() }
+    else { return try Self.decodeCodable(payload).admitted() }
     return try unwrap(direct, as: Command.self).admitted()
+  }
+
+  private static func decodeCodable(_ payload: PayloadReader) throws -> Command {
+    do { return try Coding.decode(payload) } catch {
+      var payload = payload
+      let type = Command.self as? any ApplicationCommand.Type
+      guard let migration = try? type?.init(migration: &payload) as? Command else { throw error }
+      return migration
+    }
   }
 
   /// Opens the database.
@@ -178,6 +188,11 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
     guard self.store.conversion == nil else {
       try self.store.skipFormerState()
       return .failure(.formerState)
+    }
+    guard self.store.changes.migrations == nil || self.store.changes.schedule != nil else {
+      throw SQLiteError(
+        .rejected,
+        "declared migrations need a RaftServer or RaftHost, and a machine without a wrapper")
     }
     self.reportedVersions.withLock { SQLiteVersions.report(after: &$0, to: self.store.logger) }
     let result = try self.store.perform(context, workLimit: command.workLimit) {

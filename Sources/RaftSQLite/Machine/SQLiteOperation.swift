@@ -8,6 +8,7 @@ import Synchronization
 /// ```swift
 /// enum Shop: SQLiteApplication {
 ///   static let operations: Operations<Shop> = ["order": PlaceOrder.self]
+///   static let migrations: SQLiteMigrations = ["CREATE TABLE orders (item TEXT)"]
 /// }
 /// let machine = Shop.Machine(in: "data")
 /// ```
@@ -17,6 +18,12 @@ public protocol SQLiteApplication: RaftApplication {
 
   /// The fields that earlier versions wrote, as `StateMachine.retiredFields`; none by default.
   static var retiredFields: Set<String> { get }
+
+  /// The steps of the schema; none by default. Declare the property with its type, or it has no effect.
+  ///
+  /// A `RaftServer` or `RaftHost` runs them before any operation, timer or query of this build meets the database.
+  @_disfavoredOverload  // An application may have its own property with this name.
+  static var migrations: SQLiteMigrations { get }
 }
 
 extension SQLiteApplication {
@@ -27,6 +34,9 @@ extension SQLiteApplication {
   public static var version: Int { 1 }
   /// No field was removed.
   public static var retiredFields: Set<String> { [] }
+  /// The application has no schema, or migrates it in its operations.
+  @_disfavoredOverload
+  public static var migrations: SQLiteMigrations { [] }
 }
 
 /// A transaction of a ``SQLiteApplication``, with its own response and its own error.
@@ -62,6 +72,8 @@ extension SQLiteOperation {
         var error = SQLiteError(.application, "\(failure)")
         error.result = try OperationResult(failure: failure, coder).bytes()
         throw error
+      } catch  where !(error is SQLiteError || error is StorageError) {
+        throw SQLiteError(undeclared: error)
       }
     }
   }
@@ -146,6 +158,11 @@ extension Step where Application: SQLiteCommand {
   /// A timer with an ID replaces the pending one with that ID, and can be cancelled.
   public func schedule(_ command: Application, at time: Timestamp, id: String? = nil) {
     self.schedule(command: command, at: time, id: id)
+  }
+
+  /// Sets a timer with a command for this long after `now`.
+  public func schedule(_ command: Application, after delay: Duration, id: String? = nil) {
+    self.schedule(command: command, at: self.now + delay, id: id)
   }
 }
 

@@ -56,7 +56,7 @@ extension SQLiteStore {
       try onDisk { try file.sync() }
     }
     try onDisk { try self.files.rename(self.path + "-new", to: self.path) }
-    try self.connect()
+    try self.connect(isReplacement: true)
     try self.use { try $0.discardNotes() }
     try self.commit(through: position, notes: [])
   }

@@ -1,7 +1,6 @@
 #if SQLite
 import CSQLite
 public import Raft
-import RaftCluster
 import RaftConcurrency
 import RaftFiles
 import RaftService
@@ -57,34 +56,6 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   }
 
   deinit { self.disconnect() }
-
-  /// Runs the body on a read-only connection, beside writes and other queries.
-  ///
-  /// Eight queries run at once; on a `RaftHost`, three in one database and ten in all. Further ones
-  /// wait, which counts towards their limit.
-  ///
-  /// It sees one state, which has at least what the machine had applied before the call. A received
-  /// snapshot, or 256 MiB of writes, interrupt it. It then begins again, or fails if `forEach` has passed
-  /// it a row.
-  ///
-  /// - Throws: What the body throws; ``SQLiteError`` after the limit; `StorageError`; `ClusterError` if
-  ///   this server's SQLite is too old for the schema, its database was removed, or its disk is full.
-  public func query<Value: Sendable>(
-    within limit: Duration = .seconds(10),
-    _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
-  ) async throws -> Value {
-    if let obstacle = self.changes.status.withLock({ $0.obstacle }) {
-      throw ClusterError(.unavailable, obstacle)
-    }
-    do { return try await self.readers.query(within: limit, body) } catch let error as StorageError
-    {
-      if error.kind == .corrupted || (try? self.layer.index.check()) == nil { self.fail(error) }
-      // A query can miss the file before the server does.
-      let lost = error.kind == .io ? self.lostPath.map(StorageError.lostFile) : nil
-      guard lost != nil || error.kind == .full else { throw error }
-      throw ClusterError(.unavailable, (lost ?? error).message)
-    }
-  }
 
   // MARK: Opening and closing
 
@@ -150,7 +121,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     try self.connect()
   }
 
-  func connect() throws(StorageError) {
+  func connect(isReplacement: Bool = false) throws(StorageError) {
     try self.guarded {
       let writer = try self.openFiles()
       self.wakeCount = 0
@@ -158,7 +129,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       self.discardPending()
       let isNew = try writer.pages == nil && writer.digest == 0 && !writer.connection.hasTables()
       self.changes.status.withLock { $0.isNew = isNew }
-      try self.checkSchema()
+      try self.checkSchema(isReplacement: isReplacement)
       self.readers.reject(with: nil)
       // The log of an earlier process may not be synced.
       _ = try writer.checkpoint(isUrgent: false)

@@ -1,5 +1,6 @@
 #if SQLite
 import Raft
+public import RaftCluster
 public import RaftService
 
 extension RaftServer {
@@ -29,6 +30,22 @@ extension RaftServer {
     _ sql: SQL, as type: Row.Type = Row.self, within limit: Duration = .seconds(10)
   ) -> ObservedValues<[Row]> where Machine == SQLiteMachine<Command> {
     self.observe(within: limit) { (database: SQLiteDatabase) in try database.query(sql, as: type) }
+  }
+
+  /// The response of a query: now, and whenever it differs.
+  public func observe<Query: SQLiteQuery>(_ query: Query, within limit: Duration = .seconds(10))
+    -> ObservedValues<Query.Response>
+  where Machine == SQLiteMachine<AnyOperation<Query.State>>, Query.Response: Equatable {
+    self.observe(within: limit) { (database: SQLiteDatabase) in try query.result(on: database).get()
+    }
+  }
+
+  /// The same for an application whose commands are no operations.
+  public func observe<Query: SQLiteQuery>(_ query: Query, within limit: Duration = .seconds(10))
+    -> ObservedValues<Query.Response>
+  where Machine == SQLiteMachine<Query.State>, Query.Response: Equatable {
+    self.observe(within: limit) { (database: SQLiteDatabase) in try query.result(on: database).get()
+    }
   }
 }
 #endif

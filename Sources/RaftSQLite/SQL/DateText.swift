@@ -1,9 +1,13 @@
 #if SQLite
+import Raft
+
 /// Converts between SQLite's texts for times and the seconds since 2001 that a `Date` holds.
 ///
 /// The calendar is the Gregorian one for all years, as in SQLite.
 enum DateText {
   private static let epoch = Self.days(before: 2001) * 86_400
+  /// From 1970 to 2001.
+  private static let unixSeconds = 978_307_200
 
   /// The time in UTC, with as many digits as it takes to read back the same number.
   ///
@@ -30,8 +34,35 @@ enum DateText {
       + (fraction.isEmpty ? "" : ".\(fraction)")
   }
 
+  /// The same with the nanoseconds, which a real number would round.
+  static func text(of time: Timestamp) -> String? {
+    let (whole, nanoseconds) = time.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
+    var fraction = "\(1_000_000_000 + nanoseconds)".dropFirst()
+    while fraction.count > 3, fraction.last == "0" { fraction.removeLast() }
+    return Self.text(of: Double(Int(whole) - Self.unixSeconds)).map {
+      nanoseconds == 0 ? $0 : "\($0).\(fraction)"
+    }
+  }
+
   /// Parses a date with an optional time and offset; `nil` also for a day that does not exist.
   static func seconds(of text: String) -> Double? {
+    guard let (whole, fraction) = Self.parts(of: text) else { return nil }
+    guard !fraction.isEmpty else { return Double(whole) }
+    // Adding the fraction would round twice.
+    return Double(
+      whole < 0 ? "-\(-whole - 1).\(Self.complement(fraction))" : "\(whole).\(fraction)")
+  }
+
+  /// The same to the nanosecond; `nil` also outside the range of the type.
+  static func timestamp(of text: String) -> Timestamp? {
+    guard let (whole, fraction) = Self.parts(of: text), whole >= -Self.unixSeconds else {
+      return nil
+    }
+    let digits = "\(whole + Self.unixSeconds)" + (fraction + "000000000").prefix(9)
+    return UInt64(digits).map(Timestamp.init(nanoseconds:))
+  }
+
+  private static func parts(of text: String) -> (whole: Int, fraction: String)? {
     var rest = Array(text.utf8)[...]
     func skip(_ choices: String) -> Bool {
       guard let first = rest.first, choices.utf8.contains(first) else { return false }
@@ -73,11 +104,7 @@ enum DateText {
         _ = skip("Zz")
       }
     }
-    guard rest.isEmpty else { return nil }
-    guard !fraction.isEmpty else { return Double(whole) }
-    // Adding the fraction would round twice.
-    return Double(
-      whole < 0 ? "-\(-whole - 1).\(Self.complement(fraction))" : "\(whole).\(fraction)")
+    return rest.isEmpty ? (whole, fraction) : nil
   }
 
   /// The digits of 1 minus a fraction whose last digit is not 0.

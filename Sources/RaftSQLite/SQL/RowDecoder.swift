@@ -1,4 +1,5 @@
 #if SQLite
+import Raft
 import RaftJSON
 
 /// Decodes a row by the names of its columns, or its only column as a value.
@@ -50,6 +51,10 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
       case .real(let number): found = integer.init(exactly: number)
       case .null, .text, .blob: found = nil
       }
+    } else if type == Timestamp.self, !SQLValue.isLenient, self.values.count == 1,
+      let text = try self.value.text
+    {
+      found = DateText.timestamp(of: text)
     } else if let known = FoundationType(type) {
       return try self.decode(type, known)
     } else {

@@ -48,12 +48,14 @@ public struct SQLiteError: Error, Hashable, Sendable, Codable, CustomStringConve
   public let extendedCode: Int32?
   /// The encoded error of a ``SQLiteOperation``.
   var result: [UInt8]?
+  /// The type of an error that an operation or a query has thrown, although it is not its `Failure`.
+  private var thrownType: String?
   /// Whether a query of this process has run out of time.
   var isTimeout = false
   /// Why a command of this process has failed.
   var cause = CommandFailure.Cause.command
 
-  private enum CodingKeys: CodingKey { case kind, message, extendedCode, result }
+  private enum CodingKeys: CodingKey { case kind, message, extendedCode, result, thrownType }
 
   /// Creates an error, which a command can throw.
   public init(_ kind: Kind, _ message: String) { self.init(kind, message, extendedCode: nil) }
@@ -66,6 +68,11 @@ public struct SQLiteError: Error, Hashable, Sendable, Codable, CustomStringConve
   init(limit message: String, cause: CommandFailure.Cause, extendedCode: Int32? = nil) {
     self.init(.limit, message, extendedCode: extendedCode)
     self.cause = cause
+  }
+
+  init(undeclared error: any Error) {
+    self.init(.application, "\(error)")
+    self.thrownType = "\(type(of: error))"
   }
 
   /// The constraint that is violated; `nil` if the extended code names none.
@@ -94,7 +101,12 @@ public struct SQLiteError: Error, Hashable, Sendable, Codable, CustomStringConve
     hasher.combine(self.message)
   }
 
-  /// The message.
-  public var description: String { self.message }
+  /// The message, and whether it stands for an error of another type.
+  public var description: String {
+    guard let thrownType else { return self.message }
+    return
+      "SQLiteError: an error of the type \(thrownType) was thrown, which is not the Failure of its "
+      + "operation or query: \(self.message)"
+  }
 }
 #endif

@@ -45,8 +45,11 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
   func reader(ofQuery name: String) throws(ClusterError) -> (PayloadReader) throws ->
     any RaftOperation
   {
-    guard let type = self.application?.operationType(named: name) else { throw self.unknown(name) }
-    return type.decoded
+    guard let entry = self.application?.operation(named: name) else { throw self.unknown(name) }
+    return { reader in
+      try entry.checkSender()
+      return try entry.type.decoded(from: reader)
+    }
   }
 
   /// Runs a query, and returns the bytes of its result.
@@ -91,8 +94,8 @@ extension AnyOperation: OperationCommand {
 }
 
 extension RaftApplication {
-  fileprivate static func operationType(named name: String) -> (any RaftOperation.Type)? {
-    self.operations.byName[name]?.type
+  fileprivate static func operation(named name: String) -> ListedOperation? {
+    self.operations.byName[name]
   }
 }
 

@@ -31,6 +31,13 @@ extension RaftServer {
       }
     }.get()
   }
+
+  /// The response of a query: now, and whenever it differs.
+  public func observe<Query: ReplicatedQuery<Machine>>(
+    _ query: Query, within limit: Duration = .seconds(10)
+  ) -> ObservedValues<Query.Response> where Query.Response: Equatable {
+    self.observe(within: limit) { (state: Machine) in try query.run(on: state) }
+  }
 }
 
 extension ReplicatedQuery {

@@ -73,8 +73,8 @@ extension RaftHost {
         await status.describe(
           records[group.number]?.replica, of: group,
           isMoving: registry.unsettled[name] != nil, present: present, stalled: stalled)
-        if status.problem == nil, case .preparing(let error?) = records[group.number]?.phase {
-          status.problem = "its preparation fails: \(error)"
+        if status.problem == nil, case (let reason, true)? = records[group.number]?.unprepared {
+          status.problem = reason
         }
         if status.problem == nil,
           let id = group.servers.first(where: { registry.profile(of: $0).isExcluded })

@@ -74,6 +74,8 @@ extension RaftHost: GroupHost {
       try await self.operated(name, within: limit)
     } all: {
       self.replicas.running.sorted { $0.name < $1.name }.map(\.server)
+    } failsPreparation: {
+      self.replicas[$0]?.unprepared?.hasFailed == true
     }
     // The registry seldom writes, and so may not notice what is wrong with the disk.
     table.handle(Calls.fitness) { id, _ in

@@ -106,6 +106,11 @@ extension RaftHost {
     var links = LinkMonitor(timeout: self.options.configuration.electionTimeoutMax)
     var preference = LeaderPreference(
       electionTimeout: self.options.configuration.electionTimeoutMax)
+    // A replica that is unfit to lead declines, and writes wait for each such attempt.
+    let (declined, backoff) = (
+      Guarded<[UInt64: (count: Int, until: Instant)]>([:]),
+      Backoff(from: .milliseconds(250), upTo: .seconds(300))
+    )
     var fruitless: (counts: [NodeID: Int], broken: Int, until: Instant)?
     while !Task.isCancelled {
       // The counts of the others must show the last round.
@@ -140,19 +145,27 @@ extension RaftHost {
         )
           ?? true
       else { continue }
-      var transfers: [(RaftNode<Machine>, NodeID)] = []
+      var transfers: [(UInt64, RaftNode<Machine>, NodeID)] = []
       // Silent groups first, since writes wait during a transfer.
       let leaders = self.nodes.nodes.filter(\.isLeader).map { ($0, $0.isQuiescent) }
+      let (led, now) = (Set(leaders.map(\.0.group)), self.clock.now())
+      let pauses = declined.withLock { declined in
+        declined = declined.filter { led.contains($0.key) }
+        return declined
+      }
       for (hosted, _) in leaders.filter(\.1) + leaders.filter({ !$0.1 }) {
         guard transfers.count < Self.transfersMax, !balance.isSettled || broken > 0 else { break }
-        guard let node = self.replicas[hosted.group]?.node,
+        guard pauses[hosted.group]?.until ?? now <= now,
+          let node = self.replicas[hosted.group]?.node,
           let successor = balance.successor(in: node.metrics, over: links)
         else { continue }
-        transfers.append((node, successor))
+        transfers.append((hosted.group, node, successor))
       }
       fruitless = transfers.isEmpty ? (counts, broken, self.clock.now() + .seconds(5)) : nil
-      await transfers.forEach(atOnce: Self.transfersMax) { node, successor in
-        _ = try? await node.transferLeadership(to: successor)
+      await transfers.forEach(atOnce: Self.transfersMax) { group, node, successor in
+        guard (try? await node.transferLeadership(to: successor)) == nil else { return }
+        let count = pauses[group]?.count ?? 0
+        declined.withLock { $0[group] = (count + 1, self.clock.now() + backoff[count]) }
       }
     }
   }

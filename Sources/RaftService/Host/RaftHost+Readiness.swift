@@ -196,11 +196,16 @@ extension RaftHost {
     return led.map { Redundancy(of: $0)?.failuresTolerated ?? 0 }.min()
   }
 
-  func groups(on server: NodeID) async -> [(UInt64, String)] {
+  var unpreparedReplicas: [UInt64: String] {
+    self.replicas.records.compactMapValues { $0.unprepared?.reason }
+  }
+
+  func groups(on server: NodeID) async -> [(UInt64, String, [NodeID])] {
     let groups = try? await self.registry.node.read { $0.groups }
     return (groups ?? SortedMap()).compactMap { name, group in
       let isThere = (group.assignments + group.leaving).contains { $0.server == server }
-      return isThere && !group.isBeingRemoved ? (group.number, "the group '\(name)'") : nil
+      guard isThere, !group.isBeingRemoved else { return nil }
+      return (group.number, "the group '\(name)'", self.serving(group))
     }
   }
 

@@ -259,7 +259,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     return self.servers.filter { ids.contains($0.id) }
   }
 
-  private func serving(_ group: GroupRegistry.Group) -> [NodeID] {
+  func serving(_ group: GroupRegistry.Group) -> [NodeID] {
     let (assignments, present) = (group.assignments.map(\.server), self.nodes.present)
     let former = (assignments + group.leaving.map(\.server).filter(present.contains)).filter {
       !group.arriving.contains($0)

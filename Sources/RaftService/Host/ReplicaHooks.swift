@@ -13,10 +13,12 @@ struct ReplicaHooks<Machine: StateMachine>: Sendable {
 
   /// Runs the hooks of a replica until they are done, or it stops.
   ///
-  /// - Parameter report: Gets each error of a preparation, and `nil` when all have succeeded.
+  /// - Parameters:
+  ///   - onError: Gets each error of a preparation.
+  ///   - finish: Gets the count of replacements before the preparations; `false` repeats them.
   func run(
     for server: RaftServer<Machine>, named name: String,
-    report: @escaping @Sendable ((any Error)?) -> Void
+    onError: @escaping @Sendable (any Error) -> Void, finish: @escaping @Sendable (Int?) -> Bool
   ) async {
     _ = await server.replica.releasing.race {
       // Until a move or a restore makes it a member, a replica can neither read nor write.
@@ -26,10 +28,13 @@ struct ReplicaHooks<Machine: StateMachine>: Sendable {
           $0.membership?.isMember(id) == true
         })
       else { return }
-      for step in self.preparations {
-        guard await Self.retry(step, name, server, onError: report) else { return }
-      }
-      report(nil)
+      var count: Int?
+      repeat {
+        count = server.forwarding.changeStore?.status.replacementCount
+        for step in self.preparations {
+          guard await Self.retry(step, name, server, onError: onError) else { return }
+        }
+      } while !finish(count)
       await self.jobs.forEach(atOnce: .max) { _ = await Self.retry($0, name, server) }
     }
   }

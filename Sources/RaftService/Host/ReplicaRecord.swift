@@ -61,6 +61,8 @@ struct ReplicaRecord<Machine: StateMachine>: Sendable {
   var (isBusy, next): (Bool, Directive?) = (false, nil)
   /// The version that the registry demands, until the group has it.
   var requiredVersion: Int?
+  /// How often its state had been replaced when it was last prepared.
+  var preparedCount: Int?
   /// Whether the stored replica may not lead alone yet.
   var isUnconfirmed = false
   /// Whether its files have been missing for so long that it may be replaced.
@@ -75,12 +77,26 @@ struct ReplicaRecord<Machine: StateMachine>: Sendable {
   var node: RaftNode<Machine>? { self.replica?.server?.node }
   var needsReplacement: Bool { self.phase == .corrupt || self.hasLostFiles }
 
+  /// Why a running replica is not migrated, or not prepared by the application.
+  var unprepared: (reason: String, hasFailed: Bool)? {
+    guard !self.hasStopped, let replica = self.replica?.server?.replica else { return nil }
+    if let schema = replica.migrator?.schema, let reason = schema.obstacle {
+      return (reason, schema != .outdated)
+    }
+    guard case .preparing(let error) = self.phase else { return nil }
+    return (error.map { "its preparation fails: \($0)" } ?? "it is not prepared yet", error != nil)
+  }
+
   /// Whether a periodic task has something to do for it.
   var needsAttention: Bool {
     self.retry != nil || self.requiredVersion != nil || self.isUnconfirmed || self.needsReplacement
   }
 
   var isEmpty: Bool { self.phase == .absent && !self.isBusy && !self.needsAttention }
+
+  func isPreparing(_ server: RaftServer<Machine>) -> Bool {
+    if case .preparing = self.phase { self.replica?.server === server } else { false }
+  }
 
   /// Enters the phase that follows from the way in which the replica has ended.
   mutating func noteStopped() {

@@ -249,17 +249,50 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
       if !state.hooks.isEmpty { state.hookCount += 1 }
       return state.hooks
     }
+    if !hooks.preparations.isEmpty, let store = server.forwarding.changeStore {
+      store.observeStatus { [weak self, weak server] in
+        if let server { self?.prepareAgainIfReplaced(server, number) }
+      }
+    }
     await server.node.hosting?.start { self.end(replica, $0) }
-    guard !hooks.isEmpty else { return }
+    if !hooks.isEmpty { self.run(hooks, for: server, named: replica.name, number) }
+  }
+
+  /// Runs hooks that are counted already.
+  private func run(
+    _ hooks: ReplicaHooks<Machine>, for server: RaftServer<Machine>, named name: String,
+    _ number: UInt64
+  ) {
     Task.detached(executorPreference: self.clock.taskExecutor) {
-      await hooks.run(for: server, named: replica.name) { error in
+      await hooks.run(for: server, named: name) { error in
         self.change(number) { record, _ in
-          guard record.replica?.server === server, case .preparing = record.phase else { return }
-          record.phase = error.map { .preparing(error: "\($0)") } ?? .running
+          if record.isPreparing(server) { record.phase = .preparing(error: "\(error)") }
+        }
+      } finish: { count in
+        self.change(number) { record, _ in
+          guard record.isPreparing(server) else { return true }
+          guard count == server.forwarding.changeStore?.status.replacementCount else {
+            return false
+          }
+          (record.phase, record.preparedCount) = (.running, count)
+          return true
         }
       }
       self.change(number) { _, state in state.hookCount -= 1 }
     }
+  }
+
+  /// An import or a snapshot may have undone what the preparations did.
+  private func prepareAgainIfReplaced(_ server: RaftServer<Machine>, _ number: UInt64) {
+    let work = self.change(number) { record, state -> (ReplicaHooks<Machine>, String)? in
+      guard let replica = record.replica, replica.server === server, record.phase == .running,
+        record.preparedCount != server.forwarding.changeStore?.status.replacementCount
+      else { return nil }
+      record.phase = .preparing(error: nil)
+      state.hookCount += 1
+      return (ReplicaHooks(preparations: state.hooks.preparations), replica.name)
+    }
+    if let (hooks, name) = work { self.run(hooks, for: server, named: name, number) }
   }
 
   /// Keeps a node out of elections if it is the only voter, and its group is not confirmed yet.

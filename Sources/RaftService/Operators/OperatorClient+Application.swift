@@ -76,6 +76,11 @@ extension OperatorClient {
     let _: Bool = try await self.ask(.removeEffect, ApplicationCall(group: group, text: id))
   }
 
+  /// Runs the migrations that the server's replica lacks, after the SQL if there is any.
+  package func migrate(after sql: String?, in group: String?) async throws(ClusterError) {
+    let _: Bool = try await self.ask(.migrate, ApplicationCall(group: group, text: sql ?? ""))
+  }
+
   private func ask<Value: Codable & Sendable>(_ call: OperatorCall, _ request: ApplicationCall)
     async throws(ClusterError) -> Value
   {

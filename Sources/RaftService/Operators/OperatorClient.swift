@@ -6,7 +6,7 @@ enum OperatorCall: String {
   case status, transfer, remove, backup, groups, recover, promote, demote, rebalance, skip
   case canStop = "can-stop"
   case hostBackup = "host-backup"
-  case timers, effects, query
+  case timers, effects, query, migrate
   case cancelTimer = "cancel-timer"
   case retryEffect = "retry-effect"
   case removeEffect = "remove-effect"
@@ -14,7 +14,7 @@ enum OperatorCall: String {
   var name: String { ServiceRequest.operatorPrefix + self.rawValue }
   var changesState: Bool {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
-      || [.cancelTimer, .retryEffect, .removeEffect].contains(self)
+      || [.cancelTimer, .retryEffect, .removeEffect, .migrate].contains(self)
   }
 
   /// The body of the calls that concern a member, and of `rebalance` and `skip`.

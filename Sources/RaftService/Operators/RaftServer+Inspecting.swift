@@ -18,10 +18,12 @@ extension RaftServer {
   ///   - port: The server that takes the calls.
   ///   - find: Returns the replica of a group, or the server itself.
   ///   - all: Returns the replicas of a host.
+  ///   - failsPreparation: Whether a host's replica of a group has a preparation that fails.
   static func registerApplicationCalls(
     in table: inout ServiceTable, at port: RaftServer<some StateMachine>,
     find: @escaping @Sendable (String?, Duration) async throws(ClusterError) -> RaftServer,
-    all: (@Sendable () -> [RaftServer])? = nil
+    all: (@Sendable () -> [RaftServer])? = nil,
+    failsPreparation: @escaping @Sendable (String) -> Bool = { _ in false }
   ) {
     let (clock, logger) = (port.node.clock, port.logger)
     func handle<Value: Codable & Sendable>(
@@ -85,6 +87,18 @@ extension RaftServer {
       }
       return EffectList(of: applications, limit: request.count)
     }
+    handle(.migrate) { request, deadline in
+      let replica = try await find(request.group, request.limit).replica
+      // The command itself rejects SQL unless declared migrations are pending.
+      guard replica.migrator != nil || request.group.map(failsPreparation) == true else {
+        throw ClusterError(.invalid, "no migrations are declared, and no preparation fails here")
+      }
+      logger.log(
+        .notice, "operator request", ["request": "migrate", "group": request.group ?? "none"])
+      try await replica.migrate(
+        after: request.text.isEmpty ? nil : request.text, within: deadline.rest)
+      return true
+    }
     handle(.query) { request, deadline in
       try await find(request.group, request.limit).rows(for: request, until: deadline)
     }
@@ -107,6 +121,10 @@ extension RaftServer {
       throw self.replica.explained(error)
     }
     guard let store = self.node.durableStore as? any QueriedStore else { throw noSQL }
+    // An operator also sees the rows that keep a migration from succeeding.
+    if let migrator = self.replica.migrator, migrator.schema == .unused {
+      try? await migrator.awaitSchema(until: self.node.clock.deadline(in: deadline.rest / 2))
+    }
     return try await store.rows(
       of: request.text, rowsMax: request.count,
       bytesMax: min(4 << 20, self.options.transport.messageBytesMax / 2), within: deadline.rest,

@@ -200,6 +200,8 @@ extension ServerHealth.Problem {
       case .diverged: "Make the state machine deterministic, and rebuild this replica."
       case .paused: "Deploy a build that can apply the entry, or use 'raftctl skip'."
       case .unfitMachine: "Give the server the same SQLite and extensions as the others."
+      case .migrationFailed:
+        "Return to the former build, or correct the rows; see 'raftctl migrate --help'."
       case .copy: "Start the server at its own address, or empty its directory."
       case .leftBehind, .removed:
         "Empty its directory and restart it; if it has no peers, also add it to the cluster again."

@@ -84,6 +84,8 @@ where Event == JournalEntry, Effect == JournalEntry {
   static func command(_ entry: JournalEntry) -> Command
   /// Adds so many bytes beside the journal, or deletes them all; its number is how many there were.
   static func ballast(_ byteCount: Int?) -> Command
+  /// Adds or deletes the row on which each further migration fails; only on SQLite.
+  static func obstacle(isPresent: Bool) -> Command?
   static func number(in response: Response) throws -> Int
   static func entries(_ numbers: ClosedRange<Int>, at server: RaftServer<Self>) async throws
     -> [JournalEntry]
@@ -147,6 +149,8 @@ package struct Journal: ReplicatedState, JournalMachine {
     .init(Ballast(text: byteCount.map { String(repeating: "b", count: $0) }))
   }
 
+  package static func obstacle(isPresent: Bool) -> AnyOperation<Self>? { nil }
+
   package static func number(in response: OperationResult) throws -> Int {
     try OperationResult.get(Append.self, from: response)
   }
@@ -181,12 +185,7 @@ package enum SQLiteJournal: SQLiteApplication {
       if let due = self.entry.due, step.now < due + .milliseconds(self.entry.outage) {
         throw Outage()
       }
-      try database.migrate([
-        """
-        CREATE TABLE journal (number INTEGER PRIMARY KEY, kind, write, timer, delay, time, token, version,
-          repeats, outage)
-        """, "CREATE TABLE padding (text)",
-      ])
+      try SQLiteJournal.checkBuild(against: database)
       let number = try database.query("SELECT count(*) + 1 FROM journal", as: Int.self)[0]
       let new = self.entry.applied(as: number, in: step, operation: Self.init(entry:))
       try database.execute(
@@ -217,12 +216,22 @@ package enum SQLiteJournal: SQLiteApplication {
     }
   }
 
+  struct Obstacle: SQLiteOperation {
+    let isPresent: Bool
+
+    func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) throws {
+      try database.execute(
+        self.isPresent ? "INSERT INTO obstacles VALUES (1)" : "DELETE FROM obstacles")
+    }
+  }
+
   struct Read: SQLiteQuery {
     typealias State = SQLiteJournal
     let first: Int, last: Int
 
     func run(on database: SQLiteDatabase) throws -> [JournalEntry] {
-      try database.query(
+      try SQLiteJournal.checkBuild(against: database)
+      return try database.query(
         "SELECT * FROM journal WHERE number BETWEEN \(self.first) AND \(self.last) ORDER BY number",
         as: JournalEntry.self)
     }
@@ -230,19 +239,43 @@ package enum SQLiteJournal: SQLiteApplication {
 
   package static let version = 2
   package static let operations: Operations<Self> = [
-    "append": Append.self, "read": Read.self, "ballast": Ballast.self,
+    "append": Append.self, "read": Read.self, "ballast": Ballast.self, "obstacle": Obstacle.self,
   ]
+  fileprivate static let schema = [
+    """
+    CREATE TABLE journal (number INTEGER PRIMARY KEY, kind, write, timer, delay, time, token, version,
+      repeats, outage)
+    """, "CREATE TABLE padding (text)",
+    "CREATE TABLE builds (number INTEGER PRIMARY KEY); CREATE TABLE obstacles (value)",
+  ]
+
+  /// Only the function knows the ``Build`` that runs it.
+  private static func checkBuild(against database: SQLiteDatabase) throws {
+    try database.execute("SELECT checkBuild(count(*)) FROM builds")
+  }
 }
 
 extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
   package static func make(in directory: String) -> Self {
-    let machine = Self(in: directory)
+    let build = Build.installed(in: directory)
+    let check = SQLFunction("checkBuild", argumentCount: 1) { arguments in
+      if case .integer(let count) = arguments[0], count < build.number {
+        build.onFault("not migrated: build \(build.number) meets the database of build \(count)")
+      }
+      return .null
+    }
+    let machine = Self(in: directory, functions: [check])
+    machine.store.declare(SQLiteMigrations(SQLiteJournal.schema + build.migrations))
     machine.store.simulateDisk { FullDisks.availableBytes(in: directory) }
     return machine
   }
 
   package static func ballast(_ byteCount: Int?) -> AnyOperation<SQLiteJournal> {
     AnyOperation(SQLiteJournal.Ballast(byteCount: byteCount))
+  }
+
+  package static func obstacle(isPresent: Bool) -> AnyOperation<SQLiteJournal>? {
+    AnyOperation(SQLiteJournal.Obstacle(isPresent: isPresent))
   }
 
   package static func command(_ entry: JournalEntry) -> AnyOperation<SQLiteJournal> {

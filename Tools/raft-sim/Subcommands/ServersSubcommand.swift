@@ -14,6 +14,7 @@ struct ServersSubcommand: Equatable {
       Help.Option("jobs", "N", "How many processes run at once. Default: 1."),
       Help.Option("sqlite", nil, "Of several seeds, run only those that use SQLite."),
       Help.Option("full-disks", nil, "Let the last step fill the disks of a majority."),
+      Help.Option("migrations", nil, "Use SQLite, and let the last step deploy a migration."),
       Help.Option("logs", nil, "Print the servers' logs between the steps."),
     ],
     text: """
@@ -29,10 +30,12 @@ struct ServersSubcommand: Equatable {
   private let showsLogs: Bool
   private let needsSQLite: Bool
   private let fillsDisks: Bool
+  private let migrates: Bool
 
   init(_ words: Arguments) throws(UsageError) {
     self.seeds = try RunOptions.seeds(words.value("seeds") ?? "1..100")
     (self.needsSQLite, self.fillsDisks) = (words.has("sqlite"), words.has("full-disks"))
+    self.migrates = words.has("migrations")
     self.steps = try words.number("steps", in: 0...40) ?? 10
     (self.jobs, self.showsLogs) = (try words.number("jobs", in: 1...256) ?? 1, words.has("logs"))
   }
@@ -54,6 +57,7 @@ struct ServersSubcommand: Equatable {
   private func runHere() async throws {
     var run = FaultRun(seed: self.seeds.lowerBound, stepCount: self.steps)
     if self.fillsDisks { run.endWithFullDisks() }
+    if self.migrates { run.endWithMigration() }
     Output.write("\(run)\n")
     // This ends a run whose virtual time stands still.
     alarm(UInt32(300 + 30 * self.steps))
@@ -95,6 +99,7 @@ struct ServersSubcommand: Equatable {
   private func failure(of seed: UInt64, errors: String) async throws -> String? {
     var words = ["servers", "--seeds", "\(seed)", "--steps", "\(self.steps)"]
     if self.fillsDisks { words.append("--full-disks") }
+    if self.migrates { words.append("--migrations") }
     let child = try await ChildProcess.start(
       CurrentExecutable.path(), words + (self.showsLogs ? ["--logs"] : []), standardError: errors)
     defer { unlink(errors) }

@@ -87,4 +87,24 @@ extension Help {
       "raftctl query 'SELECT name FROM sqlite_master' 10.0.0.1:7000",
       "raftctl query 'SELECT * FROM orders' a:7000 --group acme --format json",
     ])
+
+  static let migrate = Help(
+    summary: "Corrects the rows that a migration has failed on, and runs it again.",
+    operands: ["ADDR"],
+    options: [Option("after", "SQL", "Statements that run before the migrations.")] + changing,
+    text: """
+      Name a server whose build has the failing migration; 'status' shows the cause, and 'query' the
+      rows. The SQL takes effect only if the migrations then succeed, and is rejected if none is
+      pending. Servers also retry by themselves, so rows that an older build has corrected need no
+      command.
+
+      If a host migrates with prepareEachReplica instead, the SQL is accepted while that step fails,
+      and takes effect by itself. The host repeats the step within 30 seconds.
+
+      \(access)
+      """,
+    examples: [
+      "raftctl migrate --after 'DELETE FROM users WHERE id = 7' a:7000 --group acme",
+      "raftctl migrate 10.0.0.1:7000",
+    ])
 }

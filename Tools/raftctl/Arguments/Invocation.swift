@@ -41,6 +41,7 @@ enum Invocation: Command, Equatable {
     .init("effects remove", .removeEffect) { try .application(.init(.removeEffect, $0)) },
     .init("effects", .effects) { try .application(.init(.effects, $0)) },
     .init("query", .query) { try .application(.init(.query, $0)) },
+    .init("migrate", .migrate) { try .application(.init(.migrate, $0)) },
     .init("transfer", .transfer) {
       try .transfer(to: $0.number("to", in: 0...UInt64.max).map { NodeID($0) }, OperatorOptions($0))
     },

@@ -4,10 +4,10 @@ import RaftPlatform
 import RaftService
 import RaftServing
 
-/// The subcommands that show and change the timers and effects of an application, and query its tables.
+/// The subcommands that show and change the timers and effects of an application, and query and migrate its tables.
 struct ApplicationSubcommand: Equatable, Sendable {
   enum Action: Equatable, Sendable {
-    case timers, cancelTimer, effects, retryEffect, removeEffect, query
+    case timers, cancelTimer, effects, retryEffect, removeEffect, query, migrate
   }
 
   /// How many characters of a value a table shows.
@@ -22,7 +22,9 @@ struct ApplicationSubcommand: Equatable, Sendable {
   private var isLocal = false
 
   init(_ action: Action, _ arguments: Arguments) throws(UsageError) {
-    (self.action, self.operand) = (action, arguments.operands[0])
+    (self.action, self.operand) = (
+      action, action == .migrate ? arguments.value("after") ?? "" : arguments.operands[0]
+    )
     (self.options, self.group) = (try OperatorOptions(arguments), arguments.value("group"))
     guard [.timers, .effects, .query].contains(action) else { return }
     let most = action == .query ? OperatorClient.rowsMax : OperatorClient.listedMax
@@ -67,6 +69,11 @@ struct ApplicationSubcommand: Equatable, Sendable {
     case .removeEffect:
       try await client.removeEffect(self.operand, in: group)
       return self.report("effect", is: "removed")
+    case .migrate:
+      try await client.migrate(after: self.operand, in: group)
+      return Report(
+        output: self.options.format == .json
+          ? JSONWriter.line { $0.member("done", true) } : "done\n")
     }
   }
 

@@ -16,9 +16,6 @@ enum Main {
       $0.server.metadata["api"] = api
       $0.server.allowsOperators = true
     }
-    host.prepareEachReplica { _, tenant in
-      try await tenant.write(Migrate(), within: .seconds(600))
-    }
     host.runOnEachReplica { name, tenant in
       try await tenant.runOnOneServer("expiry", lease: .seconds(120)) { lock in
         while true {

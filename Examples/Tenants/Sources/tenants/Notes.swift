@@ -3,20 +3,12 @@ import RaftSQLite
 /// The database of one tenant.
 enum Notes: SQLiteApplication {
   static let operations: Operations<Notes> = [
-    "migrate": Migrate.self, "add": AddNote.self, "expire": ExpireNotes.self,
+    "add": AddNote.self, "expire": InternalOperation<ExpireNotes>.self,
   ]
-}
-
-/// Brings the schema up to date; it carries its steps, since the leader may have an older build.
-struct Migrate: SQLiteOperation {
-  var steps = [
+  static let migrations: SQLiteMigrations = [
     "CREATE TABLE notes (id INTEGER PRIMARY KEY, text TEXT NOT NULL, written INTEGER NOT NULL)",
     "CREATE INDEX notes_by_time ON notes (written)",
   ]
-
-  func apply(to database: SQLiteDatabase, in step: Step<Notes>) throws {
-    try database.migrate(self.steps)
-  }
 }
 
 /// Stores a note with the cluster's time.

@@ -1,0 +1,164 @@
+package import Raft
+import RaftConcurrency
+
+/// Has the leader run this build's migrations when the replica's state lacks them.
+///
+/// The leader may have an older build, so the command carries the migrations. No result depends on this
+/// type: the store runs them itself before a command of this build, and rejects queries without them. A replica
+/// whose migration has failed avoids leading, so that an older build goes on serving the state.
+package final class Migrator<Machine: StateMachine>: Sendable {
+  private struct State {
+    var isRunning = false
+    /// How many calls want the leadership here, although a migration has failed.
+    var leadingCount = 0
+    var reported: ReplicaProblem?
+    /// Kept at the next change of the store's status.
+    var change: Promise<Void>?
+  }
+
+  private let forwarding: Forwarding<Machine>
+  private let administration: Administration<Machine>
+  private let store: any ChangeStore
+  private let stopping: Promise<Void>
+  private let state = Guarded(State())
+
+  private var node: RaftNode<Machine> { self.forwarding.node }
+  package var schema: ChangeStatus.Schema { self.store.status.schema }
+
+  /// `nil` unless the machine has changes.
+  init?(
+    _ forwarding: Forwarding<Machine>, _ administration: Administration<Machine>,
+    until stopping: Promise<Void>
+  ) {
+    guard let store = forwarding.changeStore else { return nil }
+    (self.forwarding, self.administration) = (forwarding, administration)
+    (self.store, self.stopping) = (store, stopping)
+  }
+
+  /// Begins to follow the store; call it before the node runs. A task exists only while there is work.
+  func start() { self.store.observeStatus { [weak self] in self?.update() } }
+
+  private func update(_ body: (inout State) -> Void = { _ in }) {
+    let (change, begins) = self.state.withLock { state in
+      body(&state)
+      let schema = self.schema
+      var problem: ReplicaProblem?
+      if case .failed = schema, state.leadingCount == 0 {
+        problem = schema.obstacle.map { ReplicaProblem(.migrationFailed, $0) }
+      }
+      if exchange(&state.reported, with: problem) != problem {
+        if let problem { self.node.report(problem) } else { self.node.resolve(.migrationFailed) }
+      }
+      let isDue = schema.obstacle != nil && self.stopping.current == nil
+      return (state.change.take(), isDue && !exchange(&state.isRunning, with: true))
+    }
+    change?.fulfill(())
+    guard begins else { return }
+    Task.detached(executorPreference: self.node.clock.taskExecutor) {
+      _ = await self.stopping.race { await self.run() }
+      self.update { $0.isRunning = false }
+    }
+  }
+
+  private func run() async {
+    let clock = self.node.clock
+    var (failures, retries) = (
+      Backoff(from: .seconds(1), upTo: .seconds(30)), Backoff(upTo: .seconds(1))
+    )
+    while !Task.isCancelled, case let before = self.store.status, before.schema.obstacle != nil {
+      var (pause, start) = (retries.next(), clock.now())
+      do throws(ClusterError) {
+        try await self.migrate(after: nil, within: .seconds(3600)) { start = clock.now() }
+      } catch {
+        if error.kind == .storageFull || !error.isTransient && error.kind != .unsupported {
+          if self.store.status.replacementCount == before.replacementCount {
+            self.store.note(.failed(error.message))
+          }
+          // Writes wait for each attempt, so these must take only a small share of the time.
+          let least = error.kind == .storageFull ? pause : failures.next()
+          pause = max(least, min((clock.now() - start) * 10, .seconds(3600)))
+        }
+      }
+      await self.wait(until: clock.deadline(in: pause)) {
+        $0.schema == .current || $0.replacementCount != before.replacementCount
+      }
+    }
+  }
+
+  private func wait(until deadline: Deadline, for isDone: (ChangeStatus) -> Bool) async {
+    while !Task.isCancelled, !deadline.isOver, self.stopping.current == nil {
+      let change = self.state.withLock { state in
+        let change = state.change ?? Promise()
+        state.change = change
+        return change
+      }
+      guard !isDone(self.store.status) else { return }
+      _ = await change.value(within: deadline.remaining, on: deadline.clock)
+    }
+  }
+
+  /// Waits until the state has this build's migrations, and asks for them if it is unused.
+  package func awaitSchema(until deadline: Deadline) async throws(ClusterError) {
+    await self.wait(until: deadline) { status in
+      if status.schema == .unused { self.store.note(.outdated) }
+      return status.schema != .unused && status.schema != .outdated
+    }
+    guard case let schema = self.schema, schema != .current else { return }
+    throw ClusterError(.unavailable, schema.obstacle ?? "timeout: the database is not in use yet")
+  }
+
+  /// Runs the body while a failed migration does not keep this replica from leading.
+  package func allowingLeadership<Value>(_ body: () async throws(ClusterError) -> Value)
+    async throws(ClusterError) -> Value
+  {
+    self.update { $0.leadingCount += 1 }
+    defer { self.update { $0.leadingCount -= 1 } }
+    return try await body()
+  }
+
+  /// Makes one attempt; the SQL of a correction takes effect only together with the migrations.
+  ///
+  /// - Throws: An error of the kind `invalid` if the SQL or a migration has failed.
+  package func migrate(
+    after correction: String?, within limit: Duration, willWrite: () -> Void = {}
+  ) async throws(ClusterError) {
+    guard let command = self.store.migrationCommand(after: correction) as? Machine.Command else {
+      throw ClusterError(.unsupported, "\(Machine.self) is not the machine of a SQLiteApplication")
+    }
+    let (node, store, deadline) = (self.node, self.store, self.node.clock.deadline(in: limit))
+    // After a start, the log may have what the state lacks.
+    let schema = try await node.read(.linearizable, retryingFor: limit) { _ in store.status.schema }
+    guard schema != .current || correction != nil else { return }
+    func write() async throws(ClusterError) -> Machine.Response {
+      willWrite()
+      return try await self.forwarding.write(command, within: deadline.remaining)
+    }
+    let older = await self.forwarding.versions.members(lacking: .migrations)
+    let response: Machine.Response
+    if let leader = node.metrics.leader, leader == node.id || older.contains(leader) {
+      response = try await self.allowingLeadership { () throws(ClusterError) in
+        if leader != node.id { try await self.takeOver(from: leader) }
+        return try await write()
+      }
+    } else {
+      response = try await write()
+    }
+    do { _ = try (response as? any OperationResponse)?.operationResult() } catch {
+      throw ClusterError(.invalid, "\("\(error)".prefix(1000))")
+    }
+    _ = try? await node.read(.local, retryingFor: .seconds(10)) { _ in store.checkMigrations() }
+  }
+
+  /// Release 0.5.0 does not know the command.
+  private func takeOver(from leader: NodeID) async throws(ClusterError) {
+    do {
+      try await self.administration.perform(
+        .transfer(to: self.node.id, from: leader), within: .seconds(10))
+    } catch {
+      throw ClusterError(
+        .unavailable,
+        "the leader's release cannot run migrations, and this server cannot take over: \(error.message)"
+      )
+    }
+  }
+}
