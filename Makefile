@@ -45,8 +45,9 @@ verify verify-all crash-suite: export SWIFT_RAFT_TEST_DEPTH ?= full
 fuzz fuzz-smoke simulate: export SWIFT_RAFT_TRAITS ?= $(findstring SQLite,$(shell .ci/installed-traits))
 
 # Commands for .ci/together. The upgrades use different ports; the other two use the same.
-UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade application-upgrade, \
-  "BIN=.build/debug .ci/timed $(name) .ci/check-$(name)")
+UPGRADES = $(foreach name,upgrade fleet-upgrade machine-upgrade application-upgrade, \
+  "BIN=.build/debug .ci/timed $(name) .ci/check-$(name)") \
+  $(if $(findstring SQLite,$(SWIFT_RAFT_TRAITS)),"PORT=23610 .ci/timed sqlite-upgrade .ci/check-application-upgrade sqlite")
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
 .PHONY: $(PARTS) prove prove-mutants alerts monitoring dashboard released plain-test test-times install-packages

@@ -182,6 +182,35 @@ struct MigrationTests {
     }
   }
 
+  @Test("An import can say how many migrations its file has")
+  func importingMigrated() async throws {
+    try await TestCluster.run(machine: { Second.Machine(in: $0) }, servers: 1) { cluster in
+      let path = try cluster.directory + "/dump.sql"
+      let dump = "CREATE TABLE users (mail, note);\nINSERT INTO users VALUES ('x', 'n');\n"
+      try SystemFileSystem().replaceFile(at: path, with: Array(dump.utf8))
+      let task = cluster.task {
+        await #expect(throws: SQLiteError.self) {
+          try await cluster[1].importDatabase(from: path, migratedThrough: 3)
+        }
+        try await cluster[1].importDatabase(from: path, migratedThrough: 2)
+      }
+      try await cluster.wait(for: task)
+      #expect(try await cluster[1].users("note") == ["n"])
+    }
+  }
+
+  @Test("A learner under a leader of release 0.5.0 says what it waits for")
+  func learner() async throws {
+    try await Self.withFirst { cluster in
+      try await cluster[1].demoteMember(2)
+      try cluster[1].forwarding.versions[1] = 5
+      let upgraded = try await Self.upgrade(2, of: cluster)
+      #expect(try await upgraded[2].readiness.description.hasSuffix("upgrade another voter"))
+      try await Self.upgrade(3, of: cluster)
+      #expect(try await upgraded[2].users("note") == [nil])
+    }
+  }
+
   @Test("The backup of an older build is migrated when it is restored")
   func restoring() async throws {
     try await Self.withFirst(servers: 1) { cluster in
@@ -226,7 +255,8 @@ struct MigrationTests {
     try await Self.withFirst { cluster in
       let command = AnyOperation<First>([], after: "DELETE FROM users")
       await #expect(throws: ClusterError.self) { try await cluster.client().write(command) }
-      #expect(try await cluster[1].users("mail") == ["x"])
+      let mails = try await cluster[1].users("mail")
+      #expect(mails == ["x"])
     }
   }
 }

@@ -1,6 +1,7 @@
 #if SQLite
 import RaftConcurrency
 import RaftFiles
+import RaftMemoryStore
 import RaftTesting
 import Testing
 
@@ -114,19 +115,20 @@ struct TenantMigrationTests {
   @Test("The balancer seldom offers a leadership to a replica whose migration has failed")
   func balancing() async throws {
     try await TestCluster.runHosts(machine: { First.Machine(in: $0.directory) }) { cluster in
-      for number in 0..<9 {
+      for number in 0..<6 {
         try await cluster[1].createGroup("t\(number)")
         try await cluster[1].group("t\(number)").apply(sql: "INSERT INTO users VALUES ('x'), ('x')")
       }
       try await cluster.upgrade(1, machine: { Second.Machine(in: $0.directory) })
-      try await cluster.advance(by: .seconds(900))
+      try await cluster.advance(by: .seconds(100))
       var pausedCount = 0
       for _ in 0..<100 {
-        try await cluster.advance(by: .milliseconds(300))
+        try await cluster.advance(by: .seconds(2))
         let replicas = try cluster[2].startedReplicas + cluster[3].startedReplicas
         pausedCount += replicas.count { $0.server?.node.metrics.transferTarget != nil }
       }
-      #expect(pausedCount < 50)
+      print("PAUSED", pausedCount)
+      #expect(pausedCount < 40)
     }
   }
 
@@ -158,6 +160,7 @@ struct TenantMigrationTests {
       #expect(try await cluster[3].canStop(2).passes)
       await #expect(throws: ClusterError.self) { try await correct("good") }
       try await correct("bad")
+      await #expect(throws: ClusterError.self) { try await correct("bad") }
       #expect(try await cluster[2].group("bad", within: .seconds(40)).users("note") == [nil])
     }
   }
@@ -184,6 +187,28 @@ struct TenantMigrationTests {
       #expect(try await cluster.wait(for: task))
       #expect(try await cluster[1].group("acme").users("note") == [nil])
       try await cluster.wait { count.withLock { $0 } == 6 }
+    }
+  }
+
+  @Test("A preparation that imports does so once at each start")
+  func importingPreparation() async throws {
+    let (path, results) = (Guarded(""), Guarded<[Bool]>([]))
+    try await TestCluster.runHosts(
+      machine: { Old.Machine(in: $0.directory) }, servers: 1,
+      prepare: { host in
+        Self.migrating(1)(host)
+        host.prepareEachReplica {
+          let isImported = try await $1.importDatabase(from: path.withLock { $0 }, replacing: true)
+          results.withLock { $0.append(isImported) }
+        }
+      }
+    ) { cluster in
+      let file = try cluster.directory + "/dump.sql"
+      try SystemFileSystem().replaceFile(at: file, with: Array("CREATE TABLE other (a);\n".utf8))
+      path.withLock { $0 = file }
+      try await cluster[1].createGroup("acme")
+      #expect(try await cluster[1].group("acme").users("mail") == [])
+      #expect(results.withLock { $0 } == [true, false])
     }
   }
 }

@@ -32,8 +32,23 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
       var job = ChangeJob(.commands(.init(commands)), version: version, as: leadership, completion)
       let status = self.store.status
       job.mayCopyBase = status.baseVersion == 1 || status.hasMigrations
-      defer { self.pipeline?.wake() }
-      return self.queue.add(job)
+      guard status.hasMigrations, let pipeline, !pipeline.node.allowsEnvelopes else {
+        defer { self.pipeline?.wake() }
+        return self.queue.add(job)
+      }
+      // It is the first write of the cluster, and the base needs envelopes.
+      Task.detached(executorPreference: pipeline.executor) { [job] in
+        do throws(WriteError) {
+          guard try await pipeline.node.allowEnvelopes(as: leadership).isEmpty else {
+            throw .noQuorum
+          }
+          if let rejection = pipeline.queue.add(job) { throw rejection }
+          pipeline.wake()
+        } catch {
+          completion(.failure(error))
+        }
+      }
+      return nil
     }
   }
 

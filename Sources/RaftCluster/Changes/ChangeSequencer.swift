@@ -260,7 +260,9 @@ final class ChangeSequencer: @unchecked Sendable {
       }
       if self.store.status.hasMigrations {
         // The commands need the base, whose last copy has not fitted.
-        if self.remainder == nil { self.queue.rejectAll(.storageFull) }
+        if self.remainder == nil, context.timestamp < self.nextCopy {
+          self.queue.rejectAll(.storageFull)
+        }
       } else if self.remainder?.change?.admitsCommands ?? true,
         let prepared = self.queue.takeCommands(as: context.logID.leader)
       {

@@ -129,36 +129,37 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     // After a start, the log may have what the state lacks.
     let schema = try await node.read(.linearizable, retryingFor: limit) { _ in store.status.schema }
     guard schema != .current || correction != nil else { return }
+    let older = await self.forwarding.versions.members(lacking: .migrations)
+    let leader = node.metrics.leader.flatMap { $0 == node.id || older.contains($0) ? $0 : nil }
     func write() async throws(ClusterError) -> Machine.Response {
-      willWrite()
+      if let leader, leader != node.id { try await self.takeOver(from: leader) }
       return try await self.forwarding.write(command, within: deadline.remaining)
     }
-    let older = await self.forwarding.versions.members(lacking: .migrations)
-    let response: Machine.Response
-    if let leader = node.metrics.leader, leader == node.id || older.contains(leader) {
-      response = try await self.allowingLeadership { () throws(ClusterError) in
-        if leader != node.id { try await self.takeOver(from: leader) }
-        return try await write()
-      }
-    } else {
-      response = try await write()
-    }
+    willWrite()
+    let response = try await leader == nil ? write() : self.allowingLeadership(write)
     do { _ = try (response as? any OperationResponse)?.operationResult() } catch {
       throw ClusterError(.invalid, "\("\(error)".prefix(1000))")
     }
     _ = try? await node.read(.local, retryingFor: .seconds(10)) { _ in store.checkMigrations() }
   }
 
-  /// Release 0.5.0 does not know the command.
+  /// Release 0.5.0 does not know the command. Writes wait for each attempt, so a failure counts as the migration's.
   private func takeOver(from leader: NodeID) async throws(ClusterError) {
+    let (id, metrics) = (self.node.id, self.node.metrics)
+    var reason = metrics.problems.filter { $0.kind != .migrationFailed }.withholding(.leading)?
+      .description
+    if metrics.effectiveMembership.membership?.isVoter(id) != true { reason = "it is no voter" }
     do {
-      try await self.administration.perform(
-        .transfer(to: self.node.id, from: leader), within: .seconds(10))
+      guard reason != nil else {
+        return try await self.administration.perform(
+          .transfer(to: id, from: leader), within: .seconds(3))
+      }
     } catch {
-      throw ClusterError(
-        .unavailable,
-        "the leader's release cannot run migrations, and this server cannot take over: \(error.message)"
-      )
+      reason = error.message
     }
+    throw ClusterError(
+      .invalid,
+      "the leader runs release 0.5.0, and this server cannot take over (\(reason ?? "")): upgrade another voter"
+    )
   }
 }

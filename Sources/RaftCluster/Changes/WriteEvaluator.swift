@@ -106,8 +106,10 @@ final class WriteEvaluator {
     of queue: ChangeQueue, into batch: Batch, bytesMax: Int, from first: ApplyContext,
     while goesOn: () -> Bool
   ) {
+    // Only a whole batch can be sent on to the successor of a leader whose migration fails.
+    let isAlone = self.store.status.schema.obstacle != nil
     // A long job, or a version that a member lacks, may be rejected, which must not fail other jobs.
-    while batch.failure == nil, batch.version == nil || goesOn(),
+    while batch.failure == nil, batch.version == nil || !isAlone && goesOn(),
       let job = queue.take(if: {
         $0.leadership == first.logID.leader && self.canRun($0, at: first.timestamp)
           && (batch.version == nil

@@ -108,14 +108,16 @@ package struct LeaderBalance {
   ///
   /// A server that reaches more of the group's members comes first, whatever the counts. For the
   /// counts alone, a leadership goes only to a server that reaches them all.
-  package mutating func successor(in metrics: Metrics, over links: LinkMonitor) -> NodeID? {
+  package mutating func successor(
+    in metrics: Metrics, over links: LinkMonitor, except others: [NodeID] = []
+  ) -> NodeID? {
     guard metrics.hasQuorumContact, metrics.transferTarget == nil,
       let membership = metrics.effectiveMembership.membership, !membership.isJoint
     else { return nil }
     let members = membership.members.map(\.id)
     // Writes wait during a transfer, so the successor must have nearly all entries.
     let candidates = metrics.replication.filter {
-      membership.isVoter($0.id) && MoveStep.isCurrent($0, in: metrics)
+      membership.isVoter($0.id) && MoveStep.isCurrent($0, in: metrics) && !others.contains($0.id)
     }
     let missed = links.brokenCount(from: metrics.id, to: members)
     let counted = candidates.compactMap { peer -> (Int, Int, Int, NodeID)? in

@@ -31,7 +31,7 @@ extension RaftClient {
   /// The client of an application sends no SQL.
   @available(*, unavailable, message: "list a SQLiteQuery that runs the SQL, and pass it to 'read'")
   public func query<Application: SQLiteApplication, Row: Decodable>(
-    _ sql: SQL, as type: Row.Type = SQLValue.self, consistency: ReadConsistency = .linearizable,
+    _ sql: SQL, as type: Row.Type = Row.self, consistency: ReadConsistency = .linearizable,
     within limit: Duration = .zero
   ) async throws -> [Row] where Machine == SQLiteMachine<AnyOperation<Application>> { [] }
 

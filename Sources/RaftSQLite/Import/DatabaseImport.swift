@@ -25,10 +25,11 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
   ///
   /// - Parameters:
   ///   - settings: The stored settings of the database that it replaces, which stay unless a dump sets them.
+  ///   - history: The migrations that count as applied, in place of those that the file records.
   ///   - proceed: Gets the share of a dump that is read; an error ends the import.
   init(
     of source: String, beside database: String, _ extensions: SQLExtensions,
-    settings: [String: UInt64] = [:], proceed: (Double) throws -> Void
+    settings: [String: UInt64] = [:], history: [String]? = nil, proceed: (Double) throws -> Void
   ) throws {
     (self.source, self.extensions) = (source, extensions)
     self.path = database + Self.suffix + "-\(UInt32.random(in: 0 ... .max))"
@@ -59,6 +60,15 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE) { handle in
       if !settings.isEmpty { try self.run(CommandScript.text(storing: settings), on: handle) }
       try self.finish(handle)
+      if let history {
+        let rows = zip(1..., history).map { number, step in
+          let text = String(
+            decoding: step.utf8.flatMap { $0 == UInt8(ascii: "'") ? [$0, $0] : [$0] }, as: UTF8.self
+          )
+          return "; INSERT INTO _raft_migrations VALUES (\(number), '\(text)')"
+        }
+        try self.run("DELETE FROM _raft_migrations" + rows.joined(), on: handle)
+      }
       try self.checkLimits(of: handle, quota: settings["max_page_count"])
     }
     self.file = try self.reading { try self.files.open(self.path, .readOnly) }

@@ -25,11 +25,41 @@ extension RaftServer {
     from path: String, replacing: Bool = false,
     progress: @escaping @Sendable (Double) -> Void = { _ in }
   ) async throws -> Bool where Machine == SQLiteMachine<Command> {
+    try await self.importDatabase(from: path, history: nil, replacing, progress)
+  }
+
+  /// Imports a file whose schema is that of the first declared migrations, so that only the others run on it.
+  ///
+  /// - Parameters:
+  ///   - path: The file.
+  ///   - count: How many of the application's migrations the file has.
+  ///   - replacing: Whether to replace a state that has tables.
+  ///   - progress: Gets the share of the work that is done.
+  /// - Returns: `false` if the cluster has tables already, and they were not to be replaced.
+  @discardableResult
+  public func importDatabase<Application: SQLiteApplication>(
+    from path: String, migratedThrough count: Int, replacing: Bool = false,
+    progress: @escaping @Sendable (Double) -> Void = { _ in }
+  ) async throws -> Bool where Machine == SQLiteMachine<AnyOperation<Application>> {
+    let steps = Application.migrations.steps
+    guard 0...steps.count ~= count else {
+      throw SQLiteError(
+        .invalid, "\(Application.self) declares \(steps.count) migrations, not \(count)")
+    }
+    return try await self.importDatabase(
+      from: path, history: Array(steps[..<count]), replacing, progress)
+  }
+
+  private func importDatabase<Command>(
+    from path: String, history: [String]?, _ replacing: Bool,
+    _ progress: @escaping @Sendable (Double) -> Void
+  ) async throws -> Bool where Machine == SQLiteMachine<Command> {
+    guard !Preparation.isRepeated.get() else { return false }
     let store = try await self.read(within: .seconds(60)) { $0.store }
     if !replacing, try await store.inspect({ try $0.connection.hasTables() }) { return false }
     let thread = try BackgroundThread(named: "raft-import")
     let copy = try await onExecutor(thread) {
-      try await DatabaseImport.make(of: path, for: store) { progress($0 / 2) }
+      try await DatabaseImport.make(of: path, history: history, for: store) { progress($0 / 2) }
     }
     let isKept = Guarded(false)
     let deadline = self.node.clock.deadline(in: .seconds(60))
@@ -60,10 +90,13 @@ extension DatabaseImport {
   /// Runs on the task's preferred executor, whatever the caller's isolation.
   @concurrent
   fileprivate static func make(
-    of path: String, for store: SQLiteStore, progress: @Sendable (Double) -> Void
+    of path: String, history: [String]?, for store: SQLiteStore,
+    progress: @Sendable (Double) -> Void
   ) async throws -> DatabaseImport {
     let settings = try await store.inspect { try $0.connection.storedSettings() }
-    return try DatabaseImport(of: path, beside: store.path, store.extensions, settings: settings) {
+    return try DatabaseImport(
+      of: path, beside: store.path, store.extensions, settings: settings, history: history
+    ) {
       try Task.checkCancellation()
       progress($0)
     }

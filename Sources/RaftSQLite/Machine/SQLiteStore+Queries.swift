@@ -24,7 +24,10 @@ extension SQLiteStore {
       return try await self.inspect(within: limit, body)
     }
     return try await self.inspect(within: limit) { database in
-      guard try database.connection.has(migrations) else { throw ClusterError.notMigrated }
+      guard try database.connection.has(migrations) else {
+        self.note(.outdated)
+        throw ClusterError.notMigrated
+      }
       return try body(database)
     }
   }

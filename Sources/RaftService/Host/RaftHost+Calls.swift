@@ -69,14 +69,11 @@ extension RaftHost: GroupHost {
       try await self.operated($0.group, within: $0.limit).skip($0)
     }
     self.registry.handle(.rebalance, in: &table) { try await self.rebalance($0) }
-    RaftServer<Machine>.registerApplicationCalls(in: &table, at: self.registry) {
-      name, limit throws(ClusterError) in
-      try await self.operated(name, within: limit)
-    } all: {
-      self.replicas.running.sorted { $0.name < $1.name }.map(\.server)
-    } failsPreparation: {
-      self.replicas[$0]?.unprepared?.hasFailed == true
-    }
+    RaftServer<Machine>.registerApplicationCalls(
+      in: &table, at: self.registry,
+      find: { name, limit throws(ClusterError) in try await self.operated(name, within: limit) },
+      all: { self.replicas.running.sorted { $0.name < $1.name }.map(\.server) },
+      supervisor: self.replicas)
     // The registry seldom writes, and so may not notice what is wrong with the disk.
     table.handle(Calls.fitness) { id, _ in
       let problem =

@@ -108,7 +108,7 @@ extension RaftHost {
       electionTimeout: self.options.configuration.electionTimeoutMax)
     // A replica that is unfit to lead declines, and writes wait for each such attempt.
     let (declined, backoff) = (
-      Guarded<[UInt64: (count: Int, until: Instant)]>([:]),
+      Guarded<[UInt64: [NodeID: (count: Int, until: Instant)]]>([:]),
       Backoff(from: .milliseconds(250), upTo: .seconds(300))
     )
     var fruitless: (counts: [NodeID: Int], broken: Int, until: Instant)?
@@ -155,17 +155,19 @@ extension RaftHost {
       }
       for (hosted, _) in leaders.filter(\.1) + leaders.filter({ !$0.1 }) {
         guard transfers.count < Self.transfersMax, !balance.isSettled || broken > 0 else { break }
-        guard pauses[hosted.group]?.until ?? now <= now,
-          let node = self.replicas[hosted.group]?.node,
-          let successor = balance.successor(in: node.metrics, over: links)
+        let paused = (pauses[hosted.group] ?? [:]).filter { now < $1.until }.map(\.key)
+        guard let node = self.replicas[hosted.group]?.node,
+          let successor = balance.successor(in: node.metrics, over: links, except: paused)
         else { continue }
         transfers.append((hosted.group, node, successor))
       }
       fruitless = transfers.isEmpty ? (counts, broken, self.clock.now() + .seconds(5)) : nil
       await transfers.forEach(atOnce: Self.transfersMax) { group, node, successor in
         guard (try? await node.transferLeadership(to: successor)) == nil else { return }
-        let count = pauses[group]?.count ?? 0
-        declined.withLock { $0[group] = (count + 1, self.clock.now() + backoff[count]) }
+        let count = pauses[group]?[successor]?.count ?? 0
+        declined.withLock {
+          $0[group, default: [:]][successor] = (count + 1, self.clock.now() + backoff[count])
+        }
       }
     }
   }

@@ -197,7 +197,10 @@ extension RaftHost {
   }
 
   var unpreparedReplicas: [UInt64: String] {
-    self.replicas.records.compactMapValues { $0.unprepared?.reason }
+    // Nothing relies on a replica that a move has not added yet.
+    self.replicas.records.compactMapValues {
+      $0.node?.hosting?.isOutsider == true ? nil : $0.unprepared?.reason
+    }
   }
 
   func groups(on server: NodeID) async -> [(UInt64, String, [NodeID])] {

@@ -2,12 +2,19 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 
+package enum Preparation {
+  /// Whether the task prepares a replica again since its state was replaced; a further import would never end.
+  package static let isRepeated = TaskLocal(wrappedValue: false)
+}
+
 /// The application's work for each replica of a host.
 struct ReplicaHooks<Machine: StateMachine>: Sendable {
   typealias Hook = RaftHost<Machine>.ReplicaHook
 
   var preparations: [Hook] = []
   var jobs: [Hook] = []
+  /// Whether the preparations have run since the replica started.
+  var isRepeated = false
 
   var isEmpty: Bool { self.preparations.isEmpty && self.jobs.isEmpty }
 
@@ -28,12 +35,16 @@ struct ReplicaHooks<Machine: StateMachine>: Sendable {
           $0.membership?.isMember(id) == true
         })
       else { return }
-      var count: Int?
+      var (count, isRepeated) = (Int?.none, self.isRepeated)
       repeat {
         count = server.forwarding.changeStore?.status.replacementCount
         for step in self.preparations {
-          guard await Self.retry(step, name, server, onError: onError) else { return }
+          let isDone = await Preparation.isRepeated.withValue(isRepeated) {
+            await Self.retry(step, name, server, onError: onError)
+          }
+          guard isDone else { return }
         }
+        isRepeated = true
       } while !finish(count)
       await self.jobs.forEach(atOnce: .max) { _ = await Self.retry($0, name, server) }
     }

@@ -180,6 +180,14 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Notes that an operator has corrected a replica, so that a repeated correction is rejected.
+  func forgetPreparationError(of server: RaftServer<Machine>) {
+    guard let number = server.node.hosting?.group else { return }
+    self.change(number) { record, _ in
+      if record.isPreparing(server) { record.phase = .preparing(error: nil) }
+    }
+  }
+
   func noteLostFiles(of number: UInt64) {
     self.change(number) { record, _ in record.hasLostFiles = record.replica != nil }
   }
@@ -290,7 +298,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
       else { return nil }
       record.phase = .preparing(error: nil)
       state.hookCount += 1
-      return (ReplicaHooks(preparations: state.hooks.preparations), replica.name)
+      return (ReplicaHooks(preparations: state.hooks.preparations, isRepeated: true), replica.name)
     }
     if let (hooks, name) = work { self.run(hooks, for: server, named: name, number) }
   }

@@ -18,12 +18,12 @@ extension RaftServer {
   ///   - port: The server that takes the calls.
   ///   - find: Returns the replica of a group, or the server itself.
   ///   - all: Returns the replicas of a host.
-  ///   - failsPreparation: Whether a host's replica of a group has a preparation that fails.
+  ///   - supervisor: That of a host.
   static func registerApplicationCalls(
     in table: inout ServiceTable, at port: RaftServer<some StateMachine>,
     find: @escaping @Sendable (String?, Duration) async throws(ClusterError) -> RaftServer,
     all: (@Sendable () -> [RaftServer])? = nil,
-    failsPreparation: @escaping @Sendable (String) -> Bool = { _ in false }
+    supervisor: ReplicaSupervisor<Machine>? = nil
   ) {
     let (clock, logger) = (port.node.clock, port.logger)
     func handle<Value: Codable & Sendable>(
@@ -88,15 +88,21 @@ extension RaftServer {
       return EffectList(of: applications, limit: request.count)
     }
     handle(.migrate) { request, deadline in
-      let replica = try await find(request.group, request.limit).replica
+      let server = try await find(request.group, request.limit)
       // The command itself rejects SQL unless declared migrations are pending.
-      guard replica.migrator != nil || request.group.map(failsPreparation) == true else {
-        throw ClusterError(.invalid, "no migrations are declared, and no preparation fails here")
+      if server.migrator == nil {
+        guard let name = request.group, supervisor?[name]?.unprepared?.hasFailed == true else {
+          throw ClusterError(.invalid, "no migrations are declared, and no preparation fails here")
+        }
+        guard !request.text.isEmpty else {
+          throw ClusterError(.invalid, "the host retries its preparation by itself: pass the SQL")
+        }
       }
       logger.log(
         .notice, "operator request", ["request": "migrate", "group": request.group ?? "none"])
-      try await replica.migrate(
+      try await server.replica.migrate(
         after: request.text.isEmpty ? nil : request.text, within: deadline.rest)
+      supervisor?.forgetPreparationError(of: server)
       return true
     }
     handle(.query) { request, deadline in
