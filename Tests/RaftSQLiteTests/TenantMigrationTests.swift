@@ -127,7 +127,6 @@ struct TenantMigrationTests {
         let replicas = try cluster[2].startedReplicas + cluster[3].startedReplicas
         pausedCount += replicas.count { $0.server?.node.metrics.transferTarget != nil }
       }
-      print("PAUSED", pausedCount)
       #expect(pausedCount < 40)
     }
   }

@@ -109,7 +109,7 @@ extension RaftHost {
     // A replica that is unfit to lead declines, and writes wait for each such attempt.
     let (declined, backoff) = (
       Guarded<[UInt64: [NodeID: (count: Int, until: Instant)]]>([:]),
-      Backoff(from: .milliseconds(250), upTo: .seconds(300))
+      Backoff(from: .seconds(5), upTo: .seconds(300))
     )
     var fruitless: (counts: [NodeID: Int], broken: Int, until: Instant)?
     while !Task.isCancelled {
