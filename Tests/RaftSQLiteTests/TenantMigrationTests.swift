@@ -5,6 +5,7 @@ import RaftMemoryStore
 import RaftTesting
 import Testing
 
+@testable import RaftCluster
 @testable import RaftSQLite
 @testable import RaftService
 
@@ -208,6 +209,52 @@ struct TenantMigrationTests {
       try await cluster[1].createGroup("acme")
       #expect(try await cluster[1].group("acme").users("mail") == [])
       #expect(results.withLock { $0 } == [true, false])
+    }
+  }
+
+  @Test(
+    "A host migrates four tenants at a time, first those with a query, and waits for none for ever")
+  func turns() async throws {
+    final class Tenant: Sendable {}
+    try await TestCluster.runHosts(machine: { First.Machine(in: $0.directory) }, servers: 1) {
+      cluster in
+      let (turns, tenants) = (MigrationTurns(), (0..<8).map { _ in Tenant() })
+      let begun = Guarded<[(number: Int, end: Promise<Void>)]>([])
+      func numbers() async throws -> [Int] {
+        try await cluster.advance(by: .seconds(1))
+        return begun.withLock { $0.map(\.number) }
+      }
+      for (number, tenant) in tenants.enumerated() {
+        _ = cluster.task {
+          let end = await turns.begin(for: tenant, on: cluster.clock)
+          begun.withLock { $0.append((number, end)) }
+        }
+        _ = try await numbers()
+      }
+      turns.hurry(tenants[6])
+      begun.withLock { $0[0].end }.fulfill(())
+      #expect(try await numbers() == [0, 1, 2, 3, 6])
+      try await cluster.advance(by: .seconds(60))
+      #expect(try await numbers() == [0, 1, 2, 3, 6, 4, 5, 7])
+    }
+  }
+
+  @Test("A preparation that fails after a long time pauses for ten times as long")
+  func longPreparation() async throws {
+    let count = Guarded(0)
+    try await TestCluster.runHosts(
+      machine: { Old.Machine(in: $0.directory) }, servers: 1,
+      prepare: { host in
+        host.prepareEachReplica { _, tenant in
+          count.withLock { $0 += 1 }
+          await tenant.node.clock.sleep(for: .seconds(10))
+          throw SQLiteError(.constraint, "UNIQUE")
+        }
+      }
+    ) { cluster in
+      try await cluster[1].createGroup("acme")
+      try await cluster.advance(by: .seconds(100))
+      #expect(count.withLock { $0 } == 1)
     }
   }
 }

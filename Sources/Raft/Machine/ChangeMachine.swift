@@ -127,6 +127,8 @@ package struct ChangeStatus: Sendable {
   /// Whether this build declares migrations; only the leader then runs commands, since builds differ in them.
   package var hasMigrations = false
   package var schema = Schema.current
+  /// Whether the state is empty, so that its migrations take no time.
+  package var isUnused = true
   /// How often an import or a snapshot has replaced the state.
   package var replacementCount = 0
 
@@ -157,6 +159,9 @@ extension StateChange {
 package protocol CommandDiversion: AnyObject, Sendable {
   /// Whether commands must go this way.
   var isActive: Bool { get }
+
+  /// Whether a long command runs, or its change is being proposed.
+  var isOccupied: Bool { get }
 
   /// Runs encoded commands together and in order; returns the reason if they are rejected at once.
   func divert(

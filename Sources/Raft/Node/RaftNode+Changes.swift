@@ -39,6 +39,9 @@ extension RaftNode {
     self.box.diversion = diversion
   }
 
+  /// Whether a transfer of the leadership would make a long command begin again.
+  package var runsLongCommand: Bool { self.box.diversion?.isOccupied == true }
+
   /// The database of a ``DurableStateMachine``.
   package var durableStore: (any DurableStore)? { self.core.worker.durability?.store }
 

@@ -82,7 +82,7 @@ extension Formation {
       let current = Redundancy(of: node)?.current ?? []
       let due = preference.due(among: current.filter(isPreferred), at: now)
       // Writes wait during a transfer, so the successor must have nearly all entries.
-      guard !membership.isJoint,
+      guard !membership.isJoint, !node.runsLongCommand,
         let id = metrics.replication.first(where: {
           due.contains($0.id) && MoveStep.isCurrent($0, in: metrics)
         })?.id

@@ -24,6 +24,7 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
     }
 
     var isActive: Bool { !self.store.status.takesCommands }
+    var isOccupied: Bool { self.queue.hasUnfinished }
 
     func divert(
       _ commands: [[UInt8]], version: Int, as leadership: LeaderID,

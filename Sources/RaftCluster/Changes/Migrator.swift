@@ -101,6 +101,7 @@ package final class Migrator<Machine: StateMachine>: Sendable {
   package func awaitSchema(until deadline: Deadline) async throws(ClusterError) {
     await self.wait(until: deadline) { status in
       if status.schema == .unused { self.store.note(.outdated) }
+      self.forwarding.shared?.migrations.hurry(self)
       return status.schema != .unused && status.schema != .outdated
     }
     guard case let schema = self.schema, schema != .current else { return }
@@ -127,20 +128,39 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     }
     let (node, store, deadline) = (self.node, self.store, self.node.clock.deadline(in: limit))
     // After a start, the log may have what the state lacks.
-    let schema = try await node.read(.linearizable, retryingFor: limit) { _ in store.status.schema }
-    guard schema != .current || correction != nil else { return }
-    let older = await self.forwarding.versions.members(lacking: .migrations)
-    let leader = node.metrics.leader.flatMap { $0 == node.id || older.contains($0) ? $0 : nil }
-    func write() async throws(ClusterError) -> Machine.Response {
-      if let leader, leader != node.id { try await self.takeOver(from: leader) }
-      return try await self.forwarding.write(command, within: deadline.remaining)
+    let (schema, isNew) = try await node.read(.linearizable, retryingFor: limit) { _ in
+      (store.status.schema, store.status.isUnused)
     }
+    guard schema != .current || correction != nil else { return }
+    let turns = correction == nil && !isNew ? self.forwarding.shared?.migrations : nil
+    let turn = await turns?.begin(for: self, on: node.clock)
+    defer { turn?.fulfill(()) }
+    guard self.schema != .current || correction != nil else { return }
     willWrite()
-    let response = try await leader == nil ? write() : self.allowingLeadership(write)
+    let response = try await self.write(command, until: deadline)
     do { _ = try (response as? any OperationResponse)?.operationResult() } catch {
       throw ClusterError(.invalid, "\("\(error)".prefix(1000))")
     }
     _ = try? await node.read(.local, retryingFor: .seconds(10)) { _ in store.checkMigrations() }
+  }
+
+  private func write(_ command: Machine.Command, until deadline: Deadline)
+    async throws(ClusterError)
+    -> Machine.Response
+  {
+    let older = await self.forwarding.versions.members(lacking: .migrations)
+    if let leader = self.node.metrics.leader, leader != self.node.id, !older.contains(leader) {
+      do { return try await self.forwarding.write(command, within: deadline.remaining) } catch {
+        // The leader may have returned to an older release since it was asked.
+        guard error.kind == .unsupported else { throw error }
+      }
+    }
+    return try await self.allowingLeadership { () throws(ClusterError) in
+      if let leader = self.node.metrics.leader, leader != self.node.id {
+        try await self.takeOver(from: leader)
+      }
+      return try await self.forwarding.write(command, within: deadline.remaining)
+    }
   }
 
   /// Release 0.5.0 does not know the command. Writes wait for each attempt, so a failure counts as the migration's.

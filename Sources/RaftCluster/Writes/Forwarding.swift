@@ -30,7 +30,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let ledger = Guarded(BatchLedger())
   private let executor: (any TaskExecutor)?
   /// `nil` unless the replica belongs to a host.
-  private let shared: SharedForwarding?
+  let shared: SharedForwarding?
 
   /// Lets the outbox and the node call their owner without a reference cycle.
   private final class Sender: WriteSource, @unchecked Sendable {

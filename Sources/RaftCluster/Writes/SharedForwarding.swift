@@ -27,6 +27,7 @@ package final class SharedForwarding: Sendable {
   /// How long the first reply waits for the others, so that a slow group does not hold it back.
   private static let replyDelayMax = Duration.milliseconds(10)
 
+  let migrations = MigrationTurns()
   private let caller: any ServiceCaller
   private let clock: any NodeClock
   private let executor: (any TaskExecutor)?

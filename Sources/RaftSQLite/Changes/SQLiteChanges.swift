@@ -31,6 +31,7 @@ final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
     let command = try SQLiteMachine<Command>.decode(command)
     let loan = self.store.changes.loan
     guard loan?.isCancelled != true else { throw StorageError.discarded }
+    let suspended = self.store.suspendFailure(for: command)
     let result = try self.store.evaluate {
       (evaluator) throws(StorageError) -> Result<Command.Output, SQLiteError> in
       if let error = try self.store.migrate(before: command, in: context, on: evaluator) {
@@ -47,6 +48,7 @@ final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
     }
     self.store.changes.lastFailure = nil
     if case .failure(let error) = result {
+      if let suspended { self.store.note(suspended) }
       context.actions?.discard(because: error)
       if !command.declares(error) {
         self.store.changes.lastFailure = CommandFailure(error.cause, error.message)

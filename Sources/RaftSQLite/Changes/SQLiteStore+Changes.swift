@@ -283,7 +283,7 @@ extension SQLiteStore {
       schema = try self.schema(in: connection)
     }
     self.updateStatus {
-      $0.obstacle = obstacle
+      ($0.obstacle, $0.isUnused) = (obstacle, schema == .unused)
       if isReplacement { $0.replacementCount += 1 }
       // A failure stands until the next attempt.
       if isReplacement || schema == .current || $0.schema.obstacle == nil { $0.schema = schema }

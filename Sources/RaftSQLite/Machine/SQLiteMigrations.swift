@@ -79,6 +79,7 @@ struct Migration<State: SQLiteApplication>: SQLiteOperation {
 protocol ApplicationCommand {
   static var migrations: SQLiteMigrations { get }
   var isMigration: Bool { get }
+  var isCorrection: Bool { get }
 
   init(_ migrations: SQLiteMigrations, after correction: String?)
   /// Reads what no `Decodable` initializer accepts, since an application may pass it the input of its users.
@@ -88,6 +89,7 @@ protocol ApplicationCommand {
 extension AnyOperation: ApplicationCommand where Application: SQLiteApplication {
   static var migrations: SQLiteMigrations { Application.migrations }
   var isMigration: Bool { self.operation is Migration<Application> }
+  var isCorrection: Bool { (self.operation as? Migration<Application>)?.correction != nil }
 
   init(_ migrations: SQLiteMigrations, after correction: String?) {
     self =
@@ -144,6 +146,16 @@ extension SQLiteStore {
       self.note(schema)
     }
     return SQLiteError(limit: schema.obstacle ?? "", cause: .migration)
+  }
+
+  /// Withdraws and returns a failure during a correction, which a search for a better leader would cancel.
+  func suspendFailure<Command>(for command: Command) -> ChangeStatus.Schema? {
+    guard self.changes.migrations != nil,
+      case let schema = self.changes.status.withLock({ $0.schema }),
+      case .failed = schema, (command as? any ApplicationCommand)?.isCorrection == true
+    else { return nil }
+    self.updateStatus { if $0.schema == schema { $0.schema = .outdated } }
+    return schema
   }
 
   /// Finds out whether the applied state has the migrations.

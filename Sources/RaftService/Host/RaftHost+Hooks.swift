@@ -9,8 +9,8 @@ extension RaftHost {
   /// It runs whenever a replica starts here: when its group is created, restored or moved here, and at
   /// each start of the server. It also runs after an import or a snapshot has replaced a database, and an
   /// import of its own then does nothing. So it must be safe to repeat. After an error it is logged and retried,
-  /// at intervals from 0.1 to 30 seconds, and ``canStop(_:within:)`` does not count the replica. It must use the
-  /// replica that it is given, and not ask the host for it.
+  /// at intervals from 0.1 to 30 seconds, or ten times as long as it has taken, and ``canStop(_:within:)`` does
+  /// not count the replica. It must use the replica that it is given, and not ask the host for it.
   ///
   /// - Precondition: The host does not run yet.
   public func prepareEachReplica(_ step: @escaping ReplicaHook) {

@@ -156,7 +156,7 @@ extension RaftHost {
       for (hosted, _) in leaders.filter(\.1) + leaders.filter({ !$0.1 }) {
         guard transfers.count < Self.transfersMax, !balance.isSettled || broken > 0 else { break }
         let paused = (pauses[hosted.group] ?? [:]).filter { now < $1.until }.map(\.key)
-        guard let node = self.replicas[hosted.group]?.node,
+        guard let node = self.replicas[hosted.group]?.node, !node.runsLongCommand,
           let successor = balance.successor(in: node.metrics, over: links, except: paused)
         else { continue }
         transfers.append((hosted.group, node, successor))

@@ -40,7 +40,7 @@ struct ReplicaHooks<Machine: StateMachine>: Sendable {
         count = server.forwarding.changeStore?.status.replacementCount
         for step in self.preparations {
           let isDone = await Preparation.isRepeated.withValue(isRepeated) {
-            await Self.retry(step, name, server, onError: onError)
+            await Self.retry(step, name, server, isPreparation: true, onError: onError)
           }
           guard isDone else { return }
         }
@@ -53,12 +53,13 @@ struct ReplicaHooks<Machine: StateMachine>: Sendable {
   /// Returns whether the hook has succeeded.
   private static func retry(
     _ hook: @escaping Hook, _ name: String, _ server: RaftServer<Machine>,
-    onError: (any Error) -> Void = { _ in }
+    isPreparation: Bool = false, onError: (any Error) -> Void = { _ in }
   ) async -> Bool {
     let clock = server.node.clock
     var backoff = Backoff(from: .milliseconds(100), upTo: .seconds(30))
     while !Task.isCancelled {
       let start = clock.now()
+      var least = Duration.zero
       do {
         try await clock.asApplication { try await hook(name, server) }
         return true
@@ -67,10 +68,15 @@ struct ReplicaHooks<Machine: StateMachine>: Sendable {
         let isPassing = (error as? ClusterError)?.isTransient
         onError(error)
         server.logger.log(isPassing == true ? .info : .error, "hook failed", ["reason": error])
-        // A wait for a leader, or a long run, is no reason for a longer pause.
-        if clock.now() - start > .seconds(5) { backoff.reset() }
+        if isPreparation, isPassing != true {
+          // Writes wait for a migration, so its attempts must take only a small share of the time.
+          least = min((clock.now() - start) * 10, .seconds(3600))
+        } else if clock.now() - start > .seconds(5) {
+          // A wait for a leader, or a long run, is no reason for a longer pause.
+          backoff.reset()
+        }
       }
-      await clock.sleep(for: backoff.next())
+      await clock.sleep(for: max(backoff.next(), least))
     }
     return false
   }

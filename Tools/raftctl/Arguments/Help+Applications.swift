@@ -91,15 +91,18 @@ extension Help {
   static let migrate = Help(
     summary: "Corrects the rows that a migration has failed on, and runs it again.",
     operands: ["ADDR"],
-    options: [Option("after", "SQL", "Statements that run before the migrations.")] + changing,
+    options: [
+      Option("after", "SQL", "Statements that run before the migrations."),
+      Option("timeout", "SECONDS", "How long to wait. Default: 240."),
+    ] + changing.filter { $0.name != "timeout" },
     text: """
       Name a server whose build has the failing migration; 'status' shows the cause, and 'query' the
       rows. The SQL takes effect only if the migrations then succeed, and is rejected if none is
       pending. Servers also retry by themselves, so rows that an older build has corrected need no
-      command.
+      command. After a timeout, the migration goes on; 'status' shows how it ends.
 
       If a host migrates with prepareEachReplica instead, the SQL is accepted while that step fails,
-      and takes effect by itself. The host repeats the step within 30 seconds.
+      and takes effect by itself. The host repeats the step after its pause.
 
       \(access)
       """,

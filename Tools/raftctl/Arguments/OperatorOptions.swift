@@ -14,7 +14,7 @@ struct OperatorOptions: Equatable, Sendable {
   private let tokenFile: String?
 
   /// Reads the options, and the addresses in the last operand.
-  init(_ arguments: Arguments, takesList: Bool = false) throws(UsageError) {
+  init(_ arguments: Arguments, takesList: Bool = false, timeout: Int = 10) throws(UsageError) {
     let name = takesList ? "ADDRS" : "ADDR"
     var servers: [String] = []
     for part in (arguments.operands.last ?? "").split(whereSeparator: { $0 == "," || $0 == " " }) {
@@ -27,7 +27,7 @@ struct OperatorOptions: Equatable, Sendable {
     }
     self.servers = servers
     self.format = try arguments.choice("format") ?? .table
-    self.timeout = .seconds(try arguments.number("timeout", in: 1...240) ?? 10)
+    self.timeout = .seconds(try arguments.number("timeout", in: 1...240) ?? timeout)
     self.certificates = arguments.value("tls")
     self.tokenFile = arguments.value("token-file")
   }

@@ -25,7 +25,10 @@ struct ApplicationSubcommand: Equatable, Sendable {
     (self.action, self.operand) = (
       action, action == .migrate ? arguments.value("after") ?? "" : arguments.operands[0]
     )
-    (self.options, self.group) = (try OperatorOptions(arguments), arguments.value("group"))
+    (self.options, self.group) = (
+      try OperatorOptions(arguments, timeout: action == .migrate ? 240 : 10),
+      arguments.value("group")
+    )
     guard [.timers, .effects, .query].contains(action) else { return }
     let most = action == .query ? OperatorClient.rowsMax : OperatorClient.listedMax
     self.limit = try arguments.magnitude("limit", in: 0...most) ?? self.limit
