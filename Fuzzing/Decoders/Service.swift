@@ -141,6 +141,10 @@ extension Decoder {
       WriteEnvelope(.timer(Stamp(time: .epoch, number: 7))),
       WriteEnvelope(.report(EffectReport(Stamp(time: .epoch, number: 8), failure: "no"))),
       WriteEnvelope(.application(.part(ConfirmationPart(offset: 2, isLast: true, bytes: [1])))),
+      WriteEnvelope(
+        .application(
+          .failure(Stamp(time: .epoch, number: 8), "no", .init(attempt: 1, pause: 2, givesUp: true))
+        )),
       WriteEnvelope(.application(.attempt(Stamp(time: .epoch, number: 8)))),
       WriteEnvelope(
         .application(
@@ -160,8 +164,15 @@ extension Decoder {
   private static var actions: [Action] {
     [
       .schedule([1], at: .epoch, id: "a"), .schedule([], at: .epoch, id: nil), .cancel(id: "b"),
-      .publish([2]), .perform([3]),
+      .publish([2]), .perform([3]), .cancelEffect(name: "c"), .request([4], Self.effectOptions),
+      .recur([5], first: .epoch, interval: 1 << 30, inPhase: true, id: "d"),
     ]
+  }
+
+  private static var effectOptions: EffectOptions {
+    var options = EffectOptions()
+    (options.name, options.queue, options.completion) = ("a", "b", [1])
+    return options
   }
 
   private static func applicationState(version: UInt8) -> [UInt8] {
@@ -169,6 +180,7 @@ extension Decoder {
     state.write(PayloadReader.envelopeMark)
     state.write([version] + [UInt8](repeating: 0, count: 28))
     state.write(Self.serviceState(keysMax: nil).dropFirst(9))
+    if version >= 7 { state.write(UInt8(6)) }
     let (number, bytes): ([UInt8], [UInt8]) = ([1, 0, 0, 0, 0, 0, 0, 0], [1, 0, 0, 0, 65])
     let stamp = number + number
     state.write(number + stamp)
@@ -183,6 +195,13 @@ extension Decoder {
       state.write(UInt32(0))
     }
     if version >= 6 { state.write(bytes) }
+    let options = Array([Action.request([], Self.effectOptions)].bytes.dropFirst(5))
+    for parts in [[stamp, [1], stamp, [2, 0, 0, 0, 1], bytes], [stamp, [2, 1], options]]
+    where version >= 7 {
+      state.write(UInt32(parts.joined().count))
+      state.write(parts.joined())
+      state.write(UInt32(0))
+    }
     return state.bytes
   }
 

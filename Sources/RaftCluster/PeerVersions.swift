@@ -20,6 +20,8 @@ package final class PeerVersions: Sendable {
     case confirmations = 5
     /// Each ``ConfirmationPart``.
     case confirmationParts = 6
+    /// The options of side effects, the verdicts of their handlers, and recurring timers.
+    case effectOptions = 7
 
     /// Each ``LeaseExtension``.
     static let leaseExtensions = Feature.confirmations

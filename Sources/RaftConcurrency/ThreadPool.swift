@@ -32,7 +32,7 @@ package final class ThreadPool: TaskExecutor {
     let thread = self.state.withLock { state -> WorkerThread? in
       state.late.append(job)
       if let thread = state.idle.popLast() { return thread }
-      guard state.threadCount < min(state.threadsMax, 64),
+      guard state.threadCount < min(state.threadsMax, 128),
         let thread = try? WorkerThread(named: self.name)
       else { return nil }
       state.threadCount += 1
@@ -42,7 +42,7 @@ package final class ThreadPool: TaskExecutor {
     _ = thread.submit { while let job = self.nextJob(for: thread) { job() } }
   }
 
-  /// Allows more threads, up to 64, or fewer again; a job that takes long can thus replace its own.
+  /// Allows more threads, up to 128, or fewer again; a job that takes long can thus replace its own.
   package func changeLimit(by count: Int) {
     self.state.withLock { $0.threadsMax += count }
     // This starts a thread for the jobs that wait, or ends one.

@@ -36,7 +36,16 @@ private struct Notes: ReplicatedState {
     }
   }
 
-  static let operations: Operations<Notes> = ["remind": Remind.self]
+  /// Uses the options of effects and timers.
+  struct Plan: ReplicatedOperation {
+    func apply(to notes: inout Notes, in step: Step<Notes>) {
+      step.schedule(self, every: .seconds(3600), id: "hourly")
+      step.perform(
+        "text", name: "first", queue: EffectQueue(noisy), retries: EffectRetries(attempts: 3))
+    }
+  }
+
+  static let operations: Operations<Notes> = ["remind": Remind.self, "plan": Plan.self]
 }
 
 #if SQLite
@@ -235,6 +244,25 @@ struct ApplicationTests {
       for command in ["timers", "effects"] {
         try await raftctl.expect(.failed, "Sum is no RaftApplication", from: command)
       }
+    }
+  }
+
+  @Test("Queues, limits of attempts and intervals are shown")
+  func options() async throws {
+    try await Self.withServers(1) { _ in
+      Notes()
+    } body: { servers, raftctl in
+      try await servers[0].write(Notes.Plan(), within: Self.limit)
+      let effects = try await raftctl.json("effects")
+      #expect(
+        effects["queues"] == [["name": .string(noisy), "count": 1, "running": 0, "failing": 0]])
+      #expect(
+        effects["effects"]?[0]?["attempts_max"] == 3 && effects["effects"]?[0]?["name"] == "first")
+      let table = try await raftctl("effects").output
+      #expect(table.hasPrefix("QUEUE") && table.contains("0 of 3"))
+      Self.expectInert(table, lines: 6)
+      #expect(try await raftctl.json("timers")["timers"]?[0]?["interval"] == 3_600_000_000_000)
+      #expect(try await raftctl("timers").output.contains("EVERY"))
     }
   }
 

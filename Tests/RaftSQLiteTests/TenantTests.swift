@@ -193,7 +193,7 @@ struct TenantTests {
 
   @Test(
     "Slow queries take three threads for each tenant, keep their state, and delay no other",
-    arguments: TestDepth.cases([1, 9], sample: [9]))
+    arguments: TestDepth.cases([1, 9, 12], sample: [12]))
   func slowQueries(tenants: Int) async throws {
     try await Hosts.run(addresses: 1) { site in
       let host = try await site.startHosts(Self.machine) {

@@ -17,6 +17,7 @@ extension Deployment {
   /// Lets another program or the cluster's own writes fill the disks of a majority, and finds the way out.
   func fillDisks(byOwnWrites isByOwnWrites: Bool, _ random: inout SeededGenerator) async throws {
     try await self.awaitHealth()
+    try await self.finishDeployment()
     let all = self.machines.all
     // A group is on some of the hosts, and a witness stores too little to fill its disk.
     let mayLeaveSome = !isByOwnWrites && !self.plan.uses(.hosts) && self.plan.witness == nil

@@ -47,6 +47,15 @@ extension Deployment {
     try await self.awaitHealth()
   }
 
+  /// Gives all servers the installed build; its migrations need room, and `can-stop` would halt it without any.
+  func finishDeployment() async throws {
+    for number in self.machines.all where self.machines.builds[number] != self.machines.build.number
+    {
+      try await self.cluster.stop(number)
+      try await self.awaitHealth()
+    }
+  }
+
   /// The servers that have the journal.
   private func holders(of group: String) -> [Int] {
     self.machines.all.filter { number in

@@ -299,6 +299,7 @@ final class Deployment<Server: DeployedServer> {
     self.report("checking the journals")
     var journals = self.loads.map { _ in [JournalEntry]() }
     for (index, load) in self.loads.enumerated() {
+      if load.hasJobs { try await self.checkJobs(load, by: self.accesses[index].client) }
       try await self.requireWrite(load, self.accesses[index])
       try await self.wait {
         // Before the journal, which then has all that the history has seen.
@@ -308,6 +309,21 @@ final class Deployment<Server: DeployedServer> {
       }
     }
     return journals
+  }
+
+  /// The recurring timer must still run, and each job must end.
+  private func checkJobs(_ load: Load, by client: RaftClient<Server.Machine>) async throws {
+    try await client.write(Server.Machine.command(JobRecord(kind: .start)))
+    let count = try await Server.Machine.records(by: client).count
+    try await self.wait(within: .seconds(10)) {
+      try await Server.Machine.records(by: client).dropFirst(count).contains { $0.kind == .run }
+        ? nil : "timer lost: the recurring one does not run"
+    }
+    try await client.write(Server.Machine.command(JobRecord(kind: .stop)))
+    try await self.wait(within: .seconds(180)) {
+      let records = try await Server.Machine.records(by: client)
+      return load.jobs.withLock { $0 }.violation(in: records)
+    }
   }
 
   /// Replaces the cluster by one from the backup, which must continue the journals as they were.
@@ -323,6 +339,7 @@ final class Deployment<Server: DeployedServer> {
     let histories = self.loads.map {
       $0.history.withLock { exchange(&$0, with: FaultRun.emptyHistory) }
     }
+    for load in self.loads { load.jobs.withLock { $0 = JobHistory(isPartial: true) } }
     (self.machines.backupToRestore, self.lostIncarnations) = (backup.path, [:])
     try await self.form()
     var laterEffects: [[Substring]] = []

@@ -14,6 +14,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
   struct State {
     var random: SeededGenerator
     var writeCount = 0
+    var jobCount = 0
     /// The version of the machine that further writes need.
     var version = 1
     var isWriting = false
@@ -28,6 +29,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
 
   let group: String
   let history = Guarded(FaultRun.emptyHistory)
+  let jobs = Guarded(JobHistory())
   let state: Guarded<State>
   private let plan: FaultRun
   /// An idle group must have the time to become quiescent.
@@ -53,9 +55,41 @@ final class Workload<Machine: JournalMachine>: Sendable {
     await withDiscardingTaskGroup { group in
       while self.state.withLock({ $0.isWriting }), !Task.isCancelled {
         group.addTask { await self.request(access) }
+        if self.hasJobs { group.addTask { await self.requestJob(access) } }
         await access.clock.sleep(for: self.draw { $0.time(upTo: self.isIdle ? 8000 : 1000) })
       }
     }
+  }
+
+  /// The effects of the journal's entries are then beside others with queues, policies and completions.
+  var hasJobs: Bool { self.plan.uses(.effects) && !self.isIdle }
+
+  /// Asks for a job, cancels a recent one, or sets the recurring timer again; the records show what took effect.
+  private func requestJob(_ access: Access) async {
+    let record = self.state.withLock { state -> JobRecord? in
+      switch state.random.draw(0...9) {
+      case 0:
+        return JobRecord(kind: .cancel, job: Job(number: state.jobCount - state.random.draw(0...1)))
+      case 1: return JobRecord(kind: state.random.happens(oneIn: 8) ? .stop : .start)
+      case 2...5:
+        state.jobCount += 1
+        return JobRecord(kind: .ask, job: Job(number: state.jobCount))
+      default: return nil
+      }
+    }
+    guard let record else { return }
+    _ = try? await access.replica().write(Machine.command(record), within: .seconds(5))
+  }
+
+  private func receive(_ job: Job, as id: String, attempt: Int, on clock: any NodeClock)
+    async throws
+  {
+    var seen = JobHistory.Attempt(job: job, id: id, number: attempt)
+    self.jobs.withLock { [seen] in $0.attempts.append(seen) }
+    await clock.sleep(for: self.draw { $0.time(upTo: $0.happens(oneIn: 20) ? 3000 : 200) })
+    if let error = job.failure(in: attempt) { throw error }
+    seen.hasSucceeded = true
+    self.jobs.withLock { [seen] in $0.attempts.append(seen) }
   }
 
   /// Writes, and then reads, perhaps at another server.
@@ -245,7 +279,11 @@ final class Workload<Machine: JournalMachine>: Sendable {
   func work(at server: RaftServer<Machine>) async {
     async let _: Void = self.holdLock(at: server)
     if self.plan.uses(.effects) {
-      try? await server.performEffects(timeout: .seconds(2)) { entry, id in
+      try? await server.performEffects(timeout: .seconds(2)) { entry, id, attempt in
+        guard entry.write >= 0 else {
+          return try await self.receive(
+            Job(number: -entry.write), as: id, attempt: attempt, on: server.node.clock)
+        }
         guard entry.number > 0 else { return }
         let mayFail = entry.timer > 0
         if mayFail, self.plan.uses(.hangingHandlers), self.draw({ $0.happens(oneIn: 30) }) {

@@ -43,6 +43,8 @@ enum Main {
       self.perform(ClusterBench(options: options).run)
     case .embedded(let bench):
       self.perform(bench.run)
+    case .effects(let bench):
+      self.perform(bench.run)
     case .state(let bench):
       self.perform(bench.run)
     case .groups(let bench):

@@ -1,4 +1,5 @@
-import RaftConcurrency
+package import RaftConcurrency
+import Synchronization
 
 /// A database that can *sleep*: it then has no connection, cache or write-ahead log.
 ///
@@ -36,6 +37,7 @@ package final class DatabaseAccount: @unchecked Sendable {
   package let budget: DatabaseBudget
   /// Gives the database's worker a job.
   let post: @Sendable (MachineWorker.Job) -> Void
+  private let hasOwnThread = Atomic(false)
   // The lock of the budget guards these.
   /// Its place among the holders.
   var slot: Int?
@@ -61,6 +63,26 @@ package final class DatabaseAccount: @unchecked Sendable {
     _ = self.budget.begin(self, needsSlot: false)
     body()
     self.budget.end(self, isUse: true)
+  }
+
+  /// Waits for the result of a query. If the slow queries of other databases keep it from beginning, it gets a
+  /// thread of its own.
+  ///
+  /// - Parameter isStarving: Whether no query of this database is running.
+  package func result<Value>(
+    of query: Promise<Value>, within limit: Duration, isStarving: () -> Bool
+  ) async -> Value? {
+    let first = min(limit, .milliseconds(250))
+    if let value = await query.value(within: first, isForThread: true) { return value }
+    guard limit > first, !Task.isCancelled else { return nil }
+    let isOwner = isStarving() && !self.hasOwnThread.exchange(true, ordering: .relaxed)
+    if isOwner { try? self.budget.queryThreads().changeLimit(by: 1) }
+    let value = await query.value(within: limit - first, isForThread: true)
+    if isOwner {
+      try? self.budget.queryThreads().changeLimit(by: -1)
+      self.hasOwnThread.store(false, ordering: .relaxed)
+    }
+    return value
   }
 
   /// Notes that the database is closed for good.

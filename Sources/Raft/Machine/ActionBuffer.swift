@@ -1,4 +1,4 @@
-import RaftConcurrency
+package import RaftConcurrency
 import Synchronization
 
 /// A change of the timers, events or side effects that are replicated beside the machine.
@@ -8,6 +8,26 @@ package enum Action: Hashable, Sendable {
   case cancel(id: String)
   case publish([UInt8])
   case perform([UInt8])
+  // Release 0.5.0 cannot read the following.
+  /// Sets a recurring timer; a pending one with this ID and interval keeps its time, unless that is to be `inPhase`.
+  indirect case recur([UInt8], first: Timestamp, interval: UInt64, inPhase: Bool, id: String)
+  /// Asks for a side effect, in place of the one with the same name.
+  indirect case request([UInt8], EffectOptions)
+  case cancelEffect(name: String)
+}
+
+/// What a command can say about a side effect; times are in nanoseconds.
+package struct EffectOptions: Hashable, Sendable {
+  package var name: String?
+  package var queue: String?
+  /// How many attempts of the queue may run, and how many of its effects may be pending.
+  package var (concurrency, capacity): (UInt32, UInt32) = (.max, .max)
+  package var attemptsMax = UInt32.max
+  package var (pause, pauseMax): (UInt64, UInt64) = (1_000_000_000, 300_000_000_000)
+  /// The encoded command that is applied when it has ended.
+  package var completion: [UInt8]?
+
+  package init() {}
 }
 
 /// Collects the actions of the command that is being applied, which reaches it through its context.
@@ -24,6 +44,8 @@ package final class ActionBuffer: Sendable {
     package var isFailureUndeclared = false
     /// What the application should do otherwise, although the command is complete.
     package var mistake: String?
+    /// For the command of a timer: when that was due, and how the side effect has ended that it completes.
+    package var timer: (due: Timestamp, outcome: (any Sendable)?)?
   }
 
   /// Encodes the command of a timer as the node's machine does.
@@ -35,6 +57,8 @@ package final class ActionBuffer: Sendable {
     get { self.keepsUnlisted.load(ordering: .relaxed) }
     set { self.keepsUnlisted.store(newValue, ordering: .relaxed) }
   }
+  /// Why a command that can be rolled back must not use the newest actions; set before the node runs.
+  package let obstacle = Guarded<@Sendable () -> String?>({ nil })
   private let keepsUnlisted = Atomic(false)
   private let decodeName: @Sendable (PayloadReader) throws -> String
   /// The names of the commands that have added to a long backlog of side effects.
@@ -59,6 +83,11 @@ package final class ActionBuffer: Sendable {
   package var fault: String? { self.isEmpty ? nil : self.content.withLock { $0.fault } }
 
   package var hasUndeclaredFailure: Bool { self.content.withLock { $0.isFailureUndeclared } }
+
+  package var timer: (due: Timestamp, outcome: (any Sendable)?)? {
+    get { self.isEmpty ? nil : self.content.withLock { $0.timer } }
+    set { self.change { $0.timer = newValue } }
+  }
 
   private var isEmpty: Bool { !self.isUsed.load(ordering: .relaxed) }
 

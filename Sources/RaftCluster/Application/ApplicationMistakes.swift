@@ -39,10 +39,14 @@ final class ApplicationMistakes: Sendable {
     for action in actions {
       do {
         switch action {
-        case .schedule(let command, _, _): _ = try self.buffer.name(of: PayloadReader(command))
+        case .schedule(let command, _, _), .recur(let command, _, _, _, _):
+          _ = try self.buffer.name(of: PayloadReader(command))
         case .publish(let bytes): try self.checks.event(bytes)
         case .perform(let bytes): try self.checks.effect(bytes)
-        case .cancel: break
+        case .request(let bytes, let options):
+          try self.checks.effect(bytes)
+          _ = try options.completion.map { try self.buffer.name(of: PayloadReader($0)) }
+        case .cancel, .cancelEffect: break
         }
       } catch {
         (count, first) = (count + 1, first ?? "\("\(error)".prefix(300))")

@@ -1,7 +1,26 @@
-package import Raft
+public import Raft
 import RaftCollections
 import RaftCoordination
 import Synchronization
+
+/// A timer that has not fired yet.
+public struct PendingTimer: Hashable, Sendable {
+  /// The ID that its operation has given it.
+  public let id: String?
+  /// When it fires next.
+  public let due: Timestamp
+  /// `nil` unless it recurs.
+  public let interval: Duration?
+}
+
+extension SideEffect {
+  var shownFailure: String? {
+    self.failures > 0 || !self.lastFailure.isEmpty && self.phase != .tried ? self.lastFailure : nil
+  }
+  var shownNextAttempt: Timestamp? {
+    self.failures > 0 && self.phase == .tried ? self.nextAttempt : nil
+  }
+}
 
 /// The next pending timers, for operators.
 package struct TimerList: Hashable, Sendable, Codable {
@@ -15,6 +34,8 @@ package struct TimerList: Hashable, Sendable, Codable {
     /// How often it has failed, as far as this server knows, and why; `nil` if it has not.
     package let failureCount: Int?
     package let lastFailure: String?
+    /// In nanoseconds; `nil` unless it recurs.
+    package var interval: UInt64?
   }
 
   package let timers: [Timer]
@@ -23,17 +44,25 @@ package struct TimerList: Hashable, Sendable, Codable {
   /// `nil` from release 0.5.0.
   package let failingCount: Int?
 
-  package init(of application: ApplicationService, limit: Int) {
-    let timers = application.read(\.timers)
-    (self.count, self.failingCount) = (timers.count, application.counts.failingTimers)
-    self.timers = timers.prefix(limit).map { due, timer in
+  package init(of applications: [ApplicationService], limit: Int) {
+    let counts = applications.map(\.counts)
+    self.count = counts.reduce(0) { $0 + $1.timers }
+    self.failingCount = counts.reduce(0) { $0 + $1.failingTimers }
+    var first: [(application: ApplicationService, due: Stamp, timer: ApplicationState.Timer)] = []
+    for application in applications {
+      first += application.read { $0.timers.prefix(limit).map { (application, $0, $1) } }
+      if first.count > 2 * limit { first = Array(first.sorted { $0.due < $1.due }.prefix(limit)) }
+    }
+    self.timers = first.sorted { $0.due < $1.due }.prefix(limit).map { application, due, timer in
       Timer(
-        id: due.text, name: timer.id.map { String($0.unicodeScalars.prefix(256)) }, due: due.time,
+        id: applications.count > 1 ? application.id(of: due) : due.text,
+        name: timer.name.map { String($0.unicodeScalars.prefix(256)) }, due: due.time,
         // A command for SQLite begins with the version of that library.
         command: text(of: timer.command) ?? text(of: Array(timer.command.dropFirst(4)))
           ?? (try? application.buffer.name(of: PayloadReader(timer.command)))
           .map { String($0.unicodeScalars.prefix(200)) } ?? "\(timer.command.count) bytes",
-        failureCount: timer.failure?.count, lastFailure: timer.failure?.reason)
+        failureCount: timer.failure?.count, lastFailure: timer.failure?.reason,
+        interval: timer.interval)
     }
   }
 }
@@ -50,15 +79,31 @@ package struct EffectList: Hashable, Sendable, Codable {
     package let nextAttempt: Timestamp?
     /// Whether the log has the beginning of an attempt, but not its end.
     package let isRunning: Bool
+    // Release 0.5.0 lacks the following.
+    package var name: String?
+    package var queue: String?
+    package var attemptsMax: Int?
+    package var isGivenUp: Bool?
   }
 
+  package struct Queue: Hashable, Sendable, Codable {
+    /// On a host, it follows the name of its group and a slash.
+    package let name: String
+    package var count = 0
+    package var failingCount = 0
+    package var runningCount = 0
+  }
+
+  /// The longest ones; `nil` from release 0.5.0.
+  package var queues: [Queue]?
   package var effects: [Effect] = []
   /// How many are pending, listed or not.
   package var count = 0
   package var failingCount = 0
 
   package init(of applications: [ApplicationService], limit: Int) {
-    var first: [(source: Int, stamp: Stamp, effect: ApplicationState.SideEffect)] = []
+    var first: [(source: Int, stamp: Stamp, effect: SideEffect)] = []
+    var queues: [String: Queue] = [:]
     func trim() {
       first.sort {
         ($1.effect.failures, $0.stamp.time.nanoseconds, $0.effect.order, $0.source)
@@ -69,19 +114,33 @@ package struct EffectList: Hashable, Sendable, Codable {
     for (source, application) in applications.enumerated() {
       for (stamp, effect) in application.read(\.effects) {
         self.count += 1
-        if effect.failures > 0 { self.failingCount += 1 }
+        let isFailing = effect.phase == .givenUp || effect.failures > 0 && effect.phase == .tried
+        if isFailing { self.failingCount += 1 }
+        if effect.phase == .tried, let queue = effect.options?.queue {
+          let name = (application.name.map { "\($0)/" } ?? "") + queue
+          var counts = queues[name] ?? Queue(name: name)
+          counts.count += 1
+          if isFailing { counts.failingCount += 1 }
+          if effect.isBegun { counts.runningCount += 1 }
+          queues[name] = counts
+        }
         first.append((source, stamp, effect))
         if first.count > 2 * limit { trim() }
       }
     }
     trim()
+    self.queues = Array(
+      queues.values.sorted { ($1.count, $0.name) < ($0.count, $1.name) }.prefix(min(limit, 20)))
     self.effects = first.map { source, stamp, effect in
       Effect(
         id: applications[source].id(of: stamp),
         content: text(of: effect.bytes) ?? "\(effect.bytes.count) bytes",
         failureCount: Int(effect.failures),
-        lastFailure: effect.failures > 0 ? effect.lastFailure : nil,
-        nextAttempt: effect.failures > 0 ? effect.nextAttempt : nil, isRunning: effect.isBegun)
+        lastFailure: effect.shownFailure, nextAttempt: effect.shownNextAttempt,
+        isRunning: effect.isBegun,
+        name: effect.options?.name, queue: effect.options?.queue,
+        attemptsMax: effect.options.flatMap { $0.attemptsMax < .max ? Int($0.attemptsMax) : nil },
+        isGivenUp: effect.phase == .givenUp)
     }
   }
 }
@@ -110,8 +169,27 @@ extension ApplicationRunner {
   {
     guard let stamp = try self.requireApplication().stamp(ofEffect: id) else { return false }
     if let error = await self.forwarding.olderReleaseError() { throw error }
-    let envelope = WriteEnvelope(.report(EffectReport(stamp, failure: nil)))
-    return try await self.forwarding.write(envelope, within: limit)
+    let deadline = self.node.clock.deadline(in: limit)
+    // A completion must not take the removal for a success.
+    guard let effect = try await self.current(within: limit).read({ $0.effects[stamp] }) else {
+      return false
+    }
+    let report =
+      effect.options?.completion == nil
+      ? EffectReport(stamp, failure: nil)
+      : EffectReport(stamp, failure: "an operator has removed it", verdict: .removal)
+    return try await self.forwarding.write(report.envelope, within: max(.zero, deadline.remaining))
+  }
+
+  /// The next timers, after all writes that any server has acknowledged.
+  package func pendingTimers(limit count: Int, within limit: Duration) async throws(ClusterError)
+    -> [PendingTimer]
+  {
+    try await self.current(within: limit).read { state in
+      state.timers.lazy.filter { $0.value.outcome == nil }.prefix(max(count, 0)).map { due, timer in
+        PendingTimer(id: timer.id, due: due.time, interval: timer.interval.map { .nanoseconds($0) })
+      }
+    }
   }
 
   package func retryEffect(_ id: String, within limit: Duration) async throws(ClusterError) -> Bool

@@ -1,4 +1,4 @@
-import Raft
+public import Raft
 import RaftCollections
 import RaftConcurrency
 import Synchronization
@@ -13,6 +13,14 @@ public struct PendingEffect<Effect: Sendable>: Sendable {
   public let failureCount: Int
   /// The error of the last of them; `nil` if none has failed.
   public let lastFailure: String?
+  /// The name that its operation has given it.
+  public let name: String?
+  /// The name of its queue.
+  public let queue: String?
+  /// When its pause ends; `nil` before the first failure, and if no attempt follows.
+  public let nextAttempt: Timestamp?
+  /// Whether it has ended: it is given up and waits for an operator, or its completion is about to be applied.
+  public let hasEnded: Bool
 }
 
 extension ApplicationService {
@@ -30,14 +38,18 @@ extension ApplicationService {
 // The leader performs side effects, and reports the outcomes to the log. An effect stays in the
 // replicated state until such a report removes it, so the next leader repeats what was not reported.
 extension ApplicationRunner {
-  private typealias Handler = @Sendable ([UInt8], _ id: String) async throws -> Void
+  private struct Handler {
+    let timeout: Duration
+    let threads: (any TaskExecutor)?
+    let call: @Sendable ([UInt8], _ id: String, _ attempt: Int) async throws -> Void
+  }
 
   /// Performs side effects whenever this node leads, until it stops or the task is cancelled.
   ///
   /// - Parameter grace: How long running attempts may go on after the cancellation.
   package func performEffects<Effect: Decodable & Sendable>(
     concurrency: Int, timeout: Duration, grace: () -> Duration = { .zero },
-    _ handler: @escaping @Sendable (Effect, _ id: String) async throws -> Void
+    _ handler: @escaping @Sendable (Effect, _ id: String, _ attempt: Int) async throws -> Void
   ) async throws(ClusterError) {
     guard self.node.configuration.role == .replica else { return await self.waitForStop() }
     let application = try self.requireApplication()
@@ -48,14 +60,18 @@ extension ApplicationRunner {
     }
     defer { _ = application.setPerforming(false) }
     let (clock, draining, ended) = (self.node.clock, Promise<Void>(), Promise<Void>())
+    let handler = Handler(
+      timeout: timeout, threads: clock is SystemClock ? HandlerThreads() : clock.taskExecutor
+    ) { bytes, id, attempt in
+      let effect = try bytes.decoded(as: Effect.self)
+      try await ApplicationService.isInHandler.withValue(true) {
+        try await handler(effect, id, attempt)
+      }
+    }
     let task = Task(executorPreference: clock.taskExecutor) {
       await self.node.whileLeading { leadership in
         await self.perform(
-          of: application, concurrency, timeout, as: leadership.leaderID, until: draining
-        ) { bytes, id in
-          let effect = try bytes.decoded(as: Effect.self)
-          try await ApplicationService.isInHandler.withValue(true) { try await handler(effect, id) }
-        }
+          of: application, concurrency, as: leadership.leaderID, until: draining, handler)
         if draining.current != nil { ended.fulfill(()) }
       }
       ended.fulfill(())
@@ -76,15 +92,16 @@ extension ApplicationRunner {
   private func waitForStop() async { for await _ in self.node.watch(\.failure) {} }
 
   private func perform(
-    of application: ApplicationService, _ concurrency: Int, _ timeout: Duration,
-    as leadership: LeaderID, until draining: Promise<Void>, _ handler: @escaping Handler
+    of application: ApplicationService, _ concurrency: Int,
+    as leadership: LeaderID, until draining: Promise<Void>, _ handler: Handler
   ) async {
     let (attempts, clock) = (Guarded(Attempts(concurrency: concurrency)), self.node.clock)
     var confirmedUntil = clock.now()
-    @Sendable func note(_ report: EffectReport) {
-      attempts.withLock { $0.reports.append(report) }
+    @Sendable func change(_ body: (inout Attempts) -> Void) {
+      attempts.withLock(body)
       application.wake(.effectTask)
     }
+    defer { application.stopFollowingEffects() }
     let isTransferring = Guarded(false)
     await withDiscardingTaskGroup { group in
       defer { group.cancelAll() }
@@ -96,58 +113,68 @@ extension ApplicationRunner {
       }
       while !Task.isCancelled {
         let (signal, now) = (application.signal(for: .effectTask), self.forwarding.now)
-        let (present, reports) = attempts.withLock { state in
+        let reports = attempts.withLock { state in
           let reports = Array(state.reports.prefix(state.isReporting ? 0 : self.batchCountMax))
           state.reports.removeFirst(reports.count)
           state.isReporting = state.isReporting || !reports.isEmpty
-          return (state, reports)
+          return reports
         }
         if !reports.isEmpty {
           group.addTask {
             await self.report(reports, to: application, as: leadership)
-            attempts.withLock { state in
+            change { state in
               guard !Task.isCancelled else {
                 state.reports += reports
                 return
               }
-              state.begun.subtract(reports.map(\.effect))
-              state.inherited.subtract(reports.map(\.effect))
+              for report in reports { state.finish(report.effect) }
               state.isReporting = false
             }
-            application.wake(.effectTask)
           }
         }
-        if draining.current != nil, present.begun.isEmpty { break }
-        let (due, next) = application.read { present.due(in: $0, at: now) }
-        guard !due.isEmpty, draining.current == nil else {
+        var due: [Attempts.Attempt] = []
+        let (isIdle, next) = attempts.withLock { attempts in
+          application.followEffects { changed, state in
+            attempts.update(changed, in: state, at: now)
+            if draining.current == nil { due = attempts.begin(in: state, at: now) }
+          }
+          return (attempts.begun.isEmpty, attempts.next)
+        }
+        if draining.current != nil, isIdle { break }
+        guard !due.isEmpty else {
           await self.wait(for: signal, until: draining.current == nil ? next : nil)
           continue
         }
         // A leader that still replays its log, or that was replaced, would repeat effects.
-        guard clock.now() < confirmedUntil else {
-          if await self.confirm(leadership) {
-            confirmedUntil = clock.now() + self.node.configuration.heartbeatInterval
-          }
-          continue
+        var isConfirmed = clock.now() < confirmedUntil
+        if !isConfirmed, await self.confirm(leadership) {
+          (isConfirmed, confirmedUntil) = (
+            true, clock.now() + self.node.configuration.heartbeatInterval
+          )
         }
-        let admitted = await self.admit(due, of: application, as: leadership)
-        for (stamp, effect) in admitted {
-          attempts.withLock { state in
-            state.begun.insert(stamp)
-            if effect.isBegun { state.inherited.insert(stamp) } else { state.count(effect, 1) }
-          }
-          guard !effect.isBegun else {
-            note(EffectReport(stamp, failure: EffectReport.interruption))
+        let admitted = isConfirmed ? await self.admit(due, of: application, as: leadership) : []
+        for attempt in due {
+          guard admitted.contains(attempt.stamp), !attempt.effect.isBegun else {
+            attempts.withLock { state in
+              state.end(attempt)
+              state.release(attempt)
+              guard admitted.contains(attempt.stamp) else { return state.finish(attempt.stamp) }
+              state.reports.append(EffectReport(attempt.stamp, failure: EffectReport.interruption))
+            }
             continue
           }
           group.addTask {
-            let failure = await Self.failure(within: timeout, on: clock) {
-              try await handler(effect.bytes, application.id(of: stamp))
-            } ifLate: {
-              note(EffectReport(stamp, failure: nil))
+            let report = await self.run(attempt, of: application, handler) { lateReport in
+              change {
+                $0.release(attempt)
+                if let lateReport { $0.reports.append(lateReport) }
+              }
             }
-            attempts.withLock { $0.count(effect, -1) }
-            if failure == nil || !Task.isCancelled { note(EffectReport(stamp, failure: failure)) }
+            change {
+              $0.end(attempt)
+              if attempt.result.current == .cancelled { return $0.finish(attempt.stamp) }
+              if report.failure == nil || !Task.isCancelled { $0.reports.append(report) }
+            }
           }
         }
       }
@@ -169,7 +196,7 @@ extension ApplicationRunner {
         for report in reports {
           group.addTask {
             let _: Bool? = try? await self.forwarding.write(
-              WriteEnvelope(.report(report)), within: .seconds(isStopping ? 1 : 5))
+              report.envelope, within: .seconds(isStopping ? 1 : 5))
           }
         }
       }
@@ -179,23 +206,35 @@ extension ApplicationRunner {
   /// Logs the beginning of the attempts, so that the next leader counts them as failures if one ends this
   /// server.
   ///
-  /// Returns the effects without those for which that has not worked.
+  /// Returns the effects for which that has worked, and that are as they were planned.
   private func admit(
-    _ due: [Attempts.Due], of application: ApplicationService, as leadership: LeaderID
-  ) async -> [Attempts.Due] {
-    guard application.isConfirming.load(ordering: .relaxed) else { return due }
-    let new = due.filter { !$0.effect.isBegun }.map(\.stamp)
-    for start in stride(from: 0, to: new.count, by: self.batchCountMax) {
-      let entries = new[start...].prefix(self.batchCountMax).map {
-        WriteEnvelope(.application(.attempt($0)))
+    _ due: [Attempts.Attempt], of application: ApplicationService, as leadership: LeaderID
+  ) async -> Set<Stamp> {
+    func unchanged(isBegun: Bool) -> [Attempts.Attempt] {
+      application.read { state in
+        due.filter { attempt in
+          guard let effect = state.effects[attempt.stamp], effect.phase == .tried else {
+            return false
+          }
+          return effect.failures == attempt.effect.failures && !state.unconfirmed.cancels(effect)
+            && effect.isBegun == (isBegun || attempt.effect.isBegun)
+        }
       }
-      _ = await self.append(entries, as: leadership)
     }
-    let missing = application.read { state in
-      Set(new.filter { state.effects[$0]?.isBegun != true })
+    // A new leader has planned before it had applied all of its log.
+    var admitted = Set(unchanged(isBegun: false).map(\.stamp))
+    if application.isConfirming.load(ordering: .relaxed) {
+      let new = due.filter { admitted.contains($0.stamp) && !$0.effect.isBegun }
+      for start in stride(from: 0, to: new.count, by: self.batchCountMax) {
+        let entries = new[start...].prefix(self.batchCountMax).map {
+          WriteEnvelope(.application(.attempt($0.stamp)))
+        }
+        _ = await self.append(entries, as: leadership)
+      }
+      admitted.formIntersection(unchanged(isBegun: true).map(\.stamp))
     }
-    if !missing.isEmpty { await self.node.clock.sleep(for: Outbox.tick) }
-    return due.filter { !missing.contains($0.stamp) }
+    if admitted.isEmpty { await self.node.clock.sleep(for: Outbox.tick) }
+    return admitted
   }
 
   /// Whether a majority confirms the leadership, and this node has applied all earlier entries.
@@ -212,36 +251,59 @@ extension ApplicationRunner {
     return false
   }
 
-  /// Runs an attempt; returns its error, or `nil` if it succeeds.
+  /// Runs an attempt, and returns its report.
   ///
-  /// It does not wait for a handler that ignores its cancellation, but `ifLate` is called if that succeeds.
-  private static func failure(
-    within timeout: Duration, on clock: any NodeClock,
-    of attempt: @escaping @Sendable () async throws -> Void, ifLate: @escaping @Sendable () -> Void
-  ) async -> String? {
-    let outcome = Promise<String?>()
-    let task = Task(executorPreference: clock is SystemClock ? handlerThreads : clock.taskExecutor)
-    {
+  /// - Parameter onReturn: Is called when the handler has returned, for which this does not wait after a timeout or
+  ///   a cancellation; with a further report if it has then succeeded.
+  private func run(
+    _ attempt: Attempts.Attempt, of application: ApplicationService, _ handler: Handler,
+    onReturn: @escaping @Sendable (EffectReport?) -> Void
+  ) async -> EffectReport {
+    let (result, number) = (attempt.result, attempt.effect.failures + 1)
+    let success = EffectReport(attempt.stamp, failure: nil)
+    let task = Task(executorPreference: handler.threads) {
       // It may have waited for a thread beyond its time.
-      guard outcome.current == nil else { return }
-      do { try await attempt() } catch {
-        return outcome.fulfill(String("\(error)".unicodeScalars.prefix(200)))
+      guard result.current == nil else { return onReturn(nil) }
+      do {
+        try await handler.call(attempt.effect.bytes, application.id(of: attempt.stamp), Int(number))
+      } catch {
+        let failure = error as? EffectFailure
+        result.fulfill(
+          .failure(failure ?? EffectFailure(description: "\(error)", pause: nil, givesUp: false)))
+        return onReturn(nil)
       }
-      outcome.fulfill(nil)
-      if outcome.current != .some(nil) { ifLate() }
+      result.fulfill(.success)
+      onReturn(result.current == .timeout ? success : nil)
     }
-    if await outcome.value(within: timeout, on: clock) == nil {
-      outcome.fulfill("the handler took more than \(timeout)")
-      task.cancel()
+    if await result.value(within: handler.timeout, on: self.node.clock) == nil {
+      result.fulfill(.timeout)
     }
-    return outcome.current ?? nil
+    var failure = EffectFailure(
+      description: "the handler took more than \(handler.timeout)", pause: nil, givesUp: false)
+    switch result.current {
+    case .success: return success
+    case .failure(let thrown): failure = thrown
+    case .timeout, .cancelled, nil: task.cancel()
+    }
+    var hasVerdict = attempt.effect.options != nil
+    // Beside release 0.5.0 it is an ordinary failure.
+    if !hasVerdict, failure.pause != nil || failure.givesUp {
+      hasVerdict = await self.forwarding.versions.members(lacking: .effectOptions).isEmpty
+    }
+    let pause = failure.pause.flatMap { min(max($0, .milliseconds(10)), .intervalMax).asInterval }
+    return EffectReport(
+      attempt.stamp, failure: String(failure.description.unicodeScalars.prefix(200)),
+      verdict: hasVerdict
+        ? .init(attempt: number, pause: pause ?? 0, givesUp: failure.givesUp) : nil)
   }
 
   /// Appends the reports, unless the leadership ends first.
   private func report(
     _ reports: [EffectReport], to application: ApplicationService, as leadership: LeaderID
   ) async {
-    if let failed = reports.first(where: { $0.failure != nil }), !Task.isCancelled {
+    if let failed = reports.first(where: { $0.failure != nil && $0.verdict?.givesUp != true }),
+      !Task.isCancelled
+    {
       application.log(
         .warning, "effect failed, and will be retried",
         [
@@ -249,10 +311,7 @@ extension ApplicationRunner {
           "failing": max(application.counts.failing, reports.count { $0.failure != nil }),
         ])
     }
-    let envelopes = reports.map {
-      $0.failure == EffectReport.interruption
-        ? WriteEnvelope(.application(.interruption($0.effect))) : WriteEnvelope(.report($0))
-    }
+    let envelopes = reports.map(\.envelope)
     var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
     while !Task.isCancelled, await self.append(envelopes, as: leadership) != nil {
       await self.node.clock.sleep(for: backoff.next())
@@ -270,10 +329,8 @@ extension ApplicationRunner {
       return PendingEffect(
         id: application.id(of: stamp), effect: try? reader.decode(Effect.self),
         failureCount: Int(effect.failures),
-        lastFailure: effect.failures > 0 ? effect.lastFailure : nil)
+        lastFailure: effect.shownFailure, name: effect.options?.name, queue: effect.options?.queue,
+        nextAttempt: effect.shownNextAttempt, hasEnded: effect.phase != .tried)
     }
   }
 }
-
-/// Handlers have threads of their own, so they neither wait for the global pool nor delay the library.
-private let handlerThreads = try? ThreadPool(named: "raft-effect", threadsMax: 64, idleMax: 4)

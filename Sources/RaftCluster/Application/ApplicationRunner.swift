@@ -76,6 +76,15 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
         $0.confirmation(through: last, bytesMax: self.partBytes)
       }) ?? (isBarrier ? .first : nil)
     else { return false }
+    if confirmation.causes.contains(where: \.needsOptions),
+      case let older = await self.forwarding.versions.members(lacking: .effectOptions),
+      !older.isEmpty
+    {
+      self.forwarding.keys?.warnOnce(
+        "timers, events and effects wait", "reason",
+        "an operation uses options that need this release of the library on the nodes \(older)")
+      return false
+    }
     if confirmation.causes.first?.byteCount ?? 0 > self.node.entryBytesMax / 2 {
       if await self.allowsParts(application) {
         return await self.log(inParts: confirmation, as: leadership)

@@ -78,28 +78,6 @@ package final class ApplicationService: Sendable {
     self.state.withLock { body($0.replicated) }
   }
 
-  /// The numbers of pending timers and side effects, each followed by those of them that have failed.
-  package var counts: (timers: Int, failingTimers: Int, effects: Int, failing: Int) {
-    self.read { ($0.timers.count, $0.failingTimers.count, $0.effects.count, $0.retries.count) }
-  }
-
-  /// The first timer that has failed, with the reason.
-  package var timerFailure: String? {
-    self.read { state in
-      guard let due = state.failingTimers.first?.key, let timer = state.timers[due] else {
-        return nil
-      }
-      let name = timer.id.map { " '\($0.prefix(100))'" } ?? ""
-      return
-        "the timer \(due.text)\(name)\(self.name(of: timer)) has failed: \(timer.failure?.reason ?? "")"
-    }
-  }
-
-  private func name(of timer: ApplicationState.Timer) -> String {
-    (try? self.buffer.name(of: PayloadReader(timer.command))).map { " of the operation '\($0)'" }
-      ?? ""
-  }
-
   /// Whether the leader's record lacks an applied command, even one that has asked for nothing.
   func isRecordBehind(in state: ApplicationState) -> Bool {
     !state.unconfirmed.causes.isEmpty
@@ -122,22 +100,12 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// A text that is equal on equal replicas.
-  package var summary: String {
-    self.read { state in
-      let stamps = Array(state.timers.keys) + Array(state.attempts.keys)
-      let hash = stamps.reduce(UInt64(0)) { ($0 &* 31 &+ $1.time.nanoseconds) &* 31 &+ $1.number }
-      return "\(state.timers.count) timers, \(state.effects.count) effects (\(hash)), "
-        + "events through \(state.events.last), and actions of \(state.unconfirmed.causes.count) commands that the leader has not logged"
-    }
-  }
-
   /// How many more side effects the backlog takes.
   var effectRoom: Int { max(self.limits.effectCountMax, 1) - self.read { $0.effectLoad } }
 
   /// Whether these actions have an effect, and the backlog is at least half full with them.
   func fillsBacklog(_ actions: [Action]) -> Bool {
-    let count = actions.count { if case .perform = $0 { true } else { false } }
+    let count = actions.count { $0.effectLoad > 0 }
     return count > 0 && 2 * (self.effectRoom - count) <= self.limits.effectCountMax
   }
 
@@ -185,21 +153,38 @@ package final class ApplicationService: Sendable {
   private func changeReplicated(
     settingTimer due: Timestamp? = nil, _ body: (inout ApplicationState) -> Void
   ) {
+    var givenUp: (stamp: Stamp, failure: String)?
+    defer {
+      if let givenUp {
+        self.log(
+          .error, "effect given up", ["id": self.id(of: givenUp.stamp), "reason": givenUp.failure])
+      }
+    }
     self.change { state in
       state.earliestNewTimer.lower(to: due)
       // Before the new events, so that a large one is not dropped at once.
       state.replicated.events.trim(to: self.limits.eventBytesMax)
-      let before = state.replicated.progress
+      let (before, load) = (state.replicated.progress, state.replicated.effectLoad)
+      let timerCount = state.replicated.timers.count
       body(&state.replicated)
       let after = state.replicated.progress
+      givenUp = state.replicated.pending.lastGivenUp.take().flatMap {
+        state.leadership == nil ? nil : $0
+      }
+      let hasRoomAgain =
+        state.replicated.effectLoad < self.limits.effectCountMax
+        && load >= self.limits.effectCountMax
       return Waiter.allCases.filter {
         switch $0 {
         case .subscribers: after.event != before.event
         case .timerTask:
           // A new timer can be the next one although it is not the first, if that one has failed.
           after.timer != before.timer || after.isConfirmed != before.isConfirmed
-            || !state.replicated.failingTimers.isEmpty && after.lastNumber != before.lastNumber
-        case .effectTask: after.effectCount != before.effectCount
+            || hasRoomAgain
+            || (!state.replicated.failingTimers.isEmpty || load >= self.limits.effectCountMax)
+              && (after.lastNumber != before.lastNumber
+                || state.replicated.timers.count > timerCount)
+        case .effectTask: after.effectChanges != before.effectChanges
         case .readers: after.confirmed != before.confirmed
         }
       }
@@ -225,18 +210,20 @@ package final class ApplicationService: Sendable {
     case .confirmation(let confirmation): try self.apply(confirmation)
     case .part(let part):
       try self.state.withLock { try $0.replicated.add(part) }.map(self.apply)
-    case .attempt(let effect): self.state.withLock { $0.replicated.begin(effect) }
+    case .attempt(let effect): self.state.withLock { $0.replicated.pending.begin(effect) }
     case .interruption(let effect):
       let report = EffectReport(effect, failure: EffectReport.interruption)
       return self.apply(report, isInterruption: true, at: time)
     case .removal(let due):
       defer { self.wake(.timerTask) }
-      let wasPending = self.removeTimer(due) != nil
+      let wasPending = self.state.withLock { $0.replicated.removeTimer(due) } != nil
       self.hasRemovedTimer.store(true, ordering: .relaxed)
       return wasPending
     case .retry(let effect):
       defer { self.wake(.effectTask) }
       return self.state.withLock { $0.replicated.retry(effect, at: time) }
+    case .failure(let effect, let reason, let verdict):
+      return self.apply(EffectReport(effect, failure: reason, verdict: verdict), at: time)
     }
     return true
   }
@@ -260,10 +247,9 @@ package final class ApplicationService: Sendable {
   /// Applies the report of a side effect, and returns whether that was pending.
   func apply(_ report: EffectReport, isInterruption: Bool = false, at time: Timestamp) -> Bool {
     var (wasPending, load) = (false, 0)
-    self.change { state in
-      wasPending = state.replicated.apply(report, isInterruption: isInterruption, at: time)
-      load = state.replicated.effectLoad
-      return load + 1 == self.limits.effectCountMax ? [.effectTask, .timerTask] : [.effectTask]
+    self.changeReplicated { state in
+      wasPending = state.apply(report, isInterruption: isInterruption, at: time)
+      load = state.effectLoad
     }
     if 2 * load < self.limits.effectCountMax / 2 { self.buffer.forgetWhatAsksForEffects() }
     return wasPending
@@ -275,15 +261,23 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  func removeTimer(_ due: Stamp) -> ApplicationState.Timer? {
-    self.state.withLock { $0.replicated.removeTimer(due) }
+  /// See ``ApplicationState/finishTimer(_:at:)``.
+  func finishTimer(_ due: Stamp, at time: Timestamp) -> ApplicationState.Timer? {
+    self.state.withLock { $0.replicated.finishTimer(due, at: time) }
   }
 
-  /// See ``ApplicationState/fire(_:after:)``.
-  func fire(_ due: Stamp) -> ApplicationState.Timer? {
+  /// See ``ApplicationState/fire(_:after:at:)``.
+  func fire(_ due: Stamp, at time: Timestamp) -> ApplicationState.Timer? {
     let last = LogIndex(self.lastCommand.load(ordering: .relaxed))
-    return self.state.withLock { $0.replicated.fire(due, after: last) }
+    return self.state.withLock { $0.replicated.fire(due, after: last, at: time) }
   }
+
+  /// Passes on the side effects that have changed since the last call; `nil` if all must be looked at.
+  func followEffects(_ body: ([Stamp]?, ApplicationState) -> Void) {
+    self.state.withLock { body(exchange(&$0.replicated.pending.changed, with: []), $0.replicated) }
+  }
+
+  func stopFollowingEffects() { self.state.withLock { $0.replicated.pending.changed = nil } }
 
   func noteFailure(of due: Stamp, _ reason: String) {
     self.state.withLock { $0.replicated.noteFailure(of: due, reason) }

@@ -1,19 +1,18 @@
 import Raft
-import RaftCollections
 
-// The bytes of actions and of the state; FORMATS.md has the layouts.
+// The bytes of actions and of entries; FORMATS.md has the layouts.
 
-private let unknownForm = ClusterError(
+let unknownForm = ClusterError(
   .unsupported, "timers, events or effects have an unknown form")
 
 private enum ActionTag: UInt8 {
   case schedule = 1
-  case cancel, publish, perform
+  case cancel, publish, perform, recur, request, cancelEffect
 }
 
 private enum EntryTag: UInt8 {
   case confirmation = 1
-  case attempt, interruption, removal, retry, part, lastPart
+  case attempt, interruption, removal, retry, part, lastPart, failure
 }
 
 /// The optional parts of a ``Cause``; one without actions has their hash.
@@ -22,13 +21,6 @@ private struct CauseParts: OptionSet {
   static let actions = Self(rawValue: 2)
 
   let rawValue: UInt8
-}
-
-/// The byte that says whether an effect is begun, and above that bit how often it was interrupted.
-private enum AttemptsByte {
-  static let isBegun: UInt8 = 1
-  static let interruptionsShift: UInt8 = 1
-  static let interruptionsMax: UInt8 = 4
 }
 
 extension PayloadWriter {
@@ -42,7 +34,17 @@ extension PayloadWriter {
     if let text { self.write(text) }
   }
 
-  fileprivate mutating func write(counted bytes: [UInt8]) {
+  mutating func write(flag: Bool) { self.write(UInt8(flag ? 1 : 0)) }
+
+  mutating func write(_ options: EffectOptions) {
+    for text in [options.name, options.queue] { self.write(optional: text) }
+    for count in [options.concurrency, options.capacity, options.attemptsMax] { self.write(count) }
+    for pause in [options.pause, options.pauseMax] { self.write(pause) }
+    self.write(flag: options.completion != nil)
+    if let completion = options.completion { self.write(counted: completion) }
+  }
+
+  mutating func write(counted bytes: [UInt8]) {
     self.write(UInt32(bytes.count))
     self.write(bytes)
   }
@@ -53,19 +55,39 @@ extension PayloadReader {
     try Stamp(time: self.readTime(), number: self.read())
   }
 
-  mutating func readOptionalText() throws -> String? {
-    switch try self.read(UInt8.self) {
-    case 0: nil
-    case 1: try self.read(String.self)
-    default: throw unknownForm
-    }
+  mutating func readFlag() throws -> Bool {
+    guard case let byte = try self.read(UInt8.self), byte <= 1 else { throw unknownForm }
+    return byte == 1
   }
 
-  fileprivate mutating func readTime() throws -> Timestamp {
+  mutating func readOptionalText() throws -> String? {
+    try self.readFlag() ? self.read(String.self) : nil
+  }
+
+  mutating func readInterval() throws -> UInt64 {
+    guard let interval = Duration.nanoseconds(try self.read(UInt64.self)).asInterval else {
+      throw unknownForm
+    }
+    return interval
+  }
+
+  mutating func readOptions() throws -> EffectOptions {
+    var options = EffectOptions()
+    (options.name, options.queue) = try (self.readOptionalText(), self.readOptionalText())
+    (options.concurrency, options.capacity, options.attemptsMax) = try (
+      self.read(), self.read(), self.read()
+    )
+    (options.pause, options.pauseMax) = try (self.readInterval(), self.readInterval())
+    options.completion = try self.readFlag() ? self.readCounted() : nil
+    guard options.concurrency > 0 else { throw unknownForm }
+    return options
+  }
+
+  mutating func readTime() throws -> Timestamp {
     Timestamp(nanoseconds: try self.read())
   }
 
-  fileprivate mutating func readCounted() throws -> [UInt8] {
+  mutating func readCounted() throws -> [UInt8] {
     try self.read(count: Int(self.read(UInt32.self)))
   }
 }
@@ -83,6 +105,13 @@ extension [Action] {
       case .cancel: try self.append(.cancel(id: reader.read()))
       case .publish: try self.append(.publish(reader.readCounted()))
       case .perform: try self.append(.perform(reader.readCounted()))
+      case .recur:
+        try self.append(
+          .recur(
+            reader.readCounted(), first: reader.readTime(), interval: reader.readInterval(),
+            inPhase: reader.readFlag(), id: reader.read()))
+      case .request: try self.append(.request(reader.readCounted(), reader.readOptions()))
+      case .cancelEffect: try self.append(.cancelEffect(name: reader.read()))
       case nil: throw unknownForm
       }
     }
@@ -106,6 +135,20 @@ extension [Action] {
       case .perform(let bytes):
         writer.write(ActionTag.perform.rawValue)
         writer.write(counted: bytes)
+      case .recur(let command, let first, let interval, let inPhase, let id):
+        writer.write(ActionTag.recur.rawValue)
+        writer.write(counted: command)
+        writer.write(first.nanoseconds)
+        writer.write(interval)
+        writer.write(flag: inPhase)
+        writer.write(id)
+      case .request(let bytes, let options):
+        writer.write(ActionTag.request.rawValue)
+        writer.write(counted: bytes)
+        writer.write(options)
+      case .cancelEffect(let name):
+        writer.write(ActionTag.cancelEffect.rawValue)
+        writer.write(name)
       }
     }
     return writer.bytes
@@ -113,7 +156,7 @@ extension [Action] {
 }
 
 extension PayloadWriter {
-  fileprivate mutating func write(_ cause: Cause) {
+  mutating func write(_ cause: Cause) {
     self.write(cause.index.rawValue)
     self.write(cause.time.nanoseconds)
     let parts: CauseParts = [
@@ -148,6 +191,12 @@ extension PayloadWriter {
     case .interruption(let stamp): self.write(.interruption, stamp)
     case .removal(let stamp): self.write(.removal, stamp)
     case .retry(let stamp): self.write(.retry, stamp)
+    case .failure(let stamp, let reason, let verdict):
+      self.write(.failure, stamp)
+      self.write(reason)
+      self.write(verdict.attempt)
+      self.write(verdict.pause)
+      self.write(flag: verdict.givesUp)
     }
   }
 
@@ -158,9 +207,9 @@ extension PayloadWriter {
 }
 
 extension PayloadReader {
-  fileprivate mutating func readIndex() throws -> LogIndex { LogIndex(try self.read(UInt64.self)) }
+  mutating func readIndex() throws -> LogIndex { LogIndex(try self.read(UInt64.self)) }
 
-  fileprivate mutating func readCause() throws -> Cause {
+  mutating func readCause() throws -> Cause {
     var cause = try Cause(index: self.readIndex(), time: self.readTime(), actions: nil)
     let parts = CauseParts(rawValue: try self.read())
     guard parts.isSubset(of: [.timer, .actions]) else { throw unknownForm }
@@ -188,114 +237,14 @@ extension PayloadReader {
     case .interruption: return .interruption(try self.readStamp())
     case .removal: return .removal(try self.readStamp())
     case .retry: return .retry(try self.readStamp())
+    case .failure:
+      return try .failure(
+        self.readStamp(), self.read(),
+        .init(attempt: self.read(), pause: self.read(), givesUp: self.readFlag()))
     case .part, .lastPart:
       return .part(
         try ConfirmationPart(
           offset: self.read(), isLast: tag == .lastPart, bytes: self.readCounted()))
     }
-  }
-}
-
-extension ApplicationState {
-  /// The lowest version of the ``ServiceState`` that can hold it.
-  var version: ServiceState.Version {
-    self.confirmed == nil ? .actions : self.parts == nil ? .confirmations : .confirmationParts
-  }
-
-  /// Reads what ``write(to:)`` wrote.
-  init(from reader: PiecewiseReader, version: ServiceState.Version) async throws {
-    self.init()
-    let isConfirming = version >= .confirmations
-    var head = PayloadReader(try await reader.read(24))
-    self.lastNumber = try head.read()
-    self.events = EventBuffer(after: EventPosition(try head.readStamp()))
-    guard max(self.lastNumber, self.events.last.stamp.number) < 1 << 63 else { throw unknownForm }
-    while var piece = try await reader.nextPiece() {
-      while !piece.isAtEnd {
-        let due = try piece.readStamp()
-        let timer = try Timer(
-          id: piece.readOptionalText(), command: piece.readCounted(),
-          origin: isConfirming ? piece.read() : due.number)
-        self.add(timer, at: due)
-      }
-    }
-    while var piece = try await reader.nextPiece() {
-      while !piece.isAtEnd {
-        let stamp = try piece.readStamp()
-        var effect = try SideEffect(
-          bytes: piece.readCounted(), order: stamp.number, failures: piece.read(),
-          lastFailure: piece.read(), nextAttempt: piece.readTime())
-        if isConfirming {
-          effect.order = try piece.read()
-          let attempts = try piece.read(UInt8.self)
-          effect.isBegun = attempts & AttemptsByte.isBegun != 0
-          effect.interruptions = attempts >> AttemptsByte.interruptionsShift
-          guard effect.interruptions <= AttemptsByte.interruptionsMax else { throw unknownForm }
-        }
-        self.add(effect, as: stamp)
-      }
-    }
-    while var piece = try await reader.nextPiece() {
-      while !piece.isAtEnd { try self.events.append(piece.readCounted(), at: piece.readTime()) }
-    }
-    guard isConfirming else { return }
-    var tail = PayloadReader(try await reader.read(8))
-    self.confirmed = try tail.readIndex()
-    while var piece = try await reader.nextPiece() {
-      while !piece.isAtEnd { try self.unconfirmed.append(piece.readCause()) }
-    }
-    guard version >= .confirmationParts else { return }
-    let parts = try await ConfirmationParts(bytes: reader.nextPiece()?.bytes ?? [])
-    (self.parts, self.foreseen.parts) = (parts, parts)
-  }
-
-  func write(to sink: SnapshotSink) async throws {
-    try await sink.write {
-      $0.write(self.lastNumber)
-      $0.write(self.events.dropped.stamp)
-    }
-    try await sink.write(piecesOf: self.timers) { writer, timer in
-      writer.write(timer.key)
-      writer.write(optional: timer.value.id)
-      writer.write(counted: timer.value.command)
-      if self.confirmed != nil { writer.write(timer.value.origin) }
-    }
-    try await sink.write(piecesOf: self.effects) { writer, effect in
-      writer.write(effect.key)
-      writer.write(counted: effect.value.bytes)
-      writer.write(effect.value.failures)
-      writer.write(effect.value.lastFailure)
-      writer.write(effect.value.nextAttempt.nanoseconds)
-      guard self.confirmed != nil else { return }
-      writer.write(effect.value.order)
-      writer.write(
-        effect.value.interruptions << AttemptsByte.interruptionsShift
-          | (effect.value.isBegun ? AttemptsByte.isBegun : 0))
-    }
-    try await sink.write(piecesOf: self.events.events) { writer, event in
-      writer.write(counted: event.bytes)
-      writer.write(event.time.nanoseconds)
-    }
-    guard let confirmed else { return }
-    try await sink.write { $0.write(confirmed.rawValue) }
-    try await sink.write(piecesOf: self.unconfirmed.causes) { $0.write($1) }
-    guard let parts else { return }
-    try await sink.write { $0.write(counted: parts.bytes) }
-  }
-}
-
-extension SnapshotSink {
-  /// Writes pieces of whole elements, and then the empty piece that ends a list.
-  fileprivate func write<Elements: Sequence>(
-    piecesOf elements: Elements, _ body: (inout PayloadWriter, Elements.Element) -> Void
-  ) async throws {
-    var piece = PayloadWriter()
-    for element in elements {
-      body(&piece, element)
-      guard piece.bytes.count >= self.pieceBytes else { continue }
-      try await self.write(piece: exchange(&piece, with: PayloadWriter()))
-    }
-    if !piece.bytes.isEmpty { try await self.write(piece: piece) }
-    try await self.write(piece: PayloadWriter())
   }
 }

@@ -32,12 +32,37 @@ package struct EffectReport: Hashable, Sendable {
   /// Takes back an interruption: the former leader has given up its place in good order.
   static let handover = "its server has handed over the leadership"
 
+  /// What release 0.5.0 cannot say about a failure.
+  package struct Verdict: Hashable, Sendable {
+    /// Stands for no attempt: an operator gives the effect up.
+    static let removal = Verdict(attempt: .max, pause: 0, givesUp: true)
+
+    /// The number of the attempt, so that a repeated or late report counts no second failure.
+    package let attempt: UInt32
+    /// In nanoseconds; 0 for the pause of the effect's policy.
+    package let pause: UInt64
+    package let givesUp: Bool
+
+    package init(attempt: UInt32, pause: UInt64, givesUp: Bool) {
+      (self.attempt, self.pause, self.givesUp) = (attempt, pause, givesUp)
+    }
+  }
+
   package let effect: Stamp
   /// `nil` if the effect is done, or shall be removed.
   package let failure: String?
+  package let verdict: Verdict?
 
-  package init(_ effect: Stamp, failure: String?) {
-    (self.effect, self.failure) = (effect, failure)
+  package init(_ effect: Stamp, failure: String?, verdict: Verdict? = nil) {
+    (self.effect, self.failure, self.verdict) = (effect, failure, verdict)
+  }
+
+  var envelope: WriteEnvelope {
+    if let verdict {
+      return WriteEnvelope(.application(.failure(self.effect, self.failure ?? "", verdict)))
+    }
+    return WriteEnvelope(
+      self.failure == Self.interruption ? .application(.interruption(self.effect)) : .report(self))
   }
 }
 
@@ -52,6 +77,23 @@ package struct ApplicationState: Sendable {
     /// Stands for the command that has set it, and is the same if that runs again after a restore.
     let origin: UInt64
     var failure: TimerFailure?
+    /// `nil` for one that a command has set, and that fires once.
+    var role: Role?
+
+    indirect enum Role {
+      case recurring(interval: UInt64)
+      /// Its command completes this side effect, which is removed with it.
+      case completing(Stamp, EffectOutcome)
+    }
+
+    /// The ID that the application has given it, or the name of the side effect that it completes.
+    var name: String? {
+      self.outcome == nil ? self.id : self.id.map { String($0.unicodeScalars.dropFirst()) }
+    }
+    var interval: UInt64? { if case .recurring(let interval) = self.role { interval } else { nil } }
+    var outcome: EffectOutcome? {
+      if case .completing(_, let outcome) = self.role { outcome } else { nil }
+    }
   }
 
   /// Why a timer has not fired, as far as this replica knows; snapshots do not have it.
@@ -62,30 +104,13 @@ package struct ApplicationState: Sendable {
     init(count: Int, reason: String) { (self.count, self.reason) = (count, reason) }
   }
 
-  struct SideEffect {
-    let bytes: [UInt8]
-    /// Its number among the timers and side effects.
-    var order: UInt64
-    var failures: UInt32 = 0
-    var lastFailure = ""
-    var nextAttempt = Timestamp.epoch
-    /// Whether the log has the beginning of an attempt, but not its end.
-    var isBegun = false
-    /// How many attempts in a row were never reported.
-    var interruptions: UInt8 = 0
-  }
-
   /// The number of the last timer or side effect.
   var lastNumber: UInt64 = 0
   /// By the time at which they are due, then in the order in which they were set.
   private(set) var timers = SortedMap<Stamp, Timer>()
   private(set) var timersByID = SortedMap<Text, Stamp>()
   private(set) var failingTimers = SortedMap<Stamp, Void>()
-  /// By the time at which they were asked for.
-  private(set) var effects = SortedMap<Stamp, SideEffect>()
-  /// The same, by the time of their next attempt; first attempts come first.
-  private(set) var attempts = SortedMap<Stamp, Stamp>()
-  private var confirmedLoad = 0
+  var pending = PendingEffects()
   var events = EventBuffer()
   /// The last index that a ``Confirmation`` covers; before the first one, actions take effect at once.
   var confirmed: LogIndex?
@@ -106,10 +131,22 @@ package struct ApplicationState: Sendable {
     self.lastNumber == 0 && self.events.last == .start && self.unconfirmed.causes.isEmpty
   }
 
-  /// How much of the backlog the pending side effects take.
-  var effectLoad: Int { self.confirmedLoad + self.unconfirmed.effectLoad }
+  /// By the time at which they were asked for.
+  var effects: SortedMap<Stamp, SideEffect> { self.pending.effects }
+  /// Those that are still tried, by the time of their next attempt; first attempts come first.
+  var attempts: SortedMap<Stamp, Stamp> { self.pending.attempts }
 
-  static func load(of effect: [UInt8]) -> Int { 1 + effect.count >> 14 }
+  /// How much of the backlog the pending side effects take.
+  var effectLoad: Int { (self.pending.load + self.unconfirmed.effectLoad) / Self.loadUnit }
+
+  /// An effect in a queue holds up no others, so the backlog takes so many times more of those.
+  private static let loadUnit = 25
+
+  static func load(of effect: [UInt8], _ options: EffectOptions?) -> Int {
+    let count = effect.count + (options?.completion?.count ?? 0)
+    return (options?.queue == nil ? Self.loadUnit : 1) + Self.loadUnit * (count >> 14)
+      + (options?.queue == nil ? 0 : (count & 0x3FFF) >> 10)
+  }
 
   mutating func apply(_ cause: Cause) {
     // After a restore a timer fires again, at another position and time.
@@ -134,8 +171,34 @@ package struct ApplicationState: Sendable {
       case .publish(let bytes): self.events.append(bytes, at: cause.time)
       case .perform(let bytes):
         self.lastNumber += 1
-        let stamp = identity(of: bytes, 1)
-        self.add(SideEffect(bytes: bytes, order: self.lastNumber), as: stamp)
+        self.pending[identity(of: bytes, 1)] = SideEffect(bytes: bytes, order: self.lastNumber)
+      case .recur(let command, let first, let interval, let inPhase, let id):
+        self.lastNumber += 1
+        var (due, origin) = (
+          Stamp(time: first, number: self.lastNumber), identity(of: command, 0).number
+        )
+        if let kept = self.timersByID[Text(id)], let timer = self.timers[kept],
+          timer.interval == interval,
+          !inPhase || kept.time.nanoseconds % interval == first.nanoseconds % interval
+        {
+          guard timer.command != command else { continue }
+          (due, origin) = (kept, timer.origin)
+        }
+        self.add(
+          Timer(id: id, command: command, origin: origin, role: .recurring(interval: interval)),
+          at: due)
+      case .request(let bytes, let options):
+        self.lastNumber += 1
+        if let name = options.name { self.cancelEffect(named: name) }
+        let (stamp, effect) = (
+          identity(of: bytes, 1), SideEffect(bytes: bytes, order: self.lastNumber, options: options)
+        )
+        if let queue = options.queue, self.pending.queues[Text(queue)] ?? 0 >= options.capacity {
+          self.end(effect, as: stamp, failure: "its queue is full", at: cause.time)
+        } else {
+          self.pending[stamp] = effect
+        }
+      case .cancelEffect(let name): self.cancelEffect(named: name)
       }
     }
   }
@@ -147,33 +210,30 @@ package struct ApplicationState: Sendable {
     self.timers[due] = timer
   }
 
-  mutating func add(_ effect: SideEffect, as stamp: Stamp) {
-    _ = self.removeEffect(stamp)
-    self.effects[stamp] = effect
-    self.attempts[Stamp(time: effect.nextAttempt, number: effect.order)] = stamp
-    self.confirmedLoad += Self.load(of: effect.bytes)
-  }
-
-  private mutating func removeEffect(_ stamp: Stamp) -> SideEffect? {
-    guard let effect = self.effects.removeValue(forKey: stamp) else { return nil }
-    self.attempts[Stamp(time: effect.nextAttempt, number: effect.order)] = nil
-    self.confirmedLoad -= Self.load(of: effect.bytes)
-    return effect
-  }
-
   /// `nil` if the timer has fired, or was cancelled or replaced.
   func pendingTimer(_ due: Stamp) -> Timer? {
     self.timers[due].flatMap { self.unconfirmed.replaces($0) ? nil : $0 }
   }
 
   /// Removes and returns a timer whose entry follows this command, if it fires there.
-  mutating func fire(_ due: Stamp, after last: LogIndex) -> Timer? {
+  mutating func fire(_ due: Stamp, after last: LogIndex, at time: Timestamp) -> Timer? {
     let last = max(last, self.unconfirmed.causes.last?.index ?? 0)
     let recent = self.foreseen.actions(through: last) ?? self.unconfirmed
     guard let timer = self.timers[due], !recent.replaces(timer),
       !self.checksOrder || due.time <= recent.earliestSuccessor ?? due.time
     else { return nil }
-    return self.removeTimer(due)
+    return self.finishTimer(due, at: time)
+  }
+
+  /// Removes a timer that has fired; a recurring one gets the first of its times that is still to come.
+  mutating func finishTimer(_ due: Stamp, at time: Timestamp) -> Timer? {
+    guard var timer = self.removeTimer(due) else { return nil }
+    if let interval = timer.interval {
+      timer.failure = nil
+      self.add(
+        timer, at: Stamp(time: due.time.next(every: interval, after: time), number: due.number))
+    }
+    return timer
   }
 
   @discardableResult
@@ -181,14 +241,15 @@ package struct ApplicationState: Sendable {
     guard let timer = self.timers.removeValue(forKey: due) else { return nil }
     if let id = timer.id { self.timersByID[Text(id)] = nil }
     if timer.failure != nil { self.failingTimers[due] = nil }
+    if case .completing(let effect, _) = timer.role { self.pending[effect] = nil }
     return timer
   }
 
   /// Returns whether a timer with this time and ``Timer/origin`` was pending.
-  mutating func removeTimer(origin: Stamp) -> Bool {
+  mutating func finishTimer(origin: Stamp, at time: Timestamp) -> Bool {
     let due = self.timers.elements(from: Stamp(time: origin.time, number: 0)).lazy
       .prefix { $0.key.time == origin.time }.first { $0.value.origin == origin.number }?.key
-    return due.flatMap { self.removeTimer($0) } != nil
+    return due.flatMap { self.finishTimer($0, at: time) } != nil
   }
 
   /// Notes why a timer is still pending.
@@ -198,45 +259,10 @@ package struct ApplicationState: Sendable {
     (self.timers[due], self.failingTimers[due]) = (timer, ())
   }
 
-  /// Notes that an attempt of a side effect begins.
-  mutating func begin(_ stamp: Stamp) { self.effects[stamp]?.isBegun = true }
-
-  /// Makes the next attempt of a side effect due; returns whether it is pending.
-  mutating func retry(_ stamp: Stamp, at time: Timestamp) -> Bool {
-    guard var effect = self.effects[stamp] else { return false }
-    effect.nextAttempt = min(effect.nextAttempt, time)
-    self.add(effect, as: stamp)
-    return true
-  }
-
-  /// Removes a side effect, or postpones it after a failure; returns whether it was pending.
-  mutating func apply(_ report: EffectReport, isInterruption: Bool = false, at time: Timestamp)
-    -> Bool
-  {
-    guard !isInterruption || self.effects[report.effect]?.isBegun == true,
-      var effect = self.removeEffect(report.effect)
-    else { return false }
-    guard let failure = report.failure else { return true }
-    guard failure != EffectReport.handover || self.confirmed == nil else {
-      if !effect.isBegun, effect.interruptions > 0 { effect.failures -= min(effect.failures, 1) }
-      (effect.isBegun, effect.interruptions) = (false, 0)
-      effect.nextAttempt = effect.failures == 0 ? .epoch : min(effect.nextAttempt, time)
-      self.add(effect, as: report.effect)
-      return true
-    }
-    // From a second to five minutes, and up to a quarter more, so that retries spread out. An attempt
-    // that may end its server waits eight times as long each time, up to an hour.
-    let pause =
-      isInterruption
-      ? min(1000 << (3 * Int(effect.interruptions)), 3_600_000)
-      : min(1000 << Int(min(effect.failures, 9)), 300_000)
-    effect.nextAttempt = time + .milliseconds(pause + pause * Int(effect.order % 64) / 256)
-    (effect.failures, effect.lastFailure) = (min(effect.failures, .max - 1) + 1, failure)
-    (effect.isBegun, effect.interruptions) = (
-      false, isInterruption ? min(effect.interruptions + 1, 4) : 0
-    )
-    self.add(effect, as: report.effect)
-    return true
+  /// Gives a stored timer its role.
+  mutating func setRole(_ role: Timer.Role, of due: Stamp) -> Bool {
+    self.timers[due]?.role = role
+    return self.timers[due] != nil
   }
 }
 
@@ -255,7 +281,8 @@ extension ApplicationState {
   /// What is yet to be fired, performed or delivered.
   var pendingActions: [Action] {
     let timers = self.timers.map { Action.schedule($0.value.command, at: $0.key.time, id: nil) }
-    return timers + self.effects.map { .perform($0.value.bytes) }
+    return timers
+      + self.effects.map { .request($0.value.bytes, $0.value.options ?? EffectOptions()) }
       + self.events.events.map { .publish($0.bytes) }
       + self.unconfirmed.causes.flatMap { $0.actions ?? [] }
   }
@@ -263,12 +290,13 @@ extension ApplicationState {
   /// What tasks wait for.
   var progress:
     (
-      event: EventPosition, timer: Stamp?, lastNumber: UInt64, effectCount: Int,
+      event: EventPosition, timer: Stamp?, lastNumber: UInt64, effectChanges: Int,
       confirmed: LogIndex?, isConfirmed: Bool
     )
   {
     (
-      self.events.last, self.timers.first?.key, self.lastNumber, self.effects.count, self.confirmed,
+      self.events.last, self.timers.first?.key, self.lastNumber, self.pending.changeCount,
+      self.confirmed,
       self.unconfirmed.causes.isEmpty
     )
   }

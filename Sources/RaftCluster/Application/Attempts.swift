@@ -1,69 +1,213 @@
 import Raft
 import RaftCollections
+import RaftConcurrency
 
-/// The attempts of side effects that one leadership is making.
+/// Decides which side effects a leadership attempts next.
+///
+/// Queues take turns. The first attempts and the retries of effects without a queue are two queues as well. A
+/// quarter of the room is kept for queues that have no attempt running and whose last one did not time out, so slow
+/// ones cannot take it all. No step takes longer for the number of queues or effects, beyond that of sorted maps.
 struct Attempts: Sendable {
-  typealias Due = (stamp: Stamp, effect: ApplicationState.SideEffect)
+  enum Key: Hashable, Sendable {
+    case first, retries
+    case named(String)
+  }
+
+  /// How an attempt has ended.
+  enum Result: Equatable, Sendable {
+    case success, timeout, cancelled
+    case failure(EffectFailure)
+  }
+
+  struct Attempt: Sendable {
+    let stamp: Stamp
+    let effect: SideEffect
+    let key: Key
+    /// Whether it may use only the room that is not kept.
+    let isExtra: Bool
+    let result = Promise<Result>()
+
+    fileprivate var isOrdered: Bool { self.effect.options?.concurrency == 1 }
+    /// Those that were interrupted twice run one at a time, so that the one which ends its server stands alone.
+    fileprivate var isSuspect: Bool { self.effect.interruptions >= 2 }
+  }
+
+  struct Queue {
+    /// Stands in place of the time in the keys of ``members``.
+    let number: Timestamp
+    var waitingCount = 0
+    /// Its handlers that have not returned; an attempt that keeps the order also holds it until its report.
+    var holdCount = 0
+    var isSlow = false
+    var hasTurn = false
+  }
 
   let concurrency: Int
-  /// The effects whose attempt has begun, and whose outcome is not in the state yet.
-  var begun: Set<Stamp> = []
-  /// Those of them that an earlier leader has begun.
-  var inherited: Set<Stamp> = []
+  /// The attempts that have begun, and whose outcome is not in the state yet.
+  private(set) var begun: [Stamp: Attempt] = [:]
   var reports: [EffectReport] = []
   var isReporting = false
-  private var startCount = 0
-  private var running = (all: 0, retries: 0, suspects: 0)
+  private(set) var queues: [Key: Queue] = [:]
+  /// The effects that are not begun: their queues, and their keys in ``pausing``.
+  private var waiting: [Stamp: (key: Key, due: Stamp)] = [:]
+  private var pausing = SortedMap<Stamp, Stamp>()
+  /// By queue and order: the effects that are due, and those that keep their order meanwhile.
+  private var members = SortedMap<Stamp, Stamp>()
+  /// The queues that may have an effect to begin, and those of them that wait for more room or for a suspect.
+  private var (turns, extraTurns, suspended) = (Deque<Key>(), Deque<Key>(), [Key]())
+  /// The effects whose attempts have ended since the state was last read.
+  private var finished: [Stamp] = []
+  private var running = (all: 0, extras: 0, suspects: 0)
+  private var (lastQueue, firstCount): (UInt64, Int) = (0, 0)
 
   init(concurrency: Int) { self.concurrency = concurrency }
 
-  /// The effects that can begin now, and when the next one is due if there is room for it.
-  ///
-  /// Retries leave a quarter of the room to first attempts. Every fourth of those is of the newest effect,
-  /// which would otherwise wait for the timeouts of all that are meant for a silent receiver. Effects that
-  /// were interrupted twice run one at a time, so that the one which ends its server stands alone.
-  func due(in state: ApplicationState, at now: Timestamp) -> (effects: [Due], next: Timestamp?) {
-    var (planned, due) = (self, [Due]())
-    // While reports cannot enter the log, few further effects begin.
-    guard self.reports.count < 256 else { return ([], nil) }
-    var newest = state.attempts[..<state.retries.startIndex].reversed().makeIterator()
-    for (attempt, stamp) in state.attempts where !planned.begun.contains(stamp) {
-      if planned.startCount % 4 == 3, planned.running.all < self.concurrency, self.concurrency >= 4
-      {
-        while let last = newest.next()?.value, last != stamp, let effect = state.effects[last] {
-          guard planned.begun.insert(last).inserted else { continue }
-          planned.count(effect, 1)
-          due.append((last, effect))
-          break
-        }
-      }
-      guard planned.running.all < self.concurrency, let effect = state.effects[stamp],
-        effect.failures == 0 || planned.running.retries < self.concurrency - self.concurrency / 4
-      else { break }
-      guard attempt.time <= now else { return (due, attempt.time) }
-      guard effect.interruptions < 2 || planned.running.suspects == 0 else { continue }
-      planned.begun.insert(stamp)
-      planned.count(effect, 1)
-      due.append((stamp, effect))
+  /// When the next pause ends.
+  var next: Timestamp? { self.pausing.first?.key.time }
+
+  // MARK: Following the state
+
+  /// Takes note of these effects, or with `nil` of all.
+  mutating func update(_ changed: [Stamp]?, in state: ApplicationState, at now: Timestamp) {
+    let all = changed ?? Array(self.waiting.keys) + self.begun.keys + state.attempts.values
+    for stamp in exchange(&self.finished, with: []) + all { self.update(stamp, in: state, at: now) }
+    while let (due, stamp) = self.pausing.first, due.time <= now {
+      self.update(stamp, in: state, at: now)
     }
-    return (due, nil)
+  }
+
+  private mutating func update(_ stamp: Stamp, in state: ApplicationState, at now: Timestamp) {
+    let (effect, former) = (state.effects[stamp], self.waiting[stamp]?.key)
+    self.remove(stamp)
+    // Afterwards, so that a queue is not forgotten for a moment.
+    defer { if let former { self.settle(former) } }
+    if let attempt = self.begun[stamp] {
+      if effect == nil, attempt.effect.options?.name != nil { attempt.result.fulfill(.cancelled) }
+      return
+    }
+    guard let effect, effect.phase == .tried else { return }
+    let key = effect.options?.queue.map(Key.named) ?? (effect.failures == 0 ? .first : .retries)
+    let due = Stamp(time: effect.nextAttempt, number: effect.order)
+    self.lastQueue += 1
+    var queue = self.queues[key] ?? Queue(number: Timestamp(nanoseconds: self.lastQueue))
+    queue.waitingCount += 1
+    (self.queues[key], self.waiting[stamp]) = (queue, (key, due))
+    if due.time > now { self.pausing[due] = stamp }
+    if due.time <= now || effect.options?.concurrency == 1 {
+      self.members[Stamp(time: queue.number, number: effect.order)] = stamp
+    }
+    self.settle(key)
+  }
+
+  private mutating func remove(_ stamp: Stamp) {
+    guard let (key, due) = self.waiting.removeValue(forKey: stamp), let queue = self.queues[key]
+    else { return }
+    (self.pausing[due], self.members[Stamp(time: queue.number, number: due.number)]) = (nil, nil)
+    self.queues[key]?.waitingCount -= 1
+  }
+
+  /// Gives a queue that has changed a turn, in which it is forgotten if it is empty.
+  private mutating func settle(_ key: Key) {
+    guard self.queues[key]?.hasTurn == false else { return }
+    self.queues[key]?.hasTurn = true
+    self.turns.append(key)
+  }
+
+  // MARK: Beginning and ending
+
+  /// Begins as many attempts as there is room for; call it after an update with the same state.
+  mutating func begin(in state: ApplicationState, at now: Timestamp) -> [Attempt] {
+    var attempts: [Attempt] = []
+    let kept = self.concurrency / 4
+    // While reports cannot enter the log, few further effects begin.
+    while self.running.all < self.concurrency, self.reports.count < 256 {
+      let hasRoom = self.running.all < self.concurrency - kept || self.running.extras < kept
+      guard let key = (hasRoom ? self.extraTurns.popFirst() : nil) ?? self.turns.popFirst(),
+        let queue = self.queues[key]
+      else { break }
+      guard let (stamp, effect) = self.head(of: key, queue, in: state, at: now) else {
+        self.queues[key]?.hasTurn = false
+        if queue.waitingCount + queue.holdCount == 0 { self.queues[key] = nil }
+        continue
+      }
+      let isExtra =
+        key == .retries || queue.isSlow
+        || queue.holdCount > 0 && (key != .first || !state.pending.queues.isEmpty)
+      guard hasRoom || !isExtra else {
+        self.extraTurns.append(key)
+        continue
+      }
+      let attempt = Attempt(stamp: stamp, effect: effect, key: key, isExtra: isExtra)
+      self.remove(stamp)
+      self.begun[stamp] = attempt
+      self.count(attempt, 1)
+      self.queues[key]?.holdCount += attempt.isOrdered ? 2 : 1
+      if key == .first { self.firstCount += 1 }
+      self.turns.append(key)
+      attempts.append(attempt)
+    }
+    return attempts
+  }
+
+  /// The effect of a queue that can begin.
+  private mutating func head(
+    of key: Key, _ queue: Queue, in state: ApplicationState, at now: Timestamp
+  )
+    -> (Stamp, SideEffect)?
+  {
+    var rest = self.members.elements(from: Stamp(time: queue.number, number: 0))
+    // Without queues, nothing else lets an effect pass those that are meant for a silent receiver.
+    if key == .first, self.firstCount % 4 == 3, self.concurrency >= 4 {
+      let end = self.members.elements(from: Stamp(time: queue.number, number: .max)).startIndex
+      rest = self.members[rest.startIndex..<end].suffix(1)
+    }
+    for (position, stamp) in rest {
+      guard position.time == queue.number, let effect = state.effects[stamp],
+        effect.nextAttempt <= now,
+        queue.holdCount < effect.options?.concurrency ?? .max
+      else { return nil }
+      guard effect.interruptions >= 2, self.running.suspects > 0 else { return (stamp, effect) }
+      if self.suspended.last != key { self.suspended.append(key) }
+      if effect.options?.concurrency == 1 { return nil }
+    }
+    return nil
+  }
+
+  private mutating func count(_ attempt: Attempt, _ change: Int) {
+    self.running.all += change
+    if attempt.isExtra { self.running.extras += change }
+    if attempt.isSuspect { self.running.suspects += change }
+  }
+
+  /// Notes that an attempt is over, although its handler may still run after a timeout.
+  mutating func end(_ attempt: Attempt) {
+    self.count(attempt, -1)
+    if case .named = attempt.key, let result = attempt.result.current {
+      self.queues[attempt.key]?.isSlow = result == .timeout
+    }
+    if attempt.isSuspect { for key in exchange(&self.suspended, with: []) { self.settle(key) } }
+  }
+
+  /// Notes that its handler has returned, or will not be called.
+  mutating func release(_ attempt: Attempt) {
+    self.queues[attempt.key]?.holdCount -= 1
+    self.settle(attempt.key)
+  }
+
+  /// Notes that the state has the outcome of the effect's attempt, or needs none.
+  mutating func finish(_ stamp: Stamp) {
+    guard let attempt = self.begun.removeValue(forKey: stamp) else { return }
+    self.finished.append(stamp)
+    if attempt.isOrdered { self.release(attempt) }
   }
 
   /// What the next leader should know of this one's attempts.
   ///
   /// - Parameter isPlanned: Whether the leadership was given up, so that no attempt can have ended it.
   func lastReports(isPlanned: Bool) -> [EffectReport] {
-    self.begun.subtracting(self.inherited).sorted().compactMap { stamp in
+    self.begun.filter { !$0.value.effect.isBegun }.keys.sorted().compactMap { stamp in
       self.reports.last { $0.effect == stamp }
         ?? (isPlanned ? EffectReport(stamp, failure: EffectReport.handover) : nil)
     }
-  }
-
-  /// Counts an attempt that begins (1) or ends (-1).
-  mutating func count(_ effect: ApplicationState.SideEffect, _ change: Int) {
-    self.running.all += change
-    if change > 0 { self.startCount += 1 }
-    if effect.failures > 0 { self.running.retries += change }
-    if effect.interruptions >= 2 { self.running.suspects += change }
   }
 }

@@ -20,18 +20,28 @@ package struct Cause: Hashable, Sendable {
     (self.actions ?? []).reduce(48) { count, action in
       switch action {
       case .schedule(let bytes, _, let id): count + 24 + bytes.count + (id?.utf8.count ?? 0)
-      case .cancel(let id): count + 8 + id.utf8.count
+      case .recur(let bytes, _, _, _, let id): count + 32 + bytes.count + id.utf8.count
+      case .request(let bytes, let options):
+        count + 56 + bytes.count + (options.completion?.count ?? 0)
+          + (options.name?.utf8.count ?? 0)
+          + (options.queue?.utf8.count ?? 0)
+      case .cancel(let id), .cancelEffect(let id): count + 8 + id.utf8.count
       case .publish(let bytes), .perform(let bytes): count + 8 + bytes.count
       }
     }
   }
+
+  var needsOptions: Bool { self.actions?.contains(where: \.needsOptions) == true }
 
   /// The earliest time at which a timer that it sets is due.
   ///
   /// A write cannot go ahead of the timers that were due before it, or else it could starve them.
   var earliestTimer: Timestamp? {
     let times = (self.actions ?? []).lazy.compactMap { action -> Timestamp? in
-      if case .schedule(_, let time, _) = action { time } else { nil }
+      switch action {
+      case .schedule(_, let time, _), .recur(_, let time, _, _, _): time
+      default: nil
+      }
     }
     return times.min().map { self.timer == nil ? max($0, self.time) : $0 }
   }
@@ -118,13 +128,15 @@ package indirect enum ApplicationEntry: Hashable, Sendable {
   case removal(Stamp)
   /// An operator ends the pause before the next attempt of this side effect.
   case retry(Stamp)
+  /// An attempt of this side effect has failed; release 0.5.0 cannot read it.
+  case failure(Stamp, String, EffectReport.Verdict)
 
   /// Whether it puts the actions of commands into effect.
   var confirmsActions: Bool {
     switch self {
     case .confirmation(let confirmation): confirmation.causes.contains { $0.actions != [] }
     case .part(let part): part.isLast
-    case .attempt, .interruption, .removal, .retry: false
+    case .attempt, .interruption, .removal, .retry, .failure: false
     }
   }
 }
@@ -179,7 +191,7 @@ extension ApplicationState {
       // The timer has fired at the leader, so it must not fire again if this replica leads.
       let wasPassedOver =
         run?.timer == nil && !self.hasGuessed
-        && cause.timer.map { self.removeTimer(origin: $0) } == true
+        && cause.timer.map { self.finishTimer(origin: $0, at: cause.time) } == true
       if cause.actions != actions || wasPassedOver { differing.append(cause.index) }
       self.apply(cause)
     }

@@ -7,7 +7,7 @@ struct FiredTimer {
   let timer: ApplicationState.Timer
   let due: Stamp
 
-  var name: String { self.timer.id ?? self.due.text }
+  var name: String { self.timer.name ?? self.due.text }
   /// See ``Cause/timer``.
   var origin: Stamp { Stamp(time: self.due.time, number: self.timer.origin) }
 }
@@ -20,7 +20,7 @@ extension EnvelopeApplier {
     guard let application else { return false }
     let (timer, index) = (self.firedTimer.take(), context.logID.index)
     // Where every replica runs the SQL, a timer that has failed sets itself again.
-    if let timer = timer?.timer, application.buffer.hasUndeclaredFailure,
+    if let timer = timer?.timer, timer.interval == nil, application.buffer.hasUndeclaredFailure,
       application.isConfirming.load(ordering: .relaxed)
     {
       let time = context.timestamp + .seconds(10)
@@ -54,7 +54,8 @@ extension EnvelopeApplier {
     guard due.time <= time else { return nil }
     let application = try self.requireApplication()
     try application.checkNumber(of: due)
-    self.firedTimer = application.fire(due).map { FiredTimer(timer: $0, due: due) }
+    self.firedTimer = application.fire(due, at: time).map { FiredTimer(timer: $0, due: due) }
+    if let timer = self.firedTimer?.timer { application.buffer.timer = (due.time, timer.outcome) }
     return self.firedTimer.map { PayloadReader($0.timer.command) }
   }
 

@@ -44,15 +44,7 @@ public struct Step<Application: RaftApplication> {
   public func schedule<Operation: WriteOperation<Application>>(
     _ operation: Operation, at time: Timestamp, id: String? = nil
   ) {
-    let command = AnyOperation(operation)
-    guard command.entry == nil, let buffer, buffer.keepsUnlistedTimers
-    else { return self.schedule(command: command, at: time, id: id) }
-    // The state cannot be rolled back, so the timer waits for a build that lists it.
-    buffer.note(
-      mistake:
-        "its timer cannot fire until \(Operation.self) is listed in \(Application.self).operations")
-    let action = { Action.schedule($0, at: time, id: id) }
-    self.add("a timer", action) { $1.encode(UnlistedOperation(operation: operation)) }
+    self.schedule(command: self.command(for: operation), at: time, id: id)
   }
 
   /// Sets a timer, which applies the command once when the log's time has reached `time`.
@@ -81,31 +73,65 @@ public struct Step<Application: RaftApplication> {
 
   /// Publishes an event to the subscribers at all servers.
   public func publish(_ event: Application.Event) {
-    self.add("an event", Action.publish) { _, writer in writer.encode(event) }
+    guard let bytes = self.encode("an event", by: { $1.encode(event) }) else { return }
+    self.add(.publish(bytes))
   }
 
   /// Asks for a side effect, which the leader performs at least once after the commit.
   public func perform(_ effect: Application.Effect) {
-    self.add("an effect", Action.perform) { _, writer in writer.encode(effect) }
+    guard let bytes = self.encode("an effect", by: { $1.encode(effect) }) else { return }
+    self.add(.perform(bytes))
   }
 
   package func schedule(command: any Sendable, at time: Timestamp, id: String?) {
-    let action = { Action.schedule($0, at: time, id: id) }
-    self.add("a timer", action) { $0.encodeCommand(command, &$1) }
+    guard let bytes = self.encode(command: command, of: "a timer") else { return }
+    self.add(.schedule(bytes, at: time, id: id))
   }
 
-  private func add(
-    _ name: String, _ action: ([UInt8]) -> Action,
-    encode: (ActionBuffer, inout PayloadWriter) -> Void
-  ) {
+  func add(_ action: Action) {
     guard let buffer else { return }
+    if action.needsOptions, let reason = buffer.obstacle.withLock({ $0 })() {
+      return self.reject("an option of a timer or an effect", reason)
+    }
+    buffer.add(action)
+  }
+
+  func reject(_ subject: String, _ reason: String) {
+    self.buffer?.note(fault: "\(subject) was dropped: \(reason)")
+  }
+
+  /// The state in memory cannot be rolled back, so an operation that is not listed waits for a build that lists it.
+  func command<Operation: WriteOperation<Application>>(for operation: Operation) -> any Sendable {
+    let command = AnyOperation(operation)
+    guard command.entry == nil, let buffer, buffer.keepsUnlistedTimers else { return command }
+    buffer.note(
+      mistake:
+        "its timer cannot fire until \(Operation.self) is listed in \(Application.self).operations")
+    return UnlistedOperation(operation: operation)
+  }
+
+  func encode(command: any Sendable, of subject: String) -> [UInt8]? {
+    self.encode(subject) { buffer, writer in
+      guard type(of: command) == UnlistedOperation.self,
+        let unlisted = command as? UnlistedOperation
+      else { return buffer.encodeCommand(command, &writer) }
+      writer.encode(unlisted)
+    }
+  }
+
+  /// `nil` after a fault, or without a server.
+  func encode(_ subject: String, by body: (ActionBuffer, inout PayloadWriter) -> Void) -> [UInt8]? {
+    guard let buffer else { return nil }
     var writer = PayloadWriter()
     // So that replicas can compare sets and dictionaries.
     writer.isCanonical = true
-    encode(buffer, &writer)
-    if let reason = writer.rejection { return buffer.note(fault: "\(name) was dropped: \(reason)") }
+    body(buffer, &writer)
+    if let reason = writer.rejection {
+      self.reject(subject, reason)
+      return nil
+    }
     // The copy has no spare capacity, which would stay in memory with it.
-    buffer.add(action(writer.bytes.withUnsafeBytes { [UInt8]($0) }))
+    return writer.bytes.withUnsafeBytes { [UInt8]($0) }
   }
 
   private var buffer: ActionBuffer? {

@@ -142,7 +142,7 @@ struct TimerTask<Machine: StateMachine> {
         return await self.runner.log(inParts: .first, as: leadership)
       }
     }
-    if self.isEndless() {
+    if due[0].value.outcome == nil, self.isEndless() {
       self.held.hold(due.map(\.key))
       return true
     }
@@ -175,7 +175,7 @@ struct TimerTask<Machine: StateMachine> {
       self.application.log(
         .error, "timers cannot fire",
         [
-          "count": failed.count, "timer": timer.id ?? due.text,
+          "count": failed.count, "timer": timer.name ?? due.text,
           "reason": timer.failure?.reason ?? "",
         ])
     }

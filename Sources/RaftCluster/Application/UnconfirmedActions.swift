@@ -16,6 +16,10 @@ struct UnconfirmedActions: Sendable {
     timer.id.map { self.timerIDs[Text($0)] != nil } ?? false
   }
 
+  func cancels(_ effect: SideEffect) -> Bool {
+    effect.options?.name.map { self.timerIDs[Text(Action.timerID(ofEffect: $0))] != nil } ?? false
+  }
+
   mutating func append(_ cause: Cause) {
     self.causes.append(cause)
     self.count(cause, 1)
@@ -40,13 +44,10 @@ struct UnconfirmedActions: Sendable {
   private mutating func count(_ cause: Cause, _ sign: Int) {
     self.byteCount += sign * cause.byteCount
     for action in cause.actions ?? [] {
-      switch action {
-      case .schedule(_, _, let id?), .cancel(let id):
-        let count = (self.timerIDs[Text(id)] ?? 0) + sign
-        self.timerIDs[Text(id)] = count > 0 ? count : nil
-      case .perform(let bytes): self.effectLoad += sign * ApplicationState.load(of: bytes)
-      default: break
-      }
+      self.effectLoad += sign * action.effectLoad
+      guard let id = action.timerID.map(Text.init) else { continue }
+      let count = (self.timerIDs[id] ?? 0) + sign
+      self.timerIDs[id] = count > 0 ? count : nil
     }
   }
 }

@@ -30,7 +30,7 @@ extension EnvelopeApplier {
         - min(last.logID.index.rawValue, UInt64(writes.count - 1 - offset))
       var timer: FiredTimer?
       if let due = envelope.timer, write.kind == .ran {
-        timer = try self.requireApplication().removeTimer(due).map {
+        timer = try self.requireApplication().finishTimer(due, at: self.state.changeTime).map {
           FiredTimer(timer: $0, due: due)
         }
       }

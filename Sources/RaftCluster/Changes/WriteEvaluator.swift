@@ -162,6 +162,7 @@ final class WriteEvaluator {
         actions: buffer)
       // What a failed command has left must not count for the next one.
       defer { _ = buffer?.take() }
+      if let timer, let due = envelope.timer { buffer?.timer = (due.time, timer.outcome) }
       var cause: CommandFailure.Cause?
       let (kind, response) = try self.run(reader, in: envelope, context, failure: &cause)
       // The writers try again, and find the successor that this leader is looking for.
@@ -206,17 +207,12 @@ final class WriteEvaluator {
     _ envelope: WriteEnvelope
   ) -> [UInt8] {
     guard let application = self.applier.application else { return [] }
-    let actions = application.takeActions(at: context, of: timer?.id ?? envelope.timer?.text)
+    let actions = application.takeActions(at: context, of: timer?.name ?? envelope.timer?.text)
     guard !actions.isEmpty else { return [] }
     if application.fillsBacklog(actions), let name = try? application.buffer.name(of: command) {
       application.buffer.noteAsksForEffects(name)
     }
-    for action in actions {
-      switch action {
-      case .schedule(_, _, let id?), .cancel(let id): self.unproposed.timerIDs.insert(id)
-      default: break
-      }
-    }
+    for case let id? in actions.map(\.timerID) { self.unproposed.timerIDs.insert(id) }
     let cause = Cause(
       index: context.logID.index, time: context.timestamp, timer: envelope.timer, actions: actions)
     self.unproposed.earliestTimer.lower(to: cause.earliestTimer)

@@ -194,7 +194,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   func finishSkipped() {
-    self.firedTimer = nil
+    if self.firedTimer.take() != nil { self.actions?.timer = nil }
     if let serial = self.plain.take() { self.outbox.complete(serial, with: .failed(.skipped)) }
     guard let (envelope, context) = self.current.take() else { return }
     // A retry must not end the servers again.

@@ -49,6 +49,18 @@ extension Forwarding {
     self.node.submit(batch.entries)
   }
 
+  /// Why a command that only this leader runs must not use the actions that release 0.5.0 cannot read.
+  func obstacleToOptions() -> String? {
+    guard !self.runsCommandsOnEveryReplica, self.versions.isKnownToLack(.effectOptions) else {
+      return nil
+    }
+    // The member may have been upgraded meanwhile.
+    Task.detached(executorPreference: self.node.clock.taskExecutor) {
+      _ = await self.versions.members(lacking: .effectOptions)
+    }
+    return "it needs this release of the library on all members: finish the upgrade"
+  }
+
   /// Notices raises until confirmations have begun; every turn of the node wakes this task.
   func watchVersion() async {
     for await _ in self.node.metricsUpdates {

@@ -94,6 +94,11 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     self.applier.announceCommit = node.announceCommit
     if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }
     if self.application != nil { self.outbox.requireState() }
+    if self.pipeline != nil {
+      self.application?.buffer.obstacle.withLock {
+        $0 = { [weak self] in self?.obstacleToOptions() }
+      }
+    }
     node.handleEnvelopes(with: self.applier, from: sender)
     if isStateInMemory { self.outbox.allowState() }
     if node.configuration.role == .witness { self.close("a witness takes no writes") }

@@ -17,7 +17,7 @@ package struct ServiceState: Sendable {
   typealias Version = PeerVersions.Feature
 
   /// The newest version of the state in snapshots.
-  package static let version: UInt8 = Version.confirmationParts.rawValue
+  package static let version: UInt8 = Version.effectOptions.rawValue
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws

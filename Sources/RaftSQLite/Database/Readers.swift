@@ -138,11 +138,6 @@ final class Readers: Sendable {
     }
   }
 
-  /// The pragmas that take an argument and only read.
-  static let inspectingPragmas: Set<String> = [
-    "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
-    "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
-  ]
   /// Whether the task pauses between its queries, so that pages are still worth collecting.
   static let isPaced = TaskLocal(wrappedValue: false)
   private static let (countMax, waitingMax) = (8, 10_000)
@@ -171,17 +166,24 @@ final class Readers: Sendable {
       let result = Result { try body(database.get()) }
       return { promise.fulfill(result) }
     }
-    try self.state.withLock { state in
+    let account = try self.state.withLock { state in
       if let failure = state.failure { throw failure }
       guard state.waiting.count < Self.waitingMax else {
         throw SQLiteError(.limit, "\(Self.waitingMax) queries are waiting")
       }
       state.waiting.append(job)
       self.dispatch(&state)
+      return state.host?.account
     }
-    if let result = await promise.value(within: limit, isForThread: true) {
-      return try result.get()
-    }
+    let result =
+      if let account {
+        await account.result(of: promise, within: limit) {
+          self.state.withLock { $0.running.isEmpty }
+        }
+      } else {
+        await promise.value(within: limit, isForThread: true)
+      }
+    if let result { return try result.get() }
     self.state.withLock { _ in job.isAbandoned.store(true, ordering: .relaxed) }
     self.state.wake()
     try Task.checkCancellation()

@@ -164,6 +164,21 @@ extension Step where Application: SQLiteCommand {
   public func schedule(_ command: Application, after delay: Duration, id: String? = nil) {
     self.schedule(command: command, at: self.now + delay, id: id)
   }
+
+  /// Sets a recurring timer with a command, as for an operation.
+  public func schedule(
+    _ command: Application, every interval: Duration, from first: Timestamp? = nil, id: String
+  ) {
+    self.schedule(command: command, every: interval, from: first, id: id)
+  }
+
+  /// Asks for a side effect, and applies the command when it has ended, as for an operation.
+  public func perform(
+    _ effect: Application.Effect, name: String? = nil, queue: EffectQueue? = nil,
+    retries: EffectRetries = EffectRetries(), then command: Application
+  ) {
+    self.request(effect, name, queue, retries, completion: command)
+  }
 }
 
 extension SQLiteCommand {

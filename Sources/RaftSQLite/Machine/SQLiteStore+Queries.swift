@@ -6,8 +6,8 @@ import RaftConcurrency
 extension SQLiteStore {
   /// Runs the body on a read-only connection, beside writes and other queries.
   ///
-  /// Eight queries run at once; on a `RaftHost`, three in one database and ten in all. Further ones
-  /// wait, which counts towards their limit.
+  /// Eight queries run at once; on a `RaftHost`, three in one database. Further ones wait, which counts
+  /// towards their limit.
   ///
   /// It sees one state, which has at least what the machine had applied before the call. A received
   /// snapshot, or 256 MiB of writes, interrupt it. It then begins again, or fails if `forEach` has passed

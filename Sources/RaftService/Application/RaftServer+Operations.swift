@@ -86,7 +86,8 @@ extension RaftServer where Machine: RaftApplication {
   /// Call it once on every server; the handler runs on the one that leads. An effect is repeated with
   /// the same ID until its handler has returned and that is in the log, so the receiver should drop
   /// IDs that it has seen. After a failure it waits a second, and twice as long after each further
-  /// one, up to five minutes. Other effects go on meanwhile, so effects have no order.
+  /// one, up to five minutes. Other effects go on meanwhile, so effects have no order. An effect's `EffectRetries`
+  /// and `EffectQueue` change that, and the handler can throw an `EffectFailure`.
   ///
   /// - Parameters:
   ///   - concurrency: How many effects are performed at once.
@@ -98,6 +99,20 @@ extension RaftServer where Machine: RaftApplication {
   public func performEffects(
     concurrency: Int = 16, timeout: Duration = .seconds(60),
     _ handler: @escaping @Sendable (Machine.Effect, _ id: String) async throws -> Void
+  ) async throws(ClusterError) {
+    try await self.performEffects(concurrency: concurrency, timeout: timeout) { effect, id, _ in
+      try await handler(effect, id)
+    }
+  }
+
+  /// Performs side effects in that way, with a handler that also gets the number of the attempt, from 1.
+  ///
+  /// The count survives a failover. An attempt that a change of the leader has cut short may be repeated under its
+  /// number, or beyond the effect's limit.
+  public func performEffects(
+    concurrency: Int = 16, timeout: Duration = .seconds(60),
+    _ handler:
+      @escaping @Sendable (Machine.Effect, _ id: String, _ attempt: Int) async throws -> Void
   ) async throws(ClusterError) {
     try await self.replica.application.performEffects(
       concurrency: concurrency, timeout: timeout,
@@ -116,9 +131,17 @@ extension RaftServer where Machine: RaftApplication {
     try await self.replica.application.pendingEffects(limit: count, within: limit)
   }
 
+  /// The next timers, the earliest first; call it on any server.
+  public func pendingTimers(limit count: Int = 100, within limit: Duration = .seconds(10))
+    async throws(ClusterError) -> [PendingTimer]
+  {
+    try await self.replica.application.pendingTimers(limit: count, within: limit)
+  }
+
   /// Ends the pause after a side effect's failure, and returns whether it was pending; call it on any server.
   ///
-  /// An attempt that has begun is not repeated, and the count of failures stays.
+  /// An attempt that has begun is not repeated, and the count of failures stays. An effect that was given up
+  /// gets another attempt.
   @discardableResult
   public func retryEffect(_ id: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> Bool
@@ -128,7 +151,7 @@ extension RaftServer where Machine: RaftApplication {
 
   /// Gives a side effect up, and returns whether it was pending; call it on any server.
   ///
-  /// An attempt that has begun is not cancelled.
+  /// Its completion is applied as after a failure. An attempt that has begun may go on.
   @discardableResult
   public func removeEffect(_ id: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> Bool

@@ -64,16 +64,15 @@ extension RaftServer {
     change(.cancelTimer, of: "timer") { try await $0.cancelTimer($1, within: $2) }
     change(.retryEffect, of: "effect") { try await $0.retryEffect($1, within: $2) }
     change(.removeEffect, of: "effect") { try await $0.removeEffect($1, within: $2) }
-    handle(.timers) { request, deadline in
-      let application = try await find(request.group, request.limit).replica.application
-        .inspected(isLocal: request.isLocal, within: deadline.rest)
-      return TimerList(of: application, limit: request.count)
-    }
-    handle(.effects) { request, deadline in
+    /// Without a group, a host looks at what all its replicas have.
+    @Sendable func applications(_ request: ApplicationCall, _ deadline: Deadline) async throws
+      -> [ApplicationService]
+    {
       guard let all, request.group == nil, request.isLocal else {
-        let application = try await find(request.group, request.limit).replica.application
-          .inspected(isLocal: request.isLocal, within: deadline.rest)
-        return EffectList(of: [application], limit: request.count)
+        return [
+          try await find(request.group, request.limit).replica.application
+            .inspected(isLocal: request.isLocal, within: deadline.rest)
+        ]
       }
       var applications: [ApplicationService] = []
       for server in all() {
@@ -85,8 +84,10 @@ extension RaftServer {
           guard error.kind == .unavailable else { throw error }
         }
       }
-      return EffectList(of: applications, limit: request.count)
+      return applications
     }
+    handle(.timers) { try await TimerList(of: applications($0, $1), limit: $0.count) }
+    handle(.effects) { try await EffectList(of: applications($0, $1), limit: $0.count) }
     handle(.migrate) { request, deadline in
       let server = try await find(request.group, request.limit)
       // The command itself rejects SQL unless declared migrations are pending.

@@ -23,7 +23,7 @@ struct ApplicationFormatTests {
     #expect(Self.actions.bytes == golden)
     #expect(try [Action](decoding: golden) == Self.actions)
     #expect(throws: (any Error).self) { try [Action](decoding: golden.dropLast()) }
-    #expect(throws: (any Error).self) { try [Action](decoding: [5]) }
+    #expect(throws: (any Error).self) { try [Action](decoding: [8]) }
   }
 
   @Test(

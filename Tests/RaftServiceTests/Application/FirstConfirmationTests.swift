@@ -38,7 +38,7 @@ struct FirstConfirmationTests {
       let (server, runner) = try (cluster[1], cluster[1].replica.application)
       let effect = try await server.pendingEffects()[0].id
       let application = try await runner.inspected(isLocal: false, within: .seconds(1))
-      let timer = TimerList(of: application, limit: 1).timers[0].id
+      let timer = TimerList(of: [application], limit: 1).timers[0].id
       let end = server.node.metrics.lastLogID
       await expectError(.unsupported) { try await server.retryEffect(effect) }
       await expectError(.unsupported) {

@@ -1,9 +1,5 @@
 package import RaftService
 
-#if SQLite
-package import RaftSQLite
-#endif
-
 /// One applied operation, which is also published as an event and performed as an effect.
 package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertible {
   package enum Kind: String, Codable { case set, cancel, fire }
@@ -46,7 +42,7 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   package var description: String { "#\(self.number) (\(self.kind) by write \(self.write))" }
 
   /// Completes the entry, and asks the step for its timer, its event and its effect.
-  fileprivate func applied<Application>(
+  func applied<Application>(
     as number: Int, in step: Step<Application>,
     operation: (Self) -> some WriteOperation<Application>
   ) -> Self where Application.Event == Self, Application.Effect == Self {
@@ -86,6 +82,8 @@ where Event == JournalEntry, Effect == JournalEntry {
   static func ballast(_ byteCount: Int?) -> Command
   /// Adds or deletes the row on which each further migration fails; only on SQLite.
   static func obstacle(isPresent: Bool) -> Command?
+  static func command(_ record: JobRecord) -> Command
+  static func records(by client: RaftClient<Self>) async throws -> [JobRecord]
   static func number(in response: Response) throws -> Int
   static func entries(_ numbers: ClosedRange<Int>, at server: RaftServer<Self>) async throws
     -> [JournalEntry]
@@ -123,6 +121,18 @@ package struct Journal: ReplicatedState, JournalMachine {
     }
   }
 
+  struct Note: ReplicatedOperation {
+    let record: JobRecord
+
+    func apply(to journal: inout Journal, in step: Step<Journal>) throws(Rejection) {
+      journal.records.append(try self.record.applied(in: step, operation: Self.init(record:)))
+    }
+  }
+
+  struct Records: ReplicatedQuery {
+    func run(on journal: Journal) -> [JobRecord] { journal.records }
+  }
+
   struct Read: ReplicatedQuery {
     let numbers: ClosedRange<Int>
 
@@ -133,9 +143,11 @@ package struct Journal: ReplicatedState, JournalMachine {
 
   package static let version = 2
   package static let operations: Operations<Journal> = [
-    "append": Append.self, "read": Read.self, "ballast": Ballast.self,
+    "append": Append.self, "read": Read.self, "ballast": Ballast.self, "note": Note.self,
+    "records": Records.self,
   ]
   var entries: [JournalEntry] = []
+  var records: [JobRecord] = []
   var ballast: String?
 
   package init() {}
@@ -150,6 +162,14 @@ package struct Journal: ReplicatedState, JournalMachine {
   }
 
   package static func obstacle(isPresent: Bool) -> AnyOperation<Self>? { nil }
+
+  package static func command(_ record: JobRecord) -> AnyOperation<Self> {
+    .init(Note(record: record))
+  }
+
+  package static func records(by client: RaftClient<Self>) async throws -> [JobRecord] {
+    try await client.read(Records())
+  }
 
   package static func number(in response: OperationResult) throws -> Int {
     try OperationResult.get(Append.self, from: response)
@@ -167,137 +187,3 @@ package struct Journal: ReplicatedState, JournalMachine {
     try await client.read(Read(numbers: numbers), consistency: consistency)
   }
 }
-
-#if SQLite
-package enum SQLiteJournal: SQLiteApplication {
-  package typealias Event = JournalEntry
-  package typealias Effect = JournalEntry
-
-  struct Append: SQLiteOperation {
-    typealias Failure = Rejection
-    struct Outage: Error {}
-
-    let entry: JournalEntry
-
-    var requiredVersion: Int { self.entry.version }
-
-    func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) throws -> Int {
-      if let due = self.entry.due, step.now < due + .milliseconds(self.entry.outage) {
-        throw Outage()
-      }
-      try SQLiteJournal.checkBuild(against: database)
-      let number = try database.query("SELECT count(*) + 1 FROM journal", as: Int.self)[0]
-      let new = self.entry.applied(as: number, in: step, operation: Self.init(entry:))
-      try database.execute(
-        """
-        INSERT INTO journal VALUES
-        (\(number), \(new.kind.rawValue), \(new.write), \(new.timer), \(new.delay), \(new.time),
-          \(new.token), \(new.version), \(new.repeats), \(new.outage))
-        """)
-      if let text = self.entry.padding {
-        try database.execute("INSERT INTO padding VALUES (\(text))")
-      }
-      guard self.entry.isRejected != true else { throw Rejection() }
-      return number
-    }
-  }
-
-  struct Ballast: SQLiteOperation {
-    let byteCount: Int?
-
-    func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) throws -> Int {
-      let before = try database.query(
-        "SELECT ifnull(sum(length(text)), 0) FROM padding WHERE typeof(text) = 'blob'", as: Int.self
-      )
-      try database.execute(
-        self.byteCount.map { "INSERT INTO padding VALUES (randomblob(\($0)))" }
-          ?? "DELETE FROM padding")
-      return before[0]
-    }
-  }
-
-  struct Obstacle: SQLiteOperation {
-    let isPresent: Bool
-
-    func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) throws {
-      try database.execute(
-        self.isPresent ? "INSERT INTO obstacles VALUES (1)" : "DELETE FROM obstacles")
-    }
-  }
-
-  struct Read: SQLiteQuery {
-    typealias State = SQLiteJournal
-    let first: Int, last: Int
-
-    func run(on database: SQLiteDatabase) throws -> [JournalEntry] {
-      try SQLiteJournal.checkBuild(against: database)
-      return try database.query(
-        "SELECT * FROM journal WHERE number BETWEEN \(self.first) AND \(self.last) ORDER BY number",
-        as: JournalEntry.self)
-    }
-  }
-
-  package static let version = 2
-  package static let operations: Operations<Self> = [
-    "append": Append.self, "read": Read.self, "ballast": Ballast.self, "obstacle": Obstacle.self,
-  ]
-  fileprivate static let schema = [
-    """
-    CREATE TABLE journal (number INTEGER PRIMARY KEY, kind, write, timer, delay, time, token, version,
-      repeats, outage)
-    """, "CREATE TABLE padding (text)",
-    "CREATE TABLE builds (number INTEGER PRIMARY KEY); CREATE TABLE obstacles (value)",
-  ]
-
-  /// Only the function knows the ``Build`` that runs it.
-  private static func checkBuild(against database: SQLiteDatabase) throws {
-    try database.execute("SELECT checkBuild(count(*)) FROM builds")
-  }
-}
-
-extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
-  package static func make(in directory: String) -> Self {
-    let build = Build.installed(in: directory)
-    let check = SQLFunction("checkBuild", argumentCount: 1) { arguments in
-      if case .integer(let count) = arguments[0], count < build.number {
-        build.onFault("not migrated: build \(build.number) meets the database of build \(count)")
-      }
-      return .null
-    }
-    let machine = Self(in: directory, functions: [check])
-    machine.store.declare(SQLiteMigrations(SQLiteJournal.schema + build.migrations))
-    machine.store.simulateDisk { FullDisks.availableBytes(in: directory) }
-    return machine
-  }
-
-  package static func ballast(_ byteCount: Int?) -> AnyOperation<SQLiteJournal> {
-    AnyOperation(SQLiteJournal.Ballast(byteCount: byteCount))
-  }
-
-  package static func obstacle(isPresent: Bool) -> AnyOperation<SQLiteJournal>? {
-    AnyOperation(SQLiteJournal.Obstacle(isPresent: isPresent))
-  }
-
-  package static func command(_ entry: JournalEntry) -> AnyOperation<SQLiteJournal> {
-    AnyOperation(SQLiteJournal.Append(entry: entry))
-  }
-
-  package static func number(in response: SQLiteResponse<OperationResult>) throws -> Int {
-    try OperationResult.get(SQLiteJournal.Append.self, from: response)
-  }
-
-  package static func entries(
-    _ numbers: ClosedRange<Int>, at server: RaftServer<SQLiteJournal.Machine>
-  ) async throws -> [JournalEntry] {
-    try await server.read(SQLiteJournal.Read(first: numbers.lowerBound, last: numbers.upperBound))
-  }
-
-  package static func entries(
-    _ numbers: ClosedRange<Int>, by client: RaftClient<SQLiteJournal.Machine>,
-    _ consistency: ReadConsistency
-  ) async throws -> [JournalEntry] {
-    let query = SQLiteJournal.Read(first: numbers.lowerBound, last: numbers.upperBound)
-    return try await client.read(query, consistency: consistency)
-  }
-}
-#endif

@@ -18,7 +18,8 @@ extension ClusterPicture {
       "age": age?.json, "leader": leader?.id.description, "term": leader?.term.rawValue,
       "failures_tolerated": tolerated.min(), "problems": problems,
       "members": self.members.map(self.row), "samples": self.samples.map(self.row),
-      "groups": groups, "effects": self.effects(at: time), "backup": self.backup(at: time),
+      "groups": groups, "effects": self.effects(at: time), "timers": self.timers(at: time),
+      "backup": self.backup(at: time),
     ]
   }
 
@@ -66,7 +67,7 @@ extension ClusterPicture {
     let lists = self.responding.compactMap { $0.details?.effects }
     guard !lists.isEmpty else { return nil }
     var seen: Set<String> = []
-    let failing = lists.flatMap(\.effects).filter { $0.failureCount > 0 }
+    let failing = lists.flatMap(\.effects).filter { $0.failureCount > 0 || $0.isGivenUp == true }
       .sorted { ($1.failureCount, $0.id) < ($0.failureCount, $1.id) }
       .filter { seen.insert($0.id).inserted }
     let rows = failing.prefix(Self.effectsMax).map { effect -> JSONFields in
@@ -74,13 +75,39 @@ extension ClusterPicture {
       return [
         "id": effect.id, "content": effect.content, "failures": effect.failureCount,
         "failure": effect.lastFailure, "running": effect.isRunning,
-        "wait": wait.map { ($0 / 1e9).json },
+        "wait": wait.map { ($0 / 1e9).json }, "queue": effect.queue, "limit": effect.attemptsMax,
+        "ended": effect.isGivenUp == true,
+      ]
+    }
+    var names: Set<String> = []
+    let queues = lists.flatMap { $0.queues ?? [] }.sorted {
+      ($1.count, $0.name) < ($0.count, $1.name)
+    }
+    .filter { names.insert($0.name).inserted }.prefix(20).map { queue -> JSONFields in
+      [
+        "name": queue.name, "count": queue.count, "running": queue.runningCount,
+        "failing": queue.failingCount,
       ]
     }
     // Hosts have different groups, so the number is known only if every list is complete.
     let count = max(failing.count, lists.map(\.failingCount).max() ?? 0)
     let isExact = !self.isHost || lists.allSatisfy { $0.failingCount <= $0.effects.count }
-    return ["count": count, "exact": isExact, "rows": rows]
+    return ["count": count, "exact": isExact, "rows": rows, "queues": queues]
+  }
+
+  /// The next timers.
+  private func timers(at time: Timestamp) -> [JSONFields] {
+    var seen: Set<String> = []
+    let timers = self.responding.flatMap { $0.details?.timers?.timers ?? [] }.sorted {
+      ($0.due, $0.id) < ($1.due, $1.id)
+    }
+    return timers.filter { seen.insert($0.id).inserted }.prefix(Self.timersMax).map { timer in
+      [
+        "name": timer.name ?? timer.id, "command": timer.command,
+        "wait": ((Double(timer.due.nanoseconds) - Double(time.nanoseconds)) / 1e9).json,
+        "interval": timer.interval.map { (Double($0) / 1e9).json },
+      ]
+    }
   }
 
   /// `nil` if no server is of a release that reports backups.

@@ -22,6 +22,7 @@ struct ClusterPicture: Sendable {
     let time: Instant
     var host: HostStatus?
     var effects: EffectList?
+    var timers: TimerList?
     var failure: String?
   }
 
@@ -45,6 +46,7 @@ struct ClusterPicture: Sendable {
   static let lifetime = Duration.seconds(5)
   static let samplesMax = 300
   static let effectsMax = 50
+  static let timersMax = 10
 
   let seeds: [String]
   let start: Instant

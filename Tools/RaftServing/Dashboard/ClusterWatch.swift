@@ -94,6 +94,9 @@ final class ClusterWatch: Sendable {
       }
       details.effects = try await client.effects(
         in: nil, limit: ClusterPicture.effectsMax, isLocal: true)
+      // A host of release 0.5.0 needs a group.
+      details.timers = try? await client.timers(
+        in: nil, limit: ClusterPicture.timersMax, isLocal: true)
     } catch {
       if error.kind != .unsupported { details.failure = error.message }
     }

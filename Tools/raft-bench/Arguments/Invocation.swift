@@ -6,6 +6,7 @@ enum Invocation: Command {
   case inProcess(InProcessOptions)
   case cluster(ClusterOptions)
   case embedded(EmbeddedBench)
+  case effects(EffectsBench)
   case state(StateBench)
   case groups(GroupsBench)
   case serve(GroupServer)
@@ -23,6 +24,7 @@ enum Invocation: Command {
     .init("in-process", .inProcess) { try .inProcess(InProcessOptions($0)) },
     .init("cluster", .cluster) { try .cluster(ClusterOptions($0)) },
     .init("embedded", .embedded) { try .embedded(EmbeddedBench($0)) },
+    .init("effects", EffectsBench.help) { try .effects(EffectsBench($0)) },
     .init("state", .state) { try .state(StateBench($0)) },
     .init("groups", .groups) { try .groups(GroupsBench($0)) },
     .init("curves", .curves) { try .curves(CurvesOptions($0)) },

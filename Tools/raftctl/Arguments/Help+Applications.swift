@@ -16,7 +16,9 @@ extension Help {
     operands: ["ADDR"], options: listing("How many are listed; at most 1000. Default: 100."),
     text: """
       Any member takes the request. NAME is the ID that the application has given a timer. Times are
-      in UTC, and in JSON nanoseconds since 1970. Of a long command, the beginning is shown.
+      in UTC, and in JSON nanoseconds since 1970. Of a long command, the beginning is shown. A
+      recurring timer has its next run and its interval. With --local and no group, a host lists the
+      timers of all its replicas.
 
       A timer that has failed is shown with its last error, and is retried until it succeeds or you
       cancel it. Only the leader knows the failures that have kept a timer out of the log.
@@ -42,7 +44,8 @@ extension Help {
     text: """
       Any member takes the request. With --local and no group, a host lists the effects of all its
       replicas, and wakes none. Times are in UTC, and in JSON nanoseconds since 1970. Of a long effect,
-      the beginning is shown.
+      the beginning is shown. The twenty longest queues come first. An effect that was given up
+      without a completion stays listed until you retry or remove it.
 
       \(access)
       """,
@@ -65,7 +68,8 @@ extension Help {
     summary: "Gives an effect up, so that it is not tried again.",
     operands: ["ID", "ADDR"], options: changing,
     text: """
-      An attempt that has begun is not cancelled. The exit status is 3 if no such effect is pending.
+      Its completion is applied as after a failure. An attempt that has begun may go on. The exit
+      status is 3 if no such effect is pending.
 
       \(access)
       """,

@@ -90,12 +90,15 @@ struct ApplicationSubcommand: Equatable, Sendable {
   private func report(_ list: TimerList) -> Report {
     guard self.options.format == .json else {
       let failing = list.failingCount ?? 0
+      let recurs = list.timers.contains { $0.interval != nil }
       let rows = list.timers.map { timer in
         [timer.id, timer.due.dateText, timer.name ?? "-", timer.command]
+          + (recurs ? [timer.interval.map { Duration.nanoseconds($0).forPeople } ?? "-"] : [])
           + (failing == 0 ? [] : ["\(timer.failureCount ?? 0)", timer.lastFailure ?? "-"])
       }
       return Self.table(
-        ["ID", "DUE", "NAME", "COMMAND"] + (failing == 0 ? [] : ["FAILURES", "LAST FAILURE"]), rows,
+        ["ID", "DUE", "NAME", "COMMAND"] + (recurs ? ["EVERY"] : [])
+          + (failing == 0 ? [] : ["FAILURES", "LAST FAILURE"]), rows,
         counted(list.count, "timer") + (failing == 0 ? "" : ", \(failing) failing"),
         isTruncated: list.count > rows.count)
     }
@@ -108,6 +111,7 @@ struct ApplicationSubcommand: Equatable, Sendable {
             writer.member("id", timer.id)
             writer.member("name", timer.name)
             writer.member("due", timer.due.nanoseconds)
+            writer.member("interval", timer.interval)
             writer.member("command", timer.command)
             writer.member("failures", timer.failureCount ?? 0)
             writer.member("last_failure", timer.lastFailure)
@@ -120,16 +124,32 @@ struct ApplicationSubcommand: Equatable, Sendable {
 
   private func report(_ list: EffectList) -> Report {
     guard self.options.format == .json else {
-      let rows = list.effects.map { effect in
-        let next = effect.isRunning ? "running" : effect.nextAttempt?.dateText ?? "now"
-        return [
-          effect.id, "\(effect.failureCount)", next, effect.content, effect.lastFailure ?? "-",
-        ]
+      let hasOptions = list.effects.contains { $0.name ?? $0.queue != nil }
+      let rows = list.effects.map { effect -> [String] in
+        let next =
+          effect.isGivenUp == true
+          ? "given up" : effect.isRunning ? "running" : effect.nextAttempt?.dateText ?? "now"
+        let failures = "\(effect.failureCount)" + (effect.attemptsMax.map { " of \($0)" } ?? "")
+        return [effect.id, failures, next]
+          + (hasOptions ? [effect.queue ?? "-", effect.name ?? "-"] : [])
+          + [effect.content, effect.lastFailure ?? "-"]
       }
-      return Self.table(
-        ["ID", "FAILURES", "NEXT ATTEMPT", "EFFECT", "LAST FAILURE"], rows,
+      let effects = Self.table(
+        ["ID", "FAILURES", "NEXT ATTEMPT"] + (hasOptions ? ["QUEUE", "NAME"] : []) + [
+          "EFFECT", "LAST FAILURE",
+        ], rows,
         "\(counted(list.count, "effect")), \(list.failingCount) failing",
         isTruncated: list.count > rows.count)
+      guard let queues = list.queues, !queues.isEmpty else { return effects }
+      let cells = queues.map {
+        [
+          Self.escaped($0.name.unicodeScalars), "\($0.count)", "\($0.runningCount)",
+          "\($0.failingCount)",
+        ]
+      }
+      return Report(
+        output: TextTable.aligned([["QUEUE", "PENDING", "RUNNING", "FAILING"]] + cells, left: 1)
+          + "\n" + effects.output)
     }
     let json = JSONWriter.line { writer in
       writer.member("count", list.count)
@@ -143,6 +163,20 @@ struct ApplicationSubcommand: Equatable, Sendable {
             writer.member("last_failure", effect.lastFailure)
             writer.member("next_attempt", effect.nextAttempt?.nanoseconds)
             writer.member("running", effect.isRunning)
+            writer.member("name", effect.name)
+            writer.member("queue", effect.queue)
+            writer.member("attempts_max", effect.attemptsMax)
+            writer.member("given_up", effect.isGivenUp == true)
+          }
+        }
+      }
+      writer.member("queues") { writer in
+        writer.array(list.queues ?? []) { writer, queue in
+          writer.object { writer in
+            writer.member("name", queue.name)
+            writer.member("count", queue.count)
+            writer.member("running", queue.runningCount)
+            writer.member("failing", queue.failingCount)
           }
         }
       }

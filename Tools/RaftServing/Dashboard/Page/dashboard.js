@@ -224,13 +224,31 @@ function showEffects({ effects }) {
   if (!effects) return;
   const { count, exact, rows } = effects;
   const columns = [
-    ["Effect", "text", (effect) => [h("code", effect.id), h("small", effect.content), h("span.compact", effect.failure)]],
-    ["Failures", "number", (effect) => number(effect.failures)],
-    ["Next attempt", "medium", (effect) => (effect.running ? "running" : effect.wait >= 1 ? `in ${duration(effect.wait)}` : "due")],
+    ["Effect", "text", (effect) => [h("code", effect.id), h("small", (effect.queue ? `${effect.queue}: ` : "") + effect.content), h("span.compact", effect.failure)]],
+    ["Failures", "number", (effect) => number(effect.failures) + (effect.limit ? ` of ${number(effect.limit)}` : "")],
+    ["Next attempt", "medium", (effect) => (effect.ended ? "given up" : effect.running ? "running" : effect.wait >= 1 ? `in ${duration(effect.wait)}` : "due")],
     ["Last failure", "text.medium", (effect) => effect.failure],
   ];
   show("effects", table(columns, rows, "No effect is failing."));
   show("effects-note", count > 0 && `${exact ? "" : "at least "}${number(count)}${rows.length < count ? `; the ${rows.length} with the most failures are listed` : ""}`);
+}
+
+function showQueues({ effects }) {
+  const rows = effects?.queues ?? [];
+  $("queues-section").hidden = rows.length === 0;
+  const counts = [["Pending", "count"], ["Running", "running"], ["Failing", "failing"]];
+  const columns = counts.map(([title, field]) => [title, "number", (queue) => number(queue[field])]);
+  show("queues", table([["Queue", "text", (queue) => queue.name], ...columns], rows, ""));
+}
+
+function showTimers({ timers }) {
+  $("timers-section").hidden = !timers?.length;
+  const columns = [
+    ["Timer", "text", (timer) => [h("code", timer.name), h("small", timer.command)]],
+    ["Next run", "number", (timer) => (timer.wait >= 1 ? `in ${duration(timer.wait)}` : "due")],
+    ["Every", "number", (timer) => (timer.interval ? duration(timer.interval) : "once")],
+  ];
+  show("timers", table(columns, timers ?? [], ""));
 }
 
 // MARK: Updates
@@ -271,7 +289,7 @@ async function refresh() {
     [state, receivedAt, offset] = [received, Date.now(), received.groups?.offset ?? 0];
     document.querySelector("main").hidden = false;
     show("cluster", state.cluster);
-    for (const section of [showProblems, showSummary, showMembers, showPlots, showGroups, showEffects]) section(state);
+    for (const section of [showProblems, showSummary, showMembers, showPlots, showGroups, showEffects, showQueues, showTimers]) section(state);
   }
   showFreshness();
 }

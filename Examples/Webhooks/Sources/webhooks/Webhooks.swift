@@ -1,0 +1,96 @@
+import RaftSQLite
+
+/// Messages for HTTP receivers, and what has become of each.
+enum Webhooks: SQLiteApplication {
+  /// A message on its way.
+  struct Effect: Codable {
+    var receiver: String
+    var body: String
+  }
+
+  static let operations: Operations<Webhooks> = [
+    "send": Send.self, "cancel": Cancel.self, "status": Status.self,
+    "finish": InternalOperation<Finish>.self, "start": InternalOperation<Start>.self,
+    "cleanUp": InternalOperation<CleanUp>.self,
+  ]
+  static let migrations: SQLiteMigrations = [
+    """
+    CREATE TABLE messages (id INTEGER PRIMARY KEY AUTOINCREMENT, receiver TEXT NOT NULL,
+      status TEXT NOT NULL DEFAULT 'pending', ended TEXT);
+    CREATE INDEX messages_by_end ON messages (ended)
+    """
+  ]
+}
+
+/// Sends a message to a receiver, `host:port`, after its earlier ones; returns its ID.
+struct Send: SQLiteOperation {
+  var receiver: String
+  var body: String
+
+  func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws -> Int64 {
+    let id = try database.execute("INSERT INTO messages (receiver) VALUES (\(self.receiver))")
+      .lastInsertedRowID
+    step.perform(
+      Webhooks.Effect(receiver: self.receiver, body: self.body), name: "\(id)",
+      queue: EffectQueue(self.receiver, concurrency: 1, capacity: 10_000),
+      // These attempts last about a day.
+      retries: EffectRetries(attempts: 32, pauseMax: .seconds(3600)), then: Finish(id: id))
+    return id
+  }
+}
+
+/// Records how a message has ended.
+struct Finish: SQLiteOperation {
+  var id: Int64
+
+  func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws {
+    guard let outcome = step.effectOutcome else { return }
+    let result = outcome.failure.map { "failed (\($0))" } ?? "delivered"
+    try database.end(self.id, as: "\(result) in attempt \(outcome.attemptCount)")
+  }
+}
+
+/// Withdraws a message; returns whether it was pending.
+struct Cancel: SQLiteOperation {
+  var id: Int64
+
+  func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws -> Bool {
+    step.cancelEffect("\(self.id)")
+    return try database.end(self.id, as: "cancelled")
+  }
+}
+
+/// Sets the daily clean-up, at 03:00 UTC; each server writes it when it starts.
+struct Start: SQLiteOperation {
+  func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) {
+    step.schedule(
+      CleanUp(), every: .seconds(86400), from: .epoch + .seconds(3 * 3600), id: "clean-up")
+  }
+}
+
+/// Forgets the messages that ended more than 30 days ago.
+struct CleanUp: SQLiteOperation {
+  func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws {
+    try database.execute("DELETE FROM messages WHERE ended < datetime('now', '-30 days')")
+  }
+}
+
+/// What has become of a message; `nil` if it is unknown.
+struct Status: SQLiteQuery {
+  typealias State = Webhooks
+  var id: Int64
+
+  func run(on database: SQLiteDatabase) throws -> String? {
+    try database.queryFirst("SELECT status FROM messages WHERE id = \(self.id)")
+  }
+}
+
+extension SQLiteDatabase {
+  /// Returns whether the message was pending.
+  @discardableResult
+  fileprivate func end(_ id: Int64, as status: String) throws -> Bool {
+    try self.execute(
+      "UPDATE messages SET status = \(status), ended = datetime('now') WHERE id = \(id) AND ended IS NULL"
+    ).changes == 1
+  }
+}

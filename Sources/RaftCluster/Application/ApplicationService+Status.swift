@@ -1,0 +1,41 @@
+import Raft
+import RaftCollections
+
+extension ApplicationService {
+  /// The numbers of pending timers and side effects, each followed by those of them that have failed.
+  package var counts: (timers: Int, failingTimers: Int, effects: Int, failing: Int) {
+    self.read {
+      (
+        $0.timers.count, $0.failingTimers.count, $0.effects.count,
+        $0.retries.count + $0.pending.givenUp.count
+      )
+    }
+  }
+
+  /// The first timer that has failed, with the reason.
+  package var timerFailure: String? {
+    self.read { state in
+      guard let due = state.failingTimers.first?.key, let timer = state.timers[due] else {
+        return nil
+      }
+      let name = timer.name.map { " '\($0.prefix(100))'" } ?? ""
+      return
+        "the timer \(due.text)\(name)\(self.name(of: timer)) has failed: \(timer.failure?.reason ?? "")"
+    }
+  }
+
+  private func name(of timer: ApplicationState.Timer) -> String {
+    (try? self.buffer.name(of: PayloadReader(timer.command))).map { " of the operation '\($0)'" }
+      ?? ""
+  }
+
+  /// A text that is equal on equal replicas.
+  package var summary: String {
+    self.read { state in
+      let stamps = Array(state.timers.keys) + Array(state.attempts.keys)
+      let hash = stamps.reduce(UInt64(0)) { ($0 &* 31 &+ $1.time.nanoseconds) &* 31 &+ $1.number }
+      return "\(state.timers.count) timers, \(state.effects.count) effects (\(hash)), "
+        + "events through \(state.events.last), and actions of \(state.unconfirmed.causes.count) commands that the leader has not logged"
+    }
+  }
+}

@@ -1,0 +1,184 @@
+import Raft
+import RaftCollections
+
+// The bytes of the state; FORMATS.md has the layout.
+
+/// The byte that says whether an effect is begun, and above that bit how often it was interrupted.
+private enum AttemptsByte {
+  static let isBegun: UInt8 = 1
+  static let interruptionsShift: UInt8 = 1
+  static let interruptionsMax: UInt8 = 4
+}
+
+extension ApplicationState {
+  /// The lowest version of the ``ServiceState`` that can hold it.
+  var version: ServiceState.Version {
+    let needsOptions =
+      self.timers.contains { $0.value.role != nil }
+      || self.effects.contains { $0.value.needsOptions }
+      || self.unconfirmed.causes.contains(where: \.needsOptions)
+    return needsOptions ? .effectOptions : self.baseVersion
+  }
+
+  private var baseVersion: ServiceState.Version {
+    self.confirmed == nil ? .actions : self.parts == nil ? .confirmations : .confirmationParts
+  }
+
+  /// Reads what ``write(to:)`` wrote.
+  init(from reader: PiecewiseReader, version: ServiceState.Version) async throws {
+    guard version >= .effectOptions else {
+      self = try await Self(base: reader, version: version)
+      return
+    }
+    guard let base = ServiceState.Version(rawValue: try await reader.read(1)[0]),
+      ServiceState.Version.actions ... .confirmationParts ~= base
+    else { throw unknownForm }
+    self = try await Self(base: reader, version: base)
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd {
+        let due = try piece.readStamp()
+        let role: Timer.Role =
+          try piece.readFlag()
+          ? .completing(
+            piece.readStamp(),
+            EffectOutcome(
+              attemptCount: Int(piece.read(UInt32.self)), failure: piece.readOptionalText()))
+          : .recurring(interval: piece.readInterval())
+        guard self.setRole(role, of: due) else { throw unknownForm }
+      }
+    }
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd {
+        let stamp = try piece.readStamp()
+        guard var effect = self.effects[stamp],
+          let phase = SideEffect.Phase(rawValue: try piece.read())
+        else { throw unknownForm }
+        (effect.phase, effect.options) = (phase, try piece.readFlag() ? piece.readOptions() : nil)
+        self.pending[stamp] = effect
+      }
+    }
+  }
+
+  private init(base reader: PiecewiseReader, version: ServiceState.Version) async throws {
+    self.init()
+    let isConfirming = version >= .confirmations
+    var head = PayloadReader(try await reader.read(24))
+    self.lastNumber = try head.read()
+    self.events = EventBuffer(after: EventPosition(try head.readStamp()))
+    guard max(self.lastNumber, self.events.last.stamp.number) < 1 << 63 else { throw unknownForm }
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd {
+        let due = try piece.readStamp()
+        let timer = try Timer(
+          id: piece.readOptionalText(), command: piece.readCounted(),
+          origin: isConfirming ? piece.read() : due.number)
+        self.add(timer, at: due)
+      }
+    }
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd {
+        let stamp = try piece.readStamp()
+        var effect = try SideEffect(
+          bytes: piece.readCounted(), order: stamp.number, failures: piece.read(),
+          lastFailure: piece.read(), nextAttempt: piece.readTime())
+        if isConfirming {
+          effect.order = try piece.read()
+          let attempts = try piece.read(UInt8.self)
+          effect.isBegun = attempts & AttemptsByte.isBegun != 0
+          effect.interruptions = attempts >> AttemptsByte.interruptionsShift
+          guard effect.interruptions <= AttemptsByte.interruptionsMax else { throw unknownForm }
+        }
+        self.pending[stamp] = effect
+      }
+    }
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd { try self.events.append(piece.readCounted(), at: piece.readTime()) }
+    }
+    guard isConfirming else { return }
+    var tail = PayloadReader(try await reader.read(8))
+    self.confirmed = try tail.readIndex()
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd { try self.unconfirmed.append(piece.readCause()) }
+    }
+    guard version >= .confirmationParts else { return }
+    let parts = try await ConfirmationParts(bytes: reader.nextPiece()?.bytes ?? [])
+    (self.parts, self.foreseen.parts) = (parts, parts)
+  }
+
+  func write(to sink: SnapshotSink) async throws {
+    guard self.version >= .effectOptions else { return try await self.writeBase(to: sink) }
+    try await sink.write { $0.write(self.baseVersion.rawValue) }
+    try await self.writeBase(to: sink)
+    try await sink.write(piecesOf: self.timers.lazy.filter { $0.value.role != nil }) {
+      writer, timer in
+      writer.write(timer.key)
+      writer.write(flag: timer.value.interval == nil)
+      if let interval = timer.value.interval { writer.write(interval) }
+      guard case .completing(let effect, let outcome) = timer.value.role else { return }
+      writer.write(effect)
+      writer.write(UInt32(outcome.attemptCount))
+      writer.write(optional: outcome.failure)
+    }
+    try await sink.write(piecesOf: self.effects.lazy.filter(\.value.needsOptions)) {
+      writer, effect in
+      writer.write(effect.key)
+      writer.write(effect.value.phase.rawValue)
+      writer.write(flag: effect.value.options != nil)
+      if let options = effect.value.options { writer.write(options) }
+    }
+  }
+
+  private func writeBase(to sink: SnapshotSink) async throws {
+    try await sink.write {
+      $0.write(self.lastNumber)
+      $0.write(self.events.dropped.stamp)
+    }
+    try await sink.write(piecesOf: self.timers) { writer, timer in
+      writer.write(timer.key)
+      writer.write(optional: timer.value.id)
+      writer.write(counted: timer.value.command)
+      if self.confirmed != nil { writer.write(timer.value.origin) }
+    }
+    try await sink.write(piecesOf: self.effects) { writer, effect in
+      writer.write(effect.key)
+      writer.write(counted: effect.value.bytes)
+      writer.write(effect.value.failures)
+      writer.write(effect.value.lastFailure)
+      writer.write(effect.value.nextAttempt.nanoseconds)
+      guard self.confirmed != nil else { return }
+      writer.write(effect.value.order)
+      writer.write(
+        effect.value.interruptions << AttemptsByte.interruptionsShift
+          | (effect.value.isBegun ? AttemptsByte.isBegun : 0))
+    }
+    try await sink.write(piecesOf: self.events.events) { writer, event in
+      writer.write(counted: event.bytes)
+      writer.write(event.time.nanoseconds)
+    }
+    guard let confirmed else { return }
+    try await sink.write { $0.write(confirmed.rawValue) }
+    try await sink.write(piecesOf: self.unconfirmed.causes) { $0.write($1) }
+    guard let parts else { return }
+    try await sink.write { $0.write(counted: parts.bytes) }
+  }
+}
+
+extension SideEffect {
+  fileprivate var needsOptions: Bool { self.options != nil || self.phase != .tried }
+}
+
+extension SnapshotSink {
+  /// Writes pieces of whole elements, and then the empty piece that ends a list.
+  fileprivate func write<Elements: Sequence>(
+    piecesOf elements: Elements, _ body: (inout PayloadWriter, Elements.Element) -> Void
+  ) async throws {
+    var piece = PayloadWriter()
+    for element in elements {
+      body(&piece, element)
+      guard piece.bytes.count >= self.pieceBytes else { continue }
+      try await self.write(piece: exchange(&piece, with: PayloadWriter()))
+    }
+    if !piece.bytes.isEmpty { try await self.write(piece: piece) }
+    try await self.write(piece: PayloadWriter())
+  }
+}

@@ -1,0 +1,62 @@
+import RaftCollections
+import RaftConcurrency
+
+/// One replica's share of the threads on which the handlers of side effects run.
+///
+/// They have threads of their own, so they neither wait for the global pool nor delay the library. A handler may
+/// block its thread, even beyond its timeout. So each replica can always have one, and all take turns for the further
+/// ones.
+final class HandlerThreads: TaskExecutor, @unchecked Sendable {
+  private struct Shared {
+    var furtherCount = 0
+    var turns = Deque<HandlerThreads>()
+  }
+
+  private static let furtherMax = 63
+  private static let pool = try? ThreadPool(named: "raft-effect", threadsMax: 128, idleMax: 4)
+  /// Its lock also guards the properties of each instance.
+  private static let shared = Guarded(Shared())
+
+  private var jobs = Deque<UnownedJob>()
+  private var (runningCount, hasTurn) = (0, false)
+
+  /// `nil` if the system provides no thread.
+  init?() { guard Self.pool != nil else { return nil } }
+
+  func enqueue(_ job: consuming ExecutorJob) {
+    let job = UnownedJob(job)
+    self.change { _ in self.jobs.append(job) }
+  }
+
+  private func change(_ body: (inout Shared) -> Void) {
+    let starts = Self.shared.withLock { shared in
+      body(&shared)
+      var starts: [(HandlerThreads, UnownedJob)] = []
+      if self.runningCount == 0, let job = self.jobs.popFirst() {
+        self.runningCount = 1
+        starts.append((self, job))
+      }
+      if !self.jobs.isEmpty, !exchange(&self.hasTurn, with: true) { shared.turns.append(self) }
+      while shared.furtherCount < Self.furtherMax, let next = shared.turns.popFirst() {
+        guard let job = next.jobs.popFirst() else {
+          next.hasTurn = false
+          continue
+        }
+        next.runningCount += 1
+        shared.furtherCount += 1
+        shared.turns.append(next)
+        starts.append((next, job))
+      }
+      return starts
+    }
+    for (owner, job) in starts {
+      Self.pool?.submit {
+        job.runSynchronously(on: owner.asUnownedTaskExecutor())
+        owner.change { shared in
+          owner.runningCount -= 1
+          if owner.runningCount > 0 { shared.furtherCount -= 1 }
+        }
+      }
+    }
+  }
+}

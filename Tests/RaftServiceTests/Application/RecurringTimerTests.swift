@@ -1,0 +1,66 @@
+import RaftTesting
+import Testing
+
+@Suite("Recurring timers")
+struct RecurringTimerTests {
+  private typealias Act = Mailroom.Act
+
+  /// The seconds of the runs since the start.
+  private static func runs(in cluster: Mailroom.Cluster, since start: Timestamp) async throws
+    -> [Duration]
+  {
+    try await cluster.leader.read { $0.runs.map { $0 - start } }
+  }
+
+  /// The next time whose seconds are a multiple of 40.
+  private static func start(in cluster: Mailroom.Cluster) -> Timestamp {
+    Timestamp(nanoseconds: (cluster.now.nanoseconds / 40_000_000_000 + 1) * 40_000_000_000)
+  }
+
+  @Test(
+    "Runs do not drift, outlast a failed one and failovers, and stay as they are when set again")
+  func steady() async throws {
+    try await Mailroom.run {
+      $1.configuration.snapshotAfter = 4
+    } _: { cluster, _ in
+      let start = Self.start(in: cluster)
+      try await cluster[1].write(Act.repeating(seconds: 20, from: start))
+      try await cluster.advance(by: start - cluster.now + .seconds(1))
+      for _ in 0..<3 {
+        try await cluster.restart(cluster.crash(.leader))
+        try await cluster[1].write(Act.repeating(seconds: 20, from: cluster.now + .seconds(1)))
+        try await cluster[1].write(Act.repeating(seconds: 20))
+      }
+      try await cluster.advance(by: start + .seconds(110) - cluster.now)
+      #expect(try await Self.runs(in: cluster, since: start) == [20, 60, 100].map { .seconds($0) })
+      let timers = try await cluster[2].pendingTimers()
+      #expect(timers.map(\.due) == [start + .seconds(120)] && timers[0].interval == .seconds(20))
+    }
+  }
+
+  @Test("After downtime, the missed runs become one")
+  func downtime() async throws {
+    try await Mailroom.run(servers: 1) { cluster, _ in
+      let start = Self.start(in: cluster)
+      try await cluster[1].write(Act.repeating(seconds: 40, from: start + .seconds(1)))
+      try await cluster.stop(1)
+      try await cluster.advance(by: start + .seconds(420) - cluster.now)
+      try await cluster.restart(1)
+      try await cluster.advance(by: .seconds(30))
+      #expect(try await Self.runs(in: cluster, since: start) == [.seconds(1), .seconds(441)])
+    }
+  }
+
+  @Test("A time in the past sets the phase, and another interval replaces the timer")
+  func replacing() async throws {
+    try await Mailroom.run(servers: 1) { cluster, _ in
+      for (interval, phase): (Int, UInt64) in [(3600, 7), (3600, 9), (60, 9)] {
+        try await cluster[1].write(Act.repeating(seconds: interval, from: .epoch + .seconds(phase)))
+        let timers = try await cluster[1].pendingTimers()
+        #expect(timers.map { $0.due.nanoseconds / 1_000_000_000 % UInt64(interval) } == [phase])
+        #expect(timers[0].due > cluster.now && timers[0].due <= cluster.now + .seconds(interval))
+      }
+      #expect(try await cluster[1].read { $0.runs.isEmpty })
+    }
+  }
+}
