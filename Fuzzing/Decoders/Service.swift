@@ -46,7 +46,7 @@ extension Decoder {
       Decoder("service-calls", oneOf: serviceCalls),
       // Only a node writes the state, so the bytes stay as they are.
       Decoder(
-        "service-states", [nil, 3].map(serviceState) + [4, 5, 6].map(applicationState),
+        "service-states", [nil, 3].map(serviceState) + [4, 5, 6, 7].map(applicationState),
         write: { $0 },
         read: Self.checked(serviceState:)),
       Decoder("actions", [[], actions], write: { $0.bytes }, read: { try [Action](decoding: $0) }),

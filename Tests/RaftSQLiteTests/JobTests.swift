@@ -53,7 +53,7 @@ struct JobTests {
       try await cluster.advance(by: .seconds(5))
       try await cluster.restart(cluster.crash(.leader))
       #expect(try await cluster[2].pendingEffects().map(\.hasEnded) == [true])
-      try await cluster[1].write(contentsOf: (cancels ? [Act.cancel] : []) + [.createTable])
+      _ = try await cluster[1].write(contentsOf: (cancels ? [Act.cancel] : []) + [.createTable])
       try await cluster.advance(by: .seconds(70))
       let lines: [String] = try await cluster[3].query("SELECT line FROM log")
       #expect(lines == (cancels ? ["asked"] : ["asked", "gone"]))

@@ -226,7 +226,7 @@ struct TenantMigrationTests {
       }
       for (number, tenant) in tenants.enumerated() {
         _ = cluster.task {
-          let end = await turns.begin(for: tenant, on: cluster.clock)
+          let end = await turns.begin(for: tenant, isUrgent: false, on: cluster.clock)
           begun.withLock { $0.append((number, end)) }
         }
         _ = try await numbers()

@@ -219,7 +219,8 @@ struct TenantTests {
       try await Hosts.until { gate.withLock { $0.running } >= 3 * tenants }
       try await Self.forEachName { name in
         try await Self.create(name, on: host)
-        #expect(try await Self.rows(of: name, on: host) == [name + name])
+        let reads = (0..<4).map { _ in Task { try await Self.rows(of: name, on: host) } }
+        for read in reads { #expect(try await read.value == [name + name]) }
       }
       #expect(gate.withLock { $0.running } == 3 * tenants)
       open()

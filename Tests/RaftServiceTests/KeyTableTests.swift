@@ -13,9 +13,9 @@ struct KeyTableTests {
     .init(expiry: .init(time: time, index: index ?? time), fingerprint: 7, response: response)
   }
 
-  static func meta() throws -> SnapshotMeta {
+  static func meta(hasEnvelopes: Bool = true) throws -> SnapshotMeta {
     var terms = Membership.Terms()
-    terms.allowEnvelopes()
+    if hasEnvelopes { terms.allowEnvelopes() }
     let position = LogID(term: 1, node: 1, index: 9)
     let membership = try Membership(voters: [Member(id: 1, address: "a")], terms: terms)
     return SnapshotMeta(

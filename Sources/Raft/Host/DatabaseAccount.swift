@@ -72,17 +72,21 @@ package final class DatabaseAccount: @unchecked Sendable {
   package func result<Value>(
     of query: Promise<Value>, within limit: Duration, isStarving: () -> Bool
   ) async -> Value? {
-    let first = min(limit, .milliseconds(250))
-    if let value = await query.value(within: first, isForThread: true) { return value }
-    guard limit > first, !Task.isCancelled else { return nil }
-    let isOwner = isStarving() && !self.hasOwnThread.exchange(true, ordering: .relaxed)
-    if isOwner { try? self.budget.queryThreads().changeLimit(by: 1) }
-    let value = await query.value(within: limit - first, isForThread: true)
-    if isOwner {
-      try? self.budget.queryThreads().changeLimit(by: -1)
-      self.hasOwnThread.store(false, ordering: .relaxed)
+    var (rest, isOwner) = (limit, false)
+    defer {
+      if isOwner {
+        try? self.budget.queryThreads().changeLimit(by: -1)
+        self.hasOwnThread.store(false, ordering: .relaxed)
+      }
     }
-    return value
+    while true {
+      let wait = isOwner ? rest : min(rest, .milliseconds(250))
+      if let value = await query.value(within: wait, isForThread: true) { return value }
+      rest -= wait
+      guard rest > .zero, !Task.isCancelled else { return nil }
+      isOwner = isStarving() && !self.hasOwnThread.exchange(true, ordering: .relaxed)
+      if isOwner { try? self.budget.queryThreads().changeLimit(by: 1) }
+    }
   }
 
   /// Notes that the database is closed for good.

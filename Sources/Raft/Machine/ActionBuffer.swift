@@ -57,9 +57,15 @@ package final class ActionBuffer: Sendable {
     get { self.keepsUnlisted.load(ordering: .relaxed) }
     set { self.keepsUnlisted.store(newValue, ordering: .relaxed) }
   }
-  /// Why a command that can be rolled back must not use the newest actions; set before the node runs.
+  /// Whether only this replica runs the command, as the leader, and can roll it back.
+  package var isEvaluating: Bool {
+    get { self.evaluates.load(ordering: .relaxed) }
+    set { self.evaluates.store(newValue, ordering: .relaxed) }
+  }
+  /// Why such a command must not use the newest actions; set before the node runs.
   package let obstacle = Guarded<@Sendable () -> String?>({ nil })
   private let keepsUnlisted = Atomic(false)
+  private let evaluates = Atomic(false)
   private let decodeName: @Sendable (PayloadReader) throws -> String
   /// The names of the commands that have added to a long backlog of side effects.
   private let asking = Guarded<Set<String>>([])
@@ -81,6 +87,13 @@ package final class ActionBuffer: Sendable {
   }
 
   package var fault: String? { self.isEmpty ? nil : self.content.withLock { $0.fault } }
+
+  /// Whether the command has asked for a side effect with a completion.
+  package var hasCompletion: Bool {
+    self.content.withLock { $0.actions }.contains {
+      if case .request(_, let options) = $0 { options.completion != nil } else { false }
+    }
+  }
 
   package var hasUndeclaredFailure: Bool { self.content.withLock { $0.isFailureUndeclared } }
 

@@ -208,7 +208,7 @@ extension ApplicationRunner {
     let deadline = self.node.clock.deadline(in: limit)
     let application = try await self.current(within: limit)
     let due = application.read { state in
-      Stamp(text: id[...]).flatMap { state.timers[$0] == nil ? nil : $0 }
+      Stamp(text: id[...]).flatMap(state.currentStamp(of:))
         ?? state.timersByID[Text(id)]
     }
     guard let due else { return false }

@@ -136,7 +136,7 @@ extension ApplicationRunner {
         let (isIdle, next) = attempts.withLock { attempts in
           application.followEffects { changed, state in
             attempts.update(changed, in: state, at: now)
-            if draining.current == nil { due = attempts.begin(in: state, at: now) }
+            if draining.current == nil { due = attempts.begin(in: state) }
           }
           return (attempts.begun.isEmpty, attempts.next)
         }

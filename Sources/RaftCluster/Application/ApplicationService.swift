@@ -153,11 +153,12 @@ package final class ApplicationService: Sendable {
   private func changeReplicated(
     settingTimer due: Timestamp? = nil, _ body: (inout ApplicationState) -> Void
   ) {
-    var givenUp: (stamp: Stamp, failure: String)?
+    var losses: PendingEffects.Losses?
     defer {
-      if let givenUp {
+      if let (stamp, reason, count, dropped) = losses {
         self.log(
-          .error, "effect given up", ["id": self.id(of: givenUp.stamp), "reason": givenUp.failure])
+          .error, "effect given up",
+          ["id": self.id(of: stamp), "reason": reason, "count": count, "dropped": dropped])
       }
     }
     self.change { state in
@@ -168,7 +169,7 @@ package final class ApplicationService: Sendable {
       let timerCount = state.replicated.timers.count
       body(&state.replicated)
       let after = state.replicated.progress
-      givenUp = state.replicated.pending.lastGivenUp.take().flatMap {
+      losses = state.replicated.pending.losses.take().flatMap {
         state.leadership == nil ? nil : $0
       }
       let hasRoomAgain =
@@ -216,7 +217,9 @@ package final class ApplicationService: Sendable {
       return self.apply(report, isInterruption: true, at: time)
     case .removal(let due):
       defer { self.wake(.timerTask) }
-      let wasPending = self.state.withLock { $0.replicated.removeTimer(due) } != nil
+      let wasPending = self.state.withLock { state in
+        state.replicated.currentStamp(of: due).flatMap { state.replicated.removeTimer($0) } != nil
+      }
       self.hasRemovedTimer.store(true, ordering: .relaxed)
       return wasPending
     case .retry(let effect):

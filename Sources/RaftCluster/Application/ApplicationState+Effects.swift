@@ -41,6 +41,9 @@ struct SideEffect: Sendable {
 
 /// The side effects of a state, with their indexes.
 struct PendingEffects: Sendable {
+  /// What has yet to be logged: the last effect that was given up, how many were, and how many of those were dropped.
+  typealias Losses = (stamp: Stamp, failure: String, count: Int, droppedCount: Int)
+
   /// Older ones of those that were given up are dropped.
   static let givenUpMax = 1000
 
@@ -56,8 +59,7 @@ struct PendingEffects: Sendable {
   private(set) var changeCount = 0
   /// The effects that have changed since the leader's ``Attempts`` last looked; `nil` if none follow them.
   var changed: [Stamp]?
-  /// The last one that was given up, until it is logged.
-  var lastGivenUp: (stamp: Stamp, failure: String)?
+  var losses: Losses?
 
   subscript(stamp: Stamp) -> SideEffect? {
     get { self.effects[stamp] }
@@ -147,7 +149,10 @@ extension ApplicationState {
   mutating func end(_ effect: SideEffect, as stamp: Stamp, failure: String?, at time: Timestamp) {
     var effect = effect
     (effect.isBegun, effect.lastFailure) = (false, failure ?? effect.lastFailure)
-    if let failure { self.pending.lastGivenUp = (stamp, failure) }
+    if let failure {
+      let former = self.pending.losses
+      self.pending.losses = (stamp, failure, (former?.count ?? 0) + 1, former?.droppedCount ?? 0)
+    }
     guard let command = effect.options?.completion else {
       effect.phase = .givenUp
       self.pending[stamp] = failure == nil ? nil : effect
@@ -155,6 +160,7 @@ extension ApplicationState {
         let oldest = self.pending.givenUp.first
       {
         self.pending[oldest.value] = nil
+        self.pending.losses?.droppedCount += 1
       }
       return
     }

@@ -204,10 +204,17 @@ package struct ApplicationState: Sendable {
   }
 
   mutating func add(_ timer: Timer, at due: Stamp) {
-    if let id = timer.id, let replaced = self.timersByID.updateValue(due, forKey: Text(id)) {
-      (self.timers[replaced], self.failingTimers[replaced]) = (nil, nil)
+    if let id = timer.id.map(Text.init) {
+      if let replaced = self.timersByID[id] { self.removeTimer(replaced) }
+      self.timersByID[id] = due
     }
     self.timers[due] = timer
+  }
+
+  /// The stamp of a pending timer; a recurring one may have fired since it had this one.
+  func currentStamp(of due: Stamp) -> Stamp? {
+    guard self.timers[due] == nil else { return due }
+    return self.timers.first { $0.key.number == due.number && $0.value.interval != nil }?.key
   }
 
   /// `nil` if the timer has fired, or was cancelled or replaced.

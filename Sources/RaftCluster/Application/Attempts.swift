@@ -5,8 +5,8 @@ import RaftConcurrency
 /// Decides which side effects a leadership attempts next.
 ///
 /// Queues take turns. The first attempts and the retries of effects without a queue are two queues as well. A
-/// quarter of the room is kept for queues that have no attempt running and whose last one did not time out, so slow
-/// ones cannot take it all. No step takes longer for the number of queues or effects, beyond that of sorted maps.
+/// quarter of the room is kept for first attempts in queues that have none running and whose last one did not fail,
+/// so slow ones cannot take it all. No step takes longer for the number of queues or effects, beyond that of sorted maps.
 struct Attempts: Sendable {
   enum Key: Hashable, Sendable {
     case first, retries
@@ -38,8 +38,10 @@ struct Attempts: Sendable {
     var waitingCount = 0
     /// Its handlers that have not returned; an attempt that keeps the order also holds it until its report.
     var holdCount = 0
-    var isSlow = false
+    var isFailing = false
     var hasTurn = false
+    /// Whether it waits in ``extraTurns``; it can have a turn meanwhile.
+    var hasExtraTurn = false
   }
 
   let concurrency: Int
@@ -59,6 +61,8 @@ struct Attempts: Sendable {
   private var finished: [Stamp] = []
   private var running = (all: 0, extras: 0, suspects: 0)
   private var (lastQueue, firstCount): (UInt64, Int) = (0, 0)
+  /// Until then, first attempts may take all the room.
+  private var hasSeenQueue = false
 
   init(concurrency: Int) { self.concurrency = concurrency }
 
@@ -89,6 +93,7 @@ struct Attempts: Sendable {
     let key = effect.options?.queue.map(Key.named) ?? (effect.failures == 0 ? .first : .retries)
     let due = Stamp(time: effect.nextAttempt, number: effect.order)
     self.lastQueue += 1
+    self.hasSeenQueue = self.hasSeenQueue || effect.options?.queue != nil
     var queue = self.queues[key] ?? Queue(number: Timestamp(nanoseconds: self.lastQueue))
     queue.waitingCount += 1
     (self.queues[key], self.waiting[stamp]) = (queue, (key, due))
@@ -116,25 +121,24 @@ struct Attempts: Sendable {
   // MARK: Beginning and ending
 
   /// Begins as many attempts as there is room for; call it after an update with the same state.
-  mutating func begin(in state: ApplicationState, at now: Timestamp) -> [Attempt] {
+  mutating func begin(in state: ApplicationState) -> [Attempt] {
     var attempts: [Attempt] = []
     let kept = self.concurrency / 4
     // While reports cannot enter the log, few further effects begin.
     while self.running.all < self.concurrency, self.reports.count < 256 {
       let hasRoom = self.running.all < self.concurrency - kept || self.running.extras < kept
-      guard let key = (hasRoom ? self.extraTurns.popFirst() : nil) ?? self.turns.popFirst(),
-        let queue = self.queues[key]
-      else { break }
-      guard let (stamp, effect) = self.head(of: key, queue, in: state, at: now) else {
-        self.queues[key]?.hasTurn = false
-        if queue.waitingCount + queue.holdCount == 0 { self.queues[key] = nil }
-        continue
-      }
+      let extra = hasRoom ? self.extraTurns.popFirst() : nil
+      guard let key = extra ?? self.turns.popFirst(), var queue = self.queues[key] else { break }
+      if extra == nil { queue.hasTurn = false } else { queue.hasExtraTurn = false }
+      let isEmpty = queue.waitingCount + queue.holdCount == 0
+      self.queues[key] = isEmpty && !queue.hasTurn && !queue.hasExtraTurn ? nil : queue
+      guard let (stamp, effect) = self.head(of: key, queue, in: state) else { continue }
       let isExtra =
-        key == .retries || queue.isSlow
-        || queue.holdCount > 0 && (key != .first || !state.pending.queues.isEmpty)
+        effect.failures > 0 || queue.isFailing
+        || queue.holdCount > 0 && (key != .first || self.hasSeenQueue)
       guard hasRoom || !isExtra else {
-        self.extraTurns.append(key)
+        if !queue.hasExtraTurn { self.extraTurns.append(key) }
+        self.queues[key]?.hasExtraTurn = true
         continue
       }
       let attempt = Attempt(stamp: stamp, effect: effect, key: key, isExtra: isExtra)
@@ -143,16 +147,14 @@ struct Attempts: Sendable {
       self.count(attempt, 1)
       self.queues[key]?.holdCount += attempt.isOrdered ? 2 : 1
       if key == .first { self.firstCount += 1 }
-      self.turns.append(key)
+      self.settle(key)
       attempts.append(attempt)
     }
     return attempts
   }
 
   /// The effect of a queue that can begin.
-  private mutating func head(
-    of key: Key, _ queue: Queue, in state: ApplicationState, at now: Timestamp
-  )
+  private mutating func head(of key: Key, _ queue: Queue, in state: ApplicationState)
     -> (Stamp, SideEffect)?
   {
     var rest = self.members.elements(from: Stamp(time: queue.number, number: 0))
@@ -163,7 +165,7 @@ struct Attempts: Sendable {
     }
     for (position, stamp) in rest {
       guard position.time == queue.number, let effect = state.effects[stamp],
-        effect.nextAttempt <= now,
+        self.pausing[Stamp(time: effect.nextAttempt, number: effect.order)] == nil,
         queue.holdCount < effect.options?.concurrency ?? .max
       else { return nil }
       guard effect.interruptions >= 2, self.running.suspects > 0 else { return (stamp, effect) }
@@ -182,8 +184,11 @@ struct Attempts: Sendable {
   /// Notes that an attempt is over, although its handler may still run after a timeout.
   mutating func end(_ attempt: Attempt) {
     self.count(attempt, -1)
-    if case .named = attempt.key, let result = attempt.result.current {
-      self.queues[attempt.key]?.isSlow = result == .timeout
+    switch (attempt.key, attempt.result.current) {
+    case (.named, .success): self.queues[attempt.key]?.isFailing = false
+    case (.named, .timeout): self.queues[attempt.key]?.isFailing = true
+    case (.named, .failure(let failure)): self.queues[attempt.key]?.isFailing = !failure.givesUp
+    default: break
     }
     if attempt.isSuspect { for key in exchange(&self.suspended, with: []) { self.settle(key) } }
   }

@@ -16,9 +16,9 @@ final class MigrationTurns: Sendable {
   private let state = Guarded(State())
 
   /// Waits for a turn, which lasts until the returned promise is kept; it returns early if the task is cancelled.
-  func begin(for owner: AnyObject, on clock: any NodeClock) async -> Promise<Void> {
+  func begin(for owner: AnyObject, isUrgent: Bool, on clock: any NodeClock) async -> Promise<Void> {
     let (owner, turn, end) = (ObjectIdentifier(owner), Promise<Void>(), Promise<Void>())
-    self.change { $0.waiting.insert((owner, turn), at: 0) }
+    self.change { $0.waiting.insert((owner, turn), at: isUrgent ? $0.waiting.count : 0) }
     Task.detached(executorPreference: clock.taskExecutor) {
       await turn.wait()
       _ = await end.value(within: Self.timeMax, on: clock)

@@ -14,6 +14,8 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     var reported: ReplicaProblem?
     /// Kept at the next change of the store's status.
     var change: Promise<Void>?
+    /// How many queries wait for the migrations.
+    var waitingCount = 0
   }
 
   private let forwarding: Forwarding<Machine>
@@ -99,6 +101,8 @@ package final class Migrator<Machine: StateMachine>: Sendable {
 
   /// Waits until the state has this build's migrations, and asks for them if it is unused.
   package func awaitSchema(until deadline: Deadline) async throws(ClusterError) {
+    self.state.withLock { $0.waitingCount += 1 }
+    defer { self.state.withLock { $0.waitingCount -= 1 } }
     await self.wait(until: deadline) { status in
       if status.schema == .unused { self.store.note(.outdated) }
       self.forwarding.shared?.migrations.hurry(self)
@@ -133,7 +137,8 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     }
     guard schema != .current || correction != nil else { return }
     let turns = correction == nil && !isNew ? self.forwarding.shared?.migrations : nil
-    let turn = await turns?.begin(for: self, on: node.clock)
+    let isAwaited = self.state.withLock { $0.waitingCount > 0 }
+    let turn = await turns?.begin(for: self, isUrgent: isAwaited, on: node.clock)
     defer { turn?.fulfill(()) }
     guard self.schema != .current || correction != nil else { return }
     willWrite()

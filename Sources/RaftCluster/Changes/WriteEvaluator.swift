@@ -160,8 +160,12 @@ final class WriteEvaluator {
         logID: LogID(leader: first.logID.leader, index: first.logID.index + batch.writes.count),
         timestamp: self.time, version: self.version, featureLevel: first.featureLevel,
         actions: buffer)
-      // What a failed command has left must not count for the next one.
-      defer { _ = buffer?.take() }
+      buffer?.isEvaluating = true
+      defer {
+        // What a failed command has left must not count for the next one.
+        _ = buffer?.take()
+        buffer?.isEvaluating = false
+      }
       if let timer, let due = envelope.timer { buffer?.timer = (due.time, timer.outcome) }
       var cause: CommandFailure.Cause?
       let (kind, response) = try self.run(reader, in: envelope, context, failure: &cause)

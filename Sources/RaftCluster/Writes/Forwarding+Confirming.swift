@@ -51,7 +51,7 @@ extension Forwarding {
 
   /// Why a command that only this leader runs must not use the actions that release 0.5.0 cannot read.
   func obstacleToOptions() -> String? {
-    guard !self.runsCommandsOnEveryReplica, self.versions.isKnownToLack(.effectOptions) else {
+    guard self.versions.isKnownToLack(.effectOptions) else {
       return nil
     }
     // The member may have been upgraded meanwhile.

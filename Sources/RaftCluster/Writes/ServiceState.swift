@@ -28,7 +28,7 @@ package struct ServiceState: Sendable {
     let reader = PiecewiseReader(content)
     // Commands without an envelope can set timers too.
     guard let head = try await reader.peek(9), PayloadReader(head).isEnvelope,
-      hasEnvelopes || head[8] == Version.actions.rawValue
+      hasEnvelopes || [.actions, .effectOptions].contains(Version(rawValue: head[8]))
     else { return (state, reader) }
     let unknown = ApplyPause(
       at: snapshot.lastLogID.index, reason: "the snapshot has locks and keys in an unknown form")

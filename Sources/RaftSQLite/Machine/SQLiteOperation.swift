@@ -186,6 +186,10 @@ extension SQLiteCommand {
   func applyWhole(to database: SQLiteDatabase, in context: ApplyContext) throws -> Output {
     let output = try self.apply(to: database, in: context)
     if let fault = context.actions?.fault { throw SQLiteError(.rejected, fault) }
+    // There, a completion that has failed would be set again without its outcome.
+    if let actions = context.actions, !actions.isEvaluating, actions.hasCompletion {
+      throw SQLiteError(.rejected, "an effect has no completion while every replica runs the SQL")
+    }
     return output
   }
 

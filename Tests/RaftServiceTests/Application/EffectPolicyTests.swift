@@ -83,9 +83,11 @@ struct EffectPolicyTests {
     try await Mailroom.run { cluster, log in
       try await cluster[1].write(Act.send(["s", "d", "w"]))
       try await cluster.wait { log.texts.count == 3 }
-      try await cluster[1].write(contentsOf: [Act.cancel("s"), .cancel("d"), .cancel("none")])
+      _ = try await cluster[1].write(contentsOf: [Act.cancel("s"), .cancel("d"), .cancel("none")])
       // The same name replaces an effect.
-      try await cluster[1].write(contentsOf: [Act.send(["w"]), .send(["never"]), .cancel("never")])
+      _ = try await cluster[1].write(contentsOf: [
+        Act.send(["w"]), .send(["never"]), .cancel("never"),
+      ])
       try await cluster.advance(by: .seconds(5))
       #expect(log.running.isEmpty && log.texts.sorted() == ["d", "s", "w", "w"])
       #expect(try await Self.ends(in: cluster) == ["w 1 ok"])
@@ -128,7 +130,8 @@ struct EffectPolicyTests {
       cluster.allowMistakes()
       let error = await #expect(throws: ClusterError.self) { try await cluster[1].write(act) }
       #expect(error?.message.contains(reason) == true)
-      #expect(try await cluster[1].pendingTimers().isEmpty && log.texts.isEmpty)
+      let timers = try await cluster[1].pendingTimers()
+      #expect(timers.isEmpty && log.texts.isEmpty)
     }
   }
 
@@ -201,5 +204,10 @@ struct EffectPolicyTests {
     let read = try await ServiceState.read(
       from: KeyTableTests.meta(), KeyTableTests.stored { try await $0.write(written) })
     #expect(try await bytes(of: read.state) == written)
+    // Commands without an envelope can use options too.
+    let bare = try await ServiceState.read(
+      from: KeyTableTests.meta(hasEnvelopes: false),
+      KeyTableTests.stored { try await $0.write(written) })
+    #expect(bare.state.application?.timers.count == 2)
   }
 }

@@ -151,7 +151,7 @@ struct NewBuildTests {
     }
     var (state, application) = (ServiceState(), ApplicationState())
     #expect(try application.apply(confirmation)?.hasPrefix("entry 4 ") == true)
-    application.begin(try #require(application.effects.first?.key))
+    application.pending.begin(try #require(application.effects.first?.key))
     application.unconfirmed.append(cause)
     state.application = application
     func bytes(of state: ServiceState) async throws -> [UInt8] {

@@ -32,16 +32,32 @@ struct QueueTests {
   @Test("Queues take turns within their limits, and those that have timed out leave room")
   func turns() async throws {
     try await Mailroom.run(servers: 1) { cluster, log in
-      try await cluster[1].write(
+      _ = try await cluster[1].write(
         contentsOf: ["wa", "wb"].map { Act.send(Self.texts($0, 6), queue: $0) })
       try await cluster.advance(by: .milliseconds(500))
       #expect(log.running.sorted() == ["wa0", "wa1", "wb0", "wb1"])
-      try await cluster[1].write(
+      _ = try await cluster[1].write(
         contentsOf: Self.texts("s", 30).map { Act.send(Self.texts($0 + "-", 9), queue: $0) })
       try await cluster.advance(by: .seconds(200))
       try await cluster[1].write(Act.send(["ok"], queue: "quick"))
       try await cluster.advance(by: .milliseconds(100))
       #expect(log.texts.contains("ok") && log.running.count == 12)
+    }
+  }
+
+  @Test("A queue goes on beside six silent ones, and beside the retries of many")
+  func keptRoom() async throws {
+    try await Mailroom.run(servers: 1) { cluster, log in
+      _ = try await cluster[1].write(
+        contentsOf: Self.texts("s", 6).map { Act.send(Self.texts($0 + "-", 2), queue: $0) })
+      try await cluster.advance(by: .seconds(1))
+      try await cluster[1].write(Act.send(Self.texts("a", 10), queue: "mail"))
+      try await cluster.advance(by: .seconds(1))
+      #expect(try await cluster[1].read { $0.ends.count } == 10)
+      _ = try await cluster[1].write(
+        contentsOf: Self.texts("silent", 20).map { Act.send([$0], queue: $0) })
+      try await cluster.advance(by: .seconds(400))
+      #expect(log.running.count == 12)
     }
   }
 
@@ -71,7 +87,7 @@ struct QueueTests {
     state.apply(Cause(index: 1, time: .epoch, actions: [.request([], options)]))
     for _ in 0..<2 {
       attempts.update(nil, in: state, at: .epoch)
-      for attempt in attempts.begin(in: state, at: .epoch) {
+      for attempt in attempts.begin(in: state) {
         _ = state.apply(EffectReport(attempt.stamp, failure: nil), at: .epoch)
         attempts.end(attempt)
         attempts.release(attempt)

@@ -1,6 +1,9 @@
 import RaftTesting
 import Testing
 
+@testable import RaftCluster
+@testable import RaftService
+
 @Suite("Recurring timers")
 struct RecurringTimerTests {
   private typealias Act = Mailroom.Act
@@ -48,6 +51,21 @@ struct RecurringTimerTests {
       try await cluster.restart(1)
       try await cluster.advance(by: .seconds(30))
       #expect(try await Self.runs(in: cluster, since: start) == [.seconds(1), .seconds(441)])
+    }
+  }
+
+  @Test("An operator cancels it by the ID of a run that has passed")
+  func cancelling() async throws {
+    try await Mailroom.run(servers: 1) { cluster, _ in
+      try await cluster[1].write(Act.repeating(seconds: 40))
+      let application = try await cluster[1].replica.application.inspected(
+        isLocal: false, within: .seconds(1))
+      let listed = TimerList(of: [application], limit: 1)
+      try await cluster.advance(by: .seconds(100))
+      let isRemoved = try await cluster[1].replica.application.cancelTimer(
+        listed.timers[0].id, within: .seconds(1))
+      let timers = try await cluster[1].pendingTimers()
+      #expect(isRemoved && timers.isEmpty)
     }
   }
 

@@ -1,4 +1,4 @@
-package import RaftService
+import RaftService
 
 /// A step in the life of an effect with options, or of the recurring timer; the state keeps them beside the journal.
 package struct JobRecord: Codable, Hashable, Sendable {
