@@ -40,6 +40,7 @@ package final class PeerVersions: Sendable {
     var isComplete = false
     /// The lowest version after the last survey of all members, or 0 if one has never responded.
     var lowestConfirmed = UInt8.max
+    var hasUsedOptions = false
     /// The last survey of all members, and when it began.
     var survey: (task: Task<Void, Never>, at: Instant)?
   }
@@ -105,6 +106,14 @@ package final class PeerVersions: Sendable {
     guard !self.isKnownToAll(feature) else { return [] }
     await self.recentSurvey().value
     return self.peers?.map(\.id).filter { (1..<feature.rawValue).contains(self[$0]) } ?? []
+  }
+
+  /// The replicas that keep options out of the log; before the first use all are asked, since one may be rolled back.
+  func membersLackingOptions() async -> [NodeID] {
+    if !self.state.withLock({ $0.hasUsedOptions }) { await self.recentSurvey().value }
+    let members = await self.members(lacking: .effectOptions)
+    self.state.withLock { $0.hasUsedOptions = $0.hasUsedOptions || members.isEmpty }
+    return members
   }
 
   /// The replicas that lack the feature or have never responded; `nil` without a membership.

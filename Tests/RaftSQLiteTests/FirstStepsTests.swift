@@ -10,13 +10,13 @@ struct FirstStepsTests {
     static let migrations: SQLiteMigrations = ["CREATE TABLE orders (at)"]
   }
 
-  private enum Trouble: Error { case soldOut }
+  private enum Shortage: Error { case soldOut }
 
   private struct Add: SQLiteOperation {
     var fails = false
 
     func apply(to database: SQLiteDatabase, in step: Step<Shop>) throws -> Timestamp {
-      if self.fails { throw Trouble.soldOut }
+      if self.fails { throw Shortage.soldOut }
       try database.execute("INSERT INTO orders VALUES (\(date: step.now))")
       try database.execute("DELETE FROM orders WHERE at < datetime('now', '-30 days')")
       return step.now
@@ -28,7 +28,7 @@ struct FirstStepsTests {
     var fails = false
 
     func run(on database: SQLiteDatabase) throws -> Int? {
-      if self.fails { throw Trouble.soldOut }
+      if self.fails { throw Shortage.soldOut }
       return try database.queryFirst("SELECT count(*) FROM orders")
     }
   }
@@ -76,7 +76,7 @@ struct FirstStepsTests {
       for error in errors {
         #expect(error == SQLiteError(.application, "soldOut"))
         #expect(
-          error?.description.contains("type Trouble was thrown, which is not the Failure") == true)
+          error?.description.contains("type Shortage was thrown, which is not the Failure") == true)
       }
     }
   }

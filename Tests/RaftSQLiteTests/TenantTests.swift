@@ -201,11 +201,11 @@ struct TenantTests {
       }[0]
       var stores: [SQLiteStore] = []
       for number in 0..<tenants { stores.append(try await Self.create("slow\(number)", on: host)) }
-      let gate = Monitor((running: 0, isOpen: false))
+      let gate = Monitor((running: [Int](repeating: 0, count: tenants), isOpen: false))
       let queries = (0..<20 * tenants).map { number in
         Task { [store = stores[number / 20]] in
           try await store.query(within: Self.limit * 4) {
-            gate.withLock { $0.running += 1 }
+            gate.withLock { $0.running[number / 20] += 1 }
             _ = gate.wait { $0.isOpen ? true : nil }
             return try $0.query("SELECT body FROM t", as: String.self)
           }
@@ -216,13 +216,16 @@ struct TenantTests {
         gate.wake()
       }
       defer { open() }
-      try await Hosts.until { gate.withLock { $0.running } >= 3 * tenants }
+      try await Hosts.until {
+        let counts = gate.withLock { $0.running }
+        return !counts.contains(0) && (tenants > 9 || counts.allSatisfy { $0 >= 3 })
+      }
       try await Self.forEachName { name in
         try await Self.create(name, on: host)
         let reads = (0..<4).map { _ in Task { try await Self.rows(of: name, on: host) } }
         for read in reads { #expect(try await read.value == [name + name]) }
       }
-      #expect(gate.withLock { $0.running } == 3 * tenants)
+      #expect(gate.withLock { $0.running.allSatisfy { $0 <= 3 } })
       open()
       for (number, query) in queries.enumerated() {
         #expect(try await query.value == ["slow\(number / 20)"])

@@ -1,5 +1,4 @@
-package import RaftConcurrency
-import Synchronization
+import RaftConcurrency
 
 /// A database that can *sleep*: it then has no connection, cache or write-ahead log.
 ///
@@ -37,7 +36,6 @@ package final class DatabaseAccount: @unchecked Sendable {
   package let budget: DatabaseBudget
   /// Gives the database's worker a job.
   let post: @Sendable (MachineWorker.Job) -> Void
-  private let hasOwnThread = Atomic(false)
   // The lock of the budget guards these.
   /// Its place among the holders.
   var slot: Int?
@@ -63,30 +61,6 @@ package final class DatabaseAccount: @unchecked Sendable {
     _ = self.budget.begin(self, needsSlot: false)
     body()
     self.budget.end(self, isUse: true)
-  }
-
-  /// Waits for the result of a query. If the slow queries of other databases keep it from beginning, it gets a
-  /// thread of its own.
-  ///
-  /// - Parameter isStarving: Whether no query of this database is running.
-  package func result<Value>(
-    of query: Promise<Value>, within limit: Duration, isStarving: () -> Bool
-  ) async -> Value? {
-    var (rest, isOwner) = (limit, false)
-    defer {
-      if isOwner {
-        try? self.budget.queryThreads().changeLimit(by: -1)
-        self.hasOwnThread.store(false, ordering: .relaxed)
-      }
-    }
-    while true {
-      let wait = isOwner ? rest : min(rest, .milliseconds(250))
-      if let value = await query.value(within: wait, isForThread: true) { return value }
-      rest -= wait
-      guard rest > .zero, !Task.isCancelled else { return nil }
-      isOwner = isStarving() && !self.hasOwnThread.exchange(true, ordering: .relaxed)
-      if isOwner { try? self.budget.queryThreads().changeLimit(by: 1) }
-    }
   }
 
   /// Notes that the database is closed for good.

@@ -101,6 +101,11 @@ package final class DatabaseBudget: Sendable {
     try self.pool("raft-query", Self.queriesMax.host)
   }
 
+  /// The threads for databases that find all those busy.
+  package func spareQueryThreads() throws(ThreadCreationError) -> ThreadPool {
+    try self.pool("raft-spare", 64, idleMax: 1)
+  }
+
   private func pool(_ name: String, _ count: Int, idleMax: Int = .max)
     throws(ThreadCreationError) -> ThreadPool
   {

@@ -208,8 +208,9 @@ extension ApplicationRunner {
     let deadline = self.node.clock.deadline(in: limit)
     let application = try await self.current(within: limit)
     let due = application.read { state in
-      Stamp(text: id[...]).flatMap(state.currentStamp(of:))
-        ?? state.timersByID[Text(id)]
+      let stamp = Stamp(text: id[...])
+      return stamp.flatMap { state.timers[$0] == nil ? nil : $0 } ?? state.timersByID[Text(id)]
+        ?? stamp.flatMap(state.currentStamp(of:))
     }
     guard let due else { return false }
     return try await self.write(.removal(due), of: application, until: deadline)
@@ -220,7 +221,7 @@ extension ApplicationRunner {
   {
     let application = try await self.current(within: limit)
     guard let stamp = id.split(separator: "/").last.flatMap(Stamp.init(text:)) else { return false }
-    guard application.read({ $0.timers[stamp] != nil }) else {
+    guard application.read({ $0.currentStamp(of: stamp) != nil }) else {
       return try await self.removeEffect(application.id(of: stamp), within: limit)
     }
     return try await self.cancelTimer(stamp.text, within: limit)

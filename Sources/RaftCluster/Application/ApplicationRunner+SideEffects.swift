@@ -164,6 +164,7 @@ extension ApplicationRunner {
             continue
           }
           group.addTask {
+            let start = clock.now()
             let report = await self.run(attempt, of: application, handler) { lateReport in
               change {
                 $0.release(attempt)
@@ -171,7 +172,7 @@ extension ApplicationRunner {
               }
             }
             change {
-              $0.end(attempt)
+              $0.end(attempt, after: clock.now() - start)
               if attempt.result.current == .cancelled { return $0.finish(attempt.stamp) }
               if report.failure == nil || !Task.isCancelled { $0.reports.append(report) }
             }
@@ -288,7 +289,7 @@ extension ApplicationRunner {
     var hasVerdict = attempt.effect.options != nil
     // Beside release 0.5.0 it is an ordinary failure.
     if !hasVerdict, failure.pause != nil || failure.givesUp {
-      hasVerdict = await self.forwarding.versions.members(lacking: .effectOptions).isEmpty
+      hasVerdict = await self.forwarding.versions.membersLackingOptions().isEmpty
     }
     let pause = failure.pause.flatMap { min(max($0, .milliseconds(10)), .intervalMax).asInterval }
     return EffectReport(

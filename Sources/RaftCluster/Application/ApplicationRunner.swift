@@ -77,7 +77,7 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
       }) ?? (isBarrier ? .first : nil)
     else { return false }
     if confirmation.causes.contains(where: \.needsOptions),
-      case let older = await self.forwarding.versions.members(lacking: .effectOptions),
+      case let older = await self.forwarding.versions.membersLackingOptions(),
       !older.isEmpty
     {
       self.forwarding.keys?.warnOnce(

@@ -214,7 +214,10 @@ package struct ApplicationState: Sendable {
   /// The stamp of a pending timer; a recurring one may have fired since it had this one.
   func currentStamp(of due: Stamp) -> Stamp? {
     guard self.timers[due] == nil else { return due }
-    return self.timers.first { $0.key.number == due.number && $0.value.interval != nil }?.key
+    return self.timers.elements(from: due).first { next, timer in
+      next.number == due.number
+        && timer.interval.map { (next.time.nanoseconds - due.time.nanoseconds) % $0 } == 0
+    }?.key
   }
 
   /// `nil` if the timer has fired, or was cancelled or replaced.

@@ -5,8 +5,8 @@ import RaftConcurrency
 /// Decides which side effects a leadership attempts next.
 ///
 /// Queues take turns. The first attempts and the retries of effects without a queue are two queues as well. A
-/// quarter of the room is kept for first attempts in queues that have none running and whose last one did not fail,
-/// so slow ones cannot take it all. No step takes longer for the number of queues or effects, beyond that of sorted maps.
+/// quarter of the room is kept for queues that have no attempt running and whose last one did not fail slowly,
+/// so silent ones cannot take it all. No step takes longer for the number of queues or effects, beyond that of sorted maps.
 struct Attempts: Sendable {
   enum Key: Hashable, Sendable {
     case first, retries
@@ -35,10 +35,12 @@ struct Attempts: Sendable {
   struct Queue {
     /// Stands in place of the time in the keys of ``members``.
     let number: Timestamp
-    var waitingCount = 0
+    /// Whether its last attempt took long to fail; a new leader takes any failure for such a one.
+    var isSlow: Bool
+    /// Its effects that wait or are begun.
+    var effectCount = 0
     /// Its handlers that have not returned; an attempt that keeps the order also holds it until its report.
     var holdCount = 0
-    var isFailing = false
     var hasTurn = false
     /// Whether it waits in ``extraTurns``; it can have a turn meanwhile.
     var hasExtraTurn = false
@@ -94,8 +96,11 @@ struct Attempts: Sendable {
     let due = Stamp(time: effect.nextAttempt, number: effect.order)
     self.lastQueue += 1
     self.hasSeenQueue = self.hasSeenQueue || effect.options?.queue != nil
-    var queue = self.queues[key] ?? Queue(number: Timestamp(nanoseconds: self.lastQueue))
-    queue.waitingCount += 1
+    var queue =
+      self.queues[key]
+      ?? Queue(
+        number: Timestamp(nanoseconds: self.lastQueue), isSlow: effect.failures > 0)
+    queue.effectCount += 1
     (self.queues[key], self.waiting[stamp]) = (queue, (key, due))
     if due.time > now { self.pausing[due] = stamp }
     if due.time <= now || effect.options?.concurrency == 1 {
@@ -108,7 +113,7 @@ struct Attempts: Sendable {
     guard let (key, due) = self.waiting.removeValue(forKey: stamp), let queue = self.queues[key]
     else { return }
     (self.pausing[due], self.members[Stamp(time: queue.number, number: due.number)]) = (nil, nil)
-    self.queues[key]?.waitingCount -= 1
+    self.queues[key]?.effectCount -= 1
   }
 
   /// Gives a queue that has changed a turn, in which it is forgotten if it is empty.
@@ -130,12 +135,11 @@ struct Attempts: Sendable {
       let extra = hasRoom ? self.extraTurns.popFirst() : nil
       guard let key = extra ?? self.turns.popFirst(), var queue = self.queues[key] else { break }
       if extra == nil { queue.hasTurn = false } else { queue.hasExtraTurn = false }
-      let isEmpty = queue.waitingCount + queue.holdCount == 0
+      let isEmpty = queue.effectCount + queue.holdCount == 0
       self.queues[key] = isEmpty && !queue.hasTurn && !queue.hasExtraTurn ? nil : queue
       guard let (stamp, effect) = self.head(of: key, queue, in: state) else { continue }
       let isExtra =
-        effect.failures > 0 || queue.isFailing
-        || queue.holdCount > 0 && (key != .first || self.hasSeenQueue)
+        queue.isSlow || queue.holdCount > 0 && (key != .first || self.hasSeenQueue)
       guard hasRoom || !isExtra else {
         if !queue.hasExtraTurn { self.extraTurns.append(key) }
         self.queues[key]?.hasExtraTurn = true
@@ -145,6 +149,7 @@ struct Attempts: Sendable {
       self.remove(stamp)
       self.begun[stamp] = attempt
       self.count(attempt, 1)
+      self.queues[key]?.effectCount += 1
       self.queues[key]?.holdCount += attempt.isOrdered ? 2 : 1
       if key == .first { self.firstCount += 1 }
       self.settle(key)
@@ -182,13 +187,11 @@ struct Attempts: Sendable {
   }
 
   /// Notes that an attempt is over, although its handler may still run after a timeout.
-  mutating func end(_ attempt: Attempt) {
+  mutating func end(_ attempt: Attempt, after duration: Duration = .zero) {
     self.count(attempt, -1)
-    switch (attempt.key, attempt.result.current) {
-    case (.named, .success): self.queues[attempt.key]?.isFailing = false
-    case (.named, .timeout): self.queues[attempt.key]?.isFailing = true
-    case (.named, .failure(let failure)): self.queues[attempt.key]?.isFailing = !failure.givesUp
-    default: break
+    if case .named = attempt.key, let result = attempt.result.current, result != .cancelled {
+      self.queues[attempt.key]?.isSlow =
+        result == .timeout || result != .success && duration > .seconds(1)
     }
     if attempt.isSuspect { for key in exchange(&self.suspended, with: []) { self.settle(key) } }
   }
@@ -203,7 +206,8 @@ struct Attempts: Sendable {
   mutating func finish(_ stamp: Stamp) {
     guard let attempt = self.begun.removeValue(forKey: stamp) else { return }
     self.finished.append(stamp)
-    if attempt.isOrdered { self.release(attempt) }
+    self.queues[attempt.key]?.effectCount -= 1
+    if attempt.isOrdered { self.release(attempt) } else { self.settle(attempt.key) }
   }
 
   /// What the next leader should know of this one's attempts.

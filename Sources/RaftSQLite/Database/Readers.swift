@@ -9,106 +9,9 @@ import Synchronization
 /// Runs queries on read-only connections, beside the writing connection.
 ///
 /// For each query that may run, a *turn* waits for a thread of the pool, which a host shares among its
-/// databases. Only a turn with a thread wakes a sleeping database, so waiting queries keep none open.
+/// databases. Only a turn with a thread wakes a sleeping database, so waiting queries keep none open. If the slow
+/// queries of other databases hold all those threads, one turn gets a spare thread.
 final class Readers: Sendable {
-  /// One query, and the rules of its statements.
-  private final class Job: LocalLimits, @unchecked Sendable {
-    static let bytesMax = 64 << 20
-    /// Beyond the first 32 MiB of each, all queries of the process share 512 MiB of SQLite's memory.
-    private static let (ownBytes, sharedBytesMax) = (32 << 20, 512 << 20)
-    private static let sharedBytes = Atomic(0)
-
-    /// Runs the query, and returns what gives its caller the result.
-    let run: @Sendable (Result<SQLiteDatabase, any Error>) -> () -> Void
-    let seconds: Int
-    let isPaced = Readers.isPaced.get()
-    let isAbandoned = Atomic(false)
-    let isInterrupted = Atomic(false)
-    var byteCount = 0
-    /// Whether rows may have left the query, which must then not begin again.
-    private(set) var hasDelivered = false
-    private var share = 0
-    /// What the query has run out of; SQLite may have ended its transaction then.
-    var shortage: SQLiteError?
-
-    init(seconds: Int, _ run: @escaping @Sendable (Result<SQLiteDatabase, any Error>) -> () -> Void)
-    {
-      (self.seconds, self.run) = (seconds, run)
-    }
-
-    var verdict: SQLiteError? {
-      if let shortage { return shortage }
-      if self.byteCount > Self.bytesMax {
-        return SQLiteError(.limit, "the rows exceed 64 MiB: add a LIMIT, or use forEach")
-      }
-      return self.proceed() ? nil : SQLiteError(.limit, "the query was interrupted")
-    }
-
-    func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32 {
-      switch action.code {
-      // Without an argument, a pragma only reads its setting, or the statement is rejected as a write.
-      case SQLITE_PRAGMA where action.argument == nil && action.first != "wal_checkpoint":
-        return SQLITE_OK
-      case SQLITE_PRAGMA where Readers.inspectingPragmas.contains(action.first): return SQLITE_OK
-      case SQLITE_PRAGMA, SQLITE_ATTACH, SQLITE_DETACH, SQLITE_TRANSACTION, SQLITE_SAVEPOINT:
-        traits.rejectionReason =
-          "ATTACH, transactions and pragmas that set a value are not allowed in a query"
-        return SQLITE_DENY
-      default: return SQLITE_OK
-      }
-    }
-
-    func begin(_ statement: OpaquePointer, _ traits: Connection.Traits) throws {
-      guard sqlite3_stmt_readonly(statement) != 0 || sqlite3_stmt_isexplain(statement) != 0 else {
-        throw SQLiteError.readOnly
-      }
-    }
-
-    /// A query writes only temporary files.
-    func judge(_ code: Int32) -> SQLiteError? {
-      switch code {
-      case SQLITE_NOMEM:
-        self.shortage = self.verdict ?? SQLiteError(.limit, "the query needs too much memory")
-      case SQLITE_FULL, raft_sqlite_failed_write, raft_sqlite_no_temporary_file:
-        self.shortage = SQLiteError(
-          .limit, "the query has no room for temporary files: free some space, or set SQLITE_TMPDIR"
-        )
-      default: return nil
-      }
-      return self.shortage
-    }
-
-    func allows(memory byteCount: Int) -> Bool {
-      if byteCount > Connection.memoryMax { _ = self.judge(SQLITE_NOMEM) }
-      if AllocationHook.isInstalled, !self.reserve(byteCount) {
-        self.exceed("needs memory that other queries are using: try again")
-      }
-      return self.verdict == nil
-    }
-
-    /// Notes how much memory the query has; `false` if it has grown beyond what the others leave.
-    func reserve(_ byteCount: Int) -> Bool {
-      let share = max(0, byteCount - Self.ownBytes)
-      let growth = share - exchange(&self.share, with: share)
-      return growth == 0
-        || Self.sharedBytes.add(growth, ordering: .relaxed).newValue <= Self.sharedBytesMax
-        || growth < 0
-    }
-
-    func exceed(_ reason: String) {
-      self.shortage = self.verdict ?? SQLiteError(.limit, "the query \(reason)")
-    }
-
-    var isOverdue: Bool { !self.proceed() }
-
-    func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {}
-    func willDeliverRow() { self.hasDelivered = true }
-    func collect(_ byteCount: Int) { self.byteCount += byteCount }
-    func proceed() -> Bool {
-      !self.isAbandoned.load(ordering: .relaxed) && !self.isInterrupted.load(ordering: .relaxed)
-    }
-  }
-
   /// A connection, which only the thread of its query uses unless the reader is idle.
   private final class Reader: @unchecked Sendable {
     var connection: Connection?
@@ -122,6 +25,7 @@ final class Readers: Sendable {
     var idle: [Reader] = []
     /// The turns that wait for a thread, wait for the database, or run a query.
     var turnCount = 0
+    var hasSpareTurn = false
     var threads: ThreadPool?
     var host: (account: DatabaseAccount, requestWaking: @Sendable () -> Void)?
     var isPaused = true
@@ -129,6 +33,8 @@ final class Readers: Sendable {
     /// Whether a turn has asked for the sleeping database, and has not got it yet.
     var isWanted = false
     var failure: StorageError?
+
+    var countMax: Int { self.host == nil ? 8 : DatabaseBudget.queriesMax.database }
 
     /// Only one query of each database counts towards a host's limit.
     func changeThreadLimit(by count: Int) {
@@ -138,9 +44,14 @@ final class Readers: Sendable {
     }
   }
 
+  /// The pragmas that take an argument and only read.
+  static let inspectingPragmas: Set<String> = [
+    "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
+    "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
+  ]
   /// Whether the task pauses between its queries, so that pages are still worth collecting.
   static let isPaced = TaskLocal(wrappedValue: false)
-  private static let (countMax, waitingMax) = (8, 10_000)
+  private static let waitingMax = 10_000
 
   private let path: String
   private let layer: ChecksumVFS
@@ -166,24 +77,24 @@ final class Readers: Sendable {
       let result = Result { try body(database.get()) }
       return { promise.fulfill(result) }
     }
-    let account = try self.state.withLock { state in
+    let isInHost = try self.state.withLock { state in
       if let failure = state.failure { throw failure }
       guard state.waiting.count < Self.waitingMax else {
         throw SQLiteError(.limit, "\(Self.waitingMax) queries are waiting")
       }
       state.waiting.append(job)
       self.dispatch(&state)
-      return state.host?.account
+      return state.host != nil
     }
-    let result =
-      if let account {
-        await account.result(of: promise, within: limit) {
-          self.state.withLock { $0.running.isEmpty }
-        }
-      } else {
-        await promise.value(within: limit, isForThread: true)
+    var rest = limit
+    repeat {
+      let wait = isInHost ? min(rest, .milliseconds(250)) : rest
+      if let result = await promise.value(within: wait, isForThread: true) {
+        return try result.get()
       }
-    if let result { return try result.get() }
+      rest -= wait
+      self.state.withLock { self.addSpareTurn(&$0) }
+    } while rest > .zero && !Task.isCancelled
     self.state.withLock { _ in job.isAbandoned.store(true, ordering: .relaxed) }
     self.state.wake()
     try Task.checkCancellation()
@@ -193,8 +104,7 @@ final class Readers: Sendable {
   }
 
   private func dispatch(_ state: inout State) {
-    let account = state.host?.account
-    let countMax = account == nil ? Self.countMax : DatabaseBudget.queriesMax.database
+    let (account, countMax) = (state.host?.account, state.countMax)
     while !state.isPaused,
       state.turnCount < min(countMax, state.running.count + state.waiting.count)
     {
@@ -212,6 +122,21 @@ final class Readers: Sendable {
     }
   }
 
+  private func addSpareTurn(_ state: inout State) {
+    guard state.running.isEmpty, !state.waiting.isEmpty, !state.isPaused, !state.hasSpareTurn,
+      let account = state.host?.account, let threads = try? account.budget.spareQueryThreads()
+    else { return }
+    state.hasSpareTurn = true
+    state.turnCount += 1
+    threads.submit {
+      account.query(self.takeTurn)
+      self.state.withLock { state in
+        state.hasSpareTurn = false
+        self.addSpareTurn(&state)
+      }
+    }
+  }
+
   /// Runs the next query, if one still waits and may run.
   private func takeTurn() {
     let next = self.state.wait { state -> (job: Job, reader: Reader)?? in
@@ -223,7 +148,9 @@ final class Readers: Sendable {
         return nil
       }
       state.isWanted = false
-      guard !state.isPaused, let job = state.waiting.popFirst() else {
+      guard !state.isPaused, state.running.count < state.countMax,
+        let job = state.waiting.popFirst()
+      else {
         state.turnCount -= 1
         return .some(nil)
       }

@@ -90,12 +90,4 @@ final class CheckRules: StatementRules {
   func collect(_ byteCount: Int) {}
   func judge(_ code: Int32) -> SQLiteError? { self.limits?.judge(code) }
 }
-
-extension Readers {
-  /// The pragmas that take an argument and only read.
-  static let inspectingPragmas: Set<String> = [
-    "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
-    "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
-  ]
-}
 #endif

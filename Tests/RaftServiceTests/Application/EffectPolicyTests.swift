@@ -139,12 +139,9 @@ struct EffectPolicyTests {
   func olderRelease() async throws {
     try await Mailroom.run { cluster, log in
       try await cluster[1].transferLeadership(to: 1)
-      try await cluster.stop(3)
-      try await cluster.restart(3)
+      // The leader has known it as a member of this release.
+      try await cluster.advance(by: .seconds(5))
       try cluster[3].forwarding.versions[3] = 5
-      try await cluster.stop(1)
-      try await cluster.restart(1)
-      try await cluster[1].transferLeadership(to: 1)
       try await cluster[1].write(Act.send(["ok"]))
       try await cluster.advance(by: .seconds(30))
       #expect(log.texts.isEmpty)

@@ -45,15 +45,16 @@ struct QueueTests {
     }
   }
 
-  @Test("A queue goes on beside six silent ones, and beside the retries of many")
+  @Test(
+    "A queue goes on beside six silent ones, also after a failure, and their retries leave room")
   func keptRoom() async throws {
     try await Mailroom.run(servers: 1) { cluster, log in
       _ = try await cluster[1].write(
         contentsOf: Self.texts("s", 6).map { Act.send(Self.texts($0 + "-", 2), queue: $0) })
       try await cluster.advance(by: .seconds(1))
-      try await cluster[1].write(Act.send(Self.texts("a", 10), queue: "mail"))
-      try await cluster.advance(by: .seconds(1))
-      #expect(try await cluster[1].read { $0.ends.count } == 10)
+      try await cluster[1].write(Act.send(["f"] + Self.texts("a", 10), queue: "mail"))
+      try await cluster.advance(by: .seconds(5))
+      #expect(try await cluster[1].read { $0.ends.count } == 11)
       _ = try await cluster[1].write(
         contentsOf: Self.texts("silent", 20).map { Act.send([$0], queue: $0) })
       try await cluster.advance(by: .seconds(400))

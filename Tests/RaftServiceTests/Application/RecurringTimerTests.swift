@@ -62,10 +62,13 @@ struct RecurringTimerTests {
         isLocal: false, within: .seconds(1))
       let listed = TimerList(of: [application], limit: 1)
       try await cluster.advance(by: .seconds(100))
+      let number = listed.timers[0].id.drop { $0 != "-" }
+      let isOtherRemoved = try await cluster[1].replica.application.cancelTimer(
+        "2027\(number)", within: .seconds(1))
       let isRemoved = try await cluster[1].replica.application.cancelTimer(
         listed.timers[0].id, within: .seconds(1))
       let timers = try await cluster[1].pendingTimers()
-      #expect(isRemoved && timers.isEmpty)
+      #expect(!isOtherRemoved && isRemoved && timers.isEmpty)
     }
   }
 
