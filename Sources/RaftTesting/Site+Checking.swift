@@ -40,7 +40,9 @@ extension Site {
 
   /// Whether a test that has waited for so long, as for an event that never comes, must be ended.
   func givesUp(after time: Duration) -> Bool {
-    let hasTimers = self.groups.contains { $0.leader?.replica.application?.nextDue != nil }
+    let hasTimers = self.groups.contains {
+      $0.leader?.replica.application?.nextDue(after: .epoch) != nil
+    }
     let hours = hasTimers ? 48 : 1
     guard time > .seconds(hours * 3600) else { return false }
     let text = "the test has waited in vain for \(hours) h of the cluster's time"

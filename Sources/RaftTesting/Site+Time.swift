@@ -112,7 +112,7 @@ extension Site {
       try Task.checkCancellation()
       let (now, time, groups) = (self.clock.now(), self.clock.timestamp(), self.groups)
       guard now < end else { return }
-      let due = groups.compactMap { $0.leader?.replica.application?.nextDue }.filter { $0 > time }
+      let due = groups.compactMap { $0.leader?.replica.application?.nextDue(after: time) }
       var limit = min(end, now + max((now - start) * 3, .seconds(1)))
       if let due = due.min() { limit = min(limit, now + (due - time)) }
       guard await self.jump(toward: limit, groups.compactMap(\.leader?.replica)) else {

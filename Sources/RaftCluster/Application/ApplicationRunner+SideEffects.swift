@@ -142,7 +142,7 @@ extension ApplicationRunner {
         }
         if draining.current != nil, isIdle { break }
         guard !due.isEmpty else {
-          await self.wait(for: signal, until: draining.current == nil ? next : nil)
+          await self.waitAsLibrary(for: signal, until: draining.current == nil ? next : nil)
           continue
         }
         // A leader that still replays its log, or that was replaced, would repeat effects.
@@ -187,6 +187,21 @@ extension ApplicationRunner {
       isStopping: draining.current != nil)
     // The server takes no more writes once its work has ended.
     if draining.current != nil { await handover?.value }
+  }
+
+  /// The clock of a test would stop at each of the sleeps if they belonged to the application's task.
+  private func waitAsLibrary(for signal: Promise<Void>, until time: Timestamp?) async {
+    guard time != nil, let executor = self.node.clock.applicationExecutor else {
+      return await self.wait(for: signal, until: time)
+    }
+    let task = Task.detached(executorPreference: executor) {
+      await self.wait(for: signal, until: time)
+    }
+    await withTaskCancellationHandler {
+      await task.value
+    } onCancel: {
+      task.cancel()
+    }
   }
 
   /// Sends reports through whichever server leads.

@@ -92,11 +92,12 @@ package final class ApplicationService: Sendable {
   package var hasUnconfirmedActions: Bool { self.read { !$0.unconfirmed.causes.isEmpty } }
 
   /// The time of the next timer, or of the next retry of a side effect if this server performs them.
-  package var nextDue: Timestamp? {
+  package func nextDue(after time: Timestamp) -> Timestamp? {
     self.state.withLock { state in
-      let retry = state.isPerforming ? state.replicated.retries.first?.key.time : nil
+      let retries = state.replicated.attempts.elements(from: Stamp(time: time, number: .max))
+      let retry = state.isPerforming ? retries.first?.key.time : nil
       let timer = state.replicated.timers.first { $0.value.failure == nil }
-      return [timer?.key.time, retry].compactMap { $0 }.min()
+      return [timer?.key.time, retry].compactMap { $0 }.filter { $0 > time }.min()
     }
   }
 

@@ -67,7 +67,10 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     var (failures, retries) = (
       Backoff(from: .seconds(1), upTo: .seconds(30)), Backoff(upTo: .seconds(1))
     )
-    while !Task.isCancelled, case let before = self.store.status, before.schema.obstacle != nil {
+    // Once the server stops, nothing below suspends, so the cancellation might never arrive.
+    while self.stopping.current == nil, case let before = self.store.status,
+      before.schema.obstacle != nil
+    {
       var (pause, start) = (retries.next(), clock.now())
       do throws(ClusterError) {
         try await self.migrate(after: nil, within: .seconds(3600)) { start = clock.now() }

@@ -35,6 +35,18 @@ struct EffectPolicyTests {
     }
   }
 
+  @Test("A day of retries passes with each attempt at its time, also beside one that is overdue")
+  func day() async throws {
+    try await Mailroom.run { cluster, log in
+      try await cluster[1].write(Act.send(["d"], pause: 3600))
+      try await cluster[1].write(Act.send(["s"], attempts: 20))
+      try await cluster.advance(by: .seconds(86400))
+      let times = log.attempts.filter { $0.text == "d" }.map(\.time)
+      let pauses = zip(times, times.dropFirst()).map { ($1 - $0).components.seconds }
+      #expect(pauses == Array(repeating: 3614, count: 23))
+    }
+  }
+
   @Test("A handler chooses a pause or gives up, and a completion learns the outcome")
   func verdicts() async throws {
     try await Mailroom.run { cluster, log in
