@@ -101,9 +101,9 @@ package final class DatabaseBudget: Sendable {
     try self.pool("raft-query", Self.queriesMax.host)
   }
 
-  /// The threads for databases that find all those busy.
+  /// The threads for databases that find all those busy; their queries must leave slots for writes.
   package func spareQueryThreads() throws(ThreadCreationError) -> ThreadPool {
-    try self.pool("raft-spare", 64, idleMax: 1)
+    try self.pool("raft-spare", min(self.slotCount / 2, 64), idleMax: 1)
   }
 
   private func pool(_ name: String, _ count: Int, idleMax: Int = .max)

@@ -35,8 +35,8 @@ struct Attempts: Sendable {
   struct Queue {
     /// Stands in place of the time in the keys of ``members``.
     let number: Timestamp
-    /// Whether its last attempt took long to fail; a new leader takes any failure for such a one.
-    var isSlow: Bool
+    /// Whether its last attempt took long to fail; before this leader has made one, each retry counts as slow.
+    var isSlow: Bool?
     /// Its effects that wait or are begun.
     var effectCount = 0
     /// Its handlers that have not returned; an attempt that keeps the order also holds it until its report.
@@ -96,10 +96,7 @@ struct Attempts: Sendable {
     let due = Stamp(time: effect.nextAttempt, number: effect.order)
     self.lastQueue += 1
     self.hasSeenQueue = self.hasSeenQueue || effect.options?.queue != nil
-    var queue =
-      self.queues[key]
-      ?? Queue(
-        number: Timestamp(nanoseconds: self.lastQueue), isSlow: effect.failures > 0)
+    var queue = self.queues[key] ?? Queue(number: Timestamp(nanoseconds: self.lastQueue))
     queue.effectCount += 1
     (self.queues[key], self.waiting[stamp]) = (queue, (key, due))
     if due.time > now { self.pausing[due] = stamp }
@@ -139,7 +136,8 @@ struct Attempts: Sendable {
       self.queues[key] = isEmpty && !queue.hasTurn && !queue.hasExtraTurn ? nil : queue
       guard let (stamp, effect) = self.head(of: key, queue, in: state) else { continue }
       let isExtra =
-        queue.isSlow || queue.holdCount > 0 && (key != .first || self.hasSeenQueue)
+        (queue.isSlow ?? (effect.failures > 0))
+        || queue.holdCount > 0 && (key != .first || self.hasSeenQueue)
       guard hasRoom || !isExtra else {
         if !queue.hasExtraTurn { self.extraTurns.append(key) }
         self.queues[key]?.hasExtraTurn = true

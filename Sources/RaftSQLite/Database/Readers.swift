@@ -127,8 +127,9 @@ final class Readers: Sendable {
       let account = state.host?.account, let threads = try? account.budget.spareQueryThreads()
     else { return }
     state.hasSpareTurn = true
-    state.turnCount += 1
     threads.submit {
+      // Until now it must not stand in for a turn that may get its thread sooner.
+      self.state.withLock { $0.turnCount += 1 }
       account.query(self.takeTurn)
       self.state.withLock { state in
         state.hasSpareTurn = false
