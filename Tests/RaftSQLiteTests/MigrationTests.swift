@@ -16,11 +16,13 @@ struct MigrationTests {
     rows: String = "('x')", servers: Int = 3,
     _ body: @Sendable (Users.Servers<First>) async throws -> Void
   ) async throws {
-    try await TestCluster.run(machine: { First.Machine(in: $0) }, servers: servers) { cluster in
-      try await cluster[1].apply(sql: "INSERT INTO users VALUES \(rows)")
-      try await cluster[1].transferLeadership(to: 1)
-      try await body(cluster)
-    }
+    try await TestCluster.run(
+      machine: { First.Machine(in: $0) }, servers: servers,
+      body: { cluster in
+        try await cluster[1].apply(sql: "INSERT INTO users VALUES \(rows)")
+        try await cluster[1].transferLeadership(to: 1)
+        try await body(cluster)
+      })
   }
 
   @discardableResult
@@ -32,18 +34,20 @@ struct MigrationTests {
 
   @Test("A new cluster has its schema at the first use", arguments: 0..<4)
   func firstUse(kind: Int) async throws {
-    try await TestCluster.run(machine: { Second.Machine(in: $0) }) { cluster in
-      let (follower, list) = (try await cluster.follower, Users.List<Second>(column: "note"))
-      switch kind {
-      case 0: try await follower.apply(sql: "DELETE FROM users WHERE note")
-      case 1: #expect(try await follower.read(list, consistency: .local) == [])
-      case 2: #expect(try await cluster.client().read(list) == [])
-      default:
-        let command = AnyOperation(Users.Run<Second>(text: "DELETE FROM users WHERE note"))
-        _ = try await cluster.leader.node.write(command).get()
-      }
-      #expect(try await follower.users("note") == [])
-    }
+    try await TestCluster.run(
+      machine: { Second.Machine(in: $0) },
+      body: { cluster in
+        let (follower, list) = (try await cluster.follower, Users.List<Second>(column: "note"))
+        switch kind {
+        case 0: try await follower.apply(sql: "DELETE FROM users WHERE note")
+        case 1: #expect(try await follower.read(list, consistency: .local) == [])
+        case 2: #expect(try await cluster.client().read(list) == [])
+        default:
+          let command = AnyOperation(Users.Run<Second>(text: "DELETE FROM users WHERE note"))
+          _ = try await cluster.leader.node.write(command).get()
+        }
+        #expect(try await follower.users("note") == [])
+      })
   }
 
   @Test("The first upgraded follower has the older leader migrate, which stays the leader")
@@ -71,16 +75,18 @@ struct MigrationTests {
   @Test("An application keeps the history of its own operation, and its own property has no effect")
   func switching() async throws {
     typealias Old = Users.Undeclared
-    try await TestCluster.run(machine: { Old.Machine(in: $0) }) { cluster in
-      await #expect(throws: SQLiteError(.invalid, "no such table: users")) {
-        try await cluster[1].users("mail")
-      }
-      try await cluster[1].write(Users.Migrate<Old>(steps: Old.migrations))
-      try await cluster[1].write(Users.Migrate<Old>(steps: Users.steps))
-      // The second step would fail if it ran again.
-      let upgraded = try await Self.upgrade(2, of: cluster)
-      #expect(try await upgraded[2].users("note") == [])
-    }
+    try await TestCluster.run(
+      machine: { Old.Machine(in: $0) },
+      body: { cluster in
+        await #expect(throws: SQLiteError(.invalid, "no such table: users")) {
+          try await cluster[1].users("mail")
+        }
+        try await cluster[1].write(Users.Migrate<Old>(steps: Old.migrations))
+        try await cluster[1].write(Users.Migrate<Old>(steps: Users.steps))
+        // The second step would fail if it ran again.
+        let upgraded = try await Self.upgrade(2, of: cluster)
+        #expect(try await upgraded[2].users("note") == [])
+      })
   }
 
   @Test("Timers that are overdue at the start of a new build meet its schema")
@@ -160,43 +166,47 @@ struct MigrationTests {
 
   @Test("An import needs no flag before the first use, is migrated, and can replace one that fails")
   func importing() async throws {
-    try await TestCluster.run(machine: { Second.Machine(in: $0) }) { cluster in
-      let path = try cluster.directory + "/dump.sql"
-      func load(_ rows: String, at id: NodeID, replacing: Bool) async throws -> Bool {
-        let dump = "CREATE TABLE users (mail);\nINSERT INTO users VALUES \(rows);\n"
-        try SystemFileSystem().replaceFile(at: path, with: Array(dump.utf8))
-        let task = cluster.task {
-          try await cluster[id].importDatabase(from: path, replacing: replacing)
+    try await TestCluster.run(
+      machine: { Second.Machine(in: $0) },
+      body: { cluster in
+        let path = try cluster.directory + "/dump.sql"
+        func load(_ rows: String, at id: NodeID, replacing: Bool) async throws -> Bool {
+          let dump = "CREATE TABLE users (mail);\nINSERT INTO users VALUES \(rows);\n"
+          try SystemFileSystem().replaceFile(at: path, with: Array(dump.utf8))
+          let task = cluster.task {
+            try await cluster[id].importDatabase(from: path, replacing: replacing)
+          }
+          return try await cluster.wait(for: task)
         }
-        return try await cluster.wait(for: task)
-      }
-      try await cluster.advance(by: .seconds(10))
-      #expect(try await load("('a')", at: 1, replacing: false))
-      #expect(try await cluster[2].users("note") == [nil])
-      #expect(try await load("('x'), ('x')", at: 2, replacing: true))
-      await #expect(throws: ClusterError.self) { try await cluster[3].users("mail") }
-      try await cluster.advance(by: .seconds(10))
-      #expect(try await load("('x'), ('y')", at: cluster.follower.member.id, replacing: true))
-      try await cluster[1].apply(sql: "UPDATE users SET note = mail")
-      #expect(try await cluster[3].users("note") == ["x", "y"])
-    }
+        try await cluster.advance(by: .seconds(10))
+        #expect(try await load("('a')", at: 1, replacing: false))
+        #expect(try await cluster[2].users("note") == [nil])
+        #expect(try await load("('x'), ('x')", at: 2, replacing: true))
+        await #expect(throws: ClusterError.self) { try await cluster[3].users("mail") }
+        try await cluster.advance(by: .seconds(10))
+        #expect(try await load("('x'), ('y')", at: cluster.follower.member.id, replacing: true))
+        try await cluster[1].apply(sql: "UPDATE users SET note = mail")
+        #expect(try await cluster[3].users("note") == ["x", "y"])
+      })
   }
 
   @Test("An import can say how many migrations its file has")
   func importingMigrated() async throws {
-    try await TestCluster.run(machine: { Second.Machine(in: $0) }, servers: 1) { cluster in
-      let path = try cluster.directory + "/dump.sql"
-      let dump = "CREATE TABLE users (mail, note);\nINSERT INTO users VALUES ('x', 'n');\n"
-      try SystemFileSystem().replaceFile(at: path, with: Array(dump.utf8))
-      let task = cluster.task {
-        await #expect(throws: SQLiteError.self) {
-          try await cluster[1].importDatabase(from: path, migratedThrough: 3)
+    try await TestCluster.run(
+      machine: { Second.Machine(in: $0) }, servers: 1,
+      body: { cluster in
+        let path = try cluster.directory + "/dump.sql"
+        let dump = "CREATE TABLE users (mail, note);\nINSERT INTO users VALUES ('x', 'n');\n"
+        try SystemFileSystem().replaceFile(at: path, with: Array(dump.utf8))
+        let task = cluster.task {
+          await #expect(throws: SQLiteError.self) {
+            try await cluster[1].importDatabase(from: path, migratedThrough: 3)
+          }
+          try await cluster[1].importDatabase(from: path, migratedThrough: 2)
         }
-        try await cluster[1].importDatabase(from: path, migratedThrough: 2)
-      }
-      try await cluster.wait(for: task)
-      #expect(try await cluster[1].users("note") == ["n"])
-    }
+        try await cluster.wait(for: task)
+        #expect(try await cluster[1].users("note") == ["n"])
+      })
   }
 
   @Test("A learner under a leader of release 0.5.0 says what it waits for")

@@ -145,7 +145,7 @@ extension ApplicationState {
     return true
   }
 
-  /// Sets the timer of its completion. Without one, it is removed, or kept for an operator if it has failed.
+  /// Sets the timer of its completion; without one, it is removed, or kept for an operator if it has failed.
   mutating func end(_ effect: SideEffect, as stamp: Stamp, failure: String?, at time: Timestamp) {
     var effect = effect
     (effect.isBegun, effect.lastFailure) = (false, failure ?? effect.lastFailure)

@@ -26,7 +26,7 @@ public struct EffectRetries: Hashable, Sendable {
   public var attempts: Int?
   /// The pause after the first failure, which doubles with each further one.
   public var pause: Duration
-  /// The longest pause. Each gets up to a quarter more, so that retries spread out.
+  /// The longest pause; each gets up to a quarter more, so that retries spread out.
   public var pauseMax: Duration
 
   /// Creates a policy; the longest pause is by default five minutes, or the first pause if that is longer.

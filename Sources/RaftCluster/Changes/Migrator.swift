@@ -37,7 +37,9 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     (self.store, self.stopping) = (store, stopping)
   }
 
-  /// Begins to follow the store; call it before the node runs. A task exists only while there is work.
+  /// Begins to follow the store; call it before the node runs.
+  ///
+  /// A task exists only while there is work.
   func start() { self.store.observeStatus { [weak self] in self?.update() } }
 
   private func update(_ body: (inout State) -> Void = { _ in }) {
@@ -171,7 +173,7 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Release 0.5.0 does not know the command. Writes wait for each attempt, so a failure counts as the migration's.
+  /// Release 0.5.0 does not know the command; writes wait for each attempt, so a failure counts as the migration's.
   private func takeOver(from leader: NodeID) async throws(ClusterError) {
     let (id, metrics) = (self.node.id, self.node.metrics)
     var reason = metrics.problems.filter { $0.kind != .migrationFailed }.withholding(.leading)?

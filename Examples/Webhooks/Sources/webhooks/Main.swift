@@ -1,7 +1,7 @@
 import RaftHTTP
 import RaftSQLite
 
-/// Takes messages over HTTP, and delivers them. The argument is the number of the server, 1 to 3.
+/// Takes messages over HTTP, and delivers them; the argument is the number of the server, 1 to 3.
 @main
 enum Main {
   typealias Server = RaftServer<Webhooks.Machine>
