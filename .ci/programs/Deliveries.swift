@@ -13,7 +13,9 @@ struct Order: ReplicatedOperation {
 
   func apply(to deliveries: inout Deliveries, in step: Step<Deliveries>) {
     deliveries.count += 1
-    if let notice { step.perform(notice) }
+    guard let notice else { return }
+    step.perform(notice, queue: "orders")
+    step.schedule(Self(notice: nil), every: .seconds(3600), id: "hourly")
   }
 }
 
