@@ -61,6 +61,8 @@ struct SpaceTests {
       func kinds() async throws -> [String]? {
         try await cluster[3].status.health?.problems.map(\.kind)
       }
+      // It may not have stored the last entries yet.
+      try await cluster.advance(by: .seconds(3))
       try await Self.fill([3], leaving: 20 * Self.reserve, in: cluster)
       let health = try #require(try await cluster[3].status.health)
       #expect(health.problems == [] && health.freeBytes == 20 * Self.reserve)
