@@ -20,6 +20,7 @@ trap 'exit 143' TERM HUP
 # fail MESSAGE: exits with the message and the end of each log.
 fail() {
   echo "FAILED: $1" >&2
+  grep -a 'Fatal error' "$work"/*.log >&2 2> /dev/null || true
   tail -v -n 10 "$work"/*.log >&2 2> /dev/null || true
   exit 1
 }

@@ -147,26 +147,27 @@ struct Fire {
       ($0.configuration.snapshotAfter, $0.configuration.entriesKept) = (40, 5)
       $0.configuration.entriesKeptForPeers = 5
     }
-    let port = try await HTTPServer.bind(to: api) { request in
-      do {
-        try await server.waitUntilReady(within: .seconds(1))
-        if request.path == "/lead" { try await server.transferLeadership(to: server.node.id) }
-        return .text(try await server.read(List()).map { "\($0)\n" }.joined())
-      } catch {
-        return .text("\(error)\n", .serviceUnavailable)
-      }
-    }
     try await server.runUntilTerminated {
       #if SQLITE && !TODAY
       try await server.write(Migrate(), within: .seconds(60))
       #endif
+      // Like any service, it takes requests only after its migration.
+      let port = try await HTTPServer.bind(to: api) { request in
+        do {
+          try await server.waitUntilReady(within: .seconds(1))
+          if request.path == "/lead" { try await server.transferLeadership(to: server.node.id) }
+          return .text(try await server.read(List()).map { "\($0)\n" }.joined())
+        } catch {
+          return .text("\(error)\n", .serviceUnavailable)
+        }
+      }
+      defer { withExtendedLifetime(port) {} }
       try await server.performEffects { name, id in
         // Some effects are under way whenever a leader stops.
         try await Task.sleep(for: .milliseconds(100))
         Self.append("\(name) \(id)", to: "\(work)/effects")
       }
     }
-    withExtendedLifetime(port) {}
   }
 
   static func append(_ line: String, to path: String) {
