@@ -149,7 +149,13 @@ struct Fire {
     }
     try await server.runUntilTerminated {
       #if SQLITE && !TODAY
-      try await server.write(Migrate(), within: .seconds(60))
+      // A server that catches up by a snapshot cannot see whether its write is in there.
+      while true {
+        do {
+          try await server.write(Migrate(), within: .seconds(60))
+          break
+        } catch let error as ClusterError where error.kind == .outcomeUnknown {}
+      }
       #endif
       // Like any service, it takes requests only after its migration.
       let port = try await HTTPServer.bind(to: api) { request in
