@@ -25,3 +25,10 @@ package var isLinux: Bool {
   false
   #endif
 }
+
+/// How long the calling thread has run.
+package func threadProcessorTime() -> Duration {
+  var time = timespec()
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+  return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+}

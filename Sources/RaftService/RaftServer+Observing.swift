@@ -100,15 +100,9 @@ package final class EvaluationMeter: Sendable {
   var cost: Duration { self.total.withLock { $0 } }
 
   package func measure<Value>(_ body: () throws -> Value) rethrows -> Value {
-    let start = Self.threadTime()
-    defer { self.total.withLock { $0 += Self.threadTime() - start } }
+    let start = threadProcessorTime()
+    defer { self.total.withLock { $0 += threadProcessorTime() - start } }
     return try body()
-  }
-
-  private static func threadTime() -> Duration {
-    var time = timespec()
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
-    return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
   }
 }
 

@@ -1,13 +1,12 @@
-#if SQLite
 /// A decimal number as its significant digits and a power of ten.
-struct DecimalText: Equatable {
-  let isNegative: Bool
+package struct DecimalText: Equatable {
+  package let isNegative: Bool
   /// The digits without zeros at either end; none for 0.
-  let digits: String
-  let exponent: Int
+  package let digits: String
+  package let exponent: Int
 
   /// Parses digits with an optional sign, point and exponent.
-  init?(_ text: String) {
+  package init?(_ text: String) {
     let isSigned = text.utf8.first == UInt8(ascii: "-") || text.utf8.first == UInt8(ascii: "+")
     let halves = Array(text.utf8.dropFirst(isSigned ? 1 : 0))
       .split(maxSplits: 1, omittingEmptySubsequences: false) { $0 | 0x20 == UInt8(ascii: "e") }
@@ -24,10 +23,9 @@ struct DecimalText: Equatable {
   }
 
   /// The digits after the point.
-  var fraction: String {
+  package var fraction: String {
     let count = max(0, -self.exponent)
     return String(repeating: "0", count: max(0, count - self.digits.count))
       + self.digits.suffix(count)
   }
 }
-#endif

@@ -1,10 +1,7 @@
-#if SQLite
-import Raft
-
 /// Converts between SQLite's texts for times and the seconds since 2001 that a `Date` holds.
 ///
 /// The calendar is the Gregorian one for all years, as in SQLite.
-enum DateText {
+package enum DateText {
   private static let epoch = Self.days(before: 2001) * 86_400
   /// From 1970 to 2001.
   private static let unixSeconds = 978_307_200
@@ -12,7 +9,7 @@ enum DateText {
   /// The time in UTC, with as many digits as it takes to read back the same number.
   ///
   /// The texts sort as the times do. The result is `nil` outside the years 0 to 9999.
-  static func text(of seconds: Double) -> String? {
+  package static func text(of seconds: Double) -> String? {
     guard let whole = Int(exactly: seconds.rounded(.down)),
       -Self.epoch..<Self.days(before: 10_000) * 86_400 - Self.epoch ~= whole,
       // SQLite's parser overflows on the hundreds of digits of a number next to 0.
@@ -35,7 +32,7 @@ enum DateText {
   }
 
   /// The same with the nanoseconds, which a real number would round.
-  static func text(of time: Timestamp) -> String? {
+  package static func text(of time: Timestamp) -> String? {
     let (whole, nanoseconds) = time.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
     var fraction = "\(1_000_000_000 + nanoseconds)".dropFirst()
     while fraction.count > 3, fraction.last == "0" { fraction.removeLast() }
@@ -45,7 +42,7 @@ enum DateText {
   }
 
   /// Parses a date with an optional time and offset; `nil` also for a day that does not exist.
-  static func seconds(of text: String) -> Double? {
+  package static func seconds(of text: String) -> Double? {
     guard let (whole, fraction) = Self.parts(of: text) else { return nil }
     guard !fraction.isEmpty else { return Double(whole) }
     // Adding the fraction would round twice.
@@ -54,7 +51,7 @@ enum DateText {
   }
 
   /// The same to the nanosecond; `nil` also outside the range of the type.
-  static func timestamp(of text: String) -> Timestamp? {
+  package static func timestamp(of text: String) -> Timestamp? {
     guard let (whole, fraction) = Self.parts(of: text), whole >= -Self.unixSeconds else {
       return nil
     }
@@ -123,4 +120,3 @@ enum DateText {
     return Self.days(before: year + 1) - Self.days(before: year) - 337
   }
 }
-#endif
