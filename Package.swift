@@ -288,7 +288,7 @@ let package = Package(
       "raftctl",
       on: [
         "Raft", "RaftFileStore", "RaftHTTPTransport", "RaftJSON", "RaftCommandLine", "RaftServing",
-        "RaftConcurrency", "RaftHTTP", "RaftService", "RaftCluster",
+        "RaftConcurrency", "RaftHTTP", "RaftService", "RaftCluster", .sqlite("RaftSQLite"),
       ]),
     // Examples.
     module("SensorFleetModel", on: ["RaftJSON"], in: "Examples/SensorFleet"),

@@ -245,6 +245,21 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: kv, instance: a}
             exp_annotations: {summary: "a knows groups with a problem: run raftctl groups."}
+  # The archive of a stops after ten minutes; that of b is written every five minutes.
+  - interval: 1m
+    input_series:
+      - {series: "raft_archive_age_seconds{job='kv',instance='a'}", values: 8x10 68+60x20}
+      - {series: "raft_archive_interval_seconds{job='kv',instance='a'}", values: 10x31}
+      - {series: "raft_archive_age_seconds{job='kv',instance='b'}", values: 600x31}
+      - {series: "raft_archive_interval_seconds{job='kv',instance='b'}", values: 300x31}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: RaftArchiveBehind}
+      - eval_time: 15m
+        alertname: RaftArchiveBehind
+        exp_alerts:
+          - exp_labels: {job: kv, instance: a, severity: warning}
+            exp_annotations: {summary: "The archived log of a is behind; see 'raftctl status'."}
+
   # Only a takes backups of kv, until the third hour, and c has a wrong clock. The job new never has one.
   - interval: 1m
     input_series:

@@ -146,6 +146,11 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} has over 80% of the idempotency keys that it may keep."}
+      - alert: RaftArchiveBehind
+        expr: raft_archive_age_seconds > 60 + 3 * raft_archive_interval_seconds
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "The archived log of {{ $labels.instance }} is behind; see 'raftctl status'."}
       # Only for clusters with scheduled backups. A time in the future is that of a wrong clock.
       - alert: RaftBackupOverdue
         expr: >

@@ -21,6 +21,21 @@ extension Decoder {
             read: { ScheduledBackup(String(decoding: $0, as: UTF8.self)) }),
         ]),
       Decoder(
+        "log-archive",
+        oneOf: [
+          Decoder("file", [archiveFile], write: Self.bytes(of:), read: Self.archiveFile),
+          Decoder(
+            "name", [ArchiveName(number: 7, time: 1_800_000_000, node: 2, tag: 5, kind: .base)],
+            write: { Array($0?.text.utf8 ?? "".utf8) },
+            read: { ArchiveName(String(decoding: $0, as: UTF8.self)) }),
+          Decoder(
+            "point",
+            [
+              RestorePoint.end, .index(7), .time(Timestamp(nanoseconds: 1_800_000_000_123_000_000)),
+            ],
+            write: { Array($0.description.utf8) }, read: Self.point),
+        ]),
+      Decoder(
         "envelopes", envelopes, write: Self.bytes(of:),
         read: { bytes in
           var reader = PayloadReader(bytes)

@@ -237,6 +237,7 @@ extension RaftServer {
         group.addTask { await self.formation?.returnLeadership() }
       }
       group.addTask { await self.backups?.run(on: self) }
+      group.addTask { await self.backups?.archiver?.run(on: self) }
       group.addTask { if let error = await self.formation?.nameConflict() { fail(error) } }
     }
   }

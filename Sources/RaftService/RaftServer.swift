@@ -183,6 +183,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     self.node.setMonitor(self.shared.monitor)
     if options.isRebuilding { self.shared.repairs.note("its directory", by: "by a rebuild") }
     self.allowRepairs(of: logStore)
+    self.backups?.archiver?.attach(self.node)
   }
 
   /// Creates the replica of a group, which shares the port and the options of the host's own server.
@@ -200,6 +201,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
         limits: host.options.applicationLimits, shared: sharing), on: host.executor)
     node.setMonitor(host.shared.monitor)
     node.reportWarnings(to: logger)
+    host.backups?.archiver?.attach(node)
   }
 
   /// It is inlined, so that reading one option does not copy all.

@@ -12,7 +12,7 @@ package enum ServerFormats {
     ]
     let files = [
       ("keys and locks", Int(ServiceState.version)), ("backup", Int(BackupHeader.version)),
-      ("host backup", Int(HostBackupInfo.version)),
+      ("host backup", Int(HostBackupInfo.version)), ("log archive", Int(ArchiveTable.version)),
       ("flight recording", Int(FlightLayout.version)),
     ]
     return messages + CodecVersions.all + files

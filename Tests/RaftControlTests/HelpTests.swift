@@ -16,7 +16,7 @@ struct HelpTests {
   @Test(
     "Every subcommand is listed with its summary, and has --help with usage and an example",
     arguments: [
-      "raft-kv": 20, "sensor-fleet": 14, "raftctl": 28, "raft-sim": 9, "raft-bench": 13,
+      "raft-kv": 20, "sensor-fleet": 14, "raftctl": 29, "raft-sim": 9, "raft-bench": 13,
       "raft-chaos": 5,
     ])
   func subcommands(program: String, count: Int) async throws {

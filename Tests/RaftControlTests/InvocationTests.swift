@@ -45,6 +45,7 @@ struct InvocationTests {
       (["log", "inspect", "n1", "--format", "text"], "must be table or json"),
       (["remove", "127.0.0.1:1", "2"], "is not a node ID"),
       (["backup", "file"], "ADDR is missing"),
+      (["backup", "replay", "dir", "file", "--until", "2027-01-02 09:30"], "has no time zone"),
       (["backup", "file", "127.0.0.1:1,127.0.0.1:2", "--local"], "one server"),
       (["status", ","], "names no server"),
       (["timers", "cancel", "127.0.0.1:1"], "ADDR is missing"),
@@ -71,7 +72,8 @@ struct InvocationTests {
       [
         "dashboard": "ADDRS", "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR",
         "remove": "ID ADDR",
-        "backup": "FILE", "can-stop": "ID ADDR", "recover": "[GROUP] [ADDR]", "promote": "ID ADDR",
+        "backup": words.last == "replay" ? "DIR OUTPUT" : "FILE", "can-stop": "ID ADDR",
+        "recover": "[GROUP] [ADDR]", "promote": "ID ADDR",
         "demote": "ID ADDR", "rebalance": "ADDR", "state": "SOURCE", "skip": "ITEM ADDR",
         "timers": words.count == 1 ? "ADDR" : "ID ADDR", "query": "SQL ADDR",
         "effects": words.count == 1 ? "ADDR" : "ID ADDR", "migrate": "ADDR",

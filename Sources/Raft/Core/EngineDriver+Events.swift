@@ -12,6 +12,7 @@ extension EngineDriver {
       if self.isTransferringBeforeShutdown { self.failure = .shutdown }
     case .input(.snapshotBuilt(let meta)):
       self.core.snapshotFailures.withLock { $0.snapshot = .none }
+      self.keepUnarchivedEntries(before: meta)
       self.step(.snapshotBuilt(meta))
     case .input(let input):
       self.step(input)

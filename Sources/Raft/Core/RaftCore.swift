@@ -78,6 +78,8 @@ final class RaftCore: Sendable {
     var observer: (@Sendable (Input) -> Void)?
     /// Timers of the executor on which the core runs; `nil` if it offers none.
     var timer: (any TimingExecutor)?
+    /// `nil` unless the log is archived.
+    var archive: ArchiveHold?
   }
 
   private enum Phase {

@@ -110,10 +110,7 @@ extension NodeLogger.Record: CustomStringConvertible {
     return "{\(members.joined(separator: ","))}"
   }
 
-  private var date: String {
-    let milliseconds = String(1000 + self.time.nanoseconds / 1_000_000 % 1000).dropFirst()
-    return "\(self.time.dateText.dropLast()).\(milliseconds)Z"
-  }
+  private var date: String { self.time.millisecondText }
 
   /// The content of a JSON string, in which all that terminals interpret is escaped too.
   private static func escaped(_ text: String) -> String {
@@ -130,6 +127,12 @@ extension NodeLogger.Record: CustomStringConvertible {
 }
 
 extension Timestamp {
+  /// The millisecond in UTC, in the form of RFC 3339.
+  package var millisecondText: String {
+    let milliseconds = String(1000 + self.nanoseconds / 1_000_000 % 1000).dropFirst()
+    return "\(self.dateText.dropLast()).\(milliseconds)Z"
+  }
+
   /// The second in UTC, in the form of RFC 3339.
   package var dateText: String {
     var (seconds, parts) = (time_t(self.nanoseconds / 1_000_000_000), tm())

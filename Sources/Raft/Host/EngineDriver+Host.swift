@@ -18,7 +18,8 @@ extension EngineDriver {
 
   private mutating func purgeKeptEntries() {
     guard self.core.hosting?.takePurgeRequest() == true,
-      let through = (self.engine.firstNeeded ?? LogIndex(.max)).previous
+      let through = min(self.engine.firstNeeded ?? LogIndex(.max), self.firstAwaitedByArchive)
+        .previous
     else { return }
     self.step(.purgeRequested(through: through))
     self.execute()

@@ -12,6 +12,13 @@ extension ApplicationService {
     }
   }
 
+  /// The numbers of timers and side effects once the leader has logged those that wait for it.
+  package var eventualCounts: (timers: Int, effects: Int) {
+    var state = self.read { $0 }
+    for cause in state.unconfirmed.causes { state.apply(cause) }
+    return (state.timers.count, state.effects.count)
+  }
+
   /// The first timer that has failed, with the reason.
   package var timerFailure: String? {
     self.read { state in

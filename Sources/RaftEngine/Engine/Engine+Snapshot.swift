@@ -92,6 +92,16 @@ extension Engine {
     self.growth.mark(size: size, stateSize: stateSize)
   }
 
+  /// Notes how far the log is archived, and purges what was kept only for that.
+  package mutating func noteArchived(before index: LogIndex) {
+    self.firstUnarchived = index
+    if self.isPurgeHeld { self.purge() }
+  }
+
+  private var firstKept: LogIndex? {
+    self.firstUnarchived.map { min($0, self.firstNeeded ?? $0) } ?? self.firstNeeded
+  }
+
   /// Compacts the log: purges the entries that the snapshot covers, except those kept for slow
   /// peers.
   ///
@@ -105,7 +115,7 @@ extension Engine {
     let kept = UInt64(max(self.growth.entryCount(of: bySize), self.configuration.entriesKept))
     guard snapshot.index.rawValue >= kept else { return }
     var through = LogIndex(snapshot.index.rawValue - kept)
-    if let needed = self.firstNeeded, needed <= through {
+    if let needed = self.firstKept, needed <= through {
       self.isPurgeHeld = true
       let count = self.configuration.entriesKeptForPeers
       let isLowered = count < EngineConfiguration.defaultEntriesKeptForPeers
@@ -128,7 +138,7 @@ extension Engine {
   private mutating func purgeLongEntries(before snapshot: SnapshotMeta) {
     guard let bytesMax = self.configuration.keptBytesMax else { return }
     let limit =
-      self.growth.keptBytes.map { self.firstNeeded == nil ? 2 * $0.always : $0.forPeers }
+      self.growth.keptBytes.map { self.firstKept == nil ? 2 * $0.always : $0.forPeers }
       ?? SnapshotGrowth(byteCountMin: bytesMax).limit(after: snapshot.byteCount)
     guard let index = self.growth.sizes.index(limit, before: snapshot.lastLogID.index) else {
       return

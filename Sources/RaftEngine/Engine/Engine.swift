@@ -105,6 +105,8 @@ package struct Engine: Hashable, Sendable {
   package var isSnapshotCorrupt = false
   /// Whether entries that a snapshot contains stay in the log for a peer that needs them.
   var isPurgeHeld = false
+  /// The first entry that the log archive lacks; it is kept as for a peer, but on all replicas.
+  var firstUnarchived: LogIndex?
   /// The number of the write that makes the current vote durable.
   var voteWrite: UInt64 = 0
   /// The last applied index when the last attempt to build a snapshot began.

@@ -1,5 +1,5 @@
-internal import Raft
-internal import RaftCodec
+package import Raft
+package import RaftCodec
 
 extension LogBatch {
   /// An upper estimate of the size of the batch's records, in bytes.
@@ -53,7 +53,7 @@ extension LogOperation {
 
 extension EntryBlock {
   /// The entries of a slice, sharing its bytes.
-  init(_ slice: EntrySlice) {
+  package init(_ slice: EntrySlice) {
     self.init(
       run: slice.run, bytes: slice.chunk.bytes, ends: slice.chunk.ends, offsets: slice.offsets)
   }

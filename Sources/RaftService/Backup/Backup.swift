@@ -124,6 +124,18 @@ package enum Backup {
     }
   }
 
+  /// The path without a slash at its end; throws if something has that name.
+  static func unusedPath(_ path: String, on volume: BackupVolume) async throws(StorageError)
+    -> String
+  {
+    let whole = FilePath.joining(FilePath.parent(of: path), FilePath.lastComponent(of: path))
+    guard !path.isEmpty, try await volume.run({ try $0.status(of: whole) }) == nil else {
+      throw StorageError(
+        .io, "cannot write the backup to '\(path)': give a path that is not in use")
+    }
+    return whole
+  }
+
   /// A new temporary name for a backup.
   static func draft(of path: String) -> String {
     "\(path).\(String(UInt32.random(in: 0 ... .max), radix: 16)).partial"

@@ -33,6 +33,16 @@ struct BackupFile: StoredSnapshot {
     )
   }
 
+  /// Reads only the beginning of a backup.
+  static func describe(_ path: String, on volume: BackupVolume) async throws(StorageError)
+    -> (SnapshotMeta, BackupHeader)
+  {
+    try await volume.run { files in
+      var scan = try Reader.open(path, files)
+      return (try scan.describe(), scan.header)
+    }
+  }
+
   /// The state machine's own bytes, without locks, idempotency keys and sessions.
   func machineContent() async throws -> PiecewiseReader {
     let content = try await PiecewiseReader(ServiceState.read(from: self.meta, self.read()).rest)
@@ -56,7 +66,7 @@ struct BackupFile: StoredSnapshot {
       self.scan = Monitor(try await volume.run { try Self.open(path, $0) })
     }
 
-    private static func open(_ path: String, _ files: any FileSystem) throws(StorageError)
+    static func open(_ path: String, _ files: any FileSystem) throws(StorageError)
       -> BackupScan
     {
       guard let status = try Backup.onDisk({ try files.status(of: path) }) else {

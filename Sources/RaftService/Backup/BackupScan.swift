@@ -9,7 +9,7 @@ package struct BackupScan: Sendable {
   /// The descriptions of the file and of its snapshot, once all of it is checked.
   package private(set) var result: (info: BackupInfo, meta: SnapshotMeta)?
   private let path: String
-  private let header: BackupHeader
+  let header: BackupHeader
   private let read: Read
   private var decoder = SnapshotFileDecoder()
 
@@ -32,19 +32,33 @@ package struct BackupScan: Sendable {
     }
   }
 
+  /// Reads only the description of the snapshot, before any piece.
+  mutating func describe() throws(StorageError) -> SnapshotMeta {
+    while true {
+      if case .description(let description) = try self.step() { return description.meta }
+    }
+  }
+
+  private var rest: Int { Int(self.header.byteCount) - BackupHeader.size - self.decoder.offset }
+
+  private mutating func step() throws(StorageError) -> SnapshotFileDecoder.Step {
+    let step: SnapshotFileDecoder.Step
+    do { step = try self.decoder.next() } catch { throw Self.error(error, in: self.path) }
+    if case .wants(let count) = step {
+      self.decoder.supply(
+        try self.read(min(count, self.rest), BackupHeader.size + self.decoder.offset))
+    }
+    return step
+  }
+
   /// The next piece of the state; `nil` at the end of an intact file.
   package mutating func next() throws(StorageError) -> [UInt8]? {
     while true {
-      let step: SnapshotFileDecoder.Step
-      do { step = try self.decoder.next() } catch { throw Self.error(error, in: self.path) }
-      let offset = BackupHeader.size + self.decoder.offset
-      let rest = Int(self.header.byteCount) - offset
-      switch step {
-      case .wants(let count): self.decoder.supply(try self.read(min(count, rest), offset))
-      case .description: break
+      switch try self.step() {
+      case .wants, .description: break
       case .content(let bytes): return bytes
       case .end(let meta):
-        guard rest == 0, meta.form == .data, meta.lastLogID.index.rawValue <= 1 << 61,
+        guard self.rest == 0, meta.form == .data, meta.lastLogID.index.rawValue <= 1 << 61,
           let terms = meta.membership.membership?.terms
         else {
           throw StorageError(.corrupted, "the backup \(self.path) is corrupt: it is no valid state")

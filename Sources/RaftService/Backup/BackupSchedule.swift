@@ -16,12 +16,26 @@ public struct BackupSchedule: Hashable, Sendable {
   /// Older ones are deleted after a backup has succeeded. Other files are never deleted. The incomplete
   /// backups of hosts are counted apart, and the next complete one replaces them.
   public var keptCount: Int
+  /// How often the applied log is archived beside the backups; default `nil`, for never.
+  ///
+  /// ``LogArchive`` then restores any point since the oldest backup, and a lost cluster loses only about
+  /// this much time. All servers must share the directory. It is at least 100 ms, and at most ``interval``.
+  public var logInterval: Duration?
 
   /// Creates a schedule.
   public init(
     in directory: String, every interval: Duration = .seconds(3600), keeping count: Int = 24
   ) {
     (self.directory, self.interval, self.keptCount) = (directory, interval, count)
+  }
+
+  /// Creates a schedule that also archives the log; see ``logInterval``.
+  public init(
+    in directory: String, every interval: Duration = .seconds(3600), keeping count: Int = 24,
+    logEvery logInterval: Duration?
+  ) {
+    self.init(in: directory, every: interval, keeping: count)
+    self.logInterval = logInterval
   }
 }
 
@@ -39,9 +53,12 @@ struct ScheduledBackup: Hashable, Sendable {
     Self(number: self.number, time: self.time, node: self.node, isComplete: false)
   }
 
+  static func padded(_ number: Int) -> String {
+    String(repeating: "0", count: max(0, 6 - "\(number)".count)) + "\(number)"
+  }
+
   var name: String {
-    let padding = String(repeating: "0", count: max(0, 6 - "\(self.number)".count))
-    return "\(padding)\(self.number)-\(self.time)-node\(self.node.rawValue)."
+    "\(Self.padded(self.number))-\(self.time)-node\(self.node.rawValue)."
       + (self.isComplete ? "backup" : "incomplete")
   }
 

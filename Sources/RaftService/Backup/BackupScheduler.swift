@@ -32,6 +32,8 @@ final class BackupScheduler: Sendable {
     var failure: (reason: String, time: Int)?
   }
 
+  /// `nil` unless the log is archived.
+  let archiver: LogArchiver?
   private let schedule: BackupSchedule
   private let clock: any NodeClock
   private let volume: BackupVolume
@@ -49,11 +51,24 @@ final class BackupScheduler: Sendable {
         "backups need a directory, an interval of a second to a year, and a keptCount of at least 1"
       )
     }
+    guard schedule.logInterval.map({ .milliseconds(100) <= $0 && $0 <= schedule.interval }) ?? true
+    else {
+      throw ClusterError(
+        .invalid, "the log is archived at most every 100 ms, and at least once for each backup")
+    }
     (self.schedule, self.clock) = (schedule, clock)
     self.volume = BackupVolume(
       directory: schedule.directory, limit: min(max(schedule.interval, .seconds(10)), .seconds(60)),
       clock: clock, files: files)
     self.state = Guarded(State(busySince: clock.now()))
+    self.archiver = schedule.logInterval.map { [volume] in
+      // It is at work at most shutdowns, and its next start removes unfinished files.
+      let own = BackupVolume(
+        directory: FilePath.joining(volume.directory, "*/log"), limit: volume.limit, clock: clock,
+        files: files,
+        grace: .milliseconds(50))
+      return LogArchiver(schedule, every: $0, on: own)
+    }
   }
 
   var report: Report {
@@ -88,7 +103,9 @@ final class BackupScheduler: Sendable {
     }
     let reports = await self.survey(members, from: server)
     // A directory that cannot be read fails the next backup, which reports it.
-    let own = try? await self.volume.run { files in
+    var listing = self.volume
+    listing.grace = .milliseconds(50)
+    let own = try? await listing.run { files in
       try? ScheduledBackup.removeDrafts(of: node.id, in: directory, files)
       return try ScheduledBackup.all(in: directory, files).last(where: \.isComplete)?.time
     }
@@ -206,6 +223,15 @@ final class BackupScheduler: Sendable {
     self.state.withLock { $0.newest[next.node] = time }
     server.logger.log(.notice, "backup taken", ["path": path, "content": content])
     await delete(complete.dropLast(self.schedule.keptCount - 1) + incomplete)
+    do {
+      try await self.volume.run { files in
+        guard let oldest = try ScheduledBackup.all(in: directory, files).first else { return }
+        try ArchiveName.removeFiles(
+          before: oldest.number, in: ArchiveName.directory(beside: directory), files)
+      }
+    } catch {
+      server.logger.log(.warning, "old log archive is not deleted", ["reason": error])
+    }
   }
 
   /// The last backup, the seconds between two, and this server's failure unless one has succeeded since.
@@ -227,10 +253,16 @@ final class BackupScheduler: Sendable {
       "The time between scheduled backups.")
     page.counter(
       "raft_backup_failures_total", failures, "Scheduled backups that failed on this server.")
+    page.gauge(
+      "raft_archive_age_seconds", self.archiver?.summary(at: now)?.age,
+      "How long ago the archived log ends, for the replica here whose archive is oldest.")
+    page.gauge(
+      "raft_archive_interval_seconds", self.archiver?.interval.components.seconds,
+      "The time between two files of the archived log.")
     return page.text
   }
 }
 
 extension Timestamp {
-  fileprivate var unixSeconds: Int { Int(self.nanoseconds / 1_000_000_000) }
+  var unixSeconds: Int { Int(self.nanoseconds / 1_000_000_000) }
 }

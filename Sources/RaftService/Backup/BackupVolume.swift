@@ -7,14 +7,14 @@ import RaftFiles
 /// Each operation runs on a thread of its own, which is left behind if it does not end in time. Until it
 /// has ended, further operations for the same directory fail at once, so that threads do not pile up.
 package struct BackupVolume: Sendable {
-  /// How long a cancelled task still waits for an operation, so that it leaves no unfinished files.
-  private static let grace = Duration.seconds(3)
   private static let overdue = Guarded<[(directory: String, hasEnded: @Sendable () -> Bool)]>([])
 
   let directory: String
   var limit = Duration.seconds(60)
   var clock: any NodeClock = SystemClock()
   var files: any FileSystem = SystemFileSystem()
+  /// How long a cancelled task still waits for an operation, so that it leaves no unfinished files.
+  var grace = Duration.seconds(3)
 
   /// The volume with the backup at this path.
   static func of(_ path: String) -> Self { Self(directory: FilePath.parent(of: path)) }
@@ -41,7 +41,7 @@ package struct BackupVolume: Sendable {
     let (done, clock) = (try self.start(body), self.clock)
     if await done.value(within: self.limit, on: clock) == nil, Task.isCancelled {
       _ = await Task(executorPreference: clock.taskExecutor) {
-        await done.value(within: Self.grace, on: clock)
+        await done.value(within: self.grace, on: clock)
       }.value
     }
     guard let result = done.current else {

@@ -61,6 +61,8 @@ struct MemberBackupCall: Hashable, Sendable, Codable {
 protocol BackedUpHost: Sendable {
   var clock: any NodeClock { get }
   var storeIncarnation: Incarnation { get }
+  var machineName: String { get }
+  var archivedReplicas: [ArchivedReplica] { get }
 
   func respond(to call: HostBackupCall) async -> HostBackupCall.Response
   /// Bootstraps the registry with the groups of a backup, all of them still empty.

@@ -21,49 +21,15 @@ struct HostBackupClient: Sendable {
 
   // MARK: Backing up
 
-  /// Writes a directory under a temporary name, and renames it when its groups are verified.
-  ///
-  /// If only some groups fail, the others are kept as an incomplete backup, by default at the same path.
   func backUp(to path: String, ifIncomplete other: String? = nil, on volume: BackupVolume? = nil)
     async throws -> HostBackupInfo
   {
-    guard case .listed(var info, let names) = try await self.call(.list) else {
+    guard case .listed(let info, let names) = try await self.call(.list) else {
       throw Self.unexpected
     }
-    let (parent, volume) = (FilePath.parent(of: path), volume ?? .of(path))
-    let whole = FilePath.joining(parent, FilePath.lastComponent(of: path))
-    guard !path.isEmpty, try await volume.run({ try $0.status(of: whole) }) == nil else {
-      throw StorageError(
-        .io, "cannot write the backup to '\(path)': give a path that is not in use")
-    }
-    let draft = Backup.draft(of: whole)
-    try await Backup.createDirectory(draft, on: volume)
-    do {
-      var failure: HostBackupError?
-      (info.groups, failure) = try await self.copy(names, to: draft, on: volume)
-      if let failure, info.groups.isEmpty { throw failure }
-      info.missing = failure?.names
-      info.machineVersion = info.groups.map(\.backup.machineVersion).reduce(
-        info.machineVersion, max)
-      let (manifest, target) = (info.manifest, failure == nil ? whole : other ?? whole)
-      try await volume.run { files in
-        let file = FilePath.joining(draft, HostBackupInfo.fileName)
-        try files.replaceFile(at: file, with: manifest)
-        _ = try HostBackupInfo(manifest: files.readFile(at: file), at: file)
-        try files.renameDirectory(draft, to: target)
-        try files.syncDirectory(parent)
-      }
-      failure?.incompleteBackup = target
-      if let failure { throw failure }
-      return info
-    } catch {
-      await volume.cleanUp { files in
-        // Only one of two renames succeeds, so nothing is deleted from a backup that has its name.
-        let rest = Backup.draft(of: whole)
-        try files.renameDirectory(draft, to: rest)
-        try files.removeAll(rest)
-      }
-      throw error
+    let volume = volume ?? .of(path)
+    return try await info.write(to: path, ifIncomplete: other, on: volume) {
+      try await self.copy(names, to: $0, on: volume)
     }
   }
 

@@ -107,6 +107,46 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
 }
 
 extension HostBackupInfo {
+  /// Writes a directory under a temporary name, and renames it when `copy` has added the verified groups.
+  ///
+  /// If only some groups fail, the others are kept as an incomplete backup, by default at the same path.
+  func write(
+    to path: String, ifIncomplete other: String? = nil, on volume: BackupVolume,
+    copy: (_ directory: String) async throws -> ([Group], HostBackupError?)
+  ) async throws -> HostBackupInfo {
+    var info = self
+    let (parent, whole) = (FilePath.parent(of: path), try await Backup.unusedPath(path, on: volume))
+    let draft = Backup.draft(of: whole)
+    try await Backup.createDirectory(draft, on: volume)
+    do {
+      var failure: HostBackupError?
+      (info.groups, failure) = try await copy(draft)
+      if let failure, info.groups.isEmpty { throw failure }
+      info.missing = failure?.names
+      info.machineVersion = info.groups.map(\.backup.machineVersion).reduce(
+        info.machineVersion, max)
+      let (manifest, target) = (info.manifest, failure == nil ? whole : other ?? whole)
+      try await volume.run { files in
+        let file = FilePath.joining(draft, HostBackupInfo.fileName)
+        try files.replaceFile(at: file, with: manifest)
+        _ = try HostBackupInfo(manifest: files.readFile(at: file), at: file)
+        try files.renameDirectory(draft, to: target)
+        try files.syncDirectory(parent)
+      }
+      failure?.incompleteBackup = target
+      if let failure { throw failure }
+      return info
+    } catch {
+      await volume.cleanUp { files in
+        // Only one of two renames succeeds, so nothing is deleted from a backup that has its name.
+        let rest = Backup.draft(of: whole)
+        try files.renameDirectory(draft, to: rest)
+        try files.removeAll(rest)
+      }
+      throw error
+    }
+  }
+
   init(manifest bytes: [UInt8], at path: String) throws(StorageError) {
     guard Self.magic.starts(with: bytes.prefix(Self.magic.count)) else {
       throw StorageError(.foreign, "\(path) is not the manifest of a backup")

@@ -30,6 +30,13 @@ extension RaftHost: BackedUpHost {
   }
 
   var storeIncarnation: Incarnation { self.store.incarnation }
+  var machineName: String { BackupHeader.name(of: Machine.self) }
+
+  var archivedReplicas: [ArchivedReplica] {
+    self.replicas.all.compactMap { replica in
+      replica.server.flatMap { ArchivedReplica($0, number: replica.log.group, name: replica.name) }
+    }
+  }
 
   func respond(to call: HostBackupCall) async -> HostBackupCall.Response {
     do {

@@ -95,7 +95,7 @@ extension RaftServer {
       ?? max(Backup.snapshotLimit(byteCount: byteCount), self.node.configuration.snapshotTimeout)
     let header = BackupHeader(
       isLocal: consistency == .local, node: self.node.id, createdAt: self.node.clock.timestamp(),
-      machine: BackupHeader.name(of: Machine.self))
+      machine: self.machineName)
     let built = Promise<Result<any StoredSnapshot, StorageError>>()
     let builder = Task(executorPreference: self.node.clock.taskExecutor) { [node] in
       do throws(StorageError) {

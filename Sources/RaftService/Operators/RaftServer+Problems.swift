@@ -27,6 +27,14 @@ extension RaftServer {
     if let failure = backup?.failure {
       problems.append(.init(.backupFailing, "the last scheduled backup failed: \(failure)"))
     }
+    let archive = self.backups?.archiver?.summary(at: self.node.clock.timestamp())
+    if let (age, failure) = archive, let limit = self.backups?.archiver?.ageMax,
+      failure != nil || .seconds(age) > limit
+    {
+      problems.append(
+        .init(
+          .archiveBehind, "the archived log ends \(age) s ago" + (failure.map { ": \($0)" } ?? "")))
+    }
     if self.options.transport.security?.provider.hasFault == true {
       problems.append(.init(.certificate, "its certificate is unusable, or a new one was rejected"))
     }
@@ -44,7 +52,7 @@ extension RaftServer {
       writeCount: monitor.writeCount,
       failedWriteCount: monitor.failureCounts.values.reduce(0, +),
       lastBackup: backup?.last, backupInterval: backup?.interval, isHost: self.isRegistry,
-      dataBytes: space.dataSize, freeBytes: space.leastFree)
+      dataBytes: space.dataSize, freeBytes: space.leastFree, archiveAge: archive?.age)
   }
 
   private func replicaProblems() -> [ServerHealth.Problem] {
@@ -158,6 +166,7 @@ extension ServerHealth {
     case effectsFailing = "effects_failing"
     case snapshotFailing = "snapshot_failing"
     case backupFailing = "backup_failing"
+    case archiveBehind = "archive_behind"
     case groupsUnavailable = "groups_unavailable"
     case groupsTroubled = "groups_troubled"
   }
@@ -185,6 +194,8 @@ extension ServerHealth.Problem {
       case .effectsFailing: "Run 'raftctl effects' for their errors, and check their receivers."
       case .snapshotFailing: "Remove the cause; the log grows until a later snapshot succeeds."
       case .backupFailing: "Check the volume of the backups."
+      case .archiveBehind:
+        "Check that all servers share the volume of the backups, and that it works."
       case .groupsUnavailable, .groupsTroubled: "Run 'raftctl groups' for the details."
       }
     let affects = affectsWrites || [.slowCommits, .slowMachine, .groupsUnavailable].contains(kind)

@@ -53,4 +53,6 @@ public struct ServerHealth: Hashable, Sendable, Codable {
   public let dataBytes: Int?
   /// The free bytes on its disk, without the reserve; `nil` if they are unknown.
   public let freeBytes: Int?
+  /// How many seconds ago the archived log ends, on a host for the oldest group; `nil` without an archive.
+  public internal(set) var archiveAge: Int?
 }

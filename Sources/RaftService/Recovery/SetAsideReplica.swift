@@ -182,7 +182,7 @@ extension EntrySlice {
 
 /// The network of a node that must reach nobody.
 struct Unconnected: Transport, PeerConnection, ServiceCaller {
-  private static let error = TransportError.unreachable("the replica is set aside")
+  private static let error = TransportError.unreachable("the replica has no network")
 
   func connection(to member: Member) -> any PeerConnection { self }
 

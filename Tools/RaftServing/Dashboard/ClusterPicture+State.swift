@@ -118,6 +118,7 @@ extension ClusterPicture {
     return [
       "time": last, "age": last.map { (Double(time.nanoseconds) / 1e9 - Double($0)).json },
       "interval": reports.compactMap(\.backupInterval).min(),
+      "archive_age": reports.compactMap(\.archiveAge).max(),
     ]
   }
 }

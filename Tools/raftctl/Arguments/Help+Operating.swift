@@ -195,12 +195,37 @@ extension Help {
     text: "For a state in SQLite, OUTPUT is a database that sqlite3 opens.",
     examples: ["raftctl backup extract orders.backup orders.sqlite"])
 
+  static let replayArchive = Help(
+    summary: "Turns an archived log into a backup as of any point in time.",
+    operands: ["DIR", "OUTPUT"],
+    options: [
+      Option(
+        "until", "POINT",
+        "'2027-01-02 09:30:00Z', a time with another zone, '10m ago', 'entry 1234' or 'end'. Default: end."
+      ),
+      Option("group", "NAME", "Only this group of a host. Default: all that existed at the point."),
+      tableFormat,
+    ],
+    text: """
+      DIR is the directory of a BackupSchedule with logEvery, or that of one cluster in there. No server
+      is asked, and no effect is performed. OUTPUT must not exist; it becomes an ordinary backup with
+      exactly the entries up to the point. Progress goes to standard error. The exit status is 1 if the
+      point cannot be restored, and 'backup verify DIR' lists those that can.
+
+      This is for a state in SQLite. For one in memory, the application calls LogArchive.replay.
+      """,
+    examples: ["raftctl backup replay /backups acme.backup --group acme --until '10m ago'"])
+
   static let verifyBackup = Help(
     summary: "Reads a whole backup, checks it, and describes it.",
     operands: ["FILE"], options: [tableFormat],
     text: """
       The exit status is 0 for an intact backup, and 1 for a truncated, corrupt or incomplete one. For
       the directory of a host, the output names the file of each group, which is a backup by itself.
+
+      If FILE is the directory of a BackupSchedule that archives the log, it reads all files in there, and
+      prints the ranges that can be restored. The exit status is 1 if a file is faulty, or if the archive's
+      end cannot be restored.
       """,
-    examples: ["raftctl backup verify orders.backup"])
+    examples: ["raftctl backup verify orders.backup", "raftctl backup verify /backups"])
 }

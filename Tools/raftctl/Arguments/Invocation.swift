@@ -27,6 +27,7 @@ enum Invocation: Command, Equatable {
   case restoreBackup(BackupSubcommand, OperatorOptions)
   case verifyBackup(BackupSubcommand)
   case extractBackup(BackupSubcommand, to: String)
+  case replayArchive(ArchiveSubcommand)
 
   static let program = "raftctl"
   static let help = Help.program
@@ -72,6 +73,7 @@ enum Invocation: Command, Equatable {
     .init("backup extract", .extractBackup) {
       try .extractBackup(BackupSubcommand($0), to: $0.operands[1])
     },
+    .init("backup replay", .replayArchive) { try .replayArchive(ArchiveSubcommand($0)) },
     .init("backup restore", .restoreBackup) {
       try .restoreBackup(BackupSubcommand($0), OperatorOptions($0))
     },
@@ -138,6 +140,7 @@ enum Invocation: Command, Equatable {
     case .verifyBackup(let subcommand): try await subcommand.verify()
     case .extractBackup(let subcommand, let output):
       try await subcommand.verify(extractingTo: output)
+    case .replayArchive(let subcommand): try await subcommand.replay(until: stop)
     }
   }
 }

@@ -47,6 +47,9 @@ struct BackupSubcommand: Equatable, Sendable {
   }
 
   func verify(extractingTo output: String? = nil) async throws(Failure) -> Report {
+    if output == nil, (try? await LogArchive.directories(at: self.path)) != nil {
+      return try await ArchiveSubcommand.verify(self.path, format: self.format)
+    }
     let isHost = await HostBackupInfo.isDirectory(self.path)
     guard !isHost || output == nil else {
       throw Failure(
@@ -86,12 +89,12 @@ struct BackupSubcommand: Equatable, Sendable {
     }
   }
 
-  private static func failure(_ error: StorageError) -> Failure {
+  static func failure(_ error: StorageError) -> Failure {
     Failure([.missing, .foreign].contains(error.kind) ? .unusable : .failed, error.message)
   }
 
   /// Writes the progress once a second, and at the end.
-  private static func show(
+  static func show(
     _ progress: BackupProgress, after shown: Guarded<ContinuousClock.Instant>
   ) {
     let isEnd = progress.byteCount == progress.totalByteCount

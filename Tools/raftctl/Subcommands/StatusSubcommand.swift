@@ -88,6 +88,9 @@ struct StatusSubcommand {
         + (rows.compactMap { $0.status?.failuresTolerated }.min().map {
           ", failures tolerated \($0)"
         } ?? "")
+      if let age = rows.compactMap({ $0.status?.health?.archiveAge }).max() {
+        summary += ", log archived until \(age) s ago"
+      }
       notes += leader.members.compactMap { peer in
         peer.trouble.map { "node \(peer.member.id) is not up to date: \($0)" }
       }
@@ -181,6 +184,7 @@ struct StatusSubcommand {
     }
     writer.member("failed_writes", health.failedWriteCount)
     writer.member("last_backup", health.lastBackup)
+    writer.member("archive_age", health.archiveAge)
     writer.member("data_bytes", health.dataBytes)
     writer.member("free_bytes", health.freeBytes)
   }

@@ -87,6 +87,7 @@ function showSummary({ members, leader, term, host, failures_tolerated: tolerate
   const [writes, failed] = samples.at(-1)?.rate ?? [];
   const commits = members.map((member) => member.percentiles[1]).filter((value) => value != null);
   const schedule = !backup ? "not reported" : backup.interval ? `every ${duration(backup.interval)}` : "none is scheduled";
+  const archive = backup?.archive_age != null ? `; log archived until ${duration(backup.archive_age)} ago` : "";
   const time = backup?.time != null && new Date(backup.time * 1000).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "short" });
   show(
     "summary",
@@ -97,7 +98,7 @@ function showSummary({ members, leader, term, host, failures_tolerated: tolerate
     tile("Failures tolerated", number(tolerated) ?? none, host ? "by the weakest group" : "before writes stop", tolerated === 0 && voters > 1 ? "warning" : ""),
     tile("Writes per second", rate(writes), failed == null ? "" : failed ? `${rate(failed)} fail` : "none fail", failed ? "critical" : ""),
     tile("Commit latency", latency(commits.length ? Math.max(...commits) : null), "p99 of the last half minute"),
-    tile("Last backup", time ? `${duration(backup.age)} ago` : backup ? "None" : none, time ? `${time}, ${schedule}` : schedule,
+    tile("Last backup", time ? `${duration(backup.age)} ago` : backup ? "None" : none, (time ? `${time}, ${schedule}` : schedule) + archive,
       backup?.interval && backup.age > backup.interval * 2 ? "warning" : ""),
   );
 }

@@ -1,0 +1,67 @@
+@testable import Raft
+@testable import RaftCodec
+@testable import RaftService
+
+extension Decoder {
+  /// A file with at most one chunk, which is at its beginning.
+  struct ArchiveFile: Equatable {
+    var table: ArchiveTable
+    var blocks: [EntryBlock]
+  }
+
+  static var archiveFile: ArchiveFile {
+    let (leader, time) = (LeaderID(term: 3, node: 2), Timestamp(nanoseconds: 9))
+    let run = EntryRun(
+      leader: leader, first: 5, count: 2, byteCount: 3, kind: .command, timestamp: time)
+    let marks = [4, 6].map { ArchiveMark(logID: LogID(leader: leader, index: $0), time: time) }
+    let cluster = ClusterID(high: 5, low: 6)
+    let section = ArchiveSection(
+      number: 1, name: "a", cluster: cluster, previous: marks[0], last: marks[1], missingBase: 4,
+      skipped: [5],
+      bytes: 4..<71)
+    return ArchiveFile(
+      table: ArchiveTable(
+        cluster: cluster, isOfHost: true, machine: "Tape",
+        sections: [section, section.withoutEntries]),
+      blocks: [EntryBlock(run: run, bytes: [1, 2, 3], ends: [1, 3])])
+  }
+
+  static func bytes(of file: ArchiveFile) -> [UInt8] {
+    var chunk = ByteWriter()
+    for block in file.blocks { chunk.write(block) }
+    return ArchiveTable.magic + ArchiveTable.seal(of: chunk.bytes) + chunk.bytes
+      + file.table.encoded
+  }
+
+  /// Corrects the checksums of the first chunk and of the table, so that their content is reached.
+  static func archiveFile(_ input: [UInt8]) throws -> ArchiveFile {
+    var bytes = input
+    guard bytes.count >= 20 else { throw Rejected() }
+    var head = ByteReader(bytes, in: 4..<8)
+    let (start, end) = (12 + Int(try head.readUInt32("a length")), bytes.count - 8)
+    if start <= end {
+      bytes.replaceSubrange(4..<12, with: ArchiveTable.seal(of: Array(bytes[12..<start])))
+      bytes.replaceSubrange(end..., with: ArchiveTable.seal(of: Array(bytes[start..<end])))
+    }
+    let read: ArchiveTable.Read = { [bytes] in Array(bytes[$1..<$1 + $0]) }
+    let table = try ArchiveTable(of: "it", size: bytes.count, read: read)
+    var blocks: [EntryBlock] = []
+    for var section in table.sections {
+      while !section.bytes.isEmpty {
+        guard section.bytes.lowerBound == 4, blocks.isEmpty else { throw Rejected() }
+        blocks = try section.takeChunk(of: "it", read: read).map {
+          EntryBlock(run: $0.run, bytes: $0.chunk.bytes, ends: $0.chunk.ends)
+        }
+      }
+    }
+    return ArchiveFile(table: table, blocks: blocks)
+  }
+
+  /// Its text has only milliseconds.
+  static func point(_ bytes: [UInt8]) throws -> RestorePoint {
+    let point = try RestorePoint(
+      String(decoding: bytes, as: UTF8.self), now: Timestamp(nanoseconds: 1 << 60))
+    guard case .time(let time) = point else { return point }
+    return .time(time - .nanoseconds(time.nanoseconds % 1_000_000))
+  }
+}

@@ -1,0 +1,100 @@
+import Raft
+import RaftFiles
+
+/// The name of a file in the directory `log` of a cluster's backups.
+struct ArchiveName: Hashable, Sendable {
+  enum Kind: String {
+    /// Entries; these files are in a directory for each number.
+    case log
+    /// The backup of one log, after a gap.
+    case base
+    /// Where the logs of one server end; the next such file replaces it.
+    case end
+  }
+
+  /// That of the newest scheduled backup when the file's entries had been applied.
+  let number: Int
+  /// In seconds since 1970; it is only for people.
+  let time: Int
+  let node: NodeID
+  var tag = UInt32.random(in: 0 ... .max)
+  var kind: Kind
+
+  private var folder: String { ScheduledBackup.padded(self.number) }
+
+  var text: String {
+    "\(self.folder)-\(self.time)-node\(self.node.rawValue)-\(self.tag).\(self.kind.rawValue)"
+  }
+
+  static func directory(beside backups: String) -> String { FilePath.joining(backups, "log") }
+
+  func path(in directory: String) -> String {
+    FilePath.joining(directory, self.kind == .log ? "\(self.folder)/\(self.text)" : self.text)
+  }
+
+  /// The names of the directory's entries; none if it is missing.
+  static func names(in directory: String, _ files: any FileSystem) throws -> [String] {
+    try files.status(of: directory)?.kind == .directory ? files.names(in: directory).sorted() : []
+  }
+
+  /// Deletes the files that the scheduled backup with this number has made unnecessary.
+  ///
+  /// The backup after a file's number may have begun before that file's entries; the next one has not. So
+  /// no clock decides what is deleted.
+  static func removeFiles(before oldest: Int, in directory: String, _ files: any FileSystem) throws
+  {
+    // A base goes before the entries that follow it.
+    let names = try Self.names(in: directory, files)
+    for name in names where Self(name).map({ $0.number + 2 <= oldest }) == true {
+      try files.remove(FilePath.joining(directory, name))
+    }
+    for name in names {
+      guard let number = Int(name), ScheduledBackup.padded(number) == name, number <= oldest - 2
+      else {
+        continue
+      }
+      let folder = FilePath.joining(directory, name)
+      for file in try Self.names(in: folder, files) where Self(file) != nil {
+        try files.remove(FilePath.joining(folder, file))
+      }
+      try? files.removeDirectory(folder)
+    }
+  }
+}
+
+extension ArchiveName {
+  /// `nil` unless the name is exactly one that an archiver gives.
+  init?(_ name: String) {
+    let parts = name.split { !$0.isNumber }.compactMap { UInt64($0) }
+    guard parts.count == 4, parts[0] < 1 << 60, parts[1] < 1 << 60,
+      let kind = name.split(separator: ".").last.flatMap({ Kind(rawValue: String($0)) })
+    else { return nil }
+    self.init(
+      number: Int(parts[0]), time: Int(parts[1]), node: NodeID(parts[2]),
+      tag: UInt32(truncatingIfNeeded: parts[3]), kind: kind)
+    guard self.text == name else { return nil }
+  }
+
+  /// The name that an unfinished file would have got.
+  init?(draft: String) {
+    let parts = draft.split(separator: ".")
+    guard parts.count == 4, parts[3] == "partial" else { return nil }
+    self.init("\(parts[0]).\(parts[1])")
+  }
+}
+
+extension FileSystem {
+  /// Lets the body read a file of the archive.
+  func reading<Value>(_ path: String, _ body: (_ size: Int, ArchiveTable.Read) throws -> Value)
+    throws
+    -> Value
+  {
+    let file = try self.open(path, .readOnly)
+    defer { file.close() }
+    return try body(file.size()) { try file.read(exactly: $0, at: $1) }
+  }
+
+  func archiveTable(at path: String) throws -> ArchiveTable {
+    try self.reading(path) { try ArchiveTable(of: path, size: $0, read: $1) }
+  }
+}

@@ -1,0 +1,214 @@
+import Raft
+import RaftCodec
+
+/// An entry of a log with its time, which together tell it from that of another history.
+struct ArchiveMark: Hashable, Sendable {
+  let logID: LogID
+  /// The epoch if it is unknown.
+  var time = Timestamp.epoch
+
+  func matches(_ other: ArchiveMark) -> Bool {
+    self.logID == other.logID && (self.time == other.time || min(self.time, other.time) == .epoch)
+  }
+}
+
+extension EntrySlice {
+  func mark(at index: LogIndex) -> ArchiveMark {
+    ArchiveMark(
+      logID: LogID(leader: self.chunk.run.leader, index: index), time: self.chunk.run.timestamp)
+  }
+}
+
+/// Consecutive entries of one log in a file of the archive; without any, it says where that log ends.
+struct ArchiveSection: Hashable, Sendable {
+  /// The number and the name of a host's group; 0 and empty for a server or a registry.
+  let number: UInt64
+  let name: String
+  let cluster: ClusterID
+  /// The entry before the first; `nil` at the beginning of the log.
+  var previous: ArchiveMark?
+  var last: ArchiveMark
+  /// The first time of its entries that is not the epoch.
+  var firstTime = Timestamp.epoch
+  /// No later entry has this time or an earlier one.
+  var completeThrough = Timestamp.epoch
+  /// After a gap: the entry that a full backup must at least have.
+  var missingBase: LogIndex?
+  /// The entries that an operator has skipped.
+  var skipped: [LogIndex] = []
+  /// Where its chunks are in the file.
+  var bytes = 0..<0
+
+  /// The index of its first entry, and the one after its last.
+  var start: LogIndex { self.previous?.logID.index.next ?? 0 }
+  var end: LogIndex { self.last.logID.index.next }
+  /// The time through which its log is archived.
+  var reach: Timestamp { max(self.completeThrough, self.last.time) }
+
+  var withoutEntries: ArchiveSection {
+    var end = self
+    (end.previous, end.firstTime, end.skipped, end.bytes) = (self.last, .epoch, [], 0..<0)
+    return end
+  }
+
+  /// What two servers together know about the end of a log.
+  func merged(with other: ArchiveSection) -> ArchiveSection {
+    var end =
+      other.end > self.end || other.end == self.end && other.missingBase == nil ? other : self
+    end.completeThrough = max(self.completeThrough, other.completeThrough)
+    return end
+  }
+}
+
+/// The end of a file of the archive, which describes the chunks before it; FORMATS.md has the layout.
+struct ArchiveTable: Hashable, Sendable {
+  /// Returns so many bytes of the file from an offset on.
+  typealias Read = (_ count: Int, _ offset: Int) throws -> [UInt8]
+
+  /// The byte 0xF5, then `LOG`.
+  static let magic: [UInt8] = [0xF5, 0x4C, 0x4F, 0x47]
+  static let version: UInt8 = 1
+  /// The length of a chunk or the table, and its checksum.
+  private static let sealSize = 8
+
+  /// The cluster of the servers or hosts.
+  let cluster: ClusterID
+  let isOfHost: Bool
+  /// The name of the type of the application's machine.
+  let machine: String
+  var sections: [ArchiveSection] = []
+
+  static func seal(of bytes: [UInt8]) -> [UInt8] {
+    var writer = ByteWriter()
+    writer.write(UInt32(bytes.count))
+    writer.write(CRC32C.checksum(of: bytes))
+    return writer.takeBytes()
+  }
+
+  var encoded: [UInt8] {
+    var writer = ByteWriter()
+    func write(_ text: String) {
+      writer.write(UInt16(text.utf8.count))
+      writer.write(bytes: Array(text.utf8))
+    }
+    writer.write(bytes: [Self.version, self.isOfHost ? 1 : 0])
+    writer.write(self.cluster)
+    write(self.machine)
+    for section in self.sections {
+      writer.write(section.number)
+      write(section.name)
+      writer.write(section.cluster)
+      writer.write(section.previous?.logID)
+      writer.write(section.last.logID)
+      let times = [
+        section.previous?.time ?? .epoch, section.last.time, section.firstTime,
+        section.completeThrough,
+      ]
+      for time in times { writer.write(time.nanoseconds) }
+      writer.write(UInt64(section.bytes.lowerBound))
+      writer.write(UInt64(section.bytes.upperBound))
+      for indexes in [section.missingBase.map { [$0] } ?? [], section.skipped] {
+        writer.write(UInt16(indexes.count))
+        for index in indexes { writer.write(index) }
+      }
+    }
+    return writer.bytes + Self.seal(of: writer.bytes)
+  }
+}
+
+extension ArchiveTable {
+  /// Reads the table of a file with `size` bytes.
+  init(of path: String, size: Int, read: Read) throws {
+    guard Self.magic.starts(with: try read(min(size, Self.magic.count), 0)) else {
+      throw StorageError(.foreign, "\(path) is not a file of a log archive")
+    }
+    let (corrupt, end) = (Self.corruption(of: path), size - Self.sealSize)
+    guard end > Self.magic.count else { throw corrupt }
+    let seal = try read(Self.sealSize, end)
+    guard case let start = try end - Self.length(in: seal),
+      (Self.magic.count..<end).contains(start),
+      case let bytes = try read(end - start, start), Self.seal(of: bytes) == seal
+    else { throw corrupt }
+    guard bytes[0] == Self.version else {
+      throw StorageError(.foreign, "\(path) has a newer format")
+    }
+    guard let table = try? Self(decoding: bytes, chunksEnd: start) else { throw corrupt }
+    self = table
+  }
+
+  private init?(decoding bytes: [UInt8], chunksEnd: Int) throws(CodecError) {
+    var reader = ByteReader(bytes, in: 1..<bytes.count)
+    let what = "the table"
+    func text() throws(CodecError) -> String {
+      let count = Int(try reader.readUInt16(what))
+      return String(decoding: try reader.readBytes(count, what), as: UTF8.self)
+    }
+    func time() throws(CodecError) -> Timestamp {
+      Timestamp(nanoseconds: try reader.readUInt64(what))
+    }
+    func indexes() throws(CodecError) -> [LogIndex] {
+      var all: [LogIndex] = []
+      for _ in 0..<(try reader.readUInt16(what)) { all.append(try reader.readLogIndex()) }
+      return all
+    }
+    self.isOfHost = try reader.readUInt8(what) != 0
+    (self.cluster, self.machine) = try (reader.readClusterID(), text())
+    while reader.remaining > 0 {
+      let (number, name, cluster) = try (reader.readUInt64(what), text(), reader.readClusterID())
+      let (previous, last) = try (reader.readOptionalLogID(), reader.readLogID())
+      let previousTime = try time()
+      var section = try ArchiveSection(
+        number: number, name: name, cluster: cluster,
+        previous: previous.map { ArchiveMark(logID: $0, time: previousTime) },
+        last: ArchiveMark(logID: last, time: time()), firstTime: time(), completeThrough: time())
+      let (start, end) = try (reader.readUInt64(what), reader.readUInt64(what))
+      guard start <= end, end <= chunksEnd, section.start <= section.end,
+        section.end.rawValue < 1 << 62,
+        (start == end) == (section.start == section.end), name.utf8.count <= 256,
+        self.machine.utf8.count <= 64
+      else { return nil }
+      section.bytes = Int(start)..<Int(end)
+      (section.missingBase, section.skipped) = try (indexes().first, indexes())
+      self.sections.append(section)
+    }
+  }
+
+  fileprivate static func corruption(of path: String) -> StorageError {
+    StorageError(.corrupted, "\(path) is truncated or corrupt")
+  }
+
+  private static func length(in seal: [UInt8]) throws(CodecError) -> Int {
+    var reader = ByteReader(seal)
+    return Int(try reader.readUInt32("a length"))
+  }
+
+  /// The content of the chunk at the beginning of a range, and where it ends.
+  fileprivate static func chunk(in range: Range<Int>, _ read: Read) throws -> ([UInt8], end: Int)? {
+    guard case let start = range.lowerBound + Self.sealSize, start < range.upperBound,
+      case let seal = try read(Self.sealSize, range.lowerBound),
+      case let end = try start + Self.length(in: seal), end <= range.upperBound,
+      case let bytes = try read(end - start, start), Self.seal(of: bytes) == seal
+    else { return nil }
+    return (bytes, end)
+  }
+}
+
+extension ArchiveSection {
+  /// Takes the entries of its first chunk, and checks that they are the ones that it describes.
+  mutating func takeChunk(of path: String, read: ArchiveTable.Read) throws -> [EntrySlice] {
+    let corrupt = ArchiveTable.corruption(of: path)
+    guard let (bytes, end) = try ArchiveTable.chunk(in: self.bytes, read) else { throw corrupt }
+    var (reader, slices) = (ByteReader(bytes), [EntrySlice]())
+    while reader.remaining > 0 {
+      guard let block = try? reader.readEntryBlock(), block.run.first == self.start,
+        block.run.last < self.end, block.run.kind != .withheld
+      else { throw corrupt }
+      let slice = EntrySlice(EntryChunk(run: block.run, bytes: block.bytes, ends: block.ends))
+      self.previous = slice.mark(at: slice.last)
+      slices.append(slice)
+    }
+    self.bytes = end..<self.bytes.upperBound
+    guard self.bytes.isEmpty == (self.previous == self.last) else { throw corrupt }
+    return slices
+  }
+}

@@ -1,0 +1,129 @@
+import Raft
+
+/// What an archive has of one log: its backups, and the runs of entries without a gap.
+struct ArchivedHistory: Sendable {
+  struct Base: Sendable {
+    let path: String
+    let byteCount: Int
+    let mark: ArchiveMark
+    /// When it was taken. A restored log begins with the time of its backup, long before it existed.
+    let time: Timestamp
+  }
+
+  /// The entries from `start` up to `end`; the states before and after each of them follow from each other.
+  struct Run: Sendable {
+    let start: LogIndex
+    var end: LogIndex
+    var firstTime = Timestamp.epoch
+    var lastTime: Timestamp
+    var completeThrough = Timestamp.epoch
+
+    /// Returns `false` if there is a gap before the other.
+    mutating func extend(by other: Run) -> Bool {
+      guard (self.start...self.end).contains(other.start) else { return false }
+      if self.firstTime == .epoch { self.firstTime = other.firstTime }
+      (self.end, self.lastTime) = (max(self.end, other.end), max(self.lastTime, other.lastTime))
+      self.completeThrough = max(self.completeThrough, other.completeThrough)
+      return true
+    }
+  }
+
+  /// How a point is reached.
+  struct Plan: Sendable {
+    let history: ArchivedHistory
+    /// `nil` if the log is applied from its beginning.
+    let base: Base?
+    /// The index and the time beyond which no entry is applied.
+    let (end, time): (LogIndex, Timestamp)
+
+    var start: LogIndex { self.base?.mark.logID.index.next ?? 0 }
+
+    /// Whether the section has an entry to apply, or the first one that is too late.
+    func needs(_ section: ArchiveSection) -> Bool {
+      max(section.start, self.start) < min(section.end, self.end)
+        && section.previous?.time ?? .epoch <= self.time
+    }
+  }
+
+  let number: UInt64
+  let name: String
+  let cluster: ClusterID
+  private(set) var bases: [Base] = []
+  private var runs: [Run] = []
+
+  init(number: UInt64, name: String, cluster: ClusterID) {
+    (self.number, self.name, self.cluster) = (number, name, cluster)
+  }
+
+  mutating func add(_ section: ArchiveSection) {
+    let run = Run(
+      start: section.start, end: section.end, firstTime: section.firstTime,
+      lastTime: section.last.time,
+      completeThrough: section.completeThrough)
+    if self.runs.isEmpty || !self.runs[self.runs.count - 1].extend(by: run) {
+      self.runs.append(run)
+    }
+  }
+
+  mutating func add(_ base: Base) {
+    let end = base.mark.logID.index.next
+    self.bases.append(base)
+    self.runs.append(Run(start: end, end: end, lastTime: base.mark.time))
+  }
+
+  /// Joins the runs, after everything is added.
+  mutating func settle() {
+    self.bases.sort { $0.mark.logID.index < $1.mark.logID.index }
+    for run in exchange(&self.runs, with: []).sorted(by: { $0.start < $1.start })
+    where self.runs.isEmpty || !self.runs[self.runs.count - 1].extend(by: run) {
+      self.runs.append(run)
+    }
+  }
+
+  var ranges: [LogArchive.Range] { self.runs.compactMap(self.range) }
+
+  /// The last entry that is known to have been archived, if no backup leads to it.
+  var unreachableEnd: LogIndex? {
+    self.runs.last.flatMap { self.range(of: $0) == nil ? $0.end.previous : nil }
+  }
+
+  private func bases(in run: Run) -> [Base] {
+    self.bases.filter { (run.start...run.end).contains($0.mark.logID.index.next) }
+  }
+
+  private func range(of run: Run) -> LogArchive.Range? {
+    let bases = self.bases(in: run)
+    guard let first = run.start == 0 ? 0 : bases.first?.mark.logID.index,
+      let last = run.end.previous,
+      let since = run.start == 0 ? run.firstTime : bases.map(\.time).min()
+    else { return nil }
+    // The next entry may have the time of the last one.
+    let until = max(run.completeThrough, run.lastTime - .nanoseconds(1))
+    return LogArchive.Range(
+      group: self.number == 0 ? nil : self.name, entries: first...last,
+      times: since <= until ? since...until : nil)
+  }
+
+  /// `nil` if the point is in none of its ranges.
+  func plan(for point: RestorePoint) -> Plan? {
+    for run in point == .end ? self.runs.suffix(1) : self.runs[...] {
+      guard let range = self.range(of: run) else { continue }
+      var (end, time) = (run.end, Timestamp(nanoseconds: .max))
+      switch point {
+      case .time(let target) where range.times?.contains(target) == true: time = target
+      case .index(let index) where range.entries.contains(index): end = index.next
+      case .end: break
+      case .time, .index: continue
+      }
+      let base = self.bases(in: run).last { $0.mark.logID.index < end && $0.mark.time <= time }
+      return Plan(history: self, base: base, end: end, time: time)
+    }
+    return nil
+  }
+
+  /// The plan for a group that exists at a time before its first entry.
+  func emptyPlan(at time: Timestamp) -> Plan? {
+    guard let run = self.runs.first, run.start == 0, time < run.firstTime else { return nil }
+    return self.plan(for: .index(0))
+  }
+}

@@ -1,0 +1,309 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFiles
+
+/// Writes the applied entries of the logs that its server leads to the archive, one file in each round.
+///
+/// The archive is its only lasting state: each round reads there how far each log is archived. Files of
+/// two servers may overlap, and are equal where they do, so nothing needs a lock.
+final class LogArchiver: Sendable {
+  private typealias Ends = [ClusterID: ArchiveSection]
+
+  /// The last attempt of this server to back up one log.
+  private struct Base {
+    /// The last entry of the newest that has succeeded, and the number in its name.
+    var taken: (index: LogIndex, number: Int)?
+    var notBefore: Instant
+    /// It grows while gaps follow each other, so that a slow archive is not filled with backups.
+    var pause: Duration
+  }
+
+  private struct State {
+    var urge = Promise<Void>()
+    /// The files of ends that are known; they never change.
+    var tables: [ArchiveName: ArchiveTable] = [:]
+    var bases: [ClusterID: Base] = [:]
+    var isTakingBases = false
+    /// Through which time the log of each replica here can be restored, or since when it is known.
+    var restorable: [ClusterID: Timestamp] = [:]
+    /// The earliest of those.
+    var oldest: Timestamp?
+    var failure: String?
+    var baseFailure: String?
+  }
+
+  let interval: Duration
+  private let schedule: BackupSchedule
+  private let clock: any NodeClock
+  private let volume: BackupVolume
+  private let state = Guarded(State())
+
+  init(_ schedule: BackupSchedule, every interval: Duration, on volume: BackupVolume) {
+    (self.schedule, self.interval, self.clock) = (schedule, interval, volume.clock)
+    self.volume = volume
+  }
+
+  /// How far the archive may be behind before that is a problem.
+  var ageMax: Duration { .seconds(60) + self.interval * 3 }
+
+  /// Makes a node keep its entries for the archive; call it before the node runs.
+  func attach(_ node: RaftNode<some StateMachine>) {
+    guard node.configuration.role == .replica else { return }
+    node.keepLogForArchive(until: self.clock.now() + self.ageMax) { [state] in
+      state.withLock { $0.urge }.fulfill(())
+    }
+  }
+
+  /// The seconds for which some replica's log cannot be restored yet, and the last failure.
+  func summary(at now: Timestamp) -> (age: Int, failure: String?)? {
+    self.state.withLock { state in
+      state.oldest.map {
+        (max(0, Int((now - $0).components.seconds)), state.failure ?? state.baseFailure)
+      }
+    }
+  }
+
+  func run(on server: RaftServer<some StateMachine>) async {
+    guard server.node.configuration.role == .replica else { return }
+    await withDiscardingTaskGroup { group in
+      while !Task.isCancelled {
+        let (start, urge) = (self.clock.now(), Promise<Void>())
+        self.state.withLock { $0.urge = urge }
+        var failure: String?
+        do throws(StorageError) { failure = try await self.step(on: server, &group) } catch {
+          failure = error.message
+        }
+        guard !Task.isCancelled else { return }
+        let former = self.state.withLock { exchange(&$0.failure, with: failure) }
+        if let failure, former == nil {
+          server.logger.log(.error, "log is not archived", ["reason": failure])
+        } else if failure == nil, former != nil {
+          server.logger.log(.notice, "log is archived again")
+        }
+        await self.clock.sleep(for: .milliseconds(100))
+        if self.state.withLock({ $0.oldest != nil }) {
+          _ = await urge.race { await self.clock.sleep(until: start + self.interval) }
+        }
+      }
+    }
+  }
+
+  /// Does one round, and returns why a log is not archived.
+  private func step(on server: RaftServer<some StateMachine>, _ tasks: inout DiscardingTaskGroup)
+    async throws(StorageError) -> String?
+  {
+    guard server.node.metrics.cluster != nil, !server.node.metrics.isHeld,
+      server.host != nil || !server.isRegistry
+    else { return nil }
+    let now = self.clock.timestamp()
+    self.state.withLock { $0.oldest = $0.oldest ?? now }
+    let assigned = await server.assignedLogs(within: min(self.interval / 2, .seconds(2)))
+    guard let root = ArchivedReplica(server) else { return nil }
+    let replicas = [root] + (server.host?.archivedReplicas ?? [])
+    let backups = FilePath.joining(self.schedule.directory, "\(root.cluster)")
+    let directory = ArchiveName.directory(beside: backups)
+    let (number, tables) = try await self.survey(backups, as: server.node.id)
+    var (ends, own) = (Ends(), Set<ClusterID>())
+    for (name, table) in tables where table.cluster == root.cluster {
+      for end in table.sections { ends[end.cluster] = ends[end.cluster]?.merged(with: end) ?? end }
+      if name.node == server.node.id { own.formUnion(table.sections.map(\.cluster)) }
+    }
+    self.release(replicas, through: ends)
+    let led = replicas.filter(\.isLeader)
+    guard !led.isEmpty else { return nil }
+
+    let machine = server.host?.machineName ?? server.machineName
+    let table = ArchiveTable(cluster: root.cluster, isOfHost: server.isRegistry, machine: machine)
+    var name = ArchiveName(number: number, time: now.unixSeconds, node: server.node.id, kind: .log)
+    var (writer, obstacle) = (
+      ArchiveWriter(name, in: directory, table, on: self.volume), String?.none
+    )
+    do throws(StorageError) {
+      let present = Dictionary(replicas.map { ($0.number, $0.cluster) }) { $1 }
+      for (cluster, end) in ends
+      where present[end.number].map({ $0 != cluster })
+        ?? !(assigned?.contains(end.number) ?? own.contains(cluster))
+      {
+        // The end of a removed group stays known for as long as its entries.
+        if own.contains(cluster) { writer.table.sections.append(end) }
+        ends[cluster] = nil
+      }
+      for replica in led {
+        let reason = try await replica.archive(
+          after: &ends[replica.cluster], to: &writer, isConnected: assigned != nil)
+        obstacle =
+          obstacle ?? reason.map { (replica.number == 0 ? "" : "group '\(replica.name)': ") + $0 }
+      }
+      if !writer.table.sections.isEmpty { try await writer.finish() }
+      for (cluster, base) in self.state.withLock({ $0.bases }) {
+        guard let index = base.taken?.index, ends[cluster]?.missingBase ?? index.next <= index
+        else { continue }
+        ends[cluster]?.missingBase = nil
+      }
+      name.kind = .end
+      writer = ArchiveWriter(name, in: directory, table, on: self.volume)
+      writer.table.sections = ends.values.sorted { $0.number < $1.number }
+      try await writer.finish()
+    } catch {
+      await writer.abandon()
+      throw error
+    }
+    self.state.withLock { [name, table = writer.table] in $0.tables[name] = table }
+    self.release(replicas, through: ends)
+    name.kind = .base
+    self.takeBases(of: led, ends, as: name, in: directory, server, &tasks)
+    try await self.volume.run { [id = server.node.id] files in
+      for former in tables.keys where former.node == id {
+        try files.remove(former.path(in: directory))
+      }
+    }
+    return obstacle
+  }
+
+  /// The number of the newest scheduled backup, and the files of ends.
+  private func survey(_ backups: String, as node: NodeID) async throws(StorageError)
+    -> (number: Int, tables: [ArchiveName: ArchiveTable])
+  {
+    let (known, isTakingBases) = self.state.withLock { ($0.tables, $0.isTakingBases) }
+    let (directory, parent) = (ArchiveName.directory(beside: backups), self.schedule.directory)
+    let (number, tables) = try await self.volume.run { files in
+      if try files.status(of: directory) == nil {
+        guard try files.status(of: parent)?.kind == .directory else {
+          throw StorageError(.io, "there is no directory \(parent)")
+        }
+        try files.createDirectoryDurably(directory)
+      }
+      var tables: [ArchiveName: ArchiveTable] = [:]
+      let names = try files.listingUntilRead(directory) { text in
+        guard let name = ArchiveName(text), name.kind == .end else { return }
+        do {
+          tables[name] = try known[name] ?? files.archiveTable(at: name.path(in: directory))
+        } catch is StorageError {
+          // Without its ends, entries are archived again or get a new base.
+          if name.node == node { try files.remove(name.path(in: directory)) }
+        }
+      }
+      for text in names {
+        guard let name = ArchiveName(draft: text), name.node == node,
+          name.kind != .base || !isTakingBases
+        else { continue }
+        try? files.remove(FilePath.joining(directory, text))
+      }
+      return (try ScheduledBackup.all(in: backups, files).last?.number ?? 0, tables)
+    }
+    self.state.withLock { state in
+      // The directory was emptied or replaced, and its backups with it.
+      if tables.isEmpty { state.bases = [:] }
+      state.tables = tables
+    }
+    return (number, tables)
+  }
+
+  /// Lets the replicas purge what is archived, and notes how far that can be restored.
+  private func release(_ replicas: [ArchivedReplica], through ends: Ends) {
+    let (now, time) = (self.clock.now(), self.clock.timestamp())
+    let former = self.state.withLock { $0.restorable }
+    var restorable: [ClusterID: Timestamp] = [:]
+    for replica in replicas {
+      let end = ends[replica.cluster]
+      restorable[replica.cluster] =
+        end.flatMap { $0.missingBase == nil ? $0.reach : nil } ?? former[replica.cluster] ?? time
+      guard let end else { continue }
+      replica.log.noteArchived(
+        before: end.end,
+        holdingRestUntil: now + (self.ageMax - min(max(time - end.reach, .zero), self.ageMax)))
+    }
+    self.state.withLock { [restorable] state in
+      (state.restorable, state.oldest) = (restorable, restorable.values.min())
+      state.bases = state.bases.filter { restorable[$0.key] != nil }
+    }
+  }
+
+  /// Begins to back up the logs that have a gap, unless that is under way; the rounds go on meanwhile.
+  ///
+  /// The backup of a host lacks its registry, which therefore gets a base after each of them.
+  private func takeBases(
+    of replicas: [ArchivedReplica], _ ends: Ends, as model: ArchiveName, in directory: String,
+    _ server: RaftServer<some StateMachine>, _ tasks: inout DiscardingTaskGroup
+  ) {
+    let due = self.state.withLock { state -> [ArchivedReplica] in
+      guard !state.isTakingBases else { return [] }
+      let wanted = replicas.filter {
+        ends[$0.cluster]?.missingBase != nil
+          || server.isRegistry && $0.number == 0
+            && state.bases[$0.cluster]?.taken?.number != model.number
+      }
+      if wanted.isEmpty { state.baseFailure = nil }
+      let due = wanted.filter {
+        state.bases[$0.cluster]?.notBefore ?? self.clock.now() <= self.clock.now()
+      }
+      state.isTakingBases = !due.isEmpty
+      return due
+    }
+    guard !due.isEmpty else { return }
+    tasks.addTask {
+      await due.forEach(atOnce: 4) { replica in
+        var name = model
+        name.tag = .random(in: 0 ... .max)
+        if !Task.isCancelled {
+          await self.takeBase(of: replica, as: name, in: directory, server.logger)
+        }
+      }
+      self.state.withLock { $0.isTakingBases = false }
+    }
+  }
+
+  private func takeBase(
+    of replica: ArchivedReplica, as name: ArchiveName, in directory: String, _ logger: NodeLogger
+  ) async {
+    let former = self.state.withLock { $0.bases[replica.cluster] }
+    let pause = former.flatMap {
+      self.clock.now() < $0.notBefore + $0.pause * 2 ? $0.pause * 2 : nil
+    }
+    var base = Base(
+      taken: former?.taken, notBefore: self.clock.now(),
+      pause: min(pause ?? self.interval, self.schedule.interval))
+    do {
+      let info = try await replica.backUp(name.path(in: directory), self.volume)
+      base.taken = (info.lastLogID.index, name.number)
+      logger.log(
+        .info, "base of the log archive taken", ["path": name.path(in: directory), "content": info])
+    } catch {
+      guard !Task.isCancelled else { return }
+      self.state.withLock { $0.baseFailure = "the backup after a gap fails: \(error)" }
+      logger.log(.warning, "base of the log archive failed", ["reason": error])
+    }
+    base.notBefore = self.clock.now() + base.pause
+    self.state.withLock { [base] in $0.bases[replica.cluster] = base }
+  }
+}
+
+extension FileSystem {
+  /// Passes each name in a directory to the body, and all again if a file was replaced meanwhile.
+  func listingUntilRead(_ directory: String, _ body: (String) throws -> Void) throws -> [String] {
+    for _ in 0..<10 {
+      let names = try ArchiveName.names(in: directory, self)
+      do {
+        try names.forEach(body)
+        return names
+      } catch let error as FileError where error.code == .notFound {}
+    }
+    throw StorageError(.io, "the files in \(directory) vanish before they are read")
+  }
+}
+
+extension RaftServer {
+  var machineName: String { BackupHeader.name(of: Machine.self) }
+
+  /// The numbers of the logs that belong on this server; `nil` if it reaches no majority.
+  fileprivate func assignedLogs(within limit: Duration) async -> Set<UInt64>? {
+    guard (try? await self.node.reach(.linearizable, until: self.node.clock.now() + limit)) != nil
+    else {
+      return nil
+    }
+    guard let registry = self as? RaftServer<GroupRegistry> else { return [0] }
+    guard let groups = try? await registry.node.read({ $0.groups }) else { return nil }
+    return Set(groups.compactMap { $1.servers.contains(self.node.id) ? $1.number : nil } + [0])
+  }
+}

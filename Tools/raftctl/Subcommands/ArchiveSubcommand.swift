@@ -1,0 +1,117 @@
+import RaftCommandLine
+import RaftConcurrency
+import RaftHTTPTransport
+import RaftJSON
+import RaftService
+import RaftServing
+
+#if SQLite
+import RaftSQLite
+#endif
+
+/// The subcommands that check an archived log, and turn it into a backup.
+struct ArchiveSubcommand: Equatable, Sendable {
+  private let path: String
+  private let output: String
+  private let point: RestorePoint
+  private let group: String?
+  private let format: DirectoryOptions.Format
+
+  init(_ arguments: Arguments) throws(UsageError) {
+    (self.path, self.output) = (arguments.operands[0], arguments.operands[1])
+    self.group = arguments.value("group")
+    self.format = try arguments.choice("format") ?? .table
+    do { self.point = try RestorePoint(arguments.value("until") ?? "end") } catch {
+      throw arguments.error("--until: \((error as? ClusterError)?.message ?? "\(error)")")
+    }
+  }
+
+  func replay(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+    #if SQLite
+    let shown = Guarded(ContinuousClock.now)
+    let result = await stop.race {
+      await outcome {
+        do {
+          return self.report(
+            try await LogArchive.replayDatabase(
+              self.path, until: self.point, group: self.group, to: self.output
+            ) {
+              BackupSubcommand.show($0, after: shown)
+            })
+        } catch let error as ClusterError {
+          throw Failure(.failed, error.message)
+        } catch let error as StorageError {
+          throw BackupSubcommand.failure(error)
+        }
+      }
+    }
+    guard let result else { throw Failure(stop.current ?? .interrupted, "interrupted") }
+    return try result.get()
+    #else
+    throw Failure(
+      .unusable,
+      "this raftctl lacks SQLite: build it with '--traits SQLite'; for a state in memory, the application "
+        + "calls LogArchive.replay")
+    #endif
+  }
+
+  private func report(_ backup: ReplayedBackup) -> Report {
+    guard self.format == .json else { return Report(output: "\(self.output): \(backup)\n") }
+    let line = JSONWriter.line { writer in
+      writer.member("file", self.output)
+      writer.member("removed_groups", backup.removedGroups)
+      writer.member("states") { writer in
+        writer.array(backup.states) { writer, state in
+          writer.object { writer in
+            writer.member("group", state.group)
+            writer.member("last_log_index", state.index.rawValue)
+            writer.member("time", state.time.millisecondText)
+            writer.member("timers", state.timerCount)
+            writer.member("effects", state.effectCount)
+          }
+        }
+      }
+    }
+    return Report(output: line)
+  }
+
+  static func verify(_ path: String, format: DirectoryOptions.Format) async throws(Failure)
+    -> Report
+  {
+    let archives: [LogArchive]
+    do { archives = try await LogArchive.verify(path) } catch {
+      throw BackupSubcommand.failure(error)
+    }
+    let isIntact = archives.allSatisfy(\.faults.isEmpty) && archives.contains { !$0.ranges.isEmpty }
+    let lines = archives.map(format == .json ? Self.json : Self.text)
+    return Report(output: lines.joined(), code: isIntact ? .done : .failed)
+  }
+
+  private static func text(_ archive: LogArchive) -> String {
+    let ranges = archive.ranges.map { range in
+      (range.group.map { "'\($0)': " } ?? (archive.isOfHost ? "the list of groups: " : ""))
+        + "\(range)"
+    }
+    return
+      "\(archive.directory): \(ranges.isEmpty ? "nothing can be restored" : "what can be restored")\n"
+      + (ranges + archive.faults.map { "fault: \($0)" }).map { "  \($0)\n" }.joined()
+  }
+
+  private static func json(_ archive: LogArchive) -> String {
+    JSONWriter.line { writer in
+      writer.member("directory", archive.directory)
+      writer.member("faults", archive.faults)
+      writer.member("ranges") { writer in
+        writer.array(archive.ranges) { writer, range in
+          writer.object { writer in
+            writer.member("group", range.group)
+            writer.member("first_log_index", range.entries.lowerBound.rawValue)
+            writer.member("last_log_index", range.entries.upperBound.rawValue)
+            writer.member("since", range.wholeMilliseconds?.lowerBound.millisecondText)
+            writer.member("until", range.wholeMilliseconds?.upperBound.millisecondText)
+          }
+        }
+      }
+    }
+  }
+}
