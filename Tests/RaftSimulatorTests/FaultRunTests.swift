@@ -65,6 +65,16 @@ struct FaultRunTests {
     #expect(report.contains("corrects the rows"))
   }
 
+  @Test(
+    "Points of the archived log have the states that the replicas had there",
+    arguments: [(true, true), (false, false), (true, false), (false, true)].sampled(oneIn: 4))
+  func archive(hosts: Bool, sqlite: Bool) async {
+    let report = await Self.run(
+      [.isolation, .backup],
+      with: [.archive, .timers, .effects] + (hosts ? [.hosts] : []) + (sqlite ? [.sqlite] : []))
+    #expect(report.contains("of them compared") && !report.contains("and 0 of them"))
+  }
+
   @Test("Hosts restore a lost block of each shared log, and outlast the loss of any file")
   func diskFaults() async { await Self.run([.badBlocks, .badFile], with: [.hosts, .timers]) }
 

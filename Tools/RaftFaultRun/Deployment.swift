@@ -1,4 +1,5 @@
 import RaftConcurrency
+import RaftFiles
 import RaftService
 import RaftTesting
 
@@ -21,6 +22,7 @@ final class Deployment<Server: DeployedServer> {
   /// The version of the machine in the program that is installed.
   let version: Guarded<Int>
   let backup = Guarded<Backup?>(nil)
+  let audit: ArchiveAudit
   let report: @Sendable (String) -> Void
   var images: [Int: Machines<Server>.Image] = [:]
   /// That of server 1 before the cluster has grown.
@@ -38,10 +40,10 @@ final class Deployment<Server: DeployedServer> {
 
   private init(
     _ plan: FaultRun, _ machines: Machines<Server>, _ loads: [Load], _ version: Guarded<Int>,
-    report: @escaping @Sendable (String) -> Void
+    _ audit: ArchiveAudit, report: @escaping @Sendable (String) -> Void
   ) {
     (self.plan, self.machines, self.loads, self.version) = (plan, machines, loads, version)
-    (self.report, self.lastNumber) = (report, plan.serverCount)
+    (self.audit, self.report, self.lastNumber) = (audit, report, plan.serverCount)
   }
 
   static func run(
@@ -50,7 +52,7 @@ final class Deployment<Server: DeployedServer> {
     async throws
   {
     let loads = zip(Server.groups, 1...).map { Load(plan, group: $0, seed: plan.seed << 8 + $1) }
-    let version = Guarded(1)
+    let (version, audit) = (Guarded(1), ArchiveAudit())
     @Sendable func configure(_ configuration: inout Configuration) {
       configuration.machineVersionMax = version.withLock { $0 }
       (configuration.snapshotAfter, configuration.entriesKept) = (plan.snapshotAfter, 10)
@@ -63,7 +65,10 @@ final class Deployment<Server: DeployedServer> {
         // A drill has no receiver of its effects, and a witness no machine.
         let number = Int(server.member.address.dropLast(2).drop { !$0.isNumber }) ?? 0
         guard number < Machines<Server>.firstCopy, number != plan.witness else { return }
-        await loads.first { $0.group == group }?.work(at: server)
+        await withDiscardingTaskGroup { tasks in
+          if plan.uses(.archive) { tasks.addTask { await audit.observe(server) } }
+          await loads.first { $0.group == group }?.work(at: server)
+        }
       },
       body: { cluster in
         @Sendable func report(_ text: String) {
@@ -76,7 +81,7 @@ final class Deployment<Server: DeployedServer> {
           report("  \(record.message)" + record.fields.map { " \($0)=\($1)" }.sorted().joined())
         }
         let machines = Machines(cluster, plan, logger: logger, configure: configure)
-        try await Deployment(plan, machines, loads, version, report: report).run()
+        try await Deployment(plan, machines, loads, version, audit, report: report).run()
       })
   }
 
@@ -100,6 +105,7 @@ final class Deployment<Server: DeployedServer> {
     if self.plan.uses(.changedBuilds) {
       self.cluster.allowMistakes { $0.contains("than at the leader, whose record is used") }
     }
+    try SystemFileSystem().createDirectory(self.machines.archiveDirectory)
     if self.plan.uses(.growth) { try await self.found() }
     try await self.form()
     for (load, access) in zip(self.loads, self.accesses) {
@@ -115,11 +121,16 @@ final class Deployment<Server: DeployedServer> {
       var random = SeededGenerator(seed: self.plan.seed << 8 &+ number)
       if step.needsHealth { try await self.awaitHealth() }
       await self.beginRequests(for: random.time(upTo: 40))
-      try await self.take(step, &random)
+      if self.plan.uses(.archive), random.happens(oneIn: 4) {
+        try await self.withoutArchive { try await self.take(step, &random) }
+      } else {
+        try await self.take(step, &random)
+      }
       await self.beginRequests(for: random.time(upTo: random.pick([100, 3000, 8000])))
       if random.happens(oneIn: 2) || self.plan.checksEachStep {
         try await self.requireAvailability()
       }
+      if self.plan.uses(.archive) { try await self.restoreRandomPoints(&random) }
       for number in self.machines.running { try self.machines.checkExit(of: number) }
       if let error = self.loads.compactMap({ $0.history.withLock { $0.errors.first } }).first {
         throw Violation(error)
@@ -134,6 +145,7 @@ final class Deployment<Server: DeployedServer> {
     for load in self.loads { load.state.withLock { $0.isWriting = false } }
     for task in self.requests { try await self.cluster.wait(for: task) }
     let journals = try await self.finalJournals()
+    if self.plan.uses(.archive) { try await self.requireArchive() }
     if let backup = self.backup.withLock({ $0 }) { try await self.restore(backup, of: journals) }
   }
 
@@ -329,7 +341,8 @@ final class Deployment<Server: DeployedServer> {
   /// Replaces the cluster by one from the backup, which must continue the journals as they were.
   private func restore(_ backup: Backup, of originals: [[JournalEntry]]) async throws {
     try await self.cluster.check()
-    self.report("restoring \(backup.path)")
+    let path = try await self.replayedCopy(of: backup.path) ?? backup.path
+    self.report("restoring \(path)")
     for task in self.subscribers { task.cancel() }
     for number in self.machines.all {
       try await self.machines.cutPower(of: number)
@@ -340,7 +353,7 @@ final class Deployment<Server: DeployedServer> {
       $0.history.withLock { exchange(&$0, with: FaultRun.emptyHistory) }
     }
     for load in self.loads { load.jobs.withLock { $0 = JobHistory(isPartial: true) } }
-    (self.machines.backupToRestore, self.lostIncarnations) = (backup.path, [:])
+    (self.machines.backupToRestore, self.lostIncarnations) = (path, [:])
     try await self.form()
     var laterEffects: [[Substring]] = []
     for (index, load) in self.loads.enumerated() {

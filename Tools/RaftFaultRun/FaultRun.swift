@@ -19,11 +19,13 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     case growth
     /// Each start lists all present servers as peers, and not the first ones.
     case currentPeers
+    /// The log is archived, and points of it are restored after each step.
+    case archive
 
     /// In how many of six runs it is drawn.
     var sixths: Int {
       switch self {
-      case .witness: 1
+      case .witness, .archive: 1
       case .changedBuilds, .hangingHandlers, .balancer, .largeOperations, .growth: 2
       case .hosts, .sqlite, .rejections, .failingTimers, .currentPeers: 3
       case .keys, .locks, .timers, .effects, .subscribers, .clients, .autopilot, .latency: 4
@@ -56,7 +58,9 @@ package struct FaultRun: Sendable, CustomStringConvertible {
 
   package init(seed: UInt64, stepCount: Int = 10) {
     var random = SeededGenerator(seed: seed)
-    var features = Feature.allCases.filter { random.draw(0...5) < $0.sixths }
+    var features = Feature.allCases.filter {
+      $0 == .archive ? seed % 6 == 0 : random.draw(0...5) < $0.sixths
+    }
     #if !SQLite
     features.removeAll { $0 == .sqlite }
     #endif
@@ -81,6 +85,8 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     if !self.usesSQLite { self.features.append(.sqlite) }
     self.steps = self.steps.dropLast() + [.rollingRestart]
   }
+
+  package mutating func archiveLog() { if !self.uses(.archive) { self.features.append(.archive) } }
 
   package var usesSQLite: Bool { self.uses(.sqlite) }
 

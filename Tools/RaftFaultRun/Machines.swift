@@ -139,6 +139,8 @@ final class Machines<Server: DeployedServer> {
     try SystemFileSystem().createDirectory(FilePath.parent(of: marker))
     Build.install(self.build, in: try self.root(of: number))
     self.builds[number] = self.build.number
+    let schedule = try BackupSchedule(
+      in: self.archiveDirectory, every: .seconds(20), keeping: 3, logEvery: .seconds(1))
     try await self.cluster.start(number, as: NodeID(UInt64(node)), store: self.store) {
       [plan, logger, network, configure, backup = backup ?? self.backupToRestore] options in
       (options.clock, options.logger, options.restore) = (clock, logger, backup)
@@ -151,6 +153,7 @@ final class Machines<Server: DeployedServer> {
         }
       }
       if !plan.uses(.hosts) { configure(&options.configuration) }
+      if plan.uses(.archive) { options.backups = schedule }
       if node == plan.witness { options.configuration.role = .witness }
       guard plan.uses(.autopilot) else { return }
       (options.zone, options.isPreferredLeader) = ("zone\(number)", number == 2)
@@ -263,6 +266,9 @@ final class Machines<Server: DeployedServer> {
 
   /// The real directory of a server, which has its databases.
   func root(of number: Int) throws -> String { "\(try self.cluster.directory)/\(number)" }
+
+  /// The real directory of the scheduled backups, which all servers share.
+  var archiveDirectory: String { get throws { "\(try self.cluster.directory)/archive" } }
 
   /// The directory of a server on its simulated disk; for a host, that of its registry and of its groups.
   func directories(of number: Int) throws -> [String] {

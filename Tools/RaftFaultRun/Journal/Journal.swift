@@ -76,6 +76,9 @@ struct Rejection: Error, Codable {}
 /// A machine that keeps every entry and rejects no other, so that it shows whatever was applied twice.
 package protocol JournalMachine: StateMachine, RaftApplication
 where Event == JournalEntry, Effect == JournalEntry {
+  /// A number that differs between states; only for the thread that has the machine.
+  var fingerprint: Int { get }
+
   static func make(in directory: String) -> Self
   static func command(_ entry: JournalEntry) -> Command
   /// Adds so many bytes beside the journal, or deletes them all; its number is how many there were.
@@ -151,6 +154,10 @@ package struct Journal: ReplicatedState, JournalMachine {
   var ballast: String?
 
   package init() {}
+
+  package var fingerprint: Int {
+    self.entries.hashValue ^ self.records.count << 32 ^ (self.ballast?.utf8.count ?? 0)
+  }
 
   package static func make(in directory: String) -> Self { Self() }
   package static func command(_ entry: JournalEntry) -> AnyOperation<Self> {

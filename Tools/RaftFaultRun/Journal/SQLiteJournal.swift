@@ -110,6 +110,8 @@ package enum SQLiteJournal: SQLiteApplication {
 }
 
 extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
+  package var fingerprint: Int { Int(truncatingIfNeeded: self.digest ?? 0) }
+
   package static func make(in directory: String) -> Self {
     let build = Build.installed(in: directory)
     let check = SQLFunction("checkBuild", argumentCount: 1) { arguments in

@@ -51,6 +51,8 @@ extension Help {
     Option("value-bytes", "N", "The size of a value. Default: 256."),
     Option("keys", "N", "The number of keys in the dictionary. Default: 100k."),
     Option("groups", "N", "The number of groups in the rows that have some. Default: 1000."),
+    Option(
+      "archive", "DIR", "Also measure with the log archived each second; its files stay in DIR."),
   ]
 
   static let embedded = Help(

@@ -27,6 +27,8 @@ struct EmbeddedBench: Sendable {
   private let groupCount: Int
   /// The program that `.ci/programs/libraft.c` was compiled to.
   private let libraft: String?
+  /// The directory to which each call is also measured with an archived log.
+  private let archive: String?
   /// The number of writes whose instructions are counted; `nil` to measure rates.
   private let operations: Int?
 
@@ -34,7 +36,7 @@ struct EmbeddedBench: Sendable {
     self.options = try Self.options(in: arguments)
     self.operations = try arguments.magnitude("operations", in: 1...10_000_000_000)
     self.groupCount = try Self.groupCount(in: arguments)
-    self.libraft = arguments.value("libraft")
+    (self.libraft, self.archive) = (arguments.value("libraft"), arguments.value("archive"))
     let all = Call.allCases.filter { !$0.isOfLibraft || arguments.has("libraft") }
     self.calls =
       try arguments.value("calls")?.split(separator: ",", omittingEmptySubsequences: false)
@@ -71,37 +73,49 @@ struct EmbeddedBench: Sendable {
 
   /// The medians of alternating runs.
   private func rows(_ clients: Int, in directory: String) async throws -> [Row] {
-    var runs = self.calls.map { _ in [Figures]() }
+    let kinds = self.calls.flatMap { call -> [(call: Call, archive: String?)] in
+      [(call, nil)]
+        + (self.archive == nil || call.isOfLibraft || self.operations != nil
+          ? [] : [(call, self.archive)])
+    }
+    var runs = kinds.map { _ in [Figures]() }
     for _ in 0..<(self.operations == nil ? self.options.rounds : 1) {
-      for (index, call) in self.calls.enumerated() {
+      for (index, (call, archive)) in kinds.enumerated() {
         let data = TemporaryDirectory(existing: "\(directory)/run")
         mkdir(data.path, 0o700)
         defer { data.remove() }
         if let operations {
           runs[index].append(try await self.count(operations, of: call, clients, in: data.path))
         } else {
-          runs[index].append(try await self.measure(call, clients, in: data.path))
+          runs[index].append(
+            try await self.measure(call, clients, in: data.path, archivingTo: archive))
         }
       }
     }
-    return zip(self.calls, runs).map { call, runs in
+    return zip(kinds, runs).map { kind, runs in
       let medians: Figures = runs[0].enumerated().map { index, figure in
         (figure.name, [Measured].median(runs.map { $0[index].value }))
       }
-      return (call.rawValue, [("clients", Double(clients))] + medians)
+      return (
+        kind.call.rawValue + (kind.archive == nil ? "" : ", archived"),
+        [("clients", Double(clients))] + medians
+      )
     }
   }
 
-  private func measure(_ call: Call, _ clients: Int, in directory: String) async throws -> Figures {
+  private func measure(
+    _ call: Call, _ clients: Int, in directory: String, archivingTo archive: String?
+  ) async throws -> Figures {
     let servers = ServerList<Int>()
     let locations = try (1...3).map { try ServerLocation(data: "\(directory)/\($0)") }
     let program = try (call.isOfLibraft ? self.libraft : nil) ?? CurrentExecutable.path()
-    let command = [
-      program, "serve-embedded", "--call", call.rawValue, "--parent", "\(getpid())",
-      "--peers", locations.map { "\($0.raft)" }.joined(separator: ","), "--clients", "\(clients)",
-      "--seconds", "\(self.options.seconds)", "--keys", "\(self.options.keys)",
-      "--value-bytes", "\(self.options.valueBytes)", "--groups", "\(self.groupCount)",
-    ]
+    let command =
+      [
+        program, "serve-embedded", "--call", call.rawValue, "--parent", "\(getpid())",
+        "--peers", locations.map { "\($0.raft)" }.joined(separator: ","), "--clients", "\(clients)",
+        "--seconds", "\(self.options.seconds)", "--keys", "\(self.options.keys)",
+        "--value-bytes", "\(self.options.valueBytes)", "--groups", "\(self.groupCount)",
+      ] + (archive.map { ["--archive", $0] } ?? [])
     for (id, location) in zip(1..., locations) {
       servers.add(
         ServerProcess(id, at: location) { command + ["--id", "\(id)", "--data", $0.data] })

@@ -27,6 +27,7 @@ struct EmbeddedServer: Sendable {
   private let call: EmbeddedBench.Call
   private let options: ClusterOptions
   private let groupCount: Int
+  private let backups: BackupSchedule?
   private let parent: Int32?
 
   init(_ arguments: Arguments) throws {
@@ -38,6 +39,7 @@ struct EmbeddedServer: Sendable {
     self.call = try arguments.choice("call") ?? .write
     self.options = try EmbeddedBench.options(in: arguments)
     self.groupCount = try EmbeddedBench.groupCount(in: arguments)
+    self.backups = arguments.value("archive").map { BackupSchedule(in: $0, logEvery: .seconds(1)) }
     self.parent = try arguments.number("parent", in: 1...Int32.max)
   }
 
@@ -57,7 +59,8 @@ struct EmbeddedServer: Sendable {
     switch self.call {
     case .operation, .key, .follower, .event, .subscriber:
       let server = try await RaftServer(
-        OperatedMap(), at: self.address, in: self.data, peers: self.peers)
+        OperatedMap(), at: self.address, in: self.data, peers: self.peers
+      ) { $0.backups = self.backups }
       if self.call == .subscriber, self.id == 1 { Self.subscribe(at: server) }
       let publishes = self.call == .event || self.call == .subscriber ? true : nil
       try await self.run(server) { number in
@@ -69,6 +72,8 @@ struct EmbeddedServer: Sendable {
     case .groups:
       let host = try await RaftHost(at: self.address, in: self.data, peers: self.peers) { _ in
         OperatedMap()
+      } configure: {
+        $0.server.backups = self.backups
       }
       try await self.run(host) {
         try await $0.write(load.put(0), within: .seconds(60))
@@ -78,7 +83,8 @@ struct EmbeddedServer: Sendable {
     #if SQLite
     case .sql:
       let server = try await RaftServer(
-        Table.Machine(in: self.data), at: self.address, in: self.data, peers: self.peers)
+        Table.Machine(in: self.data), at: self.address, in: self.data, peers: self.peers
+      ) { $0.backups = self.backups }
       try await self.run(server) {
         try await server.write(load.insert($0))
       } after: {
@@ -87,6 +93,8 @@ struct EmbeddedServer: Sendable {
     case .sqlGroups:
       let host = try await RaftHost(at: self.address, in: self.data, peers: self.peers) {
         Table.Machine(in: $0.directory)
+      } configure: {
+        $0.server.backups = self.backups
       }
       try await self.run(host) {
         try await $0.write(Table.Migrate(), within: .seconds(60))
@@ -96,14 +104,16 @@ struct EmbeddedServer: Sendable {
     #endif
     case .write, .node:
       let server = try await RaftServer(
-        CodableMap(), at: self.address, in: self.data, peers: self.peers)
+        CodableMap(), at: self.address, in: self.data, peers: self.peers
+      ) { $0.backups = self.backups }
       try await self.run(server) { number in
         let put = CodableMap.Put(key: load.key(number), value: load.value)
         _ = try await self.call == .node ? server.node.write(put) : server.write(put)
       }
     case .batch:
       let server = try await RaftServer(
-        ByteMap(), at: self.address, in: self.data, peers: self.peers)
+        ByteMap(), at: self.address, in: self.data, peers: self.peers
+      ) { $0.backups = self.backups }
       let (size, keys, valueBytes) = (
         self.options.clients[0], self.options.keys, self.options.valueBytes
       )
@@ -120,7 +130,7 @@ struct EmbeddedServer: Sendable {
   private func serveClient(_ load: Workload) async throws {
     let server = try await RaftServer(
       OperatedMap(), at: self.address, in: self.data, peers: self.peers
-    ) { $0.allowsClients = true }
+    ) { ($0.allowsClients, $0.backups) = (true, self.backups) }
     guard self.id == 1 else { return try await server.run() }
     let client = try RaftClient<OperatedMap>(self.peers)
     guard self.call == .query else {

@@ -15,6 +15,7 @@ struct ServersSubcommand: Equatable {
       Help.Option("sqlite", nil, "Of several seeds, run only those that use SQLite."),
       Help.Option("full-disks", nil, "Let the last step fill the disks of a majority."),
       Help.Option("migrations", nil, "Use SQLite, and let the last step deploy a migration."),
+      Help.Option("archive", nil, "Archive the log in each run, and restore points of it."),
       Help.Option("logs", nil, "Print the servers' logs between the steps."),
     ],
     text: """
@@ -31,11 +32,12 @@ struct ServersSubcommand: Equatable {
   private let needsSQLite: Bool
   private let fillsDisks: Bool
   private let migrates: Bool
+  private let archives: Bool
 
   init(_ words: Arguments) throws(UsageError) {
     self.seeds = try RunOptions.seeds(words.value("seeds") ?? "1..100")
     (self.needsSQLite, self.fillsDisks) = (words.has("sqlite"), words.has("full-disks"))
-    self.migrates = words.has("migrations")
+    (self.migrates, self.archives) = (words.has("migrations"), words.has("archive"))
     self.steps = try words.number("steps", in: 0...40) ?? 10
     (self.jobs, self.showsLogs) = (try words.number("jobs", in: 1...256) ?? 1, words.has("logs"))
   }
@@ -58,6 +60,7 @@ struct ServersSubcommand: Equatable {
     var run = FaultRun(seed: self.seeds.lowerBound, stepCount: self.steps)
     if self.fillsDisks { run.endWithFullDisks() }
     if self.migrates { run.endWithMigration() }
+    if self.archives { run.archiveLog() }
     Output.write("\(run)\n")
     // This ends a run whose virtual time stands still.
     alarm(UInt32(300 + 30 * self.steps))
@@ -100,6 +103,7 @@ struct ServersSubcommand: Equatable {
     var words = ["servers", "--seeds", "\(seed)", "--steps", "\(self.steps)"]
     if self.fillsDisks { words.append("--full-disks") }
     if self.migrates { words.append("--migrations") }
+    if self.archives { words.append("--archive") }
     let child = try await ChildProcess.start(
       CurrentExecutable.path(), words + (self.showsLogs ? ["--logs"] : []), standardError: errors)
     defer { unlink(errors) }
