@@ -79,7 +79,7 @@ struct ArchiveTests {
       try await Self.write(1...2, to: cluster)
       let logs = try self.site.paths(of: .log)
       try await cluster.advance(by: .seconds(100))
-      #expect(try self.site.paths(of: .log) == logs && self.site.paths(of: .end).count <= 3)
+      #expect(try self.site.paths(of: .log) == logs && self.site.paths(of: .end).count <= 2)
       #expect(try await self.site.numbers(until: .time(cluster.now - .seconds(5))) == [1, 2])
       let health = try await cluster.follower.status.health
       #expect(health?.archiveAge ?? .max <= 5 && health?.problems == [])
@@ -99,6 +99,21 @@ struct ArchiveTests {
       try await cluster.advance(by: .seconds(10))
       #expect(await self.site.error(until: .time(time)).contains("is not in the archive"))
       cluster.isCheckedAtEnd = false
+    }
+  }
+
+  @Test("A clock that was a day ahead does not make that day seem archived")
+  func clockSetBack() async throws {
+    try await self.run(servers: 1) { cluster in
+      try await Self.write(1...1, to: cluster)
+      cluster.setClocks(offBy: .seconds(86_400))
+      await cluster.clock.sleep(for: .seconds(3))
+      cluster.setClocks(offBy: .zero)
+      let time = try await Self.write(2...2, to: cluster)[0]
+      #expect(try await self.site.numbers(until: .time(time)) == [1, 2])
+      #expect(
+        await self.site.error(until: .time(cluster.now + .seconds(60))).contains(
+          "not in the archive"))
     }
   }
 
@@ -221,7 +236,9 @@ struct ArchiveTests {
       try await cluster.restart(1)
       try await Self.write(13...15, to: cluster)
       #expect(
-        try await cluster[1].status.health?.problems.contains { $0.description.contains("old copy") }
+        try await cluster[1].status.health?.problems.contains {
+          $0.description.contains("old copy")
+        }
           == true)
       #expect(try await self.site.numbers(until: .end) == [1, 2, 3, 4])
     }

@@ -69,6 +69,25 @@ struct BackupFaultTests {
     }
   }
 
+  @Test("An archive whose volume hangs holds up neither writes nor its end, and keeps one thread")
+  func hangingArchive() async throws {
+    try await LoopbackSite.with { site in
+      let (server, files) = (
+        try await site.cluster(Entries(), in: "data", of: 1)[0], UnreliableFiles()
+      )
+      let schedule = BackupSchedule(in: site.directory, logEvery: .milliseconds(100))
+      let archiver = try #require(try BackupScheduler(schedule, files: files).archiver)
+      files.setHanging(true)
+      defer { files.setHanging(false) }
+      let task = Task { await archiver.run(on: server) }
+      try await LoopbackSite.until { files.waitingCount.withLock { $0 } == 1 }
+      for number in 1...20 { try await server.write(number, within: Self.limit) }
+      task.cancel()
+      await task.value
+      #expect(files.waitingCount.withLock { $0 } == 1)
+    }
+  }
+
   @Test("While the volumes of the leader and of another server hang, the third takes the backups")
   func standIn() async throws {
     try await TestCluster.stage(Entries()) { cluster in

@@ -68,6 +68,49 @@ struct HostArchiveTests {
     }
   }
 
+  @Test("A removed group is restorable until its removal, although an empty one has its name now")
+  func removal() async throws {
+    try await self.run(BackupSchedule(in: self.site.root, logEvery: .seconds(60))) { cluster in
+      try await Self.write(1, to: "a", in: cluster)
+      let time = cluster.now
+      await cluster.clock.sleep(for: .milliseconds(10))
+      try await cluster[1].removeGroup("a")
+      await cluster.clock.sleep(for: .seconds(3))
+      try await cluster[1].createGroup("a")
+      let later = cluster.now + .seconds(1)
+      await cluster.clock.sleep(for: .seconds(61))
+      #expect(try await self.site.numbers(until: .time(time), group: "a") == [1])
+      #expect(
+        await self.site.error(until: .time(time + .seconds(2)), group: "a").contains(
+          "not in the archive"))
+      #expect(try await self.groups(until: .time(time)).numbers == ["a": [1]])
+      #expect(try await self.groups(until: .time(later)).numbers == ["a": []])
+    }
+  }
+
+  @Test(
+    "The end has the groups that the archived registry lacks, and says how far all are complete")
+  func staleRegistry() async throws {
+    try await self.run(BackupSchedule(in: self.site.root, logEvery: .seconds(1))) { cluster in
+      try await Self.write(1, to: "a", in: cluster)
+      let (before, time) = (try self.site.paths(of: .log), cluster.now)
+      try await Self.write(2, to: "b", in: cluster)
+      for id in cluster.ids { try await cluster.stop(id) }
+      for path in try self.site.paths(of: .log) + self.site.paths(of: .end)
+      where !before.contains(path) {
+        var table = try self.site.files.archiveTable(at: path)
+        let chunks = try self.site.files.readFile(at: path).dropLast(table.encoded.count)
+        table.sections.removeAll { $0.number == 0 }
+        try self.site.files.replaceFile(at: path, with: chunks + table.encoded)
+      }
+      let backup = try await LogArchive.replay(self.site.root, until: .end, to: self.site.newPath())
+      { _ in Entries() }
+      #expect(
+        backup.states.map(\.group) == ["a", "b"] && backup.completeThrough ?? cluster.now < time)
+      cluster.isCheckedAtEnd = false
+    }
+  }
+
   @Test("One tenant goes back in time, and both of its histories stay restorable")
   func oneTenant() async throws {
     try await self.run { cluster in

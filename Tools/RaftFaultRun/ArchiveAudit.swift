@@ -67,7 +67,11 @@ final class ArchiveAudit: Sendable {
       case .index(let index) where index != state.index:
         return "wrong restore: \(point) gives \(state)"
       case .time(let time):
-        let later = seen[cluster]?.values.first { $0.time <= time && $0.index > state.index }
+        // The entry with which a leader begins repeats the last time, and changes nothing.
+        let later = seen[cluster]?.values.first {
+          $0.time <= time && $0.index > state.index
+            && ($0.time, $0.content) != (state.time, state.content)
+        }
         guard later != nil || state.time > time else { continue }
         return "wrong restore: \(point) gives \(state), beside \(later as Any)"
       case .index, .end: continue

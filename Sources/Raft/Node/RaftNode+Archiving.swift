@@ -26,20 +26,22 @@ package struct ArchivedLog: Sendable {
   /// The last applied entry, and on a leader a time through which the cluster has stamped no later one.
   ///
   /// It asks nobody, so that idle groups stay quiescent. A successor may have been elected since the last
-  /// contact with a quorum, so the time is a little in the past.
-  package func progress() -> (metrics: Metrics, completeThrough: Timestamp?) {
+  /// contact with a quorum, so the time is a little in the past, unless the group is being removed.
+  package func progress(isEnding: Bool = false) -> (metrics: Metrics, completeThrough: Timestamp?) {
     let (core, own) = (self.core, self.core.clock.timestamp())
     var time = core.logClock.withLock { $0 }?.time(own: own, at: core.clock.now())
     let metrics = core.board.latest
-    // A quiescent leader does not notice that the clocks were set.
-    if let known = time, core.hosting?.isQuiescent == true {
+    // A quiescent leader does not notice that the clocks were set; only its own clock can show that.
+    if let known = time, core.hosting?.isQuiescent == true,
+      !metrics.clockSkews.contains(where: { $0.node == core.id })
+    {
       if own - known > .seconds(1) { core.hosting?.wake() }
       time = min(known, own)
     }
     guard metrics.hasQuorumContact, metrics.applied == metrics.lastLogID else {
       return (metrics, nil)
     }
-    return (metrics, time.map { $0 - core.configuration.electionTimeoutMax * 2 })
+    return (metrics, time.map { isEnding ? $0 : $0 - core.configuration.electionTimeoutMax * 2 })
   }
 
   /// Lets the node purge the entries before an index.

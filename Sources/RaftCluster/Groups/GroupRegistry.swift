@@ -124,7 +124,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
   package private(set) var machineVersion: Int?
   private(set) var servers = SortedMap<UInt64, Server>()
   private var profiles: SortedMap<UInt64, Profile>?
-  private(set) var lastNumber: UInt64 = 0
+  package private(set) var lastNumber: UInt64 = 0
   /// The last changes, so that hosts need not compare all groups.
   private(set) var changes: [Change] = []
 

@@ -8,13 +8,13 @@ struct ArchiveName: Hashable, Sendable {
     case log
     /// The backup of one log, after a gap.
     case base
-    /// Where the logs of one server end; the next such file replaces it.
+    /// Where the logs of one server end; later ones replace it.
     case end
   }
 
   /// That of the newest scheduled backup when the file's entries had been applied.
   let number: Int
-  /// In seconds since 1970; it is only for people.
+  /// In seconds since 1970.
   let time: Int
   let node: NodeID
   var tag = UInt32.random(in: 0 ... .max)
@@ -32,6 +32,23 @@ struct ArchiveName: Hashable, Sendable {
     FilePath.joining(directory, self.kind == .log ? "\(self.folder)/\(self.text)" : self.text)
   }
 
+  /// The earlier files of ends that this server no longer needs.
+  ///
+  /// The first of each ten minutes stays through the next ten, so that a slow mirror gets one.
+  func supersededEnds(among names: some Sequence<ArchiveName>) -> [ArchiveName] {
+    let own = names.filter { $0.node == self.node }.sorted { ($0.time, $0.tag) < ($1.time, $1.tag) }
+    let kept = [0, 1].map { age in own.first { $0.time / 600 == self.time / 600 - age } }
+    return own.filter { !kept.contains($0) }
+  }
+
+  /// The last few files of ends of each server.
+  static func newestEnds(among names: [String]) -> [String] {
+    Dictionary(grouping: names.compactMap { Self($0) }.filter { $0.kind == .end }, by: \.node)
+      .values.flatMap {
+        $0.sorted { ($0.number, $0.time) < ($1.number, $1.time) }.suffix(4).map(\.text)
+      }
+  }
+
   /// The names of the directory's entries; none if it is missing.
   static func names(in directory: String, _ files: any FileSystem) throws -> [String] {
     try files.status(of: directory)?.kind == .directory ? files.names(in: directory).sorted() : []
@@ -45,7 +62,8 @@ struct ArchiveName: Hashable, Sendable {
   {
     // A base goes before the entries that follow it.
     let names = try Self.names(in: directory, files)
-    for name in names where Self(name).map({ $0.number + 2 <= oldest }) == true {
+    for name in names
+    where (Self(name) ?? Self(draft: name)).map({ $0.number + 2 <= oldest }) == true {
       try files.remove(FilePath.joining(directory, name))
     }
     for name in names {
@@ -84,6 +102,21 @@ extension ArchiveName {
 }
 
 extension FileSystem {
+  /// Passes each name in a directory to the body, and all again if a file was replaced meanwhile.
+  func listingUntilRead(
+    _ directory: String, choosing choose: ([String]) -> [String] = { $0 },
+    _ body: (String) throws -> Void
+  ) throws -> [String] {
+    for _ in 0..<10 {
+      let names = try ArchiveName.names(in: directory, self)
+      do {
+        try choose(names).forEach(body)
+        return names
+      } catch let error as FileError where error.code == .notFound {}
+    }
+    throw StorageError(.io, "the files in \(directory) vanish before they are read")
+  }
+
   /// Lets the body read a file of the archive.
   func reading<Value>(_ path: String, _ body: (_ size: Int, ArchiveTable.Read) throws -> Value)
     throws

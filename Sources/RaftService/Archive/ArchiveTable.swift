@@ -19,6 +19,17 @@ extension EntrySlice {
   }
 }
 
+extension Timestamp {
+  /// Through which time a log is complete, given two statements and the times of their last entries.
+  ///
+  /// A newer entry ends what was stated before it, since the clocks may have been set back meanwhile.
+  static func completeThrough(
+    _ first: (through: Timestamp, last: Timestamp), _ second: (through: Timestamp, last: Timestamp)
+  ) -> Timestamp {
+    (first.last, first.through) < (second.last, second.through) ? second.through : first.through
+  }
+}
+
 /// Consecutive entries of one log in a file of the archive; without any, it says where that log ends.
 struct ArchiveSection: Hashable, Sendable {
   /// The number and the name of a host's group; 0 and empty for a server or a registry.
@@ -30,7 +41,7 @@ struct ArchiveSection: Hashable, Sendable {
   var last: ArchiveMark
   /// The first time of its entries that is not the epoch.
   var firstTime = Timestamp.epoch
-  /// No later entry has this time or an earlier one.
+  /// No later command has this time or an earlier one.
   var completeThrough = Timestamp.epoch
   /// After a gap: the entry that a full backup must at least have.
   var missingBase: LogIndex?
@@ -55,7 +66,8 @@ struct ArchiveSection: Hashable, Sendable {
   func merged(with other: ArchiveSection) -> ArchiveSection {
     var end =
       other.end > self.end || other.end == self.end && other.missingBase == nil ? other : self
-    end.completeThrough = max(self.completeThrough, other.completeThrough)
+    end.completeThrough = Timestamp.completeThrough(
+      (self.completeThrough, self.last.time), (other.completeThrough, other.last.time))
     return end
   }
 }

@@ -18,12 +18,16 @@ struct ArchivedHistory: Sendable {
     var lastTime: Timestamp
     var completeThrough = Timestamp.epoch
 
+    /// The next entry may have the time of the last one.
+    var until: Timestamp { max(self.completeThrough, self.lastTime - .nanoseconds(1)) }
+
     /// Returns `false` if there is a gap before the other.
     mutating func extend(by other: Run) -> Bool {
       guard (self.start...self.end).contains(other.start) else { return false }
       if self.firstTime == .epoch { self.firstTime = other.firstTime }
+      self.completeThrough = Timestamp.completeThrough(
+        (self.completeThrough, self.lastTime), (other.completeThrough, other.lastTime))
       (self.end, self.lastTime) = (max(self.end, other.end), max(self.lastTime, other.lastTime))
-      self.completeThrough = max(self.completeThrough, other.completeThrough)
       return true
     }
   }
@@ -35,6 +39,8 @@ struct ArchivedHistory: Sendable {
     let base: Base?
     /// The index and the time beyond which no entry is applied.
     let (end, time): (LogIndex, Timestamp)
+    /// The time through which the run is complete.
+    let reach: Timestamp
 
     var start: LogIndex { self.base?.mark.logID.index.next ?? 0 }
 
@@ -78,6 +84,15 @@ struct ArchivedHistory: Sendable {
     where self.runs.isEmpty || !self.runs[self.runs.count - 1].extend(by: run) {
       self.runs.append(run)
     }
+    // Clocks that were set back can stamp entries after a gap with times that had seemed complete.
+    for (index, next) in zip(self.runs.indices, self.runs.dropFirst()) {
+      let (run, time) = (
+        self.runs[index], next.firstTime == .epoch ? next.lastTime : next.firstTime
+      )
+      if run.lastTime < time, time <= run.completeThrough {
+        self.runs[index].completeThrough = .epoch
+      }
+    }
   }
 
   var ranges: [LogArchive.Range] { self.runs.compactMap(self.range) }
@@ -97,11 +112,9 @@ struct ArchivedHistory: Sendable {
       let last = run.end.previous,
       let since = run.start == 0 ? run.firstTime : bases.map(\.time).min()
     else { return nil }
-    // The next entry may have the time of the last one.
-    let until = max(run.completeThrough, run.lastTime - .nanoseconds(1))
     return LogArchive.Range(
       group: self.number == 0 ? nil : self.name, entries: first...last,
-      times: since <= until ? since...until : nil)
+      times: since != .epoch && since <= run.until ? since...run.until : nil)
   }
 
   /// `nil` if the point is in none of its ranges.
@@ -116,14 +129,17 @@ struct ArchivedHistory: Sendable {
       case .time, .index: continue
       }
       let base = self.bases(in: run).last { $0.mark.logID.index < end && $0.mark.time <= time }
-      return Plan(history: self, base: base, end: end, time: time)
+      return Plan(
+        history: self, base: base, end: end, time: time, reach: max(run.until, run.lastTime))
     }
     return nil
   }
 
-  /// The plan for a group that exists at a time before its first entry.
+  /// The plan for a group that exists at a time before its first entry with a time.
   func emptyPlan(at time: Timestamp) -> Plan? {
-    guard let run = self.runs.first, run.start == 0, time < run.firstTime else { return nil }
+    guard let run = self.runs.first, run.start == 0,
+      time < run.firstTime || run.firstTime == .epoch && time <= run.completeThrough
+    else { return nil }
     return self.plan(for: .index(0))
   }
 }

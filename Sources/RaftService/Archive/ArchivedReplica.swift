@@ -15,9 +15,12 @@ struct ArchivedReplica: Sendable {
   private let completeThrough: Timestamp?
 
   /// `nil` for a witness, and for a replica that has no cluster yet or has stopped.
-  init?(_ server: RaftServer<some StateMachine>, number: UInt64 = 0, name: String = "") {
+  init?(
+    _ server: RaftServer<some StateMachine>, number: UInt64 = 0, name: String = "",
+    isEnding: Bool = false
+  ) {
     (self.number, self.name, self.log) = (number, name, server.node.archivedLog)
-    let (metrics, time) = self.log.progress()
+    let (metrics, time) = self.log.progress(isEnding: isEnding)
     guard let cluster = metrics.cluster, metrics.role == .replica, metrics.failure == nil else {
       return nil
     }
@@ -42,7 +45,8 @@ struct ArchivedReplica: Sendable {
     guard let applied, applied.index.next >= self.purged.nextIndex else { return nil }
     // A new leader has not applied the whole log yet.
     guard end?.end ?? 0 <= applied.index.next else {
-      return self.completeThrough != nil && isConnected ? Self.otherHistory : nil
+      let (metrics, time) = self.log.progress()
+      return isConnected && time != nil && metrics.applied == applied ? Self.otherHistory : nil
     }
     var section =
       end
@@ -63,7 +67,9 @@ struct ArchivedReplica: Sendable {
     }
     guard section.previous != nil || !section.bytes.isEmpty else { return obstacle }
     if let completeThrough, isConnected, section.last.logID == applied {
-      section.completeThrough = max(section.completeThrough, completeThrough)
+      section.completeThrough = completeThrough
+    } else if section.last.time != end?.last.time {
+      section.completeThrough = .epoch
     }
     if !section.bytes.isEmpty { writer.table.sections.append(section) }
     end = section.withoutEntries

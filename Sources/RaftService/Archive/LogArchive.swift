@@ -100,10 +100,9 @@ public struct LogArchive: Sendable {
     // The ends come first, so that they name no entry in a file that is not listed.
     let (ends, paths, bases, backups) = try await volume.run { files in
       var ends: [String: Result<ArchiveTable, StorageError>] = [:]
-      _ = try files.listingUntilRead(logs) { name in
-        guard ArchiveName(name)?.kind == .end, case let path = FilePath.joining(logs, name) else {
-          return
-        }
+      // A mirror that deletes nothing has thousands.
+      _ = try files.listingUntilRead(logs, choosing: ArchiveName.newestEnds) { name in
+        let path = FilePath.joining(logs, name)
         do { ends[path] = .success(try files.archiveTable(at: path)) } catch let error
           as StorageError
         {

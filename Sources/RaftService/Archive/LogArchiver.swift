@@ -19,8 +19,18 @@ final class LogArchiver: Sendable {
     var pause: Duration
   }
 
+  private struct Round {
+    /// The groups that are being removed, and wait for it.
+    var ending: Set<UInt64> = []
+    /// Kept to begin it early.
+    let urge = Promise<Void>()
+    let end = Promise<Void>()
+  }
+
   private struct State {
-    var urge = Promise<Void>()
+    var next = Round()
+    /// The file of ends that this process has written last.
+    var written: ArchiveName?
     /// The files of ends that are known; they never change.
     var tables: [ArchiveName: ArchiveTable] = [:]
     var bases: [ClusterID: Base] = [:]
@@ -51,8 +61,18 @@ final class LogArchiver: Sendable {
   func attach(_ node: RaftNode<some StateMachine>) {
     guard node.configuration.role == .replica else { return }
     node.keepLogForArchive(until: self.clock.now() + self.ageMax) { [state] in
-      state.withLock { $0.urge }.fulfill(())
+      state.withLock { $0.next.urge }.fulfill(())
     }
+  }
+
+  /// Archives the last entries of a group that is being removed, unless that takes long.
+  func finishLog(of group: UInt64) async {
+    let round = self.state.withLock { state in
+      state.next.ending.insert(group)
+      return state.next
+    }
+    round.urge.fulfill(())
+    _ = await round.end.value(within: .seconds(2), on: self.clock)
   }
 
   /// The seconds for which some replica's log cannot be restored yet, and the last failure.
@@ -68,12 +88,16 @@ final class LogArchiver: Sendable {
     guard server.node.configuration.role == .replica else { return }
     await withDiscardingTaskGroup { group in
       while !Task.isCancelled {
-        let (start, urge) = (self.clock.now(), Promise<Void>())
-        self.state.withLock { $0.urge = urge }
+        let (start, round) = (
+          self.clock.now(), self.state.withLock { exchange(&$0.next, with: Round()) }
+        )
         var failure: String?
-        do throws(StorageError) { failure = try await self.step(on: server, &group) } catch {
+        do throws(StorageError) {
+          failure = try await self.step(on: server, ending: round.ending, &group)
+        } catch {
           failure = error.message
         }
+        round.end.fulfill(())
         guard !Task.isCancelled else { return }
         let former = self.state.withLock { exchange(&$0.failure, with: failure) }
         if let failure, former == nil {
@@ -82,7 +106,7 @@ final class LogArchiver: Sendable {
           server.logger.log(.notice, "log is archived again")
         }
         await self.clock.sleep(for: .milliseconds(100))
-        if self.state.withLock({ $0.oldest != nil }) {
+        if let urge = self.state.withLock({ $0.oldest == nil ? nil : $0.next.urge }) {
           _ = await urge.race { await self.clock.sleep(until: start + self.interval) }
         }
       }
@@ -90,7 +114,10 @@ final class LogArchiver: Sendable {
   }
 
   /// Does one round, and returns why a log is not archived.
-  private func step(on server: RaftServer<some StateMachine>, _ tasks: inout DiscardingTaskGroup)
+  private func step(
+    on server: RaftServer<some StateMachine>, ending: Set<UInt64>,
+    _ tasks: inout DiscardingTaskGroup
+  )
     async throws(StorageError) -> String?
   {
     guard server.node.metrics.cluster != nil, !server.node.metrics.isHeld,
@@ -100,14 +127,16 @@ final class LogArchiver: Sendable {
     self.state.withLock { $0.oldest = $0.oldest ?? now }
     let assigned = await server.assignedLogs(within: min(self.interval / 2, .seconds(2)))
     guard let root = ArchivedReplica(server) else { return nil }
-    let replicas = [root] + (server.host?.archivedReplicas ?? [])
+    let replicas = [root] + (server.host?.archivedReplicas(ending: ending) ?? [])
     let backups = FilePath.joining(self.schedule.directory, "\(root.cluster)")
     let directory = ArchiveName.directory(beside: backups)
     let (number, tables) = try await self.survey(backups, as: server.node.id)
-    var (ends, own) = (Ends(), Set<ClusterID>())
+    var (ends, own, written) = (Ends(), Set<ClusterID>(), self.state.withLock { $0.written })
     for (name, table) in tables where table.cluster == root.cluster {
       for end in table.sections { ends[end.cluster] = ends[end.cluster]?.merged(with: end) ?? end }
-      if name.node == server.node.id { own.formUnion(table.sections.map(\.cluster)) }
+      if name.node == server.node.id, written ?? name == name {
+        own.formUnion(table.sections.map(\.cluster))
+      }
     }
     self.release(replicas, through: ends)
     let led = replicas.filter(\.isLeader)
@@ -149,12 +178,14 @@ final class LogArchiver: Sendable {
       await writer.abandon()
       throw error
     }
-    self.state.withLock { [name, table = writer.table] in $0.tables[name] = table }
+    self.state.withLock { [name, table = writer.table] in
+      ($0.tables[name], $0.written) = (table, name)
+    }
     self.release(replicas, through: ends)
     name.kind = .base
     self.takeBases(of: led, ends, as: name, in: directory, server, &tasks)
-    try await self.volume.run { [id = server.node.id] files in
-      for former in tables.keys where former.node == id {
+    try await self.volume.run { [name] files in
+      for former in name.supersededEnds(among: tables.keys) {
         try files.remove(former.path(in: directory))
       }
     }
@@ -276,20 +307,6 @@ final class LogArchiver: Sendable {
     }
     base.notBefore = self.clock.now() + base.pause
     self.state.withLock { [base] in $0.bases[replica.cluster] = base }
-  }
-}
-
-extension FileSystem {
-  /// Passes each name in a directory to the body, and all again if a file was replaced meanwhile.
-  func listingUntilRead(_ directory: String, _ body: (String) throws -> Void) throws -> [String] {
-    for _ in 0..<10 {
-      let names = try ArchiveName.names(in: directory, self)
-      do {
-        try names.forEach(body)
-        return names
-      } catch let error as FileError where error.code == .notFound {}
-    }
-    throw StorageError(.io, "the files in \(directory) vanish before they are read")
   }
 }
 

@@ -185,6 +185,8 @@ final class BackupScheduler: Sendable {
       try? ScheduledBackup.removeDrafts(of: nil, in: directory, files)
       return try ScheduledBackup.all(in: directory, files)
     }
+    // An operator may have deleted old backups to make room.
+    await self.trimArchive(in: directory, server.logger)
     let next = ScheduledBackup(
       number: (former.last?.number ?? 0) + 1, time: time, node: server.node.id)
     let path = FilePath.joining(directory, next.name)
@@ -223,14 +225,20 @@ final class BackupScheduler: Sendable {
     self.state.withLock { $0.newest[next.node] = time }
     server.logger.log(.notice, "backup taken", ["path": path, "content": content])
     await delete(complete.dropLast(self.schedule.keptCount - 1) + incomplete)
+    await self.trimArchive(in: directory, server.logger)
+  }
+
+  /// Deletes the archived log that is older than all complete backups.
+  private func trimArchive(in directory: String, _ logger: NodeLogger) async {
     do {
       try await self.volume.run { files in
-        guard let oldest = try ScheduledBackup.all(in: directory, files).first else { return }
+        guard let oldest = try ScheduledBackup.all(in: directory, files).first(where: \.isComplete)
+        else { return }
         try ArchiveName.removeFiles(
           before: oldest.number, in: ArchiveName.directory(beside: directory), files)
       }
     } catch {
-      server.logger.log(.warning, "old log archive is not deleted", ["reason": error])
+      logger.log(.warning, "old log archive is not deleted", ["reason": error])
     }
   }
 

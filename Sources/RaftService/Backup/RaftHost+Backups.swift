@@ -32,9 +32,13 @@ extension RaftHost: BackedUpHost {
   var storeIncarnation: Incarnation { self.store.incarnation }
   var machineName: String { BackupHeader.name(of: Machine.self) }
 
-  var archivedReplicas: [ArchivedReplica] {
+  func archivedReplicas(ending: Set<UInt64>) -> [ArchivedReplica] {
     self.replicas.all.compactMap { replica in
-      replica.server.flatMap { ArchivedReplica($0, number: replica.log.group, name: replica.name) }
+      replica.server.flatMap {
+        ArchivedReplica(
+          $0, number: replica.log.group, name: replica.name,
+          isEnding: ending.contains(replica.log.group))
+      }
     }
   }
 

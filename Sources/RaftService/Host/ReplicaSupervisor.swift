@@ -434,6 +434,9 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
       record.phase = .removing
       state.withdraw(replica)
     }
+    if copy == nil, replica.server?.node.hosting?.isLeader == true {
+      await self.factory.registry.backups?.archiver?.finishLog(of: number)
+    }
     await replica.stop()
     guard await copy?(replica) != false, (try? await self.store.remove(replica.log)) != nil else {
       return self.change(number) { record, _ in record.noteStopped() }

@@ -60,6 +60,7 @@ struct ArchiveSubcommand: Equatable, Sendable {
     let line = JSONWriter.line { writer in
       writer.member("file", self.output)
       writer.member("removed_groups", backup.removedGroups)
+      writer.member("complete_through", backup.completeThrough?.millisecondText)
       writer.member("states") { writer in
         writer.array(backup.states) { writer, state in
           writer.object { writer in
