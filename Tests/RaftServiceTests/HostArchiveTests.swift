@@ -111,6 +111,26 @@ struct HostArchiveTests {
     }
   }
 
+  @Test("Groups whose sections exceed the memory together are replayed in batches")
+  func batches() async throws {
+    try await self.run { cluster in
+      for (number, group) in zip(1..., ["a", "b", "c", "a", "c"]) {
+        try await Self.write(number, to: group, in: cluster)
+      }
+      let (archive, path, last) = (try await self.site.archive(), self.site.newPath(), Guarded(0.0))
+      let conversion = ArchiveConversion(
+        archive: archive, point: .end, scratch: self.site.newPath(), isChecked: true,
+        logger: NodeLogger { _ in },
+        progress: { progress in last.withLock { $0 = progress.fraction } },
+        machine: { _, _ in Entries() }, sectionsMax: 1)
+      #expect(
+        try await conversion.write(nil, to: path).states.count == 3 && last.withLock { $0 } == 1)
+      #expect(
+        try await ArchiveSite.load(Entries(), from: HostBackupInfo.file(of: "c", in: path)).numbers
+          == [3, 5])
+    }
+  }
+
   @Test("One tenant goes back in time, and both of its histories stay restorable")
   func oneTenant() async throws {
     try await self.run { cluster in

@@ -29,13 +29,16 @@ package struct ArchivedLog: Sendable {
   /// contact with a quorum, so the time is a little in the past, unless the group is being removed.
   package func progress(isEnding: Bool = false) -> (metrics: Metrics, completeThrough: Timestamp?) {
     let (core, own) = (self.core, self.core.clock.timestamp())
-    var time = core.logClock.withLock { $0 }?.time(own: own, at: core.clock.now())
+    let (clock, now) = (core.logClock.withLock { $0 }, core.clock.now())
+    var time = clock?.time(own: own, at: now)
     let metrics = core.board.latest
     // A quiescent leader does not notice that the clocks were set; only its own clock can show that.
-    if let known = time, core.hosting?.isQuiescent == true,
+    if let clock, let known = time, core.hosting?.isQuiescent == true,
       !metrics.clockSkews.contains(where: { $0.node == core.id })
     {
-      if own - known > .seconds(1) { core.hosting?.wake() }
+      if abs(ClusterClock.offset(of: own, at: now) - clock.offset) > 2_000_000_000 {
+        core.hosting?.wake()
+      }
       time = min(known, own)
     }
     guard metrics.hasQuorumContact, metrics.applied == metrics.lastLogID else {

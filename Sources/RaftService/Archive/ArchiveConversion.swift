@@ -20,6 +20,8 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   let logger: NodeLogger
   let progress: (@Sendable (BackupProgress) -> Void)?
   let machine: @Sendable (HostedReplica, String) throws -> Machine
+  /// How many sections are kept in memory, unless one log has more.
+  var sectionsMax = 250_000
   let bytes = Guarded((done: 0, total: 0))
 
   private var time: Timestamp? { if case .time(let time) = self.point { time } else { nil } }
@@ -44,7 +46,7 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     let plan = try self.plan(
       for: group, among: self.archive.histories.filter { $0.name == group ?? "" })
     guard self.archive.isOfHost else {
-      let state = try await self.backUp(plan, self.pieces(for: [plan]), to: output).1
+      let state = try await self.backUp(plan, self.pieces(for: [plan]).pieces, to: output).1
       return ReplayedBackup(
         states: [state], removedGroups: [], completeThrough: self.reach(of: [plan]))
     }
@@ -97,10 +99,9 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   {
     let plans = histories.map { $0.plan(for: self.point) }
     // A later group of the same name has the same indexes, and a recovered one may have the same times.
+    let found = plans.compactMap(\.self)
     let chosen =
-      if self.point == .end { plans.last ?? nil } else if self.time == nil {
-        plans.compactMap(\.self).last
-      } else { plans.compactMap(\.self).first }
+      self.point == .end ? plans.last ?? nil : self.time == nil ? found.last : found.first
     if let chosen { return chosen }
     let cause =
       self.point == .end && !histories.isEmpty
@@ -112,7 +113,6 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     _ plans: [Plan], failures: [String: String], to output: String,
     version: Int? = nil
   ) async throws -> [ReplayedBackup.State] {
-    let pieces = try await self.pieces(for: plans)
     let done = Guarded<[(HostBackupInfo.Group, ReplayedBackup.State)]>([])
     let info = HostBackupInfo(
       cluster: self.archive.origin?.cluster, node: 0,
@@ -120,23 +120,29 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
       machineVersion: version ?? 1, groups: [])
     _ = try await info.write(to: output, on: .of(output)) { directory in
       let (failures, fault) = (Guarded(failures), Promise<any Error>())
-      await plans.forEach(atOnce: 4) { plan in
-        guard fault.current == nil else { return }
-        let (name, number) = (plan.history.name, plan.history.number)
-        do {
-          let path = FilePath.joining(directory, HostBackupInfo.Group.file(number))
-          let (backup, state) = try await self.backUp(plan, pieces, to: path)
-          done.withLock { $0.append((.init(name: name, backup: backup, number: number), state)) }
-        } catch
-          where plans.count > 1
-          && (error is NodeFailure || (error as? ClusterError)?.kind == .notFound)
-        {
-          failures.withLock { $0[name] = (error as? ClusterError)?.message ?? "\(error)" }
-        } catch {
-          fault.fulfill(error)
+      var rest = plans[...]
+      while !rest.isEmpty {
+        let (count, pieces) = try await self.pieces(for: Array(rest))
+        let batch = Array(rest.prefix(count))
+        rest = rest.dropFirst(count)
+        await batch.forEach(atOnce: 4) { plan in
+          guard fault.current == nil else { return }
+          let (name, number) = (plan.history.name, plan.history.number)
+          do {
+            let path = FilePath.joining(directory, HostBackupInfo.Group.file(number))
+            let (backup, state) = try await self.backUp(plan, pieces, to: path)
+            done.withLock { $0.append((.init(name: name, backup: backup, number: number), state)) }
+          } catch
+            where plans.count > 1
+            && (error is NodeFailure || (error as? ClusterError)?.kind == .notFound)
+          {
+            failures.withLock { $0[name] = (error as? ClusterError)?.message ?? "\(error)" }
+          } catch {
+            fault.fulfill(error)
+          }
         }
+        if let error = fault.current { throw error }
       }
-      if let error = fault.current { throw error }
       let groups = done.withLock { $0.map(\.0) }.sorted { $0.name < $1.name }
       return (
         groups, failures.withLock { $0.isEmpty ? nil : HostBackupError(groups: $0, untried: []) }
@@ -145,26 +151,36 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     return done.withLock { $0 }.sorted { $0.0.name < $1.0.name }.map(\.1)
   }
 
-  /// Reads the tables again, so that only the sections that are needed are in memory.
-  private func pieces(for plans: [Plan]) async throws -> Pieces {
-    let plans = Dictionary(plans.map { ($0.history.cluster, $0) }) { $1 }
-    var (pieces, total) = (Pieces(), 0)
+  /// Reads the tables again, and returns the sections that the first so many plans need.
+  ///
+  /// Those are all plans, unless their sections would take much memory.
+  private func pieces(for plans: [Plan]) async throws -> (count: Int, pieces: Pieces) {
+    let numbers = Dictionary(zip(plans.map(\.history.cluster), plans.indices)) { $1 }
+    var (pieces, count, sectionCount) = (Pieces(), plans.count, 0)
+    var total = plans.reduce(0) { $0 + ($1.base?.byteCount ?? 0) }
     for path in self.archive.logFiles {
       try Task.checkCancellation()
       // The replay notices if the entries of a file are missing.
       let table = try? await self.archive.volume.run { try $0.archiveTable(at: path) }
-      for section in table?.sections ?? [] where plans[section.cluster]?.needs(section) == true {
-        pieces[section.cluster, default: []].append((path, section))
+      for section in table?.sections ?? [] {
+        guard let number = numbers[section.cluster], plans[number].needs(section) else { continue }
         total += section.bytes.count
+        guard number < count else { continue }
+        pieces[section.cluster, default: []].append((path, section))
+        sectionCount += 1
+      }
+      while sectionCount > self.sectionsMax, count > 1 {
+        count -= 1
+        sectionCount -= pieces.removeValue(forKey: plans[count].history.cluster)?.count ?? 0
       }
     }
-    total += plans.values.reduce(0) { $0 + ($1.base?.byteCount ?? 0) }
-    self.bytes.withLock { [total] in $0 = (0, total) }
-    return pieces
+    self.bytes.withLock { [total] in $0.total = $0.done + total }
+    return (count, pieces)
   }
 
   private func registry(by plan: Plan) async throws -> GroupRegistry {
-    try await self.replay(GroupRegistry(), plan, self.pieces(for: [plan]), report: { _ in }) {
+    try await self.replay(GroupRegistry(), plan, self.pieces(for: [plan]).pieces, report: { _ in })
+    {
       try await $0.offline.withMachine { registry, _, _ in registry }
     }
   }

@@ -20,8 +20,8 @@ final class LogArchiver: Sendable {
   }
 
   private struct Round {
-    /// The groups that are being removed, and wait for it.
-    var ending: Set<UInt64> = []
+    /// The replicas of groups that are being removed, which wait for it.
+    var ending: [ArchivedReplica] = []
     /// Kept to begin it early.
     let urge = Promise<Void>()
     let end = Promise<Void>()
@@ -66,9 +66,9 @@ final class LogArchiver: Sendable {
   }
 
   /// Archives the last entries of a group that is being removed, unless that takes long.
-  func finishLog(of group: UInt64) async {
+  func finishLog(of replica: ArchivedReplica) async {
     let round = self.state.withLock { state in
-      state.next.ending.insert(group)
+      state.next.ending.append(replica)
       return state.next
     }
     round.urge.fulfill(())
@@ -115,7 +115,7 @@ final class LogArchiver: Sendable {
 
   /// Does one round, and returns why a log is not archived.
   private func step(
-    on server: RaftServer<some StateMachine>, ending: Set<UInt64>,
+    on server: RaftServer<some StateMachine>, ending: [ArchivedReplica],
     _ tasks: inout DiscardingTaskGroup
   )
     async throws(StorageError) -> String?
@@ -127,13 +127,19 @@ final class LogArchiver: Sendable {
     self.state.withLock { $0.oldest = $0.oldest ?? now }
     let assigned = await server.assignedLogs(within: min(self.interval / 2, .seconds(2)))
     guard let root = ArchivedReplica(server) else { return nil }
-    let replicas = [root] + (server.host?.archivedReplicas(ending: ending) ?? [])
+    let ended = Set(ending.map(\.cluster))
+    let replicas =
+      ending + [root] + (server.host?.archivedReplicas ?? []).filter { !ended.contains($0.cluster) }
     let backups = FilePath.joining(self.schedule.directory, "\(root.cluster)")
     let directory = ArchiveName.directory(beside: backups)
     let (number, tables) = try await self.survey(backups, as: server.node.id)
     var (ends, own, written) = (Ends(), Set<ClusterID>(), self.state.withLock { $0.written })
     for (name, table) in tables where table.cluster == root.cluster {
-      for end in table.sections { ends[end.cluster] = ends[end.cluster]?.merged(with: end) ?? end }
+      for var end in table.sections {
+        // A time from clocks that were set back since must not be passed on from file to file.
+        if end.completeThrough > now + self.ageMax { end.completeThrough = .epoch }
+        ends[end.cluster] = ends[end.cluster]?.merged(with: end) ?? end
+      }
       if name.node == server.node.id, written ?? name == name {
         own.formUnion(table.sections.map(\.cluster))
       }

@@ -62,8 +62,8 @@ protocol BackedUpHost: Sendable {
   var clock: any NodeClock { get }
   var storeIncarnation: Incarnation { get }
   var machineName: String { get }
+  var archivedReplicas: [ArchivedReplica] { get }
 
-  func archivedReplicas(ending: Set<UInt64>) -> [ArchivedReplica]
   func respond(to call: HostBackupCall) async -> HostBackupCall.Response
   /// Bootstraps the registry with the groups of a backup, all of them still empty.
   func bootstrap(with members: [Member], reserving backup: HostBackupInfo) async throws

@@ -32,13 +32,9 @@ extension RaftHost: BackedUpHost {
   var storeIncarnation: Incarnation { self.store.incarnation }
   var machineName: String { BackupHeader.name(of: Machine.self) }
 
-  func archivedReplicas(ending: Set<UInt64>) -> [ArchivedReplica] {
+  var archivedReplicas: [ArchivedReplica] {
     self.replicas.all.compactMap { replica in
-      replica.server.flatMap {
-        ArchivedReplica(
-          $0, number: replica.log.group, name: replica.name,
-          isEnding: ending.contains(replica.log.group))
-      }
+      replica.server.flatMap { ArchivedReplica($0, number: replica.log.group, name: replica.name) }
     }
   }
 

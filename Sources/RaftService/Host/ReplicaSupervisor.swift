@@ -434,8 +434,12 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
       record.phase = .removing
       state.withdraw(replica)
     }
-    if copy == nil, replica.server?.node.hosting?.isLeader == true {
-      await self.factory.registry.backups?.archiver?.finishLog(of: number)
+    if let archiver = self.factory.registry.backups?.archiver, copy == nil,
+      let server = replica.server,
+      let last = ArchivedReplica(server, number: number, name: replica.name, isEnding: true),
+      last.isLeader
+    {
+      _ = await self.factory.registry.replica.stopping.race { await archiver.finishLog(of: last) }
     }
     await replica.stop()
     guard await copy?(replica) != false, (try? await self.store.remove(replica.log)) != nil else {
