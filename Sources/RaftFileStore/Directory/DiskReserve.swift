@@ -50,7 +50,9 @@ final class DiskReserve: Sendable {
       if reserved < self.size, free >= (isLast ? 1 : 2 * self.piece) {
         let usable = isLast ? free : free - self.piece
         try? self.grow(from: reserved, to: reserved + min(self.size - reserved, usable))
-        (reserved, free) = (self.reserved, (try? self.available) ?? 0)
+        // A disk that fails is not known to be full.
+        guard let left = try? self.available else { return }
+        (reserved, free) = (self.reserved, left)
       }
       // Under a quota, the disk's free bytes are not ours.
       self.ledger.update {
