@@ -247,10 +247,10 @@ struct ArchiveTests {
   @Test("The replay leaves out an entry that an operator has skipped")
   func skipped() async throws {
     try await self.run(servers: 1) { cluster in try await Self.write(1...3, to: cluster) }
-    let path = try self.site.paths(of: .log).dropLast().last ?? ""
+    let path = try self.site.paths(of: .log).last ?? ""
     var table = try self.site.files.archiveTable(at: path)
     let chunks = try self.site.files.readFile(at: path).dropLast(table.encoded.count)
-    table.sections[0].skipped = [table.sections[0].last.logID.index]
+    table.sections[0].skipped = [table.sections[0].previous?.logID.index ?? 0]
     try self.site.files.replaceFile(at: path, with: chunks + table.encoded)
     #expect(try await self.site.numbers(until: .end) == [1, 3])
   }
@@ -272,7 +272,10 @@ struct ArchiveTests {
 
   @Test("The timers and effects that are pending at the point are counted, and stay pending")
   func pending() async throws {
-    try await TestCluster.run(Mail(), configure: { $1.backups = self.site.schedule() }) { cluster in
+    let configure: @Sendable (NodeID, inout ServerOptions) -> Void = {
+      $1.backups = self.site.schedule()
+    }
+    try await TestCluster.run(Mail(), configure: configure) { cluster in
       try await cluster.leader.write(Mail.Send(repeats: true))
       let time = cluster.now
       try await cluster.advance(by: .seconds(10))

@@ -58,12 +58,16 @@ package struct OfflineReplay<Machine: StateMachine>: Sendable {
     self.task.withLock { $0 = task }
   }
 
+  /// Leaves out the commands of these entries.
+  package func skip(_ skipped: Set<LogIndex>) {
+    self.worker.changeStops { stops in for index in skipped { stops.listed[index] = true } }
+  }
+
   /// Takes the next entries, and begins to apply the earlier ones; without any, it applies all.
-  package func add(_ slices: [EntrySlice], skipping skipped: [LogIndex] = [])
+  package func add(_ slices: [EntrySlice])
     async throws(NodeFailure)
   {
     let next = try await self.withMachine { _, applied, _ in applied.nextIndex }
-    self.worker.changeStops { stops in for index in skipped { stops.listed[index] = true } }
     let waiting = self.store.slices.withLock { stored in
       stored.removeAll { $0.last < next }
       defer { stored += slices }

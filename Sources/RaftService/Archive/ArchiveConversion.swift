@@ -179,8 +179,8 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   }
 
   private func registry(by plan: Plan) async throws -> GroupRegistry {
-    try await self.replay(GroupRegistry(), plan, self.pieces(for: [plan]).pieces, report: { _ in })
-    {
+    let (pieces, ignore) = (try await self.pieces(for: [plan]).pieces, { (_: Int) in })
+    return try await self.replay(GroupRegistry(), plan, pieces, report: ignore) {
       try await $0.offline.withMachine { registry, _, _ in registry }
     }
   }

@@ -45,7 +45,8 @@ package struct ArchiveReplay<Machine: StateMachine>: Sendable {
     async throws
   {
     var (reached, batch, size) = (plan.base?.mark, [EntrySlice](), 0)
-    var (skipped, isLate) = ([LogIndex](), false)
+    var isLate = false
+    self.offline.skip(Set(pieces.lazy.flatMap(\.section.skipped)))
     var next: LogIndex { reached?.logID.index.next ?? 0 }
     for (path, whole) in pieces.sorted(by: { $0.section.start < $1.section.start }) {
       var section = whole
@@ -56,7 +57,6 @@ package struct ArchiveReplay<Machine: StateMachine>: Sendable {
           .foreign, "\(path) has another entry \(mark.logID.index) than the files before it")
       }
       try link(section.previous)
-      skipped += section.skipped
       while !isLate, section.start <= next, next < min(section.end, plan.end) {
         let (slices, rest) = try await volume.run { [section] files in
           var rest = section
@@ -75,8 +75,7 @@ package struct ArchiveReplay<Machine: StateMachine>: Sendable {
         }
         guard size >= 1 << 20 else { continue }
         try Task.checkCancellation()
-        try await self.offline.add(
-          exchange(&batch, with: []), skipping: exchange(&skipped, with: []))
+        try await self.offline.add(exchange(&batch, with: []))
         size = 0
       }
       report(section.bytes.count)
@@ -84,7 +83,7 @@ package struct ArchiveReplay<Machine: StateMachine>: Sendable {
     guard isLate || next == plan.end else {
       throw StorageError(.missing, "the file with entry \(next) is gone")
     }
-    try await self.offline.add(batch, skipping: skipped)
+    try await self.offline.add(batch)
     try await self.offline.add([])
     let applied = try await self.offline.withMachine { _, applied, _ in applied }
     precondition(

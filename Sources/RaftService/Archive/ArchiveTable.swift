@@ -45,7 +45,7 @@ struct ArchiveSection: Hashable, Sendable {
   var completeThrough = Timestamp.epoch
   /// After a gap: the entry that a full backup must at least have.
   var missingBase: LogIndex?
-  /// The entries that an operator has skipped.
+  /// The entries of the whole log that an operator has skipped, since that is decided after them.
   var skipped: [LogIndex] = []
   /// Where its chunks are in the file.
   var bytes = 0..<0

@@ -6,7 +6,7 @@ struct ArchivedHistory: Sendable {
     let path: String
     let byteCount: Int
     let mark: ArchiveMark
-    /// When it was taken. A restored log begins with the time of its backup, long before it existed.
+    /// When it was taken, since a restored log begins with the time of its backup, long before it existed.
     let time: Timestamp
   }
 

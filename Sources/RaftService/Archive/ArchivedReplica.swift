@@ -108,7 +108,7 @@ struct ArchivedReplica: Sendable {
       if section.firstTime == .epoch {
         section.firstTime = slices.lazy.map(\.chunk.run.timestamp).first { $0 != .epoch } ?? .epoch
       }
-      section.skipped += (self.skipped ?? []).filter { next <= $0 && $0 <= newest.last }
+      section.skipped = self.skipped ?? []
       (section.last, section.bytes) = (newest.mark(at: newest.last), start..<writer.byteCount)
       next = section.end
     }
