@@ -6,8 +6,20 @@ struct ArchivedHistory: Sendable {
     let path: String
     let byteCount: Int
     let mark: ArchiveMark
-    /// When it was taken, since a restored log begins with the time of its backup, long before it existed.
+    /// From when on its log is known to have had this state.
     let time: Timestamp
+
+    init(_ path: String, _ meta: SnapshotMeta, _ header: BackupHeader) {
+      (self.path, self.byteCount) = (path, Int(header.byteCount))
+      self.mark = ArchiveMark(logID: meta.lastLogID, time: meta.timestamp)
+      // After a restore or a recovery, the last time can be from long before that, but the index is the
+      // time in microseconds. Either clock may have been ahead.
+      let index = meta.lastLogID.index.rawValue
+      let start = index < UnsafeRecovery.indexMin ? .epoch : Timestamp.epoch + .microseconds(index)
+      self.time =
+        meta.timestamp == .epoch
+        ? header.createdAt : max(meta.timestamp, min(start, header.createdAt))
+    }
   }
 
   /// The entries from `start` up to `end`; the states before and after each of them follow from each other.

@@ -160,11 +160,7 @@ public struct LogArchive: Sendable {
         let (meta, header) = try await BackupFile.describe(path, on: volume)
         let cluster = meta.membership.membership?.terms.cluster
         try Self.require(cluster, toBe: expected, in: path)
-        let mark = ArchiveMark(logID: meta.lastLogID, time: meta.timestamp)
-        let base = ArchivedHistory.Base(
-          path: path, byteCount: Int(header.byteCount), mark: mark,
-          time: max(header.createdAt, mark.time))
-        return (cluster, base)
+        return (cluster, ArchivedHistory.Base(path, meta, header))
       }
       guard case (let cluster?, let base)? = found else { continue }
       if histories[cluster] == nil, expected != nil {
