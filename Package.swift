@@ -252,7 +252,7 @@ let package = Package(
       "RaftFaultRun",
       on: [
         "RaftConcurrency", "RaftFiles", "RaftFileStore", "RaftMemoryStore", "RaftService",
-        "RaftTesting", .sqlite("RaftSQLite"),
+        "RaftCluster", "RaftTesting", .sqlite("RaftSQLite"),
       ], in: "Tools"),
     program(
       "raft-sim",

@@ -20,16 +20,16 @@ struct ArchiveName: Hashable, Sendable {
   var tag = UInt32.random(in: 0 ... .max)
   var kind: Kind
 
-  private var folder: String { ScheduledBackup.padded(self.number) }
+  private var subdirectory: String { ScheduledBackup.padded(self.number) }
 
   var text: String {
-    "\(self.folder)-\(self.time)-node\(self.node.rawValue)-\(self.tag).\(self.kind.rawValue)"
+    "\(self.subdirectory)-\(self.time)-node\(self.node.rawValue)-\(self.tag).\(self.kind.rawValue)"
   }
 
   static func directory(beside backups: String) -> String { FilePath.joining(backups, "log") }
 
   func path(in directory: String) -> String {
-    FilePath.joining(directory, self.kind == .log ? "\(self.folder)/\(self.text)" : self.text)
+    FilePath.joining(directory, self.kind == .log ? "\(self.subdirectory)/\(self.text)" : self.text)
   }
 
   /// The earlier files of ends that this server no longer needs.
@@ -71,11 +71,11 @@ struct ArchiveName: Hashable, Sendable {
       else {
         continue
       }
-      let folder = FilePath.joining(directory, name)
-      for file in try Self.names(in: folder, files) where Self(file) != nil {
-        try files.remove(FilePath.joining(folder, file))
+      let subdirectory = FilePath.joining(directory, name)
+      for file in try Self.names(in: subdirectory, files) where Self(file) != nil {
+        try files.remove(FilePath.joining(subdirectory, file))
       }
-      try? files.removeDirectory(folder)
+      try? files.removeDirectory(subdirectory)
     }
   }
 }

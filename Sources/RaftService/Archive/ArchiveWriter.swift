@@ -35,11 +35,11 @@ struct ArchiveWriter {
       try file?.sync()
       file?.dropCache()
       file?.close()
-      let folder = FilePath.parent(of: path)
+      let parent = FilePath.parent(of: path)
       // Without the draft, the volume is gone, and its directories must not be created again.
-      if files.lacks(folder), !files.lacks(draft) { try files.createDirectoryDurably(folder) }
+      if files.lacks(parent), !files.lacks(draft) { try files.createDirectoryDurably(parent) }
       try files.rename(draft, to: path)
-      try files.syncDirectory(folder)
+      try files.syncDirectory(parent)
     }
     self.file = nil
   }
