@@ -21,6 +21,7 @@ package final class TaskThreads: TaskExecutor {
   package static let work = TaskThreads(named: "raft-work")
 
   private static let stallMax = Duration.milliseconds(20)
+  /// The most threads beyond one for each core, so that jobs which block cannot add them forever.
   private static let extraThreadsMax = 64
 
   private let name: String

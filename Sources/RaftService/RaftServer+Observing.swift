@@ -108,6 +108,7 @@ package final class EvaluationMeter: Sendable {
 
 /// Limits the share of time that the evaluations of one observer take.
 struct EvaluationPace {
+  /// Evaluations take at most one part in so many of the time, since writes can wait for them.
   private static let timePerCost = 40
   /// How much of an idle time counts, so that occasional changes are shown at once.
   private static let credit = Duration.milliseconds(250)

@@ -29,7 +29,9 @@ package final class DeferredWrites: Sendable {
     var hasTimer = false
   }
 
+  /// Bounds the memory of deferred pages, at 128 KiB for a database and 64 MiB for the host.
   private static let pagesMax = (database: 32, host: 16_384)
+  /// After so many sweeps the pages are written, which bounds how far the file is behind.
   private static let ageMax = 10
   /// A host is busy if more databases were written since the last sweep.
   private static let busyCount = 2 * DatabaseBudget.defaultSlotCount

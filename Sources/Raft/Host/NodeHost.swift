@@ -25,6 +25,7 @@ package final class NodeHost: Sendable {
   /// The memory of writes and recent entries.
   package let memory: Budget
   package let executor: (any TaskExecutor)?
+  /// Few snapshots are built at once, so that many groups do not take all threads and the disk.
   let snapshotBuilds = Permits(NodeHost.threadsMax)
   let flight: FlightMapping?
   let recorder: Guarded<FlightRecorder?>
@@ -32,6 +33,7 @@ package final class NodeHost: Sendable {
   let awake = Atomic(0)
   /// Grows with each change of ``present``.
   let presenceVersion = Atomic<UInt64>(1)
+  /// Few snapshots are sent at once, since they share the bandwidth with appends.
   private let snapshotSends = Permits(NodeHost.threadsMax)
   let timer: (any TimingExecutor)?
   private let servers: Guarded<[NodeID]>

@@ -12,6 +12,7 @@ final class HandlerThreads: TaskExecutor, @unchecked Sendable {
     var turns = Deque<HandlerThreads>()
   }
 
+  /// The threads that replicas share beyond their first, so that blocked handlers cannot add more.
   private static let furtherMax = 63
   private static let pool = try? ThreadPool(named: "raft-effect", threadsMax: 128, idleMax: 4)
   /// Its lock also guards the properties of each instance.

@@ -7,6 +7,7 @@ internal import RaftFiles
 /// Each sync covers the records and a new copy of that stripe. So if one block is lost afterwards, it is
 /// either that copy, or it can be computed from the copy. A write never touches the copy of the last sync.
 struct TailPlacement: Sendable {
+  /// The longest distance from the records, which bounds the extra space of a segment.
   private static let gapMax = 1 << 20
 
   /// The newest copy that is synced; `nil` before the writer's first in this segment.

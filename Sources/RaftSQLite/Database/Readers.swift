@@ -88,6 +88,7 @@ final class Readers: Sendable {
     }
     var rest = limit
     repeat {
+      // After this wait, the slow queries of other databases may hold all threads: ask for a spare.
       let wait = isInHost ? min(rest, .milliseconds(250)) : rest
       if let result = await promise.value(within: wait, isForThread: true) {
         return try result.get()

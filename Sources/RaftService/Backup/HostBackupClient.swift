@@ -7,6 +7,7 @@ import RaftFiles
 struct HostBackupClient: Sendable {
   typealias Location = HostBackupCall.Location
 
+  /// How many groups are copied at once; a server sends no more backups than that at a time.
   private static let groupsAtOnce = 4
   /// After so many groups have used up their time, the others are not retried.
   private static let timeoutsMax = 8

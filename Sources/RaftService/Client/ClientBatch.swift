@@ -20,6 +20,7 @@ struct ClientBatch: Hashable, Sendable {
     var results: [Result<[UInt8], ClusterError>] = []
   }
 
+  /// The most writes in a batch, which counts as one request towards a server's limit.
   static var countMax: Int { 256 }
   /// A longer write is sent alone; a server decodes shorter calls on the thread of its sockets.
   static var bytesMax: Int { 60 << 10 }

@@ -18,6 +18,7 @@ final class HeldResponses: Sendable {
 
   /// The most bytes of responses in a reply, unless it has only one.
   static let replyBytesMax = 512 << 10
+  /// How long a rest is kept for its client, which after that retries under the same key.
   private static let lifetime = Duration.seconds(10)
   /// A client that still wants a rest asks for it within this time.
   private static let fetchTime = Duration.seconds(1)
