@@ -1,4 +1,4 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 import PackageDescription
 
 /// Swift 6 mode and the upcoming features.
@@ -199,7 +199,7 @@ let package = Package(
       on: [
         "RaftPlatform", "Raft", "RaftFileStore", "RaftTCPTransport", "RaftSockets",
         "RaftConcurrency", "RaftFiles", "RaftCluster", "RaftCoordination", "RaftSessions",
-        "RaftCodec", "RaftHTTPTransport", "RaftCollections",
+        "RaftCodec", "RaftHTTPTransport", "RaftCollections", "RaftHTTP", .tls("RaftTLS"),
       ] + ecosystem),
     // Empty unless the trait is on.
     module(
@@ -375,7 +375,8 @@ let package = Package(
     tests(
       of: "RaftService",
       with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore", "RaftServing", "TestServers"]
-        + ["TestNetwork", "TestNodes", "RaftTesting", "RaftStoreTesting"] + ecosystem + [
+        + ["TestNetwork", "TestNodes", "RaftTesting", "RaftStoreTesting", "RaftHTTP"] + ecosystem
+        + [
           .product("UnixSignals", of: "swift-service-lifecycle", with: "ServiceLifecycle"),
           .product("InMemoryLogging", of: "swift-log", with: "SwiftLog"),
           .product("MetricsTestKit", of: "swift-metrics", with: "SwiftMetrics"),
@@ -408,7 +409,8 @@ let package = Package(
       of: "raftctl", named: "RaftControlTests",
       with: [
         "Raft", "RaftCommandLine", "RaftFileStore", "RaftFiles", "RaftJSON", "RaftConcurrency",
-        "RaftHTTP", "RaftService", "RaftServing", "TestServers", .sqlite("RaftSQLite"),
+        "RaftHTTP", "RaftService", "RaftServing", "RaftTesting", "TestServers",
+        .sqlite("RaftSQLite"),
       ]),
     tests(
       of: "raft-bench", named: "RaftBenchTests",

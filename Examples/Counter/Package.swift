@@ -1,4 +1,4 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 // A package of its own, as an application's would be: a state machine, two log stores written by hand
 // (`AppendLog`, one file on a disk, after the pages of the documentation alone), their tests, and a
 // cluster. An application says where swift-raft comes from by `url:` instead of `path:`.

@@ -1,4 +1,4 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 // A package of its own, as an application's would be. An application says where swift-raft comes from by
 // `url:` instead of `path:`.
 import PackageDescription

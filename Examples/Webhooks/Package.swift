@@ -1,4 +1,4 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 // A package of its own, as an application's would be. An application says where swift-raft comes from by
 // `url:` instead of `path:`.
 import PackageDescription
@@ -6,7 +6,7 @@ import PackageDescription
 let package = Package(
   name: "Webhooks",
   platforms: [.macOS(.v15)],
-  dependencies: [.package(name: "swift-raft", path: "../..", traits: ["SQLite"])],
+  dependencies: [.package(name: "swift-raft", path: "../..", traits: ["SQLite", "TLS"])],
   targets: [
     .executableTarget(
       name: "webhooks",
