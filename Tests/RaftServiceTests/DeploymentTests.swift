@@ -1,0 +1,121 @@
+import RaftConcurrency
+import RaftHTTP
+import RaftService
+import TestPace
+import Testing
+
+@Suite("Settings from the environment")
+struct ServerEnvironmentTests {
+  private static let least = [
+    "RAFT_ADDRESS": "0.0.0.0:7200", "RAFT_DIRECTORY": "/data", "RAFT_PEERS": "a:7200, b:7200,",
+  ]
+
+  private static func read(_ more: [String: String]) throws(ClusterError) -> ServerEnvironment {
+    try ServerEnvironment(variables: Self.least.merging(more) { $1 })
+  }
+
+  @Test("Each variable sets its option, also with the line ends and letter case of other systems")
+  func values() throws {
+    let environment = try Self.read([
+      "RAFT_ID": "7\r", "RAFT_PROBE_ADDRESS": "[::]:9200", "RAFT_ADVERTISED_ADDRESS": " a:7200",
+      "RAFT_CLUSTER_NAME": "orders\r", "RAFT_ZONE": "west", "RAFT_RESTORE": "/b/my backup",
+      "RAFT_BACKUP_DIRECTORY": "/b", "RAFT_BACKUP_INTERVAL": "2H", "RAFT_BACKUPS_KEPT": "3",
+      "RAFT_BACKUP_LOG_INTERVAL": "10s", "RAFT_ALLOW_OPERATORS": "True", "RAFT_ALLOW_CLIENTS": "1",
+      "RAFT_SHUTDOWN_DELAY": "500ms", "RAFT_LOG_LEVEL": "ERROR", "RAFT_LOG_FORMAT": "json",
+    ])
+    var options = ServerOptions(address: environment.address)
+    environment.configure(&options)
+    #expect(environment.peers == ["a:7200", "b:7200"] && environment.directory == "/data")
+    #expect(environment.id == 7 && environment.probeAddress == "[::]:9200")
+    #expect(options.advertisedAddress == "a:7200" && options.clusterName == "orders")
+    #expect(options.zone == "west" && options.restore == "/b/my backup")
+    #expect(
+      options.backups
+        == BackupSchedule(in: "/b", every: .seconds(7200), keeping: 3, logEvery: .seconds(10)))
+    #expect(options.allowsOperators && options.allowsClients)
+    #expect(options.shutdownDelay == .milliseconds(500) && options.logger.level == .error)
+  }
+
+  @Test("Options without a variable stay, and a mistyped name is logged")
+  func others() throws {
+    let names = Guarded<[String?]>([])
+    var options = ServerOptions(address: "a:1")
+    (options.clusterName, options.allowsClients) = ("own", true)
+    options.logger = NodeLogger { record in names.withLock { $0.append(record.fields["name"]) } }
+    try Self.read([
+      "RAFT_TSL": "/tls", "RAFT_PORT": "tcp://10.0.0.1:1", "RAFT_SERVICE_HOST": "",
+      "RAFTCTL_TLS": "",
+    ]).configure(&options)
+    #expect(options.clusterName == "own" && options.allowsClients && !options.allowsOperators)
+    #expect(names.withLock { $0 } == ["RAFT_TSL"])
+  }
+
+  @Test(
+    "A wrong variable is named",
+    arguments: [
+      ("RAFT_TLS", "", "RAFT_TLS is empty"), ("RAFT_TLS", "/nowhere", "RAFT_TLS "),
+      ("RAFT_TLS_MEMBERS", "a", "RAFT_TLS is not set"), ("RAFT_TLS_MODE", "on", "allow or prefer"),
+      ("RAFT_PEERS", "a:1,b", "RAFT_PEERS must be"),
+      ("RAFT_ADDRESS", "7200", "RAFT_ADDRESS must be"),
+      ("RAFT_SHUTDOWN_DELAY", "5000", "such as 30s"),
+      ("RAFT_ALLOW_CLIENTS", "maybe", "true or false"),
+      ("RAFT_BACKUPS_KEPT", "3", "RAFT_BACKUP_DIRECTORY is not set"), ("RAFT_ID", "-1", "a number"),
+    ])
+  func mistakes(name: String, value: String, expected: String) {
+    let error = #expect(throws: ClusterError.self) { try Self.read([name: value]) }
+    #expect(error?.message.contains(expected) == true, "\(String(describing: error))")
+  }
+
+  @Test("Another prefix has its own variables")
+  func prefix() {
+    let error = #expect(throws: ClusterError.self) {
+      try ServerEnvironment(prefix: "ORDERS_", variables: Self.least)
+    }
+    #expect(error?.message == "ORDERS_ADDRESS is not set")
+  }
+}
+
+@Suite("The port for probes and metrics", .realTime, .timeLimit(.minutes(5)))
+struct MonitoringPortTests {
+  private static func get(_ path: String, at address: String) async throws -> HTTPResponse {
+    try await EventLoop.with { loop in
+      try await HTTPClient(on: loop)
+        .send(HTTPRequest(.get, path), to: SocketAddress(parsing: address), within: .generous)
+    }
+  }
+
+  @Test("A server is alive without its peers, ready with them, and closes the port at its end")
+  func server() async throws {
+    try await LoopbackSite.with { site in
+      let first = try await site.start(Entries(), in: "data", at: 0, of: 2).server
+      let address = try await first.serveProbesAndMetrics(at: "127.0.0.1:0")
+      await #expect(throws: SocketError.self) { try await first.serveProbesAndMetrics(at: address) }
+      #expect(try await Self.get("/livez", at: address).text == "ok\n")
+      #expect(try await Self.get("/readyz", at: address).status == .serviceUnavailable)
+      #expect(try await Self.get("/other", at: address).status == .notFound)
+
+      _ = try await site.start(Entries(), in: "data", at: 1, of: 2)
+      try await LoopbackSite.until { try await Self.get("/readyz", at: address).status == .ok }
+      let metrics = try await Self.get("/metrics", at: address)
+      #expect(metrics.text.contains("\nraft_ready "))
+      #expect(metrics.headers["content-type"]?.contains("version=0.0.4") == true)
+
+      try await site.stop(0)
+      try await LoopbackSite.until { (try? await Self.get("/livez", at: address)) == nil }
+    }
+  }
+
+  @Test("A host serves those of all its groups")
+  func host() async throws {
+    try await LoopbackCluster<RaftHost<Entries>>.run(addresses: 1) { cluster in
+      let host = try await cluster.startHosts { _ in Entries() }[0]
+      let address = try await host.serveProbesAndMetrics(at: "127.0.0.1:0")
+      try await host.createGroup("a", within: .generous)
+      let group = try await host.group("a", within: .generous)
+      #expect(try await Self.get("/metrics", at: address).text.contains("\nraft_groups 1\n"))
+      await #expect(throws: ClusterError.self) {
+        try await group.serveProbesAndMetrics(at: "127.0.0.1:0")
+      }
+    }
+  }
+}
