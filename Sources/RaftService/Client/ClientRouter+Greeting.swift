@@ -2,6 +2,7 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 import RaftTCPTransport
+import Synchronization
 
 // Finds out whether a server can be reached, and whether it still runs.
 extension ClientRouter {
@@ -60,20 +61,43 @@ extension ClientRouter {
     return result
   }
 
-  private func greet(_ address: String, within limit: Duration) async throws(Failure)
+  private func requestGreeting(_ address: String, within limit: Duration) async throws(Failure)
     -> ServerList.Session
   {
     let bytes = try await self.send(.greet, [], to: address, within: limit, overFrames: true)
     guard let greeting: ClientGreeting = try? bytes.decoded() else {
       throw Failure(.malformed("it is no greeting"), at: address)
     }
-    let session = ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
+    return ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
+  }
+
+  private func greet(_ address: String, within limit: Duration) async throws(Failure)
+    -> ServerList.Session
+  {
+    let session = try await self.requestGreeting(address, within: limit)
     guard self.servers.withLock({ $0.begin(session, with: address) }) else {
       // A balancer may give a new connection to another server.
       self.transport?.forgetConnection(to: address)
       throw Failure(.otherCluster, from: address)
     }
+    self.follower.withLock {
+      guard $0 == nil, !self.isClosed.load(ordering: .acquiring) else { return }
+      $0 = Task(executorPreference: self.clock.taskExecutor) { await self.followMembers() }
+    }
     return session
+  }
+
+  /// Learns the members while no request does, since all known servers may be replaced meanwhile.
+  private func followMembers() async {
+    while !Task.isCancelled {
+      await self.clock.sleep(for: ServerList.idleInterval)
+      for address in self.servers.withLock({ $0.addressesToAsk(at: self.clock.now()) }) {
+        guard !Task.isCancelled,
+          let session = try? await self.requestGreeting(address, within: Self.firstLimit)
+        else { continue }
+        if self.servers.withLock({ $0.noteMembers(in: session, of: address) }) { break }
+      }
+    }
   }
 
   /// Greets the leader beside the writes, which go there only once it has responded.

@@ -54,6 +54,8 @@ final class ClientRouter: Sendable {
   let greetings = SharedCalls<String, Result<ServerList.Session, Failure>>()
   let polls = SharedCalls<Poll, Result<[UInt8], ClusterError>>()
   let isClosed = Atomic(false)
+  /// Keeps the servers of an idle client current, from the first greeting on.
+  let follower = Guarded<Task<Void, Never>?>(nil)
   /// The caller, if it has connections with frames.
   let transport: TCPTransport?
   private let outbox: ClientOutbox
@@ -73,7 +75,10 @@ final class ClientRouter: Sendable {
   }
 
   /// Ends all requests after their present attempt.
-  func close() { self.isClosed.store(true, ordering: .releasing) }
+  func close() {
+    self.isClosed.store(true, ordering: .releasing)
+    self.follower.withLock { $0 }?.cancel()
+  }
 
   /// Returns the bytes of the result.
   func perform(_ job: Job, _ payload: [UInt8] = [], within limit: Duration)

@@ -37,6 +37,8 @@ struct ServerList {
   /// The same for queries, whose replies do not tell of a new leader.
   private static let querySessionLifetime = Duration.seconds(3)
   private static let probeInterval = Duration.seconds(5)
+  /// How often an idle client asks for the members.
+  static let idleInterval = Duration.seconds(10)
 
   /// The given servers, which are never forgotten.
   private let peers: [String]
@@ -103,6 +105,28 @@ struct ServerList {
     self.reached = self.reached.union([address]).intersection(self.addresses)
     self.slow = self.slow.filter { self.addresses.contains($0.key) }
     return true
+  }
+
+  /// The servers to ask for the members, working members first; none if a request has just asked.
+  func addressesToAsk(at now: Instant) -> [String] {
+    guard self.sessions.values.allSatisfy({ $0.receivedAt + Self.idleInterval / 2 <= now }) else {
+      return []
+    }
+    let members = self.addresses.filter {
+      self.cluster?.servers.contains($0) == true && !self.isUnproven($0)
+    }
+    return members + self.addresses.filter { !members.contains($0) }
+  }
+
+  /// Takes over the servers of a greeting that no request has asked for; `false` if it is foreign.
+  ///
+  /// Such a greeting is no evidence of a restore, which would be stale by the next request.
+  mutating func noteMembers(in session: Session, of address: String) -> Bool {
+    guard session.greeting.cluster == self.cluster?.id else { return false }
+    // A request greets a server itself, so that one which has hung since puts no write in doubt.
+    let former = self.sessions[address]
+    defer { self.sessions[address] = former }
+    return self.begin(session, with: address)
   }
 
   /// Whether to greet a server that is said to lead; the client may be unable to reach it.
