@@ -66,6 +66,8 @@ final class Site: Sendable {
 
   init(serverCount: Int) throws {
     guard serverCount > 0 else { throw TestClusterError("a cluster needs at least one server") }
+    // A shell on macOS allows only 256, and tests run in parallel.
+    raft_raise_descriptor_limit()
     self.clock = try VirtualClock()
     self.network = InProcessNetwork(clock: self.clock)
     self.peers = (1...serverCount).map { Self.address(of: NodeID(UInt64($0))) }
@@ -263,7 +265,6 @@ extension Site.Start {
   /// Sets the defaults of a test, before its own changes.
   func prepare(_ options: inout ServerOptions) {
     options.peers = self.site.peers
-    options.raisesDescriptorLimit = false
     options.allowsClients = true
     options.logger = self.site.logger
     options.makeTransport = { [network = self.site.network, clock = self.site.clock, transports] in
