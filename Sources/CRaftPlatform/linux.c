@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <link.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <signal.h>
@@ -173,6 +174,31 @@ int raft_own_path(char *path) {
   if (count < 0) return -1;
   path[count] = 0;
   return 0;
+}
+
+static int read_build_id(struct dl_phdr_info *program, size_t size, void *id) {
+  (void)size;
+  for (int index = 0; index < program->dlpi_phnum; index++) {
+    const ElfW(Phdr) *segment = &program->dlpi_phdr[index];
+    if (segment->p_type != PT_NOTE) continue;
+    const char *notes = (const char *)(program->dlpi_addr + segment->p_vaddr);
+    size_t padding = segment->p_align == 8 ? 7 : 3;
+    for (size_t offset = 0; offset + sizeof(ElfW(Nhdr)) <= segment->p_memsz;) {
+      const ElfW(Nhdr) *note = (const ElfW(Nhdr) *)(notes + offset);
+      size_t content = (offset + sizeof *note + note->n_namesz + padding) & ~padding;
+      offset = (content + note->n_descsz + padding) & ~padding;
+      if (note->n_type != NT_GNU_BUILD_ID || note->n_namesz != 4 || note->n_descsz < 4) continue;
+      if (offset <= segment->p_memsz && memcmp(note + 1, "GNU", 4) == 0) memcpy(id, notes + content, 4);
+    }
+  }
+  // The program comes first, and its libraries are of no interest.
+  return 1;
+}
+
+uint32_t raft_build_id(void) {
+  uint32_t id = 0;
+  dl_iterate_phdr(read_build_id, &id);
+  return ntohl(id);
 }
 
 uint64_t raft_boot_number(void) {

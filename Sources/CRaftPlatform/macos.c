@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libproc.h>
+#include <mach-o/dyld.h>
 #include <mach/mach_time.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -122,6 +123,17 @@ int raft_own_path(char *path) {
     return -1;
   }
   return realpath(image.dli_fname, path) == NULL ? -1 : 0;
+}
+
+uint32_t raft_build_id(void) {
+  const struct mach_header_64 *program = (const struct mach_header_64 *)_dyld_get_image_header(0);
+  const char *next = (const char *)(program + 1);
+  for (uint32_t index = 0; index < program->ncmds; index++) {
+    const struct uuid_command *command = (const struct uuid_command *)next;
+    if (command->cmd == LC_UUID) return ntohl(*(const uint32_t *)command->uuid);
+    next += command->cmdsize;
+  }
+  return 0;
 }
 
 uint64_t raft_boot_number(void) {

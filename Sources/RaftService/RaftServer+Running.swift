@@ -219,6 +219,7 @@ extension RaftServer {
       group.addTask {
         var watch = LossWatch()
         while !Task.isCancelled {
+          self.checkCertificate()
           if let error = await watch.check(self.node.checkFiles(), at: self) { return fail(error) }
           await self.node.clock.sleep(for: .seconds(1))
         }

@@ -32,6 +32,19 @@ extension RaftServer {
     await self.transport.securityProblem(with: member)
   }
 
+  /// Reports a certificate with which this server follows a leader, but can neither forward nor campaign.
+  ///
+  /// With other faults it loses its leader, or keeps open connections that work.
+  func checkCertificate() {
+    guard let security = self.options.transport.security, security.mode != .allow else { return }
+    let fault =
+      max(self.node.voterIDs.count, self.options.peers.count) > 1
+      ? security.provider.usageFault : nil
+    guard fault != self.node.problems[.unfitCertificate]?.description else { return }
+    guard let fault else { return self.node.resolve(.unfitCertificate) }
+    self.node.report(ReplicaProblem(.unfitCertificate, fault))
+  }
+
   /// Runs a change that waits for a new member, and ends it early if TLS keeps that member out.
   package func admit(
     _ member: Member,
@@ -80,6 +93,7 @@ extension SecuredServer {
       case .replaced(let text): logger.log(.notice, "certificates replaced", ["result": text])
       case .rejected(let text): logger.log(.error, "certificates rejected", ["reason": text])
       case .unusable(let text): logger.log(.error, "certificate is unusable", ["reason": text])
+      case .expiring(let text): logger.log(.warning, "certificate expires soon", ["reason": text])
       }
     }
   }

@@ -18,6 +18,8 @@ protocol GroupHost: BackedUpHost {
   /// What is wrong with the disk of the groups.
   var storageFault: StorageTrouble? { get }
   var disk: DiskLedger { get }
+  /// The lowest version of the application's machine in the groups here, and the newest supported one.
+  var machineVersions: (inForce: Int, max: Int) { get }
   var problems: [ServerHealth.Problem] { get async }
   /// Why replicas here are not migrated or prepared, by their groups.
   var unpreparedReplicas: [UInt64: String] { get }

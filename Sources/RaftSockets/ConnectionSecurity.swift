@@ -119,6 +119,10 @@ package protocol SecurityProvider: Sendable {
   var timeUntilExpiry: Duration? { get }
   /// Whether the certificate in use has a fault, or its replacement was rejected.
   var hasFault: Bool { get }
+  /// Why peers reject the connections that this member opens, although they may reach it.
+  var usageFault: String? { get }
+  /// Says so if the certificate in use is overdue for its renewal.
+  var expiryWarning: String? { get }
   /// Checks the certificates for this server from now on; returns the key for ``withdraw(_:)``.
   func enroll(_ server: SecuredServer) -> Int
   func withdraw(_ key: Int)
@@ -135,10 +139,11 @@ package struct SecuredServer: Sendable {
     case rejected(String)
     /// Peers will reject the certificate in use.
     case unusable(String)
+    case expiring(String)
 
     package var text: String {
       switch self {
-      case .replaced(let text), .rejected(let text), .unusable(let text): text
+      case .replaced(let text), .rejected(let text), .unusable(let text), .expiring(let text): text
       }
     }
   }

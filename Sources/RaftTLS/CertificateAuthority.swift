@@ -120,17 +120,13 @@ public final class CertificateAuthority {
     for subject: Subject, validFor days: Int = 365, into directory: String
   ) throws(TLSError) {
     let name: String
-    var alternatives: [String]
+    let alternatives: [String]
     var uses = "clientAuth"
     switch subject {
     case .member(let id, let hosts):
       name = "member \(id)"
-      alternatives = ["URI:raft://\(self.cluster)/\(id)"]
+      alternatives = try ["URI:raft://\(self.cluster)/\(id)"] + Self.alternatives(for: hosts)
       uses = "serverAuth,clientAuth"
-      for host in hosts {
-        let pattern = try HostPattern(host)
-        alternatives.append((pattern.isAddress ? "IP:" : "DNS:") + pattern.text)
-      }
     case .client(let client):
       name = client
       alternatives = ["URI:raft://\(self.cluster)"]
@@ -157,6 +153,28 @@ public final class CertificateAuthority {
     try self.issue(
       prefix + name, ["URI:raft://\(self.cluster)/\(CertificateNames.Raft.application)"],
       uses: "clientAuth", days: days, into: directory)
+  }
+
+  /// Makes one certificate for all members at these hosts, which then need the names `.dns()`.
+  ///
+  /// `*.raft.example` stands for each host directly in that domain. The certificate names no cluster, so
+  /// use the authority for only one.
+  ///
+  /// - Throws: ``TLSError`` if there is no host or one is not valid, or if a file cannot be written.
+  public func issue(
+    forMembersAt hosts: [String], validFor days: Int = 365, into directory: String
+  ) throws(TLSError) {
+    guard !hosts.isEmpty else { throw TLSError("a shared certificate needs at least one host") }
+    try self.issue(
+      "members", Self.alternatives(for: hosts), uses: "serverAuth,clientAuth", days: days,
+      into: directory)
+  }
+
+  private static func alternatives(for hosts: [String]) throws(TLSError) -> [String] {
+    try hosts.map { host throws(TLSError) in
+      let pattern = try HostPattern(host)
+      return (pattern.isAddress ? "IP:" : "DNS:") + pattern.text
+    }
   }
 
   private func issue(

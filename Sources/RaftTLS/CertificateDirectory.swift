@@ -12,6 +12,7 @@ struct CertificateDirectory: SecurityProvider {
       var nextKey = 0
       /// The faults of the certificate in use that were reported.
       var faults: [String] = []
+      var warning: String?
     }
 
     let state = Guarded(State())
@@ -68,10 +69,19 @@ struct CertificateDirectory: SecurityProvider {
     !self.users.rules.faults(of: self.files.value).isEmpty || self.files.isRejected
   }
 
+  var usageFault: String? {
+    self.users.rules.faults(of: self.files.value).first { $0.kind == .usage }?.text
+  }
+
+  var expiryWarning: String? {
+    self.files.value.own?.validity.nearEnd.map { "its certificate or an issuer expires at \($0)" }
+  }
+
   func enroll(_ server: SecuredServer) -> Int {
     let (key, faults) = self.users.state.withLock { state in
       state.nextKey += 1
       state.servers[state.nextKey] = server
+      state.warning = nil
       return (state.nextKey, state.faults)
     }
     for fault in faults { server.report(.unusable(fault)) }
@@ -87,6 +97,10 @@ struct CertificateDirectory: SecurityProvider {
     let faults = self.users.rules.faults(of: self.files.value).map(\.text)
     let reported = self.users.state.withLock { exchange(&$0.faults, with: faults) }
     for fault in faults where !reported.contains(fault) { self.users.report(.unusable(fault)) }
+    let warning = self.expiryWarning
+    if self.users.state.withLock({ exchange(&$0.warning, with: warning) }) != warning, let warning {
+      self.users.report(.expiring(warning))
+    }
   }
 }
 #endif

@@ -21,6 +21,14 @@ struct Validity {
     return now < self.start ? "is not valid before \(Self.text(self.start))" : nil
   }
 
+  /// The end, if it is near: in the last tenth of the period, and within 30 days.
+  ///
+  /// Authorities that issue certificates for hours or days renew them before that.
+  var nearEnd: String? {
+    let margin = min((self.end - self.start) / 10, 30 * 86400)
+    return (1..<max(margin, 1)).contains(self.end - time(nil)) ? Self.text(self.end) : nil
+  }
+
   private static func seconds(_ time: UnsafePointer<ASN1_TIME>?) -> Int {
     var parts = tm()
     return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0

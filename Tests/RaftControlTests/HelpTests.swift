@@ -16,7 +16,7 @@ struct HelpTests {
   @Test(
     "Every subcommand is listed with its summary, and has --help with usage and an example",
     arguments: [
-      "raft-kv": 20, "sensor-fleet": 14, "raftctl": 29, "raft-sim": 9, "raft-bench": 13,
+      "raft-kv": 20, "sensor-fleet": 14, "raftctl": 33, "raft-sim": 9, "raft-bench": 13,
       "raft-chaos": 5,
     ])
   func subcommands(program: String, count: Int) async throws {
@@ -28,6 +28,36 @@ struct HelpTests {
       #expect(help.hasPrefix("\(row[1].trimmingPrefix(" "))\n\nUsage: \(program) \(row[0]) "))
       #expect(help.contains("\nExamples:\n  \(program) \(row[0])"))
     }
+  }
+
+  private static let completions = [
+    ("dr", "drain"), ("backup ''", "extract replay restore verify"), ("backup verify ''", ""),
+    ("groups remove a --d", "--delete-data"), ("status a:1 --format j", "json"),
+    ("--v", "--version"),
+  ]
+
+  /// The words that a shell offers after the script of `raftctl completion` and this one.
+  private static func offers(in shell: String, _ script: String) async throws -> String {
+    let child = try await ChildProcess.start(
+      "/usr/bin/env",
+      [shell, "-c", #"compdef() { :; }; eval "$("$0" completion \#(shell))"; "# + script]
+        + [CurrentExecutable.sibling("raftctl")], standardError: "/dev/null")
+    #expect(await child.end(within: .generous) == .exited(0))
+    return child.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+  }
+
+  @Test("raftctl completes in bash", .needsPrograms("bash"), arguments: Self.completions)
+  func bash(line: String, expected: String) async throws {
+    let words = "COMP_WORDS=(raftctl \(line)); COMP_CWORD=$((${#COMP_WORDS[@]} - 1))"
+    #expect(
+      try await Self.offers(in: "bash", "\(words); _raftctl; echo ${COMPREPLY[*]}") == expected)
+  }
+
+  @Test("raftctl completes in zsh", .needsPrograms("zsh"), arguments: Self.completions)
+  func zsh(line: String, expected: String) async throws {
+    let words =
+      "words=(raftctl \(line)); CURRENT=$#words; compadd() { echo ${(M)@[2,-1]:#$words[-1]*}; }"
+    #expect(try await Self.offers(in: "zsh", "\(words); _raftctl") == expected)
   }
 
   @Test("--version names the program, its traits and formats", arguments: OptionVariables.programs)

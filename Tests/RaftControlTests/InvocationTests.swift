@@ -18,6 +18,22 @@ struct InvocationTests {
         == .inspectSnapshots(DirectoryOptions(directory: "n1"), content: .checked))
   }
 
+  @Test(
+    "RAFTCTL_ADDR supplies a missing address, and times have units",
+    arguments: [
+      ("status", "status a:1,b:1"), ("status c:1", "status c:1"), ("remove 3", "remove 3 a:1,b:1"),
+      ("state", "state a:1,b:1"), ("recover acme", "recover acme a:1,b:1"),
+      ("recover --id 1 --data n1", "recover --id 1 --data n1"),
+      ("backup file --timeout 2m", "backup file a:1,b:1 --timeout 120"),
+      ("timers cancel x --timeout 5S", "timers cancel x a:1,b:1 --timeout 5"),
+    ])
+  func address(line: String, meaning: String) throws {
+    let variables = OptionVariables(of: "raftctl", in: [Array("RAFTCTL_ADDR=a:1,b:1".utf8)])
+    #expect(
+      try Invocation(line.split(separator: " ").map(String.init), variables)
+        == Invocation(meaning.split(separator: " ").map(String.init)))
+  }
+
   @Test("A dump has bounds in a table, and none in JSON unless they are asked for")
   func bindsDumps() throws {
     guard case .dumpLog(let table) = try Invocation(["log", "dump", "n1"]),
@@ -47,6 +63,10 @@ struct InvocationTests {
       (["backup", "file"], "ADDR is missing"),
       (["backup", "replay", "dir", "file", "--until", "2027-01-02 09:30"], "has no time zone"),
       (["backup", "file", "127.0.0.1:1,127.0.0.1:2", "--local"], "one server"),
+      (["status", "a:1", "--timeout", "5m"], "from 100ms to 4m"),
+      (["backup", "extract", "file", "-"], "not a pipe"),
+      (["backup", "replay", "dir", "-"], "not a pipe"),
+      (["completion", "fish"], "bash or zsh"),
       (["status", ","], "names no server"),
       (["timers", "cancel", "127.0.0.1:1"], "ADDR is missing"),
       (["effects", "127.0.0.1:1", "--limit", "1001"], "--limit must be"),
@@ -70,7 +90,8 @@ struct InvocationTests {
     }
     let operand =
       [
-        "dashboard": "ADDRS", "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR",
+        "dashboard": "ADDRS", "status": "ADDRS", "groups": words.count == 1 ? "ADDRS" : "NAME ADDR",
+        "drain": "ID ADDR", "resume": "ID ADDR", "completion": "SHELL", "transfer": "ADDR",
         "remove": "ID ADDR",
         "backup": words.last == "replay" ? "DIR OUTPUT" : "FILE", "can-stop": "ID ADDR",
         "recover": "[GROUP] [ADDR]", "promote": "ID ADDR",

@@ -13,9 +13,9 @@ import Testing
 
 @Suite("raftctl operates running servers", .realTime, .timeLimit(.minutes(5)))
 struct OperatorTests {
-  private static let limit = Duration.generous
+  static let limit = Duration.generous
 
-  private static func with(
+  static func with(
     servers count: Int, allowsOperators: Bool = true,
     _ body: ([RaftServer<Sum>], _ addresses: [String], _ directory: String) async throws -> Void
   ) async throws {
@@ -30,14 +30,14 @@ struct OperatorTests {
   }
 
   /// The report of a command line, whose timeout is generous unless it names one.
-  private static func run(_ words: String...) async throws -> Report {
+  static func run(_ words: String...) async throws -> Report {
     let isLocal = ["verify", "extract"].contains(words[1])
     return try await Self.run(
       isLocal || words.contains("--timeout") ? words : words + ["--timeout", "120"])
   }
 
   /// The report of a command line, with a failure as its note.
-  private static func run(_ words: [String]) async throws -> Report {
+  static func run(_ words: [String]) async throws -> Report {
     let invocation = try Invocation(words)
     do { return try await invocation.perform() } catch {
       return Report(note: error.message, code: error.code)
@@ -45,7 +45,7 @@ struct OperatorTests {
   }
 
   /// Repeats a command until its report is the expected one.
-  private static func repeating(_ words: String..., until isExpected: (Report) throws -> Bool)
+  static func repeating(_ words: String..., until isExpected: (Report) throws -> Bool)
     async throws -> Report
   {
     let deadline = ContinuousClock.now + Self.limit
@@ -87,10 +87,10 @@ struct OperatorTests {
         $0.code == .done && $0.output.contains("\n2 groups\n")
       }
       #expect(
-        try await Self.run("remove", "2", peers[0]).note?.contains("drain it first") == true)
+        try await Self.run("remove", "2", peers[0]).note?.contains("'raftctl drain 2'") == true)
       #expect(
         try await Self.run("backup", "\(directory)/b", peers[0], "--local").note?
-          .contains("this is a host") == true)
+          .contains("'b' (server 1 has no replica of it)") == true)
       await second.shutdown()
       let report = try await Self.repeating(
         "groups", peers[0], "--format", "json", "--limit", "1"

@@ -18,7 +18,7 @@ struct OutputTests {
     let programs = try CurrentExecutable.sibling("")
     let errors = "\(directory.path)/errors"
     let shell = try await ChildProcess.start(
-      "/bin/sh", ["-c", "PATH=\(programs):$PATH; \(line)"], standardError: errors)
+      "/bin/sh", ["-c", "PATH=\"$0:$PATH\"; \(line)", programs], standardError: errors)
     let ending = await shell.end(within: .generous)
     let reported = String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self)
     guard case .exited(let status) = ending else { return (nil, reported) }

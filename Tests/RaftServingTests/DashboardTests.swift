@@ -132,6 +132,34 @@ struct DashboardTests {
     }
   }
 
+  @Test("It names the cluster, believes a follower about its leader, and lists causes first")
+  func causes() async throws {
+    try await Cluster.run(Sum()) { _, options in
+      options.clusterName = "shop"
+    } body: { cluster in
+      let (observer, leader, follower) = try await (
+        Observer(), cluster.leader.member, cluster.follower.member
+      )
+      observer.hanging.withLock { $0 = [leader.address] }
+      try await observer.watch(cluster, from: [follower.address]) { state in
+        try await cluster.advance(by: .seconds(7))
+        #expect(
+          try state()["name"] == "shop" && state()["unreached_leader"] == .string("\(leader.id)"))
+        #expect(try Self.column("critical", of: state()["problems"]) == [false])
+        #expect(try state()["problems"]?[0]?["remedy"]?.text().contains("route") == true)
+
+        let others = cluster.ids.filter { $0 != follower.id }
+        for id in others { try await cluster.crash(id) }
+        try await cluster.advance(by: .seconds(10))
+        let texts = try Self.problems(state()).split(separator: "\n")
+        #expect(texts.prefix(2).allSatisfy { $0.contains("does not respond") }, "\(texts)")
+        #expect(texts.dropFirst(2).first?.contains("no leader") == true, "\(texts)")
+        #expect(try state()["problems"]?[0]?["remedy"]?.text().contains("remove") == false)
+        for id in others { try await cluster.restart(id) }
+      }
+    }
+  }
+
   @Test("Members come and go, a second address counts once, and a wrong one is reported")
   func members() async throws {
     try await Cluster.run(Sum()) { cluster in

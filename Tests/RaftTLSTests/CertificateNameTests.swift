@@ -7,7 +7,9 @@ import RaftServing
 import TestPace
 import Testing
 
-@Suite("Whose certificates are accepted", .realTime, .serialized, .timeLimit(.minutes(5)))
+@Suite(
+  "Whose certificates are accepted", .needsPrograms("openssl"), .realTime, .serialized,
+  .timeLimit(.minutes(5)))
 struct CertificateNameTests {
   /// The outcome of a request to a server that requires the right to operate.
   private static func ask(

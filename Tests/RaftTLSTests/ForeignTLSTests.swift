@@ -32,8 +32,9 @@ final class Curl: HTTPRequestSender {
       try files.replaceFile(at: names[0], with: request.body)
       let fields = request.headers.flatMap { ["--header", "\($0.name): \($0.value)"] }
       let child = try await ChildProcess.start(
-        "/usr/bin/curl",
+        "/usr/bin/env",
         [
+          "curl",
           "--silent", "--show-error", "--max-time", "\(limit / .seconds(1))", "--cacert",
           "\(self.certificates)/ca.crt", "--cert", "\(self.certificates)/tls.crt", "--key",
           "\(self.certificates)/tls.key", "--request", "\(request.method)", "--data-binary",
@@ -61,7 +62,7 @@ final class Curl: HTTPRequestSender {
   }
 }
 
-@Suite("The TLS of others", .realTime, .timeLimit(.minutes(5)))
+@Suite("The TLS of others", .needsPrograms("curl"), .realTime, .timeLimit(.minutes(5)))
 struct ForeignTLSTests {
   @Test("A cluster replicates over another TLS client, with certificates of both sides")
   func cluster() async throws {

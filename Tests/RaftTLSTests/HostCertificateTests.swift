@@ -10,7 +10,9 @@ import RaftTLS
 import TestPace
 import Testing
 
-@Suite("Members with ordinary certificates", .realTime, .serialized, .timeLimit(.minutes(5)))
+@Suite(
+  "Members with ordinary certificates", .needsPrograms("openssl"), .realTime, .serialized,
+  .timeLimit(.minutes(5)))
 struct HostCertificateTests {
   private static let limit = Duration.generous
 
@@ -100,6 +102,52 @@ struct HostCertificateTests {
             HTTPRequest(.post, "/service/\(call)"), to: address, within: Self.limit)
           #expect((response.status != .forbidden) == isAllowed, "\(name) \(call)")
         }
+      }
+    }
+  }
+
+  @Test("A member whose certificate lacks the usage clientAuth is not ready until it is replaced")
+  func usage() async throws {
+    try await OpenSSLProgram.with { openssl in
+      let peers = try (1...3).map { _ in try Self.address("127.0.0.1") }
+      let good = try await openssl.make("good", for: "IP:127.0.0.1")
+      try await openssl.make("bad", for: "IP:127.0.0.1", ["extendedKeyUsage=serverAuth"])
+      var servers: [RaftServer<Sum>] = []
+      for (id, directory) in try zip([NodeID(1), 2, 3], [good, good, openssl.install("bad")]) {
+        let address = peers[servers.count]
+        servers.append(try await Self.server(id, at: address, directory, .dns(), peers: peers))
+      }
+      try await Self.running(servers) {
+        #expect(
+          try await repeated(until: "clientAuth") { await servers[2].readiness.description } == nil)
+        try openssl.install("good")
+        try await servers[2].waitUntilReady(within: Self.limit)
+        #expect(try await servers[2].write(1, within: Self.limit) == 1)
+      }
+    }
+  }
+
+  @Test("Servers that the environment gives one shared certificate form a cluster")
+  func environment() async throws {
+    try await OpenSSLProgram.with { openssl in
+      let certificates = IssuedCertificates(in: "\(openssl.path)/tls", cluster: "orders")
+      try certificates.issue(membersAt: ["*.raft.example", "127.0.0.1"])
+      let peers = try (1...2).map { _ in try Self.address("127.0.0.1") }
+      var servers: [RaftServer<Sum>] = []
+      for address in peers {
+        let settings = try ServerEnvironment(variables: [
+          "RAFT_ADDRESS": address, "RAFT_PEERS": peers.joined(separator: ","),
+          "RAFT_DIRECTORY": "\(openssl.path)/\(servers.count)", "RAFT_LOG_LEVEL": "error",
+          "RAFT_TLS": certificates.sharedDirectory, "RAFT_TLS_MEMBERS": "*.raft.example",
+        ])
+        servers.append(
+          try await RaftServer(
+            Sum(), at: settings.address, in: settings.directory, peers: settings.peers,
+            configure: settings.configure))
+      }
+      try await Self.running(servers) {
+        #expect(try await servers[1].write(2, within: Self.limit) == 2)
+        #expect(await servers[0].prometheusText.contains("raft_certificate_trouble 0"))
       }
     }
   }

@@ -11,7 +11,9 @@ import RaftTLS
 import TestPace
 import Testing
 
-@Suite("Bad certificates never replace good ones", .realTime, .timeLimit(.minutes(5)))
+@Suite(
+  "Bad certificates never replace good ones", .needsPrograms("openssl"), .realTime,
+  .timeLimit(.minutes(5)))
 struct ReplacementTests {
   enum Fault: String, CaseIterable {
     case missing = "is missing"
@@ -133,6 +135,34 @@ struct ReplacementTests {
         try await site.expect("new files are in use")
         #expect(await site.gauge("trouble") == 0)
       }
+    }
+  }
+
+  @Test("Status and log warn of a certificate near its end, but not of a fresh one for a day")
+  func expiry() async throws {
+    try await OpenSSLProgram.with { openssl in
+      let own = try await openssl.make("own", for: "URI:raft://orders/1")
+      // Only `openssl ca` takes dates in all versions.
+      let (root, files) = ("\(openssl.path)/root", SystemFileSystem())
+      let settings =
+        "[ca]\ndefault_ca=d\n[d]\ndatabase=\(root)/index\nrand_serial=yes\nnew_certs_dir=\(root)\n"
+        + "default_md=sha256\npolicy=p\n[p]\ncommonName=supplied\n"
+      try files.replaceFile(at: "\(root)/settings", with: Array(settings.utf8))
+      try files.replaceFile(at: "\(root)/index", with: [])
+      try await openssl.run(
+        ["ca", "-batch", "-notext", "-config", "\(root)/settings", "-ss_cert", "\(root)/tls.crt"]
+          + ["-cert", "\(root)/tls.crt", "-keyfile", "\(root)/tls.key", "-out", "\(own)/tls.crt"]
+          + ["-startdate", "20200101000000Z", "-days", "1"])
+      try openssl.join(["root/tls.key"], into: "own/tls.key")
+      try openssl.join(["own/tls.crt"], into: "own/ca.crt")
+      try await Site.with(own) { site in
+        #expect(site.messages.withLock { $0.count { $0.contains("expires soon") } } == 1)
+        let problems = await site.server.status.health?.problems ?? []
+        #expect(problems.contains { $0.kind == "certificate_expiring" && !$0.affectsWrites })
+      }
+      try CertificateAuthority(in: "\(openssl.path)/other", for: "orders").issue(
+        for: .member(1), validFor: 1, into: own)
+      #expect(try ConnectionSecurity.tls(certificates: own).provider.expiryWarning == nil)
     }
   }
 

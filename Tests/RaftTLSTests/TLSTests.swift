@@ -91,7 +91,9 @@ struct TLSTests {
     }
   }
 
-  @Test("A request whose certificate the server rejects was not sent, so another server may get it")
+  @Test(
+    "A request whose certificate the server rejects was not sent, so another server may get it",
+    .needsPrograms("openssl"))
   func rejectedClient() async throws {
     try await OpenSSLProgram.with { openssl in
       try await withServer { _, certificates, loop, address in
@@ -110,7 +112,7 @@ struct TLSTests {
     }
   }
 
-  @Test("A certificate for other IP addresses is reported with them")
+  @Test("A certificate for other IP addresses is reported with them", .needsPrograms("openssl"))
   func otherAddresses() async throws {
     try await OpenSSLProgram.with { openssl in
       let directory = try await openssl.make("other", for: "IP:192.0.2.7,IP:2001:db8::1")

@@ -226,6 +226,9 @@ int raft_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t 
 /// That is the program, except in tests on macOS, which another program loads from their bundle.
 int raft_own_path(char *path);
 
+/// The first four bytes of the ID that the linker has given the running program; 0 if it has none.
+uint32_t raft_build_id(void);
+
 /// A number that changes whenever the computer starts; 0 if it is unknown.
 uint64_t raft_boot_number(void);
 

@@ -31,6 +31,7 @@ package struct ReplicaProblem: Error, Hashable, Sendable, Codable, CustomStringC
     case diverged
     case paused
     case unfitMachine = "unfit_machine"
+    case unfitCertificate = "unfit_certificate"
     case migrationFailed = "migration_failed"
     case copy
     case leftBehind = "left_behind"
@@ -51,7 +52,7 @@ package struct ReplicaProblem: Error, Hashable, Sendable, Codable, CustomStringC
       case .filesMissing, .rivalCluster: Duties.all.subtracting(.state)
       // Its log is right, and the others may need it for their majority.
       case .diverged, .paused: Duties.all.subtracting(.consensus)
-      case .unfitMachine, .diskStalled: [.readiness, .leading]
+      case .unfitMachine, .unfitCertificate, .diskStalled: [.readiness, .leading]
       case .leftBehind, .removed: [.readiness, .subscribers]
       case .copy, .rolledBack: .readiness
       case .diskFull, .migrationFailed: .leading

@@ -37,42 +37,67 @@ package enum Backup {
     progress: (@Sendable (BackupProgress) -> Void)? = nil,
     call: ([UInt8]) async throws -> [UInt8]
   ) async throws -> BackupInfo {
-    func send(_ request: Request) async throws -> Response {
-      let body = try await call([UInt8](encoding: request))
-      let response = try? body.decoded(as: Response.self)
-      if case .failed(let error)? = response { throw error }
-      guard let response else { throw Self.unexpected }
-      return response
+    var end: LogIndex?
+    if consistency == .local, case .logEnd(let index)? = try? await Self.send(.logEnd, by: call) {
+      end = index
     }
-    var (opened, end): (UInt64?, LogIndex?)
-    if consistency == .local, case .logEnd(let index)? = try? await send(.logEnd) { end = index }
+    var transfer = Transfer(consistency)
     let result: Result<BackupInfo, any Error>
     do {
       result = .success(
-        try await Self.write(to: path, on: volume, progress: progress) { offset in
-          if opened == nil,
-            case .begun(let id) = try await send(.begin(isLocal: consistency == .local))
-          {
-            opened = id
-          }
-          while let opened {
-            try Task.checkCancellation()
-            switch try await send(.read(transfer: opened, offset: offset)) {
-            case .piece(let bytes, let total): return (bytes, total)
-            case .pending: continue
-            default: throw Self.unexpected
-            }
-          }
-          throw Self.unexpected
+        try await Self.write(to: path, on: volume, progress: progress) {
+          try await transfer.piece(at: $0, by: call)
         })
     } catch {
       result = .failure(error)
     }
-    // Otherwise the transfer expires.
-    if let opened { _ = try? await send(.end(transfer: opened)) }
+    await transfer.end(by: call)
     var info = try result.get()
     info.compare(withLogUpTo: end)
     return info
+  }
+
+  /// Pulls the pieces of one backup; the server begins it when the first is asked for.
+  struct Transfer {
+    private let isLocal: Bool
+    private var id: UInt64?
+
+    init(_ consistency: ReadConsistency) { self.isLocal = consistency == .local }
+
+    /// The bytes from an offset on, none at the end, and the length of the whole backup.
+    mutating func piece(at offset: UInt64, by call: ([UInt8]) async throws -> [UInt8]) async throws
+      -> (bytes: [UInt8], total: UInt64)
+    {
+      if self.id == nil,
+        case .begun(let id) = try await Backup.send(.begin(isLocal: self.isLocal), by: call)
+      {
+        self.id = id
+      }
+      while let id {
+        try Task.checkCancellation()
+        switch try await Backup.send(.read(transfer: id, offset: offset), by: call) {
+        case .piece(let bytes, let total): return (bytes, total)
+        case .pending: continue
+        default: throw Backup.unexpected
+        }
+      }
+      throw Backup.unexpected
+    }
+
+    /// Lets the server release the snapshot, which it otherwise does when the transfer expires.
+    func end(by call: ([UInt8]) async throws -> [UInt8]) async {
+      if let id { _ = try? await Backup.send(.end(transfer: id), by: call) }
+    }
+  }
+
+  private static func send(_ request: Request, by call: ([UInt8]) async throws -> [UInt8])
+    async throws -> Response
+  {
+    let body = try await call([UInt8](encoding: request))
+    let response = try? body.decoded(as: Response.self)
+    if case .failed(let error)? = response { throw error }
+    guard let response else { throw Self.unexpected }
+    return response
   }
 
   /// How long a server may take to build the snapshot of a backup, or to restore it in a group.

@@ -4,6 +4,8 @@ import RaftCluster
 /// The requests by which a ``HostBackupClient`` reaches all groups through one server.
 enum HostBackupCall: Hashable, Sendable, Codable {
   case list
+  /// Asks for what one server knows and has, which needs no majority.
+  case listLocally
   /// With `isReserving`, a missing group is created without founders, so that it takes no writes.
   case locate(String, isReserving: Bool)
   case relay(Step, group: UInt64, to: NodeID)
@@ -35,6 +37,8 @@ enum HostBackupCall: Hashable, Sendable, Codable {
   enum Response: Hashable, Sendable, Codable {
     /// The description still lacks its groups.
     case listed(HostBackupInfo, names: [String])
+    /// The replicas are the numbers of the groups that the server has, by their names.
+    case listedLocally(HostBackupInfo, names: [String], replicas: [String: UInt64])
     case located(Location)
     case downloaded([UInt8])
     case empty, filling, filled

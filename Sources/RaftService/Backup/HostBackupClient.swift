@@ -19,6 +19,8 @@ struct HostBackupClient: Sendable {
   let limit: Duration
   var clock: any NodeClock = SystemClock()
   let send: @Sendable (HostBackupCall) async throws -> HostBackupCall.Response
+  /// Takes a line for people whenever there is progress.
+  var progress: (@Sendable (String) -> Void)?
 
   // MARK: Backing up
 
@@ -30,27 +32,44 @@ struct HostBackupClient: Sendable {
     }
     let volume = volume ?? .of(path)
     return try await info.write(to: path, ifIncomplete: other, on: volume) {
-      try await self.copy(names, to: $0, on: volume)
+      try await self.copy(names, to: $0, on: volume, .linearizable) { name, attempt in
+        try await self.locate(name).map { ($0.number, $0.servers[attempt % $0.servers.count]) }
+      }
+    }
+  }
+
+  /// Backs up what the one server has applied.
+  func backUpLocally(to path: String) async throws -> HostBackupInfo {
+    guard case .listedLocally(let info, let names, let replicas) = try await self.call(.listLocally)
+    else { throw Self.unexpected }
+    return try await info.write(to: path, on: .of(path)) {
+      try await self.copy(names, to: $0, on: .of(path), .local) { name, _ in
+        guard let number = replicas[name] else {
+          throw ClusterError(.invalid, "server \(info.node) has no replica of it")
+        }
+        return (number, info.node)
+      }
     }
   }
 
   /// Downloads the groups; throws if the volume fails, which is not the fault of a group.
-  private func copy(_ names: [String], to directory: String, on volume: BackupVolume) async throws
-    -> ([HostBackupInfo.Group], HostBackupError?)
-  {
+  ///
+  /// `source` returns the number of a group and the server for an attempt, or `nil` if it was removed.
+  private func copy(
+    _ names: [String], to directory: String, on volume: BackupVolume,
+    _ consistency: ReadConsistency,
+    from source: @escaping @Sendable (String, _ attempt: Int) async throws -> (UInt64, NodeID)?
+  ) async throws -> ([HostBackupInfo.Group], HostBackupError?) {
     let (groups, fault) = (Guarded<[HostBackupInfo.Group]>([]), Promise<StorageError>())
-    let failure = try await self.forEach(names) { index, attempt in
-      // A group that was removed meanwhile is left out.
-      guard fault.current == nil, let location = try await self.locate(names[index]) else { return }
-      let server = location.servers[attempt % location.servers.count]
-      let file = FilePath.joining(directory, HostBackupInfo.Group.file(location.number))
+    let failure = try await self.forEach(names, as: "copied") { index, attempt in
+      guard fault.current == nil, let (number, server) = try await source(names[index], attempt)
+      else { return }
+      let file = FilePath.joining(directory, HostBackupInfo.Group.file(number))
       do {
-        let backup = try await Backup.download(to: file, on: volume) {
-          try await self.download($0, of: location.number, at: server)
+        let backup = try await Backup.download(to: file, on: volume, consistency: consistency) {
+          try await self.download($0, of: number, at: server)
         }
-        groups.withLock {
-          $0.append(.init(name: names[index], backup: backup, number: location.number))
-        }
+        groups.withLock { $0.append(.init(name: names[index], backup: backup, number: number)) }
       } catch let error as StorageError where error.kind == .io || error.kind == .full {
         fault.fulfill(error)
       }
@@ -65,13 +84,13 @@ struct HostBackupClient: Sendable {
   func restore(from path: String) async throws -> [String] {
     let backup = try await HostBackupInfo.read(path)
     var failure =
-      try await self.forEach(backup.groups.map(\.name)) { index, _ in
+      try await self.forEach(backup.groups.map(\.name), as: "reserved") { index, _ in
         _ = try await self.locate(backup.groups[index].name, isReserving: true)
       } ?? HostBackupError(groups: [:], untried: [])
     let unreserved = Set(failure.names)
     let groups = backup.groups.filter { !unreserved.contains($0.name) }
     let kept = Guarded(Set(groups.map(\.name)))
-    let unfilled = try await self.forEach(groups.map(\.name)) { index, _ in
+    let unfilled = try await self.forEach(groups.map(\.name), as: "restored") { index, _ in
       let group = groups[index]
       guard let location = try await self.locate(group.name) else {
         throw ClusterError(.invalid, "it was removed while it was restored")
@@ -103,7 +122,7 @@ struct HostBackupClient: Sendable {
   func fillReserved(of backup: HostBackupInfo, in path: String, at server: NodeID) async throws {
     var failure: HostBackupError?
     for isOwn in [true, false] {
-      let next = try await self.forEach(backup.groups.map(\.name)) { index, _ in
+      let next = try await self.forEach(backup.groups.map(\.name), as: "restored") { index, _ in
         let group = backup.groups[index]
         // A group with another number was created later.
         guard let location = try await self.locate(group.name),
@@ -163,6 +182,9 @@ struct HostBackupClient: Sendable {
       guard try await self.call(.relay(step, group: location.number, to: server)) == .empty else {
         break
       }
+      if offset > 0 {
+        self.progress?("sent \(offset + piece.count) of \(size) bytes of '\(group.name)'")
+      }
     }
     try await self.fill(location, at: server, with: group)
   }
@@ -212,10 +234,11 @@ struct HostBackupClient: Sendable {
   ///
   /// - Returns: The groups that have failed, if there are any.
   private func forEach(
-    _ names: [String],
+    _ names: [String], as result: String,
     _ body: @escaping @Sendable (_ index: Int, _ attempt: Int) async throws -> Void
   ) async throws -> HostBackupError? {
     let state = Guarded((error: HostBackupError(groups: [:], untried: []), timeouts: 0, silent: 0))
+    let doneCount = Guarded(0)
     await Array(names.indices).forEach(atOnce: Self.groupsAtOnce) { index in
       guard state.withLock({ $0.silent < Self.silentMax }) else {
         return state.withLock { $0.error.untried.append(names[index]) }
@@ -226,6 +249,10 @@ struct HostBackupClient: Sendable {
       for attempt in 0... {
         do {
           try await body(index, attempt)
+          doneCount.withLock {
+            $0 += 1
+            self.progress?("\(result) \($0) of \(names.count) groups")
+          }
           return state.withLock { $0.silent = 0 }
         } catch {
           let (cause, end) = (

@@ -10,7 +10,7 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
     /// The name of the group.
     public let name: String
     /// The description of its file.
-    public let backup: BackupInfo
+    public internal(set) var backup: BackupInfo
     /// Names the file, since the name of a group may be no file name.
     let number: UInt64
 
@@ -46,11 +46,14 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
 
   /// One line for people.
   public var description: String {
-    """
-    backup of \(self.groups.count) \(self.groups.count == 1 ? "group" : "groups") at version \
-    \(self.machineVersion) of cluster \(self.cluster?.description ?? "unknown"), made by node \
-    \(self.node) at \(self.createdAt.dateText), \(self.byteCount) bytes
-    """
+    let short = self.groups.count { $0.backup.unappliedCount != nil }
+    return """
+      \(self.groups.contains(where: \.backup.isLocal) ? "local " : "")backup of \(self.groups.count) \(self.groups.count == 1 ? "group" : "groups") at version \
+      \(self.machineVersion) of cluster \(self.cluster?.description ?? "unknown"), made by node \
+      \(self.node) at \(self.createdAt.dateText), \(self.byteCount) bytes
+      """
+        + (short == 0
+          ? "" : "; \(short) of them lack logged entries, which may be acknowledged writes")
   }
 
   /// Reads a whole backup in bounded memory, checks it, and describes it.
@@ -99,8 +102,10 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
   }
 
   var manifest: [UInt8] {
-    var writer = ByteWriter()
-    writer.write(bytes: Self.magic + [self.version] + [UInt8](encoding: self))
+    var (writer, stored) = (ByteWriter(), self)
+    // The files do not record it, and must match their descriptions.
+    for index in stored.groups.indices { stored.groups[index].backup.unappliedCount = nil }
+    writer.write(bytes: Self.magic + [self.version] + [UInt8](encoding: stored))
     writer.write(CRC32C.checksum(of: writer.bytes))
     return writer.takeBytes()
   }

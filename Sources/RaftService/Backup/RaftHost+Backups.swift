@@ -29,6 +29,22 @@ extension RaftHost: BackedUpHost {
     }
   }
 
+  /// Writes a backup of all groups; with `.local`, of what this server has applied, which needs no majority.
+  ///
+  /// A local backup may lack acknowledged writes and groups. It is incomplete if this server knows of
+  /// a group of which it has no working replica.
+  ///
+  /// - Throws: The errors of ``backUp(to:retryingFor:)``.
+  @discardableResult
+  public func backUp(
+    to path: String, consistency: ReadConsistency, retryingFor limit: Duration = .seconds(30)
+  ) async throws -> HostBackupInfo {
+    guard consistency == .local else { return try await self.backUp(to: path, retryingFor: limit) }
+    return try await self.clock.attending {
+      try await self.backupClient(retryingFor: limit).backUpLocally(to: path)
+    }
+  }
+
   var storeIncarnation: Incarnation { self.store.incarnation }
   var machineName: String { BackupHeader.name(of: Machine.self) }
 
@@ -44,11 +60,23 @@ extension RaftHost: BackedUpHost {
       case .list:
         let createdAt = self.clock.timestamp()
         let names = try await self.groupNames()
-        let version = try await self.registry.read(.local) { $0.machineVersion }
-        let info = HostBackupInfo(
-          cluster: self.registry.node.metrics.cluster, node: self.member.id, createdAt: createdAt,
-          machineVersion: version ?? 1, groups: [])
-        return .listed(info, names: names)
+        return .listed(try await self.emptyBackup(at: createdAt), names: names)
+      case .listLocally:
+        guard self.opened.current != nil else {
+          throw ClusterError(
+            .unavailable,
+            "the host has not started its groups: copy its directory while it is stopped")
+        }
+        // After a restart, the registry here may not have applied the creation of a replica yet.
+        let groups = try await self.registry.node.read { $0.groups }
+        let replicas = self.replicas.all.map { ($0.name, $0.log.group) }.filter { name, number in
+          groups[name].map { $0.number < number || $0.number == number && !$0.isBeingRemoved }
+            ?? true
+        }
+        let names = Set(groups.compactMap { $1.isBeingRemoved ? nil : $0 } + replicas.map(\.0))
+        return .listedLocally(
+          try await self.emptyBackup(at: self.clock.timestamp()), names: names.sorted(),
+          replicas: Dictionary(replicas, uniquingKeysWith: max))
       case .locate(let name, let isReserving):
         if isReserving {
           _ = try await self.create(
@@ -72,6 +100,12 @@ extension RaftHost: BackedUpHost {
     } catch {
       return .failed(error as? ClusterError ?? ClusterError(.unavailable, "\(error)"))
     }
+  }
+
+  private func emptyBackup(at time: Timestamp) async throws -> HostBackupInfo {
+    HostBackupInfo(
+      cluster: self.registry.node.metrics.cluster, node: self.member.id, createdAt: time,
+      machineVersion: try await self.registry.node.read { $0.machineVersion } ?? 1, groups: [])
   }
 
   private func location(of group: GroupRegistry.Group) -> HostBackupCall.Location {

@@ -65,11 +65,7 @@ extension RaftServer {
     switch request {
     case .begin(let isLocal):
       guard self.host == nil else {
-        throw ClusterError(
-          .invalid,
-          isLocal
-            ? "this is a host, whose backup needs a majority: omit --local, or copy its directory while it is stopped"
-            : "this is a host: back it up with a newer raftctl")
+        throw ClusterError(.invalid, "this is a host: back it up with a newer raftctl")
       }
       let id = try self.transfers.begin(until: self.replica.stopped) { () throws(ClusterError) in
         try await self.backupSource(isLocal ? .local : .linearizable)

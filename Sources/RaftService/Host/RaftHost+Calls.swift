@@ -55,7 +55,30 @@ extension RaftHost: GroupHost {
       }
     }
     self.registry.handle(.remove, in: &table) { change in
-      try await self.registry.remove(change) { try await self.removeServer($0, within: $1) }
+      try await self.registry.remove(change) { id, limit in
+        guard try await !self.registry.read(.local, { $0.needs(id) }) else {
+          throw ClusterError(
+            .invalid, "server \(id) has replicas: move them with 'raftctl drain \(id)' first")
+        }
+        try await self.removeServer(id, within: limit)
+      }
+    }
+    for call in [OperatorCall.drain, .resume] {
+      self.registry.handle(call, in: &table) { change in
+        let id = try change.member
+        guard try await self.registry.read(within: change.limit, { $0.store(of: id) }) != nil else {
+          throw ClusterError(.notFound, "server \(id) is not a member")
+        }
+        if call == .drain {
+          try await self.drainServer(id, within: change.limit)
+        } else {
+          try await self.resumeServer(id, within: change.limit)
+        }
+        return .changedRole
+      }
+    }
+    self.registry.handle(.removeGroup, in: &table) {
+      try await self.removeGroup($0.group ?? "", within: $0.limit) ? .removed : .notMember
     }
     self.registry.handle(.promote, in: &table) {
       try await self.promoteServer($0.member, within: $0.limit)

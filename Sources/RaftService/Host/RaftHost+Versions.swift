@@ -11,6 +11,14 @@ extension RaftHost {
     min(Machine.version, options.configuration.machineVersionMax ?? .max)
   }
 
+  var machineVersions: (inForce: Int, max: Int) {
+    let inForce = self.replicas.running.map(\.server.node.metrics.machineVersion).min()
+    return (
+      inForce ?? self.health.state.withLock { $0.machineVersion },
+      Self.machineVersionMax(self.options)
+    )
+  }
+
   /// Puts a version of the state machine into force in all groups, also in future ones.
   ///
   /// Call it at any server, when all run the new build; there is no rollback to older ones afterwards.

@@ -6,6 +6,8 @@ enum OperatorCall: String {
   case status, transfer, remove, backup, groups, recover, promote, demote, rebalance, skip
   case canStop = "can-stop"
   case hostBackup = "host-backup"
+  case drain, resume
+  case removeGroup = "remove-group"
   case timers, effects, query, migrate
   case cancelTimer = "cancel-timer"
   case retryEffect = "retry-effect"
@@ -15,9 +17,10 @@ enum OperatorCall: String {
   var changesState: Bool {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
       || [.cancelTimer, .retryEffect, .removeEffect, .migrate].contains(self)
+      || [.drain, .resume, .removeGroup].contains(self)
   }
 
-  /// The body of the calls that concern a member, and of `rebalance` and `skip`.
+  /// The body of the calls that concern a member, and of `rebalance`, `skip` and `removeGroup`.
   struct Change: Hashable, Codable {
     /// The longest time for which a server retries.
     static let millisecondsMax: UInt32 = 240_000
@@ -106,6 +109,16 @@ package struct OperatorClient: Sendable {
     _ = try await self.change(toVoter ? .promote : .demote, id)
   }
 
+  /// Moves all replicas away from a host, or lets it get some again.
+  package func setDraining(_ isDraining: Bool, of id: NodeID) async throws(ClusterError) {
+    _ = try await self.change(isDraining ? .drain : .resume, id)
+  }
+
+  /// Removes a group of a host with its data; `false` if there is none with this name.
+  package func removeGroup(_ name: String) async throws(ClusterError) -> Bool {
+    try await self.change(.removeGroup, nil, group: name) == .removed
+  }
+
   /// Spreads the replicas of hosts until that is done, or the timeout is over.
   package func rebalance(movesAtOnce: Int?, movesPerSecond: Int?) async throws(ClusterError)
     -> (moves: Int, isDone: Bool)
@@ -154,23 +167,57 @@ package struct OperatorClient: Sendable {
     }
   }
 
+  /// Passes a backup on piece by piece, without verifying it.
+  package func streamBackup(
+    consistency: ReadConsistency, to output: (_ piece: [UInt8], BackupProgress) throws -> Void
+  ) async throws {
+    func call(_ body: [UInt8]) async throws -> [UInt8] {
+      try await self.call(.backup, body, within: self.timeout)
+    }
+    var (transfer, offset) = (Backup.Transfer(consistency), UInt64(0))
+    do {
+      while case (let bytes, let total) = try await transfer.piece(at: offset, by: call),
+        !bytes.isEmpty
+      {
+        offset += UInt64(bytes.count)
+        try output(bytes, BackupProgress(byteCount: offset, totalByteCount: total))
+      }
+    } catch {
+      await transfer.end(by: call)
+      throw error
+    }
+    await transfer.end(by: call)
+  }
+
   /// Downloads the backup of a host; `nil` if the server is none, or of an older release.
-  package func backUpHost(to path: String) async throws -> HostBackupInfo? {
-    do { return try await self.hostClient.backUp(to: path) } catch let error as ClusterError
-      where error.kind == .unsupported
-    {
+  package func backUpHost(
+    to path: String, consistency: ReadConsistency = .linearizable,
+    progress: @escaping @Sendable (String) -> Void = { _ in }
+  ) async throws -> HostBackupInfo? {
+    // A single server of an older release cannot decode the request for a local backup.
+    if consistency == .local, (try? await self.groups(limit: 0)) == nil { return nil }
+    var client = self.hostClient
+    client.progress = progress
+    do {
+      return try await consistency == .local
+        ? client.backUpLocally(to: path) : client.backUp(to: path)
+    } catch let error as ClusterError where error.kind == .unsupported {
       return nil
     }
   }
 
   /// Uploads the backup of a host; returns the groups that an earlier restore had filled.
-  package func restoreHost(from path: String) async throws -> [String] {
+  package func restoreHost(
+    from path: String, progress: @escaping @Sendable (String) -> Void = { _ in }
+  ) async throws -> [String] {
     // Otherwise each group would wait for a server that is down, or no host.
     guard try await self.groups(limit: 0) != nil else {
       throw ClusterError(
         .invalid, "\(self.address) is no host: a single server restores a backup at its start")
     }
-    return try await self.hostClient.restore(from: path)
+    var client = self.hostClient
+    client.progress = progress
+    return try await client.restore(from: path)
   }
 
   var hostClient: HostBackupClient {

@@ -1,6 +1,7 @@
 import Raft
 import RaftCluster
 import RaftConcurrency
+import RaftPlatform
 
 extension RaftServer {
   /// What this server knows about itself and its cluster.
@@ -13,6 +14,12 @@ extension RaftServer {
         failuresTolerated: self.failuresTolerated,
         notes: self.repairWarnings + (lead ?? [])
           + [self.forwarding.application?.mistake].compactMap(\.self))
+      (status.machineVersion, status.machineVersionMax) =
+        self.host?.machineVersions ?? (status.machineVersion, self.node.machineVersionMax)
+      if case let id = raft_build_id(), id != 0 {
+        status.build = String(String(1 << 32 | UInt64(id), radix: 16).dropFirst())
+      }
+      status.clusterName = self.options.clusterName
       status.health = await self.health(readiness: readiness, groups: self.host?.problems ?? [])
       return status
     }
@@ -48,8 +55,10 @@ extension RaftServer {
       return self
     }
     // An unknown call would look like an older release.
-    self.handle(.rebalance, in: &table) { _ in
-      .failed(ClusterError(.invalid, "the server runs a single group"))
+    for call in [OperatorCall.rebalance, .drain, .resume, .removeGroup] {
+      self.handle(call, in: &table) { _ in
+        .failed(ClusterError(.invalid, "the server runs a single group"))
+      }
     }
     table.handle(Calls.groups) { _, _ in nil }
     table.handle(Calls.hostBackup) { _, _ in .failed(ClusterError(.unsupported, "this is no host"))
@@ -67,7 +76,9 @@ extension RaftServer {
     table.handle(ServiceCall<OperatorCall.Change, OperatorCall.Outcome>(call.name)) { change, _ in
       if call.changesState {
         let member = change.node?.description ?? "any"
-        self.logger.log(.notice, "operator request", ["request": call.rawValue, "member": member])
+        var fields = ["request": call.rawValue, "member": member]
+        fields["group"] = change.group
+        self.logger.log(.notice, "operator request", fields)
       }
       do { return try await body(change) } catch let error as ClusterError { return .failed(error) }
     }

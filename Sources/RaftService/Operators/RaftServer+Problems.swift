@@ -35,14 +35,16 @@ extension RaftServer {
         .init(
           .archiveBehind, "the archived log ends \(age) s ago" + (failure.map { ": \($0)" } ?? "")))
     }
-    if self.options.transport.security?.provider.hasFault == true {
+    let certificates = self.options.transport.security?.provider
+    if certificates?.hasFault == true, self.node.problems[.unfitCertificate] == nil {
       problems.append(.init(.certificate, "its certificate is unusable, or a new one was rejected"))
     }
+    if let text = certificates?.expiryWarning { problems.append(.init(.certificateExpiring, text)) }
     let isFull = self.node.problems[.diskFull] != nil && self.node.leader != nil
     if !readiness.passes, !isFull,
       !problems.contains(where: { $0.description == readiness.description })
     {
-      problems.append(.init(.notReady, readiness.description))
+      problems.append(.init(.notReady, readiness.description, remedy: self.readinessRemedy))
     }
     var seen: Set<String> = []
     problems = problems.filter { seen.insert($0.description).inserted }
@@ -53,6 +55,12 @@ extension RaftServer {
       failedWriteCount: monitor.failureCounts.values.reduce(0, +),
       lastBackup: backup?.last, backupInterval: backup?.interval, isHost: self.isRegistry,
       dataBytes: space.dataSize, freeBytes: space.leastFree, archiveAge: archive?.age)
+  }
+
+  /// What to do about a server that is not ready; `nil` if it lacks a leader.
+  private var readinessRemedy: String? {
+    guard self.replica.stopping.current == nil else { return "Start it again when it has stopped." }
+    return self.node.leader.map { _ in "Give it time to catch up; if this lasts, read its log." }
   }
 
   private func replicaProblems() -> [ServerHealth.Problem] {
@@ -89,7 +97,7 @@ extension RaftServer {
           cause.reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent)
       }
       return .init(
-        kind: ServerHealth.Kind.writesFailing.rawValue, affectsWrites: isPresent, description: text,
+        .writesFailing, text, affectsWrites: isPresent,
         remedy: "Finish the upgrade of all servers, or hold back the writes that need it.")
     }
   }
@@ -156,6 +164,7 @@ extension ServerHealth {
   enum Kind: String {
     case quota, placement, clock, repaired, application, certificate
     case notReady = "not_ready"
+    case certificateExpiring = "certificate_expiring"
     case writesFailing = "writes_failing"
     case diskFilling = "disk_filling"
     case slowDisk = "slow_disk"
@@ -173,13 +182,17 @@ extension ServerHealth {
 }
 
 extension ServerHealth.Problem {
-  init(_ kind: ServerHealth.Kind, _ description: String, affectsWrites: Bool = false) {
-    let remedy =
+  init(
+    _ kind: ServerHealth.Kind, _ description: String, affectsWrites: Bool = false,
+    remedy: String? = nil
+  ) {
+    let usual =
       switch kind {
       case .quota: "Delete data, or raise the quota."
       case .placement: "Correct the zones, or spread the servers and replicas over three zones."
       case .clock: "Synchronize the clocks of the servers."
       case .certificate: "Replace its files; the server's log has the reason."
+      case .certificateExpiring: "Renew it and replace its files, which needs no restart."
       case .repaired: "Check the disk, and replace it if this recurs."
       case .application: "Correct the application, or return to its former build."
       case .notReady:
@@ -199,7 +212,9 @@ extension ServerHealth.Problem {
       case .groupsUnavailable, .groupsTroubled: "Run 'raftctl groups' for the details."
       }
     let affects = affectsWrites || [.slowCommits, .slowMachine, .groupsUnavailable].contains(kind)
-    self.init(kind: kind.rawValue, affectsWrites: affects, description: description, remedy: remedy)
+    self.init(
+      kind: kind.rawValue, affectsWrites: affects, description: description, remedy: remedy ?? usual
+    )
   }
 
   init(_ kind: ReplicaProblem.Kind, _ description: String) {
@@ -211,17 +226,23 @@ extension ServerHealth.Problem {
       case .diverged: "Make the state machine deterministic, and rebuild this replica."
       case .paused: "Deploy a build that can apply the entry, or use 'raftctl skip'."
       case .unfitMachine: "Give the server the same SQLite and extensions as the others."
+      case .unfitCertificate: "Replace the certificate before you restart another server."
       case .migrationFailed:
         "Return to the former build, or correct the rows; see 'raftctl migrate --help'."
       case .copy: "Start the server at its own address, or empty its directory."
-      case .leftBehind, .removed:
+      // The groups of a host may be the only copies of some writes.
+      case .leftBehind:
+        "Stop it, move its directory aside (on a host only the subdirectory 'directory'), and start it."
+      case .removed:
         "Empty its directory and restart it; if it has no peers, also add it to the cluster again."
       case .diskStalled: "Check the disk."
       case .rolledBack: "Start the other servers, which refill this one."
       case .corrupt: "Start the other servers, which supply the data."
       case .diskFull: "Free some space, or delete data."
       }
-    let affects = kind.withheld.contains(.requests) || [.diskStalled, .diskFull].contains(kind)
+    let affects =
+      kind.withheld.contains(.requests)
+      || [.diskStalled, .diskFull, .unfitCertificate].contains(kind)
     self.init(kind: kind.rawValue, affectsWrites: affects, description: description, remedy: remedy)
   }
 }

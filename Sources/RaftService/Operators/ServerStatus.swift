@@ -38,8 +38,14 @@ public struct ServerStatus: Hashable, Sendable, Codable {
   public let applied: LogIndex?
   /// The last entry of its newest snapshot.
   public let snapshot: LogIndex?
-  /// The version of the state machine in force.
-  public let machineVersion: Int
+  /// The version of the state machine in force; on a host, the lowest among its groups.
+  public internal(set) var machineVersion: Int
+  /// The newest version that its build supports; `nil` from a server of release 0.5.0 or earlier.
+  public internal(set) var machineVersionMax: Int?
+  /// The first eight digits of its program's build ID, as `file` prints it; `nil` if that is unknown.
+  public internal(set) var build: String?
+  /// Its ``ServerOptions/clusterName``.
+  public internal(set) var clusterName: String?
   /// Whether clients should be sent to it, and why not.
   public let readiness: ProbeResult
   /// How many more voters may fail, as in ``RaftServer/failuresTolerated``; `nil` unless it leads.

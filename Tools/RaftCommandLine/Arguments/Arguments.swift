@@ -15,17 +15,20 @@ package struct Arguments {
 
   /// Parses the words by a subcommand's help; `nil` if they ask for help.
   ///
+  /// `lastOperand` is taken if the words lack only that one.
+  ///
   /// - Throws: ``UsageError`` for an unknown or repeated option, a missing value, or operands that
   ///   are missing or too many.
   package init?(
     _ words: some Sequence<String>, for subcommand: String, _ help: Help,
-    allowsRepeats: Bool = false
+    allowsRepeats: Bool = false, lastOperand: String? = nil
   ) throws(UsageError) {
     self.subcommand = subcommand
     self.known = help.options
     self.allowsRepeats = allowsRepeats
     guard try self.take(words) else { return nil }
     let names = help.operands
+    if let lastOperand, self.operands.count == names.count - 1 { self.operands.append(lastOperand) }
     guard self.operands.count >= names.count(where: { !$0.hasPrefix("[") }) else {
       throw self.error("\(names[self.operands.count]) is missing")
     }

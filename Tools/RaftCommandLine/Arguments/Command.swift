@@ -12,6 +12,8 @@ package protocol Command: SendableMetatype {
   static var formats: [FormatVersion] { get }
   /// Whether an option may be repeated, so that its last value applies; `false` by default.
   static var allowsRepeatedOptions: Bool { get }
+  /// The last operands that the variable `PROGRAM_ADDR` supplies if they are missing; none by default.
+  static var addressOperands: [String] { get }
 }
 
 /// A subcommand: its name, its help, and how its arguments are read.
@@ -31,7 +33,7 @@ package struct Subcommand<Parsed>: Sendable {
     self.parse = parse
   }
 
-  fileprivate var words: [String] { self.name.split(separator: " ").map(String.init) }
+  var words: [String] { self.name.split(separator: " ").map(String.init) }
 }
 
 /// A command line that asks for help.
@@ -45,6 +47,10 @@ package struct HelpRequest: Error, Equatable {
 
 extension Command {
   package static var allowsRepeatedOptions: Bool { false }
+  package static var addressOperands: [String] { [] }
+
+  /// Stands for the variable of ``addressOperands``.
+  private static var addressOption: Help.Option { Help.Option("addr", "ADDR", "") }
 
   /// Parses the words after the program's name; the variables supply the options that they lack.
   ///
@@ -55,9 +61,11 @@ extension Command {
     guard let subcommand = Self.subcommands.first(where: { words.starts(with: $0.words) }) else {
       throw Self.error(withoutSubcommand: words)
     }
+    let takesAddress = subcommand.help.operands.last.map(Self.addressOperands.contains) == true
     let arguments = try Arguments(
       words.dropFirst(subcommand.words.count), for: subcommand.name, subcommand.help,
-      allowsRepeats: Self.allowsRepeatedOptions)
+      allowsRepeats: Self.allowsRepeatedOptions,
+      lastOperand: takesAddress ? variables?.value(of: Self.addressOption) : nil)
     guard var arguments else { throw HelpRequest(subcommand.name) }
     do {
       if let variables { try arguments.complete(from: variables) }
@@ -99,7 +107,8 @@ extension Command {
       run.reject(UsageError("the arguments cannot be read: is /proc mounted?", code: .unusable))
     }
     let variables = OptionVariables(of: self.program, in: OptionVariables.environment)
-    for warning in variables.warnings(for: self.subcommands.flatMap(\.help.options)) {
+    let address = self.addressOperands.isEmpty ? [] : [self.addressOption]
+    for warning in variables.warnings(for: self.subcommands.flatMap(\.help.options) + address) {
       run.printError(warning)
     }
     let text: String

@@ -19,6 +19,12 @@ package enum Output {
     self.end(because: reason)
   }
 
+  /// Writes bytes to standard output; a reader that has ended is a failure, since it lacks them.
+  package static func write(bytes: [UInt8]) throws(Failure) {
+    guard let reason = bytes.withUnsafeBytes({ Self.write($0, to: STDOUT_FILENO) }) else { return }
+    throw Failure(.failed, "standard output cannot be written: \(systemMessage(reason))")
+  }
+
   /// Notes that standard output can no longer be written.
   ///
   /// - Parameter reason: The system's error number.
@@ -45,14 +51,16 @@ package enum Output {
   /// Writes the text; returns the system's error number if that fails.
   private static func write(_ text: String, to descriptor: Int32) -> Int32? {
     var text = text
-    return text.withUTF8 { bytes in
-      var rest = UnsafeRawBufferPointer(bytes)
-      while !rest.isEmpty {
-        let count = RaftPlatform.write(descriptor, rest.baseAddress, rest.count)
-        guard count > 0 || errno == EINTR else { return errno }
-        rest = UnsafeRawBufferPointer(rebasing: rest.dropFirst(max(count, 0)))
-      }
-      return nil
+    return text.withUTF8 { Self.write(UnsafeRawBufferPointer($0), to: descriptor) }
+  }
+
+  private static func write(_ bytes: UnsafeRawBufferPointer, to descriptor: Int32) -> Int32? {
+    var rest = bytes
+    while !rest.isEmpty {
+      let count = RaftPlatform.write(descriptor, rest.baseAddress, rest.count)
+      guard count > 0 || errno == EINTR else { return errno }
+      rest = UnsafeRawBufferPointer(rebasing: rest.dropFirst(max(count, 0)))
     }
+    return nil
   }
 }

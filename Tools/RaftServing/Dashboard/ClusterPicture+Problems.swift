@@ -2,6 +2,29 @@ import RaftService
 
 extension ClusterPicture {
   struct Problem: Equatable {
+    /// How it is related to writes that fail or are slow.
+    enum Rank: Comparable {
+      /// It can be their reason.
+      case cause
+      /// It follows from a cause, if there is one.
+      case consequence
+      case unrelated
+
+      init(ofKind kind: String) {
+        switch kind {
+        case "not_ready", "writes_failing", "slow_commits", "groups_unavailable", "groups_troubled",
+          "timers_failing":
+          self = .consequence
+        case "placement", "clock", "repaired", "disk_filling", "certificate_expiring",
+          "states_differ",
+          "effects_failing", "backup_failing", "archive_behind", "snapshot_failing":
+          self = .unrelated
+        default: self = .cause
+        }
+      }
+    }
+
+    let rank: Rank
     /// Whether writes fail or are slow because of it.
     let isCritical: Bool
     let text: String
@@ -10,7 +33,7 @@ extension ClusterPicture {
     var reporters: [NodeID] = []
   }
 
-  /// The problems that the servers report, and those that only an observer sees; critical ones first.
+  /// The problems that the servers report, and those that only an observer sees; causes first.
   var problems: [Problem] {
     var problems = self.observedProblems
     for server in self.responding {
@@ -20,7 +43,7 @@ extension ClusterPicture {
         problems[index ?? problems.count - 1].reporters.append(server.status.id)
       }
     }
-    return problems.filter(\.isCritical) + problems.filter { !$0.isCritical }
+    return problems.sorted { ($0.rank, $0.isCritical ? 0 : 1) < ($1.rank, $1.isCritical ? 0 : 1) }
   }
 
   /// Why a member does not count as responding; `nil` if it does, or is being asked for the first time.
@@ -40,32 +63,45 @@ extension ClusterPicture {
       guard reason != nil || self.now - self.start >= Self.lifetime else { return [] }
       return [
         Problem(
-          isCritical: true, text: "no server responds" + (reason.map { ": \($0)" } ?? ""),
+          rank: .cause, isCritical: true,
+          text: "no server responds" + (reason.map { ": \($0)" } ?? ""),
           remedy: "check that the servers run, that this machine reaches their raft ports, and "
             + "that the credentials are an operator's")
       ]
     }
     var problems: [Problem] = []
     let isComplete = self.responding.count + silent.count >= self.members.count
-    if self.leader == nil, isComplete {
+    let unreached = self.leader == nil ? self.responding.map(\.status).unreachedLeader : nil
+    let isLeaderless = self.leader == nil && unreached == nil && isComplete
+    if isLeaderless {
       problems.append(
         Problem(
-          isCritical: true,
+          rank: .consequence, isCritical: true,
           text: "no leader with a majority was found" + (self.isHost ? " for the registry" : ""),
           remedy: "an election takes a few seconds; if this lasts, start or reconnect a majority "
             + "of the voters, and use 'raftctl recover' only if they are lost for good"))
     }
-    problems += silent.map {
-      Problem(
-        isCritical: false, text: "node \($0.id) does not respond: \($0.reason)",
-        remedy: "start it, or check the network; if it is lost for good, replace it and run "
-          + "'raftctl remove \($0.id) ADDR'")
+    problems += silent.map { id, reason in
+      let remedy =
+        if let unreached {
+          "check the route from this machine: \(unreached)"
+        } else if isLeaderless {
+          // Nobody could remove it.
+          "start it, or check the network"
+        } else {
+          "start it, or check the network; if it is lost for good, replace it and run "
+            + (self.isHost ? "'raftctl drain \(id) ADDR' and " : "") + "'raftctl remove \(id) ADDR'"
+        }
+      return Problem(
+        rank: .cause, isCritical: isLeaderless, text: "node \(id) does not respond: \(reason)",
+        remedy: remedy)
     }
     for peer in self.leader?.members ?? [] where self.silence(of: peer.member) == nil {
       guard let fault = peer.trouble else { continue }
       problems.append(
         Problem(
-          isCritical: false, text: "node \(peer.member.id) is not up to date: \(fault)",
+          rank: .consequence, isCritical: false,
+          text: "node \(peer.member.id) is not up to date: \(fault)",
           remedy: "if this lasts, read its log, and check the network from the leader to it"))
     }
     for seed in self.unknownSeeds.sorted()
@@ -73,7 +109,7 @@ extension ClusterPicture {
       guard let failure = self.failures[seed] else { continue }
       problems.append(
         Problem(
-          isCritical: false, text: "a given address is of no member: \(failure)",
+          rank: .unrelated, isCritical: false, text: "a given address is of no member: \(failure)",
           remedy: "check the addresses on the command line"))
     }
     return problems
@@ -82,26 +118,33 @@ extension ClusterPicture {
   private static func problems(of server: Server) -> [Problem] {
     let status = server.status
     var problems = (status.health?.problems ?? []).map {
-      Problem(isCritical: $0.affectsWrites, text: $0.description, remedy: $0.remedy)
+      Problem(
+        rank: .init(ofKind: $0.kind), isCritical: $0.affectsWrites, text: $0.description,
+        remedy: $0.remedy)
     }
     if status.health == nil {
       let remedy = "read the server's log; its release names no remedies"
       if !status.readiness.passes {
         problems.append(
-          Problem(isCritical: true, text: "not ready: \(status.readiness)", remedy: remedy))
+          Problem(
+            rank: .consequence, isCritical: true, text: "not ready: \(status.readiness)",
+            remedy: remedy))
       }
-      problems += status.warnings.map { Problem(isCritical: false, text: $0, remedy: remedy) }
+      problems += status.warnings.map {
+        Problem(rank: .unrelated, isCritical: false, text: $0, remedy: remedy)
+      }
       if let host = server.details?.host, host.problemCount > 0 {
         problems.append(
           Problem(
-            isCritical: host.groups.first?.isUnavailable == true,
+            rank: .consequence, isCritical: host.groups.first?.isUnavailable == true,
             text: "groups with a problem: \(host.problemCount)", remedy: "see the list of groups"))
       }
     }
     if let failure = server.details?.failure {
       problems.append(
         Problem(
-          isCritical: false, text: "groups or effects cannot be listed: \(failure)",
+          rank: .unrelated, isCritical: false,
+          text: "groups or effects cannot be listed: \(failure)",
           remedy: "if this lasts, read the server's log, or give a longer --timeout"))
     }
     return problems

@@ -15,6 +15,8 @@ extension ClusterPicture {
     let tolerated = leader == nil ? [] : responding.compactMap(\.status.failuresTolerated)
     return [
       "cluster": self.cluster?.description, "host": self.isHost, "live": !responding.isEmpty,
+      "name": self.servers.values.compactMap(\.status.clusterName).min(),
+      "unreached_leader": responding.map(\.status).unreachedLeader?.id.description,
       "age": age?.json, "leader": leader?.id.description, "term": leader?.term.rawValue,
       "failures_tolerated": tolerated.min(), "problems": problems,
       "members": self.members.map(self.row), "samples": self.samples.map(self.row),
@@ -36,7 +38,7 @@ extension ClusterPicture {
       "ready": status?.readiness.passes, "drained": host?.isDraining,
       "note": status?.readiness.passes == false ? status?.readiness.description : seen?.trouble,
       "age": self.servers[member.id].map { (self.now - $0.time).json },
-      "lag": seen?.lag, "applied": status?.applied?.rawValue,
+      "lag": seen?.lag, "applied": status?.applied?.rawValue, "build": status?.build,
       "replicas": host?.replicaCount, "leads": host?.leaderCount,
       "data_bytes": status?.health?.dataBytes, "free_bytes": status?.health?.freeBytes,
       "percentiles": stages.map { $0.percentile99?.json },

@@ -16,6 +16,9 @@ package struct IssuedCertificates: Equatable, Sendable {
   /// The directory of a server's certificate.
   package func directory(ofMember id: UInt64) -> String { "\(self.directory)/member-\(id)" }
 
+  /// The directory of the certificate that all members share.
+  package var sharedDirectory: String { "\(self.directory)/members" }
+
   /// The directory of a client's certificate.
   package func directory(ofClient name: String) -> String { "\(self.directory)/client-\(name)" }
 
@@ -45,22 +48,27 @@ package struct IssuedCertificates: Equatable, Sendable {
 
   /// Makes the certificate of a `RaftClient`, or replaces it.
   package func issue(application name: String, days: Int = 365) throws(Failure) {
-    do throws(TLSError) {
-      try CertificateAuthority(in: self.directory, for: self.cluster)
-        .issue(forApplication: name, validFor: days, into: self.directory(ofApplication: name))
-    } catch {
-      throw Failure(.unusable, error.description)
+    try self.withAuthority {
+      try $0.issue(forApplication: name, validFor: days, into: self.directory(ofApplication: name))
+    }
+  }
+
+  /// Makes the certificate that all members at these hosts share, or replaces it.
+  package func issue(membersAt hosts: [String], days: Int = 365) throws(Failure) {
+    try self.withAuthority {
+      try $0.issue(forMembersAt: hosts, validFor: days, into: self.sharedDirectory)
     }
   }
 
   private func issue(
     _ subject: CertificateAuthority.Subject, _ days: Int, into directory: String
   ) throws(Failure) {
-    do throws(TLSError) {
-      try CertificateAuthority(in: self.directory, for: self.cluster)
-        .issue(for: subject, validFor: days, into: directory)
-    } catch {
-      throw Failure(.unusable, error.description)
+    try self.withAuthority { try $0.issue(for: subject, validFor: days, into: directory) }
+  }
+
+  private func withAuthority(_ body: (CertificateAuthority) throws -> Void) throws(Failure) {
+    do { try body(CertificateAuthority(in: self.directory, for: self.cluster)) } catch {
+      throw Failure(.unusable, "\(error)")
     }
   }
   #else
@@ -76,6 +84,8 @@ package struct IssuedCertificates: Equatable, Sendable {
   }
 
   package func issue(application name: String, days: Int = 0) throws(Failure) { throw .withoutTLS }
+
+  package func issue(membersAt hosts: [String], days: Int = 0) throws(Failure) { throw .withoutTLS }
   #endif
 }
 

@@ -97,7 +97,7 @@ extension Help {
     operands: ["ADDR"],
     options: [
       Option("after", "SQL", "Statements that run before the migrations."),
-      Option("timeout", "SECONDS", "How long to wait. Default: 240."),
+      Option("timeout", "TIME", "How long to wait. Default: 4m."),
     ] + changing.filter { $0.name != "timeout" },
     text: """
       Name a server whose build has the failing migration; 'status' shows the cause, and 'query' the

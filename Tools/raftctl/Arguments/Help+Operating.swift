@@ -2,7 +2,7 @@ import RaftCommandLine
 
 extension Help {
   static let connecting = [
-    Option("timeout", "SECONDS", "How long a server may take, including its retries. Default: 10."),
+    Option("timeout", "TIME", "How long a server may take, as in 5s or 2m. Default: 10s."),
     Option(
       "tls", "DIR",
       "Encrypt the connections. DIR has the trusted authorities ca.crt, and an operator's "
@@ -12,7 +12,8 @@ extension Help {
     tableFormat,
   ]
   static let access = """
-    An address is the HOST:PORT of a raft port. The server must allow operators:
+    An address is the HOST:PORT of a raft port; without one, RAFTCTL_ADDR is used. The server must
+    allow operators:
     ServerOptions.allowsOperators, or raft-kv serve --allow-operators. Under TLS the operator is the
     client 'admin', unless the server names others.
     """
@@ -23,6 +24,9 @@ extension Help {
     text: """
       Asks the servers in ADDRS, separated by commas, and the members that they know. The exit status
       is 0 if all respond, one leads a majority, and writes neither fail nor are slow at any of them.
+
+      BUILD is the beginning of the build ID of a server's program, as 'file' prints it. SUPPORTS is
+      the newest version of the state machine that the program has.
 
       \(access)
       """,
@@ -66,7 +70,7 @@ extension Help {
     operands: ["ID", "ADDR"], options: connecting,
     text: """
       Any member takes the request. It is rejected if the voters that remain and respond would be no
-      majority. A removed server rejoins only with an empty directory.
+      majority. A removed server rejoins only with an empty directory. Drain a host first.
 
       \(access)
       """,
@@ -93,6 +97,36 @@ extension Help {
       \(access)
       """,
     examples: ["raftctl demote 4 10.0.0.1:7000"])
+
+  static let drain = Help(
+    summary: "Moves all replicas of a host, running or not, to the others.",
+    operands: ["ID", "ADDR"], options: connecting,
+    text: """
+      Any host takes the request. If replicas are still moving at the timeout, the exit status is 4, and
+      the moves continue; repeat the command to wait for them. The host gets no replicas until 'resume'.
+
+      \(access)
+      """,
+    examples: ["raftctl drain 4 10.0.0.1:7000 --timeout 4m"])
+
+  static let resume = Help(
+    summary: "Lets a drained host get replicas and leaderships again.",
+    operands: ["ID", "ADDR"], options: connecting,
+    text: "'rebalance' then gives it replicas of existing groups.\n\n\(access)",
+    examples: ["raftctl resume 4 10.0.0.1:7000"])
+
+  static let removeGroup = Help(
+    summary: "Removes a group of running hosts, with all its data.",
+    operands: ["NAME", "ADDR"],
+    options: [Option("delete-data", nil, "Confirm the removal. Required.").commandLineOnly]
+      + connecting,
+    text: """
+      Any host takes the request. Only a backup brings the group back. The exit status is 3 if there is
+      no such group.
+
+      \(access)
+      """,
+    examples: ["raftctl groups remove acme 10.0.0.1:7000 --delete-data"])
 
   static let skip = Help(
     summary: "Skips an entry that ends the servers, or removes a timer or an effect.",
@@ -167,9 +201,13 @@ extension Help {
       progress goes to standard error. ServerOptions.restore, or raft-kv serve --restore, starts a new
       cluster from the file.
 
+      If FILE is -, the backup goes to standard output, and is not verified. It is whole only if the exit
+      status is 0.
+
       For a host, FILE must not exist. It becomes a directory with all groups, each as of a moment of
       its own. If a group fails for longer than the timeout, it is named, and the exit status is 1;
-      FILE then has the others, and is marked as incomplete. --local is not for hosts.
+      FILE then has the others, and is marked as incomplete. With --local, that is also so if the
+      host has no replica of a group.
 
       \(access)
       """,
@@ -183,7 +221,7 @@ extension Help {
       repeat the command after a failure. A group that was created empty or from another backup is left
       alone and named, as is one that an incomplete backup lacks. The exit status is then 1, and also if
       nothing was left to restore. If the application creates groups by itself, use
-      ServerOptions.restore, as for a single server.
+      ServerOptions.restore, as for a single server. Progress goes to standard error.
 
       \(access)
       """,

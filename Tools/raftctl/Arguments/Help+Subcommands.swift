@@ -83,6 +83,10 @@ extension Help {
     options: [
       Option("cluster", "NAME", "The cluster's name, which all certificates contain. Required."),
       Option("members", "N,N,…", "The node IDs of the servers."),
+      Option(
+        "shared", "HOST,HOST,…",
+        "Make one certificate for all servers, in DIR/members, for these hosts such as "
+          + "*.raft.example. The servers then need RAFT_TLS_MEMBERS, or the names 'dns'."),
       Option("clients", "NAME,NAME,…", "The names of operators, and of clients of raft-kv."),
       Option(
         "applications", "NAME,NAME,…",
@@ -100,6 +104,15 @@ extension Help {
       certificates that are named; running servers take new ones without a restart.
       """,
     examples: ["raftctl certificates make tls --cluster orders --members 1,2,3 --clients admin"])
+
+  static let completion = Help(
+    summary: "Prints the script that completes subcommands and options in a shell.",
+    operands: ["SHELL"],
+    text: """
+      SHELL is bash or zsh. Add this line to ~/.bashrc, or with zsh to ~/.zshrc after compinit:
+        eval "$(raftctl completion bash)"
+      """,
+    examples: ["raftctl completion zsh"])
 
   static let inspectSnapshots = Help(
     summary: "Shows the snapshots in a directory.",

@@ -17,6 +17,9 @@ enum Invocation: Command, Equatable {
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
   case changeRole(NodeID, toVoter: Bool, OperatorOptions)
+  case drain(NodeID, isDraining: Bool, OperatorOptions)
+  case removeGroup(String, OperatorOptions)
+  case completion(Shell)
   case rebalance(atOnce: Int?, perSecond: Int?, OperatorOptions)
   case dashboard(DashboardSubcommand)
   case skip(String, group: String?, OperatorOptions)
@@ -31,9 +34,16 @@ enum Invocation: Command, Equatable {
 
   static let program = "raftctl"
   static let help = Help.program
+  static let addressOperands = ["ADDR", "ADDRS", "[ADDR]", "SOURCE"]
   static let subcommands: [Subcommand<Self>] = [
     .init("status", .status) { try .status(OperatorOptions($0, takesList: true)) },
     .init("dashboard", .dashboard) { try .dashboard(DashboardSubcommand($0)) },
+    .init("groups remove", .removeGroup) { arguments throws(UsageError) in
+      guard arguments.has("delete-data") else {
+        throw arguments.error("this deletes all data of the group: confirm it with --delete-data")
+      }
+      return try .removeGroup(arguments.operands[0], OperatorOptions(arguments))
+    },
     .init("groups", .groups) { try .groups(GroupsSubcommand($0)) },
     .init("state", .state) { try .state(StateSubcommand($0)) },
     .init("timers cancel", .cancelTimer) { try .application(.init(.cancelTimer, $0)) },
@@ -51,6 +61,8 @@ enum Invocation: Command, Equatable {
     },
     .init("promote", .promote) { try .changeRole(Self.id($0), toVoter: true, OperatorOptions($0)) },
     .init("demote", .demote) { try .changeRole(Self.id($0), toVoter: false, OperatorOptions($0)) },
+    .init("drain", .drain) { try .drain(Self.id($0), isDraining: true, OperatorOptions($0)) },
+    .init("resume", .resume) { try .drain(Self.id($0), isDraining: false, OperatorOptions($0)) },
     .init("rebalance", .rebalance) {
       try .rebalance(
         atOnce: $0.number("at-once", in: 1...1000),
@@ -71,7 +83,7 @@ enum Invocation: Command, Equatable {
     },
     .init("backup verify", .verifyBackup) { try .verifyBackup(BackupSubcommand($0)) },
     .init("backup extract", .extractBackup) {
-      try .extractBackup(BackupSubcommand($0), to: $0.operands[1])
+      try .extractBackup(BackupSubcommand($0), to: $0.outputPath())
     },
     .init("backup replay", .replayArchive) { try .replayArchive(ArchiveSubcommand($0)) },
     .init("backup restore", .restoreBackup) {
@@ -89,6 +101,12 @@ enum Invocation: Command, Equatable {
     },
     .init("certificates make", .makeCertificates) {
       try .makeCertificates(CertificatesSubcommand($0))
+    },
+    .init("completion", .completion) { arguments throws(UsageError) in
+      guard let shell = Shell(rawValue: arguments.operands[0].lowercased()) else {
+        throw arguments.error("SHELL must be bash or zsh, not '\(arguments.operands[0])'")
+      }
+      return .completion(shell)
     },
   ]
 
@@ -127,6 +145,11 @@ enum Invocation: Command, Equatable {
     case .remove(let id, let options): try await MemberSubcommands(options: options).remove(id)
     case .changeRole(let id, let toVoter, let options):
       try await MemberSubcommands(options: options).changeRole(of: id, toVoter: toVoter)
+    case .drain(let id, let isDraining, let options):
+      try await MemberSubcommands(options: options).setDraining(isDraining, of: id)
+    case .removeGroup(let name, let options):
+      try await MemberSubcommands(options: options).removeGroup(name)
+    case .completion(let shell): Report(output: Self.completion(for: shell))
     case .rebalance(let atOnce, let perSecond, let options):
       try await MemberSubcommands(options: options).rebalance(atOnce, perSecond, until: stop)
     case .dashboard(let subcommand): try await subcommand.run(until: stop)
@@ -142,6 +165,14 @@ enum Invocation: Command, Equatable {
       try await subcommand.verify(extractingTo: output)
     case .replayArchive(let subcommand): try await subcommand.replay(until: stop)
     }
+  }
+}
+
+extension Arguments {
+  /// The operand OUTPUT.
+  func outputPath() throws(UsageError) -> String {
+    guard self.operands[1] != "-" else { throw self.error("OUTPUT must be a path, not a pipe") }
+    return self.operands[1]
   }
 }
 

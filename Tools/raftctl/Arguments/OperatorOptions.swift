@@ -27,7 +27,13 @@ struct OperatorOptions: Equatable, Sendable {
     }
     self.servers = servers
     self.format = try arguments.choice("format") ?? .table
-    self.timeout = .seconds(try arguments.number("timeout", in: 1...240) ?? timeout)
+    let text = arguments.value("timeout") ?? "\(timeout)"
+    guard let time = Duration(spelled: text) ?? Duration(spelled: text + "s"),
+      time >= .milliseconds(100), time <= .seconds(240)
+    else {
+      throw arguments.error("--timeout must be a time from 100ms to 4m, as in 5s, not '\(text)'")
+    }
+    self.timeout = time
     self.certificates = arguments.value("tls")
     self.tokenFile = arguments.value("token-file")
   }

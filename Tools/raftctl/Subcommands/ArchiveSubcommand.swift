@@ -18,7 +18,7 @@ struct ArchiveSubcommand: Equatable, Sendable {
   private let format: DirectoryOptions.Format
 
   init(_ arguments: Arguments) throws(UsageError) {
-    (self.path, self.output) = (arguments.operands[0], arguments.operands[1])
+    (self.path, self.output) = (arguments.operands[0], try arguments.outputPath())
     self.group = arguments.value("group")
     self.format = try arguments.choice("format") ?? .table
     do { self.point = try RestorePoint(arguments.value("until") ?? "end") } catch {

@@ -2,18 +2,19 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTPTransport
 import RaftJSON
+import RaftPlatform
 import RaftService
 import RaftServing
 
 /// The subcommands that take, check and restore backups.
 struct BackupSubcommand: Equatable, Sendable {
   private let path: String
-  private let isLocal: Bool
+  private let consistency: ReadConsistency
   private let format: DirectoryOptions.Format
 
   init(_ arguments: Arguments) throws(UsageError) {
     self.path = arguments.operands[0]
-    self.isLocal = arguments.has("local")
+    self.consistency = arguments.has("local") ? .local : .linearizable
     self.format = try arguments.choice("format") ?? .table
   }
 
@@ -24,18 +25,20 @@ struct BackupSubcommand: Equatable, Sendable {
       let shown = Guarded(ContinuousClock.now)
       let result = await stop.race {
         await outcome {
-          var mayBeHost = true
           do {
-            if !self.isLocal, let info = try await client.backUpHost(to: self.path) {
-              return self.report(info, listingGroups: false)
+            guard self.path != "-" else { return try await self.stream(from: client, shown) }
+            let line = ProgressLine()
+            defer { line.clear() }
+            let info = try await client.backUpHost(to: self.path, consistency: self.consistency) {
+              line.show($0)
             }
-            mayBeHost = false
-            let info = try await client.backUp(
-              to: self.path, consistency: self.isLocal ? .local : .linearizable
-            ) { Self.show($0, after: shown) }
-            return self.report(info)
+            if let info { return self.report(info, listingGroups: false) }
+            return self.report(
+              try await client.backUp(to: self.path, consistency: self.consistency) {
+                Self.show($0, after: shown)
+              })
           } catch let error as ClusterError {
-            let isMajorityNeeded = !self.isLocal && !mayBeHost && error.cause == .noLeader
+            let isMajorityNeeded = self.consistency != .local && error.cause == .noLeader
             throw Failure(
               .failed, error.message + (isMajorityNeeded ? "; --local needs no majority" : ""))
           }
@@ -44,6 +47,23 @@ struct BackupSubcommand: Equatable, Sendable {
       guard let result else { throw Failure(stop.current ?? .interrupted, "interrupted") }
       return try result.get()
     }
+  }
+
+  /// Writes the backup to standard output, so that it needs no space here.
+  private func stream(from client: OperatorClient, _ shown: Guarded<ContinuousClock.Instant>)
+    async throws -> Report
+  {
+    guard isatty(STDOUT_FILENO) == 0 else {
+      throw Failure(.unusable, "standard output is a terminal: redirect it, or name a file")
+    }
+    guard (try? await client.groups(limit: 0)) == nil else {
+      throw Failure(.unusable, "the backup of a host is a directory: give a path instead of '-'")
+    }
+    try await client.streamBackup(consistency: self.consistency) { piece, progress in
+      try Output.write(bytes: piece)
+      Self.show(progress, after: shown)
+    }
+    return Report(note: "check the copy with 'raftctl backup verify'")
   }
 
   func verify(extractingTo output: String? = nil) async throws(Failure) -> Report {
@@ -69,8 +89,10 @@ struct BackupSubcommand: Equatable, Sendable {
   func restore(_ options: OperatorOptions) async throws(Failure) -> Report {
     try await options.connectToAny { client in
       let (kept, count): ([String], Int)
+      let line = ProgressLine()
+      defer { line.clear() }
       do {
-        kept = try await client.restoreHost(from: self.path)
+        kept = try await client.restoreHost(from: self.path) { line.show($0) }
         count = kept.isEmpty ? 0 : try await HostBackupInfo.read(self.path).groups.count
       } catch let error as StorageError {
         throw Self.failure(error)
@@ -115,6 +137,7 @@ struct BackupSubcommand: Equatable, Sendable {
       writer.member("cluster", info.cluster?.description)
       writer.member("node", info.node)
       writer.member("created_at", "\(info.createdAt)")
+      writer.member("local", info.groups.contains(where: \.backup.isLocal))
       writer.member("machine_version", info.machineVersion)
       writer.member("bytes", info.byteCount)
       writer.member("groups") { writer in

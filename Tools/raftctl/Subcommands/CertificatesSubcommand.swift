@@ -6,6 +6,7 @@ struct CertificatesSubcommand: Equatable, Sendable {
   private let directory: String
   private let cluster: String
   private let members: [UInt64]
+  private let sharedHosts: [String]
   private let clients: [String]
   private let applications: [String]
   private let hosts: [String]
@@ -27,9 +28,10 @@ struct CertificatesSubcommand: Equatable, Sendable {
     self.members = members
     self.clients = list("clients")
     self.applications = list("applications")
-    guard !members.isEmpty || !self.clients.isEmpty || !self.applications.isEmpty else {
+    self.sharedHosts = list("shared")
+    guard !members.isEmpty || !(self.sharedHosts + self.clients + self.applications).isEmpty else {
       throw arguments.error(
-        "name the servers with --members, or clients with --clients or --applications")
+        "name the servers with --members or --shared, or clients with --clients or --applications")
     }
     for (option, lengthMax) in [("clients", 64), ("applications", 52)] {
       for name in list(option) where name.contains("/") || name.hasPrefix(".") {
@@ -49,6 +51,10 @@ struct CertificatesSubcommand: Equatable, Sendable {
     for id in self.members {
       try certificates.issue(member: id, hosts: self.hosts, days: self.days)
       directories.append(certificates.directory(ofMember: id))
+    }
+    if !self.sharedHosts.isEmpty {
+      try certificates.issue(membersAt: self.sharedHosts, days: self.days)
+      directories.append(certificates.sharedDirectory)
     }
     for name in self.clients {
       try certificates.issue(client: name, days: self.days)

@@ -24,15 +24,28 @@ struct MemberSubcommands {
 
   func changeRole(of id: NodeID, toVoter: Bool) async throws(Failure) -> Report {
     try await self.options.connectToAny { client in
-      do throws(ClusterError) {
-        try await client.changeRole(of: id, toVoter: toVoter)
-      } catch {
-        guard error.kind == .notFound else { throw error }
-        throw Failure(.noMatch, error.message)
-      }
+      try await Self.finding { try await client.changeRole(of: id, toVoter: toVoter) }
       return self.report(
         "server \(id) is a \(toVoter ? "voter" : "learner")",
         json: "{\"\(toVoter ? "promoted" : "demoted")\":\(id)}")
+    }
+  }
+
+  func setDraining(_ isDraining: Bool, of id: NodeID) async throws(Failure) -> Report {
+    try await self.options.connectToAny { client in
+      try await Self.finding { try await client.setDraining(isDraining, of: id) }
+      return self.report(
+        "server \(id) \(isDraining ? "has no replicas" : "takes replicas again")",
+        json: "{\"\(isDraining ? "drained" : "resumed")\":\(id)}")
+    }
+  }
+
+  func removeGroup(_ name: String) async throws(Failure) -> Report {
+    try await self.options.connectToAny { client in
+      guard try await client.removeGroup(name) else {
+        throw Failure(.noMatch, "there is no group '\(name)', or its removal had begun before")
+      }
+      return self.report("the group '\(name)' is removed", json: "{\"removed\":true}")
     }
   }
 
@@ -58,27 +71,24 @@ struct MemberSubcommands {
 
   func skip(_ item: String, in group: String?) async throws(Failure) -> Report {
     try await self.options.connectToAny { client in
-      do throws(ClusterError) {
-        try await client.skip(item, in: group)
-      } catch {
-        guard error.kind == .notFound else { throw error }
-        throw Failure(.noMatch, error.message)
-      }
+      try await Self.finding { try await client.skip(item, in: group) }
       return self.report("\(item) is skipped", json: "{\"skipped\":true}")
     }
   }
 
   func canStop(_ id: NodeID) async throws(Failure) -> Report {
     try await self.options.connectToAny { client in
-      let result: ProbeResult
-      do throws(ClusterError) {
-        result = try await client.canStop(id)
-      } catch {
-        guard error.kind == .notFound else { throw error }
-        throw Failure(.noMatch, error.message)
-      }
+      let result = try await Self.finding { try await client.canStop(id) }
       guard result.passes else { throw Failure(.failed, "do not stop server \(id): \(result)") }
       return self.report("server \(id) can be stopped", json: "{\"can_stop\":\(id)}")
+    }
+  }
+
+  /// Gives a request for something that does not exist its own exit status.
+  private static func finding<Value>(_ request: () async throws -> Value) async throws -> Value {
+    do { return try await request() } catch let error as ClusterError where error.kind == .notFound
+    {
+      throw Failure(.noMatch, error.message)
     }
   }
 

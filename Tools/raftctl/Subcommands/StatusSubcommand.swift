@@ -48,12 +48,12 @@ struct StatusSubcommand {
     statuses.filter(\.hasQuorumContact).max { $0.term < $1.term }
   }
 
-  private static func table(_ rows: [Row], _ leader: ServerStatus?) -> String {
+  static func table(_ rows: [Row], _ leader: ServerStatus?) -> String {
     func text(_ value: (some Any)?) -> String { value.map { "\($0)" } ?? "-" }
     var cells = [
       [
         "NODE", "ADDRESS", "STATE", "READY", "TERM", "LAST", "COMMITTED", "APPLIED", "SNAPSHOT",
-        "LAG", "SYNC", "COMMIT", "APPLY", "ZONE", "DATA", "FREE",
+        "LAG", "SYNC", "COMMIT", "APPLY", "ZONE", "DATA", "FREE", "BUILD", "SUPPORTS",
       ]
     ]
     var notes: [String] = []
@@ -70,12 +70,15 @@ struct StatusSubcommand {
         text(status?.snapshot), text(member?.lag), Self.text(status?.health?.sync),
         Self.text(status?.health?.commit), Self.text(status?.health?.apply),
         text(member?.member.zone), Self.size(status?.health?.dataBytes),
-        Self.size(status?.health?.freeBytes),
+        Self.size(status?.health?.freeBytes), text(status?.build), text(status?.machineVersionMax),
       ])
       if let error = row.error { notes.append(error) }
       if let status { notes += Self.notes(on: status) }
     }
-    var summary = "no leader with a majority was found"
+    let statuses = rows.compactMap(\.status)
+    var summary =
+      statuses.unreachedLeader?.description
+      ?? (statuses.isEmpty ? "no server responds" : "no leader with a majority was found")
     if let leader {
       let ids = [true, false].map { isVoter in
         leader.members.filter { $0.isVoter == isVoter }.map { "\($0.member.id)" }
@@ -84,18 +87,27 @@ struct StatusSubcommand {
       summary =
         "cluster \(text(leader.cluster)), leader \(leader.id), voters \(ids[0])"
         + (ids[1].isEmpty ? "" : ", learners \(ids[1])")
-        + ", machine version \(leader.machineVersion)"
+        + (Self.machineVersion(in: statuses, leader).map { ", machine version \($0)" } ?? "")
         + (rows.compactMap { $0.status?.failuresTolerated }.min().map {
           ", failures tolerated \($0)"
         } ?? "")
       if let age = rows.compactMap({ $0.status?.health?.archiveAge }).max() {
         summary += ", log archived until \(age) s ago"
       }
+      if let name = leader.clusterName { summary += ", name \(name)" }
       notes += leader.members.compactMap { peer in
         peer.trouble.map { "node \(peer.member.id) is not up to date: \($0)" }
       }
     }
     return TextTable.aligned(cells, left: 4) + ([summary] + notes).map { "\($0)\n" }.joined()
+  }
+
+  /// The version in force; for hosts the lowest among all groups, unless a host cannot say.
+  private static func machineVersion(in statuses: [ServerStatus], _ leader: ServerStatus) -> Int? {
+    guard leader.health?.isHost == true else { return leader.machineVersion }
+    // A host of release 0.5.0 reports the version of its registry.
+    guard statuses.allSatisfy({ $0.machineVersionMax != nil }) else { return nil }
+    return statuses.map(\.machineVersion).min()
   }
 
   private static func size(_ byteCount: Int?) -> String {
@@ -139,6 +151,9 @@ struct StatusSubcommand {
     writer.member("applied", status.applied?.rawValue)
     writer.member("snapshot", status.snapshot?.rawValue)
     writer.member("machine_version", status.machineVersion)
+    writer.member("machine_version_max", status.machineVersionMax)
+    writer.member("build", status.build)
+    writer.member("cluster_name", status.clusterName)
     writer.member("ready", status.readiness.passes)
     writer.member("readiness", status.readiness.description)
     writer.member("warnings", status.warnings)

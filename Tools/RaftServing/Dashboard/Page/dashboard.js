@@ -80,7 +80,7 @@ function showProblems({ problems, live }) {
   show("problems", items.length ? items : calm);
 }
 
-function showSummary({ members, leader, term, host, failures_tolerated: tolerated, samples, backup, live }) {
+function showSummary({ members, leader, unreached_leader: unreached, term, host, failures_tolerated: tolerated, samples, backup, live }) {
   const tile = (name, value, note, tone = "") => h("div", h("dt", name), h("dd", h(`span.toned.${tone}`, value), h("small", note)));
   const up = members.filter((member) => member.state).length;
   const voters = members.filter((member) => member.voter).length;
@@ -91,7 +91,8 @@ function showSummary({ members, leader, term, host, failures_tolerated: tolerate
   const time = backup?.time != null && new Date(backup.time * 1000).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "short" });
   show(
     "summary",
-    tile(host ? "Leader of the registry" : "Leader", leader ? `Node ${leader}` : live ? "None" : none, leader ? `term ${term}` : "", leader || !live ? "" : "critical"),
+    tile(host ? "Leader of the registry" : "Leader", leader || unreached ? `Node ${leader ?? unreached}` : live ? "None" : none,
+      leader ? `term ${term}` : unreached ? "not reached from here" : "", leader || !live ? "" : unreached ? "warning" : "critical"),
     tile("Members responding", `${up} of ${members.length}`,
       counted(voters, "voter") + (members.length > voters ? `, ${counted(members.length - voters, "learner")}` : ""),
       members.some((member) => member.silent) ? "warning" : ""),
@@ -116,9 +117,10 @@ function showMembers({ members, host }) {
   ];
   const stage = (name, index) =>
     [`${name} p99`, "number.wide", (member) => latency(member.percentiles[index]), "99 % of the batches of the last half minute were this fast"];
+  const builds = new Set(members.map((member) => member.build).filter(Boolean));
   const columns = [
     ["Node", "", (member) => [h("b", member.id), h("small.compact", member.address)]],
-    ["Address", "medium", (member) => h("code", member.address)],
+    ["Address", "medium", (member) => [h("code", member.address), builds.size > 1 && member.build && h("small.text", `build ${member.build}`)]],
     ["Role", "", role, host ? "Its role in the registry of groups" : null],
     ["State", "", state],
     ["Lag", "number", (member) => number(member.lag), `Entries of the ${host ? "registry" : "leader"}'s log that it lacks`],
@@ -270,7 +272,7 @@ function showFreshness() {
   $("freshness").className = `state ${isStale ? "warning" : state?.live ? "good" : ""}`;
   show("freshness", isStale ? "Stale" : state?.live ? "Live" : "Connecting");
   const count = state?.problems.length;
-  document.title = `${isStale ? "Stale · " : count ? `${counted(count, "problem")} · ` : ""}Raft cluster`;
+  document.title = `${isStale ? "Stale · " : count ? `${counted(count, "problem")} · ` : ""}${state?.name ?? "Raft cluster"}`;
 }
 
 async function refresh() {
@@ -289,6 +291,7 @@ async function refresh() {
   if (received) {
     [state, receivedAt, offset] = [received, Date.now(), received.groups?.offset ?? 0];
     document.querySelector("main").hidden = false;
+    show("name", state.name ?? "Raft cluster");
     show("cluster", state.cluster);
     for (const section of [showProblems, showSummary, showMembers, showPlots, showGroups, showEffects, showQueues, showTimers]) section(state);
   }
