@@ -66,7 +66,8 @@ struct ProcessTests {
   func hangup() async throws {
     let line = Program.serve(3).joined(separator: " ")
     let child = try await ChildProcess.start(
-      "/bin/sh", ["-c", "trap '' HUP; exec \(Program.path) \(line)"], standardError: "/dev/null")
+      "/bin/sh", ["-c", "trap '' HUP; exec \"$0\" \(line)", Program.path],
+      standardError: "/dev/null")
     _ = try #require(await child.line(within: .generous))
     child.signal(SIGHUP)
     #expect(await child.end(within: .milliseconds(500)) == nil)

@@ -141,7 +141,9 @@ struct RemedyTests {
   }
 
   #if SQLite
-  @Test("A map that another program has changed after a kill is replaced, and never served")
+  @Test(
+    "A map that another program has changed after a kill is replaced, and never served",
+    .needsPrograms("sqlite3"))
   func otherProgram() async throws {
     try await Trio.withKeys(store: "sqlite") { trio in
       let first = trio.servers[0]

@@ -7,11 +7,9 @@ import Testing
 
 @Suite("The example script", .realTime, .timeLimit(.minutes(5)))
 struct ScriptTests {
-  private static let curl = "/usr/bin/curl"
-
   @Test(
     "It forms a cluster with curl alone, and every response is right",
-    .enabled(if: access(Self.curl, X_OK) == 0))
+    .needsPrograms("curl"))
   func script() async throws {
     let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
     try await Program.withDirectory { directory in

@@ -152,7 +152,8 @@ struct ChangeClusterTests {
   }
 
   @Test(
-    "A database file or its dump becomes the state, whatever its pages, encoding of lines and tables"
+    "A database file or its dump becomes the state, whatever its pages, encoding of lines and tables",
+    .needsPrograms("sqlite3")
   )
   func importing() async throws {
     try await LoopbackCluster<RaftServer<SQLMachine>>.run(addresses: 3) { site in

@@ -112,7 +112,9 @@ struct ChangeFileTests {
     #expect(isUnchanged)
   }
 
-  @Test("Another process reads whole changes, and its open transaction blocks no snapshot")
+  @Test(
+    "Another process reads whole changes, and its open transaction blocks no snapshot",
+    .needsPrograms("sqlite3", "stdbuf"))
   func outsideReader() async throws {
     let log = try Self.log()
     try log.execute("INSERT INTO t VALUES (0, 0)")

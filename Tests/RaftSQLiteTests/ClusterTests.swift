@@ -32,7 +32,9 @@ struct ClusterTests {
     return servers
   }
 
-  @Test("Writes anywhere, keys, locks, transfers, restarts and backups work together")
+  @Test(
+    "Writes anywhere, keys, locks, transfers, restarts and backups work together",
+    .needsPrograms("sqlite3"))
   func service() async throws {
     try await LoopbackSite.with { site in
       var servers = try await Self.cluster("old", site)

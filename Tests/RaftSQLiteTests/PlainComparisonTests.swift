@@ -237,7 +237,9 @@ struct PlainComparisonTests {
     }
   }
 
-  @Test("Other defaults of a build of SQLite change no result")
+  @Test(
+    "Other defaults of a build of SQLite change no result",
+    .linuxOnly("Apple's SQLite has no automatic extensions"))
   func defaults() throws {
     let entry: @convention(c) (OpaquePointer?, OpaquePointer?, OpaquePointer?) -> Int32 = {
       handle, _, _ in

@@ -271,7 +271,9 @@ struct ScriptTests {
 
   @TaskLocal private static var setsJournalMode = false
 
-  @Test("An automatic extension of the application may set the journal mode of each connection")
+  @Test(
+    "An automatic extension of the application may set the journal mode of each connection",
+    .linuxOnly("Apple's SQLite has no automatic extensions"))
   func automaticExtension() async throws {
     let entry: @convention(c) (OpaquePointer?, OpaquePointer?, OpaquePointer?) -> Int32 = {
       handle, _, _ in

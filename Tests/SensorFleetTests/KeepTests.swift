@@ -150,7 +150,8 @@ struct KeepingFleetTests {
       """
       #!/bin/sh
       case "$*" in *"--id \(id) "*)
-        export RAFT_FAULTS_CONTROL='\(faults.path)' LD_PRELOAD="$(dirname '\(path)')/libraft-faults.so"
+        export RAFT_FAULTS_CONTROL='\(faults.path)' LD_PRELOAD=libraft-faults.so
+        export LD_LIBRARY_PATH="$(dirname '\(path)')${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
       esac
       exec '\(path)' "$@"
       """, to: program)

@@ -176,7 +176,8 @@ struct OperationTests {
       #!/bin/sh
       for word; do [ "$last" = --data ] && data=$word; last=$word; done
       export RAFT_FAULTS_CONTROL='\(disk.path)' RAFT_FAULTS_DATA="$data" RAFT_FAULTS_MEDIUM="$data-medium"
-      LD_PRELOAD='\(library)' exec '\(program)' "$@"
+      export LD_LIBRARY_PATH="$(dirname '\(library)')${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
+      LD_PRELOAD=libraft-faults.so exec '\(program)' "$@"
 
       """, to: start)
     try await RigFixture.withFleet(servers: 1, shards: 2, replicas: 1, inMotion: 1, program: start)

@@ -356,7 +356,7 @@ struct TableTests {
     }
   }
 
-  @Test("Files are read as they are, unpacked, or rejected with what to do")
+  @Test("Files are read as they are, unpacked, or rejected with what to do", .needsPrograms("gzip"))
   func files() async throws {
     let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
     defer { directory.remove() }
@@ -367,13 +367,10 @@ struct TableTests {
       return try table.next(9)?.readings.map(\.device) ?? []
     }
     #expect(try devices(path) == ["a"])
-    let gzip = "/usr/bin/gzip"
-    if access(gzip, X_OK) == 0 {
-      let child = try await ChildProcess.start(
-        gzip, [path], standardError: "\(directory.path)/errors")
-      #expect(await child.end(within: .generous) == .exited(0))
-      #expect(try devices("\(path).gz") == ["a"])
-    }
+    let child = try await ChildProcess.start(
+      "/usr/bin/env", ["gzip", path], standardError: "\(directory.path)/errors")
+    #expect(await child.end(within: .generous) == .exited(0))
+    #expect(try devices("\(path).gz") == ["a"])
     #expect(Output.write("PK\u{3}\u{4}", toFile: path))
     let workbook = #expect(throws: Failure.self) { try devices(path) }
     #expect(workbook?.message.contains("save its table as CSV") == true)

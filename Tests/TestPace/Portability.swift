@@ -7,6 +7,15 @@ extension Trait where Self == ConditionTrait {
     .enabled(if: isLinux, "only on Linux: \(reason)")
   }
 
+  /// The test runs these programs; it is skipped with their names unless all are in `PATH`.
+  public static func needsPrograms(_ names: String...) -> Self {
+    let directories = getenv("PATH").map { String(cString: $0).split(separator: ":") } ?? []
+    let missing = names.filter { name in
+      !directories.contains { access("\($0)/\(name)", X_OK) == 0 }
+    }
+    return .enabled(if: missing.isEmpty, "not installed: \(missing.joined(separator: ", "))")
+  }
+
   /// The test runs whole nodes in the simulator.
   public static var simulatesNodes: Self { .linuxOnly("it replaces the default executor") }
 }

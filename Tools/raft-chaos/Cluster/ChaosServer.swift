@@ -1,6 +1,7 @@
 import Raft
 import RaftCommandLine
 import RaftConcurrency
+import RaftFiles
 import RaftHTTP
 import RaftPlatform
 import RaftServing
@@ -56,12 +57,13 @@ final class ChaosServer: Sendable {
     }
     self.control = try FaultControl(at: directory + "/faults")
     let location = ServerLocation(api: location.api, raft: location.raft, data: directory + "/data")
-    let environment = [
-      "LD_PRELOAD=\(launch.library)", "RAFT_FAULTS_CONTROL=\(self.control.path)",
-      "RAFT_FAULTS_DATA=\(location.data)", "RAFT_FAULTS_MEDIUM=\(directory)/medium",
-      // The runtime's report of a crash takes many seconds, and outlasts a server that is killed.
-      "SWIFT_BACKTRACE=enable=no",
-    ]
+    let environment =
+      preloadVariables(for: launch.library) + [
+        "RAFT_FAULTS_CONTROL=\(self.control.path)",
+        "RAFT_FAULTS_DATA=\(location.data)", "RAFT_FAULTS_MEDIUM=\(directory)/medium",
+        // The runtime's report of a crash takes many seconds, and outlasts a server that is killed.
+        "SWIFT_BACKTRACE=enable=no",
+      ]
     self.process = ServerProcess(id, at: location, log: directory + "/log") {
       location throws(Failure) in
       var serve = location.serve(launch.program, id: id) + launch.arguments
@@ -181,4 +183,13 @@ final class ChaosServer: Sendable {
       $0.contains(" corruption found ") || $0.contains(" after corruption ")
     }.map(String.init)
   }
+}
+
+/// The variables that load a library before a program; `LD_PRELOAD` alone would split its path at spaces.
+func preloadVariables(for library: String) -> [String] {
+  let paths = [FilePath.parent(of: library), getenv("LD_LIBRARY_PATH").map { String(cString: $0) }]
+  return [
+    "LD_LIBRARY_PATH=\(paths.compactMap(\.self).joined(separator: ":"))",
+    "LD_PRELOAD=\(FilePath.lastComponent(of: library))",
+  ]
 }

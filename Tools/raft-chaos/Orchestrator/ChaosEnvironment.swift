@@ -81,7 +81,7 @@ final class ChaosEnvironment: Sendable {
   }
 
   private var preload: [String] {
-    [self.programs.env, "LD_PRELOAD=\(self.programs.library)"]
+    [self.programs.env] + preloadVariables(for: self.programs.library)
       + ["RAFT_FAULTS_CONTROL=\(self.names.path)"]
   }
 
