@@ -4,6 +4,18 @@ evaluation_interval: 15s
 tests:
   - interval: 15s
     input_series:
+      - {series: "raft_ready{job='kv',instance='a'}", values: 1x20 stale}
+      - {series: "raft_ready{job='kv',instance='b'}", values: 1x8 stale}
+      - {series: "raft_ready{job='other',instance='a'}", values: 1x60}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftClusterDown}
+      - eval_time: 12m
+        alertname: RaftClusterDown
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv}
+            exp_annotations: {summary: "No server of kv reports its metrics."}
+  - interval: 15s
+    input_series:
       - {series: "raft_ready{job='kv',instance='a'}", values: 0x60}
       - {series: "raft_quorum_contact{job='kv',instance='a'}", values: 1x20 stale}
     alert_rule_test:
@@ -257,7 +269,7 @@ tests:
       - eval_time: 15m
         alertname: RaftArchiveBehind
         exp_alerts:
-          - exp_labels: {job: kv, instance: a, severity: warning}
+          - exp_labels: {job: kv, instance: a, severity: ticket}
             exp_annotations: {summary: "The archived log of a is behind; see 'raftctl status'."}
 
   # Only a takes backups of kv, until the third hour, and c has a wrong clock. The job new never has one.

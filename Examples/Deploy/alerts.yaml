@@ -3,6 +3,12 @@
 groups:
   - name: raft-page
     rules:
+      # This needs no `up`, which vanishes with the pods. Silence it for a day when you retire a cluster.
+      - alert: RaftClusterDown
+        expr: count by (job) (last_over_time(raft_ready[1d])) unless count by (job) (raft_ready)
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: "No server of {{ $labels.job }} reports its metrics."}
       - alert: RaftNoLeader
         expr: count by (job) (raft_ready) unless max by (job) (raft_quorum_contact) == 1
         for: 30s
@@ -149,7 +155,7 @@ groups:
       - alert: RaftArchiveBehind
         expr: raft_archive_age_seconds > 60 + 3 * raft_archive_interval_seconds
         for: 2m
-        labels: {severity: warning}
+        labels: {severity: ticket}
         annotations: {summary: "The archived log of {{ $labels.instance }} is behind; see 'raftctl status'."}
       # Only for clusters with scheduled backups. A time in the future is that of a wrong clock.
       - alert: RaftBackupOverdue

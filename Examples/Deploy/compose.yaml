@@ -11,7 +11,7 @@ x-server: &server
   build: { context: ../.., dockerfile: Examples/Deploy/Dockerfile }
   read_only: true
   restart: unless-stopped
-  stop_grace_period: 15s
+  stop_grace_period: 30s
   healthcheck:
     test: [CMD, curl, -fsS, --noproxy, "*", "http://127.0.0.1:21001/readyz"]
     interval: 5s

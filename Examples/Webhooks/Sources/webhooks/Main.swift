@@ -1,24 +1,39 @@
 import RaftHTTP
 import RaftSQLite
 
-/// Takes messages over HTTP, and delivers them; the argument is the number of the server, 1 to 3.
+#if canImport(Darwin)
+import Darwin
+#elseif canImport(Musl)
+@preconcurrency import Musl
+#else
+@preconcurrency import Glibc
+#endif
+
+/// Takes messages over HTTP at the address in its argument, and delivers them.
 @main
 enum Main {
   typealias Server = RaftServer<Webhooks.Machine>
 
-  static func main() async throws {
-    let number = CommandLine.arguments.dropFirst().first ?? "1"
-    let (directory, peers) = ("data-\(number)", (1...3).map { "127.0.0.1:720\($0)" })
-    let server = try await Server(
-      Webhooks.Machine(in: directory), at: "127.0.0.1:720\(number)", in: directory, peers: peers
-    ) { $0.allowsOperators = true }
-    try await server.runUntilTerminated {
-      try await Self.serve(server, at: "127.0.0.1:820\(number)")
+  static func main() async {
+    let address = CommandLine.arguments.dropFirst().first ?? "127.0.0.1:8200"
+    do {
+      let settings = try ServerEnvironment()
+      let server = try await Server(
+        Webhooks.Machine(in: settings.directory), id: settings.id, at: settings.address,
+        in: settings.directory, peers: settings.peers, configure: settings.configure)
+      if let probes = settings.probeAddress { try await server.serveProbesAndMetrics(at: probes) }
+      try await server.runUntilTerminated { try await Self.serve(server, at: address) }
+    } catch {
+      NodeLogger.standardError().log(.error, "server failed", ["reason": error])
+      exit(1)
     }
   }
 
   static func serve(_ server: Server, at address: String) async throws {
-    try await server.write(Start(), within: .seconds(600))
+    // The server must also run while it cannot write, for example on a full disk.
+    async let _: Void = {
+      while (try? await server.write(Start())) == nil { try await Task.sleep(for: .seconds(5)) }
+    }()
     let loop = try EventLoop.start(named: "http")
     let client = HTTPClient(on: loop)
     async let deliveries: Void = server.performEffects { message, id in

@@ -1,0 +1,49 @@
+# Three servers on one machine. Build the image first, then run: docker compose up -d --wait
+name: webhooks
+
+x-image: &image ${IMAGE:-webhooks:1}
+
+x-options: &options
+  RAFT_PEERS: server1:7200,server2:7200,server3:7200
+  RAFT_CLUSTER_NAME: ${COMPOSE_PROJECT_NAME}
+  RAFT_TLS_MEMBERS: server1,server2,server3
+  RAFT_BACKUP_DIRECTORY: /backups
+  RAFT_BACKUP_LOG_INTERVAL: 10s
+
+x-volumes: [&members "members:/tls/members:ro", &operator "operator:/tls/client-admin:ro", &backups "backups:/backups"]
+
+x-server: &server
+  image: *image
+  read_only: true
+  restart: unless-stopped
+  stop_grace_period: 30s
+  # The servers do not depend on each other, since none is ready until all three run.
+  depends_on: { certificates: { condition: service_completed_successfully } }
+  healthcheck:
+    test: [CMD, curl, -fsS, --noproxy, "*", "http://127.0.0.1:9200/readyz"]
+    interval: 5s
+    start_period: 60s
+
+services:
+  # Makes the certificates, or renews them. Only this container sees the key of the authority.
+  certificates:
+    image: *image
+    command: raftctl certificates make /tls --cluster webhooks --clients admin --shared server1,server2,server3,127.0.0.1
+    volumes: ["authority:/tls", "members:/tls/members", "operator:/tls/client-admin"]
+  server1:
+    <<: *server
+    environment: { <<: *options, RAFT_ADVERTISED_ADDRESS: "server1:7200" }
+    ports: ["127.0.0.1:8201:8200", "127.0.0.1:9201:9200"]
+    volumes: ["data1:/var/lib/webhooks", *members, *operator, *backups]
+  server2:
+    <<: *server
+    environment: { <<: *options, RAFT_ADVERTISED_ADDRESS: "server2:7200" }
+    ports: ["127.0.0.1:8202:8200", "127.0.0.1:9202:9200"]
+    volumes: ["data2:/var/lib/webhooks", *members, *operator, *backups]
+  server3:
+    <<: *server
+    environment: { <<: *options, RAFT_ADVERTISED_ADDRESS: "server3:7200" }
+    ports: ["127.0.0.1:8203:8200", "127.0.0.1:9203:9200"]
+    volumes: ["data3:/var/lib/webhooks", *members, *operator, *backups]
+
+volumes: { data1: {}, data2: {}, data3: {}, backups: {}, authority: {}, members: {}, operator: {} }
