@@ -9,7 +9,7 @@ let package = Package(
   dependencies: [
     .package(
       name: "swift-raft", path: "../..", traits: ["ServiceLifecycle", "SwiftLog"]),
-    .package(url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.0.0"),
+    .package(url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.26.0"),
   ],
   targets: [
     .executableTarget(
