@@ -44,6 +44,6 @@ final class Lifecycle: Sendable {
 
 private struct OperatorsNotAllowed: Error, CustomStringConvertible {
   var description: String {
-    "the server does not allow operators: set ServerOptions.allowsOperators, or --allow-operators"
+    "the server does not allow operators: set ServerOptions.allowsOperators, RAFT_ALLOW_OPERATORS or --allow-operators"
   }
 }

@@ -60,7 +60,7 @@ struct CertificateRules {
       }
       identity.nonMemberReason =
         "the certificate names \(names.owner), and is no server's for a host that is known here: "
-        + "list the hosts of new members in --tls-members, or in ConnectionSecurity.Names.dns"
+        + "list the hosts of new members in --tls-members, RAFT_TLS_MEMBERS or ConnectionSecurity.Names.dns"
     }
     return identity
   }
@@ -143,7 +143,7 @@ struct CertificateRules {
     }
     guard self.hosts != nil else {
       return "\(names), but has no URI raft://CLUSTER/\(server.id): for such certificates use "
-        + "--tls-names dns, or ConnectionSecurity.Names.dns"
+        + "--tls-names dns, RAFT_TLS_MEMBERS or ConnectionSecurity.Names.dns"
     }
     guard let host = server.address.map({ HostPattern($0) }) else { return nil }
     return host.isNamed(in: own.certificate) ? nil : "\(names), not this server's host \(host.text)"

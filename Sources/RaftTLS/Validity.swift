@@ -6,10 +6,19 @@ import RaftPlatform
 struct Validity {
   let start: Int
   let end: Int
+  /// When the first of the certificates is overdue: in the last tenth of its period, and 30 days at most.
+  ///
+  /// Authorities that issue certificates for hours or days renew them before that.
+  private let overdue: Int
 
   init(_ chain: [OpaquePointer]) {
     self.start = chain.map { Self.seconds(X509_get0_notBefore($0)) }.max() ?? 0
     self.end = chain.map { Self.seconds(X509_get0_notAfter($0)) }.min() ?? 0
+    self.overdue =
+      chain.map { certificate in
+        let end = Self.seconds(X509_get0_notAfter(certificate))
+        return end - min((end - Self.seconds(X509_get0_notBefore(certificate))) / 10, 30 * 86400)
+      }.min() ?? 0
   }
 
   var rest: Duration { .seconds(self.end - time(nil)) }
@@ -21,12 +30,10 @@ struct Validity {
     return now < self.start ? "is not valid before \(Self.text(self.start))" : nil
   }
 
-  /// The end, if it is near: in the last tenth of the period, and within 30 days.
-  ///
-  /// Authorities that issue certificates for hours or days renew them before that.
+  /// The end, if it has not come and a renewal is overdue.
   var nearEnd: String? {
-    let margin = min((self.end - self.start) / 10, 30 * 86400)
-    return (1..<max(margin, 1)).contains(self.end - time(nil)) ? Self.text(self.end) : nil
+    let now = time(nil)
+    return self.overdue <= now && now < self.end ? Self.text(self.end) : nil
   }
 
   private static func seconds(_ time: UnsafePointer<ASN1_TIME>?) -> Int {

@@ -65,6 +65,24 @@ extension OperatorTests {
     }
   }
 
+  @Test("A host that works without the registry's majority does not vouch for its last leader")
+  func lostLeader() async throws {
+    try await TestCluster.runHosts { _ in
+      Sum()
+    } body: { hosts in
+      let leader = try #require(hosts[1].registry.node.leader?.id)
+      let survivor = try #require(hosts.ids.first { $0 != leader })
+      try await hosts[survivor].createGroup("a", on: [survivor])
+      try await hosts[survivor].group("a").write(1)
+      let others = hosts.ids.filter { $0 != survivor }
+      for id in others { try await hosts.isolate(id) }
+      try await hosts.advance(by: .seconds(20))
+      let status = try await hosts[survivor].registry.status
+      #expect(status.readiness.passes && [status].unreachedLeader == nil)
+      try await hosts.heal()
+    }
+  }
+
   @Test("A backup goes through a pipe, unless it is a host's or the reader ends")
   func pipe() async throws {
     func shell(_ line: String, _ address: String, in directory: String) async throws -> String {
@@ -81,6 +99,9 @@ extension OperatorTests {
       let output = try await shell(line, addresses[0], in: directory)
       #expect(
         output.hasPrefix("copy: backup of Sum") && output.hasSuffix("\n0\ncopy\n"), "\(output)")
+      // With the address from the environment, a forgotten word neither replaces a backup nor names one.
+      let slips = "raftctl backup copy; echo $?; raftctl backup a:1; echo $?"
+      #expect(try await shell(slips, addresses[0], in: directory) == "64\n64\n")
       // The reader is gone before raftctl starts.
       let closed = "mkfifo pipe; exec 3<> pipe 4> pipe 3<&-; raftctl backup - >&4; echo $?"
       #expect(try await shell(closed, addresses[0], in: directory) == "1\n")

@@ -87,7 +87,8 @@ struct OperatorTests {
         $0.code == .done && $0.output.contains("\n2 groups\n")
       }
       #expect(
-        try await Self.run("remove", "2", peers[0]).note?.contains("'raftctl drain 2'") == true)
+        try await Self.run("remove", "2", peers[0]).note?.contains("'raftctl drain 2 ADDR'") == true
+      )
       #expect(
         try await Self.run("backup", "\(directory)/b", peers[0], "--local").note?
           .contains("'b' (server 1 has no replica of it)") == true)

@@ -1,6 +1,7 @@
 import RaftConcurrency
 import RaftHTTP
 import RaftService
+import RaftServing
 import TestPace
 import Testing
 

@@ -2,8 +2,20 @@ import RaftService
 import TestPace
 import Testing
 
-@Suite("An idle client")
+@Suite("An idle client", .timeLimit(.minutes(30)))
 struct IdleClientTests {
+  @Test("It does not slow down a test that skips a year")
+  func year() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      let client = cluster.client()
+      try await client.write(1)
+      let before = cluster.now
+      // With a stop for each of its greetings, this would outlast the time limit.
+      try await cluster.advance(by: .seconds(365 * 86400))
+      #expect(try await client.write(2) == 2 && cluster.now > before)
+    }
+  }
+
   @Test(
     "It follows when all servers are replaced, also if the former ones keep running",
     arguments: [true, false])

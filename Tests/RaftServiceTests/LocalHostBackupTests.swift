@@ -42,6 +42,22 @@ struct LocalHostBackupTests {
     }
   }
 
+  @Test("A host that has lost its disk gives none")
+  func empty() async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-backups-")
+    defer { directory.remove() }
+    try await Hosts.with(3) { hosts in
+      try await hosts[1].createGroup("a")
+      for number in 1...3 { try await hosts.stop(number, losingDisk: number == 1) }
+      try await hosts.start(1)
+      try await hosts.advance(by: .seconds(20))
+      await #expect(throws: ClusterError.self) {
+        try await hosts[1].backUp(to: "\(directory.path)/b", consistency: .local)
+      }
+      for number in [2, 3] { try await hosts.start(number) }
+    }
+  }
+
   @Test("It is incomplete without the replica of a group")
   func incomplete() async throws {
     let directory = try TemporaryDirectory(prefix: "raft-backups-")

@@ -155,6 +155,8 @@ struct DashboardTests {
         #expect(texts.prefix(2).allSatisfy { $0.contains("does not respond") }, "\(texts)")
         #expect(texts.dropFirst(2).first?.contains("no leader") == true, "\(texts)")
         #expect(try state()["problems"]?[0]?["remedy"]?.text().contains("remove") == false)
+        #expect(
+          try state()["problems"]?[3]?["remedy"]?.text().contains("servers that are down") == true)
         for id in others { try await cluster.restart(id) }
       }
     }

@@ -146,7 +146,8 @@ struct HostCertificateTests {
             configure: settings.configure))
       }
       try await Self.running(servers) {
-        #expect(try await servers[1].write(2, within: Self.limit) == 2)
+        let sum = try await servers[1].write(2, within: Self.limit)
+        #expect(sum == 2)
         #expect(await servers[0].prometheusText.contains("raft_certificate_trouble 0"))
       }
     }

@@ -1,10 +1,15 @@
 import RaftService
 import RaftTesting
 
+/// What runs beside each replica.
+///
+/// As a member of the protocol, Swift 6.3.1 fails to resolve it in some incremental builds.
+typealias ReplicaWork<Machine: JournalMachine> =
+  @Sendable (_ group: String, RaftServer<Machine>) async throws -> Void
+
 /// What the application and the operator of a ``FaultRun`` do with a server or a host.
 protocol DeployedServer: AnyObject, Sendable {
   associatedtype Machine: JournalMachine
-  typealias Work = @Sendable (_ group: String, RaftServer<Machine>) async throws -> Void
 
   /// The names of the journals; that of a server is empty.
   static var groups: [String] { get }
@@ -12,7 +17,8 @@ protocol DeployedServer: AnyObject, Sendable {
   /// Runs a test in which no server is started yet, and the work runs beside each replica.
   static func stage(
     peers: Int, configure: @escaping @Sendable (inout Configuration) -> Void,
-    alongside work: @escaping Work, body: @Sendable (TestCluster<Self>) async throws -> Void
+    alongside work: @escaping ReplicaWork<Machine>,
+    body: @Sendable (TestCluster<Self>) async throws -> Void
   ) async throws
 
   var readiness: ProbeResult { get async }
@@ -47,7 +53,8 @@ extension RaftServer: DeployedServer where Machine: JournalMachine {
 
   static func stage(
     peers: Int, configure: @escaping @Sendable (inout Configuration) -> Void,
-    alongside work: @escaping Work, body: @Sendable (TestCluster<RaftServer>) async throws -> Void
+    alongside work: @escaping ReplicaWork<Machine>,
+    body: @Sendable (TestCluster<RaftServer>) async throws -> Void
   ) async throws {
     try await TestCluster.stage(
       peers: peers, machine: { Machine.make(in: $0) }, alongside: { try await work("", $0) },
@@ -70,7 +77,8 @@ extension RaftHost: DeployedServer where Machine: JournalMachine {
 
   static func stage(
     peers: Int, configure: @escaping @Sendable (inout Configuration) -> Void,
-    alongside work: @escaping Work, body: @Sendable (TestCluster<RaftHost>) async throws -> Void
+    alongside work: @escaping ReplicaWork<Machine>,
+    body: @Sendable (TestCluster<RaftHost>) async throws -> Void
   ) async throws {
     try await TestCluster.stageHosts(
       peers: peers, machine: { Machine.make(in: $0.directory) },

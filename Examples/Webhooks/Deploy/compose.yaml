@@ -15,6 +15,7 @@ x-volumes: [&members "members:/tls/members:ro", &operator "operator:/tls/client-
 x-server: &server
   image: *image
   read_only: true
+  tmpfs: [/tmp]
   restart: unless-stopped
   stop_grace_period: 30s
   # The servers do not depend on each other, since none is ready until all three run.

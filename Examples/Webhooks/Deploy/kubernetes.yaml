@@ -49,6 +49,7 @@ spec:
   template:
     metadata:
       labels: { app: webhooks }
+      # The alert rules need one job for each cluster, so let Prometheus put the namespace and the app into `job`.
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "9200" }
     spec:
       terminationGracePeriodSeconds: 30
@@ -95,10 +96,12 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/webhooks }
+            - { name: tmp, mountPath: /tmp }
             - { name: backups, mountPath: /backups }
             - { name: members, mountPath: /tls/members, readOnly: true }
             - { name: operator, mountPath: /tls/client-admin, readOnly: true }
       volumes:
+        - { name: tmp, emptyDir: {} }
         - { name: backups, persistentVolumeClaim: { claimName: webhooks-backups } }
         - { name: members, secret: { secretName: webhooks-members, defaultMode: 0440 } }
         - { name: operator, secret: { secretName: webhooks-operator, defaultMode: 0440 } }

@@ -22,9 +22,9 @@ can_stop() {
   [ "$(k get pod "$1" -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')" != False ] || return 0
   address=127.0.0.1:$(k get pod "$1" -o 'jsonpath={.spec.containers[*].ports[?(@.name=="raft")].containerPort}')
   # The status fails if any server has a problem, but it still has this server's ID.
-  id=$(k exec "$1" -- raftctl status "$address" --format json 2> /dev/null |
-    jq -r --arg address "$address" '.nodes[] | select(.raft_addr == $address).id // empty') || true
-  [ -n "$id" ] || { echo "$1: raftctl gets no status at $address" && return 1; }
+  response=$(k exec "$1" -- raftctl status "$address" --format json) || true
+  id=$(jq -r --arg address "$address" '.nodes[] | select(.raft_addr == $address).id // empty' <<< "$response")
+  [ -n "$id" ] || { echo "$1: no status: $(jq -r '.nodes[].error // empty' <<< "$response")" && return 1; }
   response=$(k exec "$1" -- raftctl can-stop "$id" "$address" 2>&1) && return
   echo "$1: $response"
   [[ $response == *"unknown subcommand"* || $response == *"older release"* ]]

@@ -69,9 +69,13 @@ extension RaftHost: BackedUpHost {
         }
         // After a restart, the registry here may not have applied the creation of a replica yet.
         let groups = try await self.registry.node.read { $0.groups }
+        // One whose name is corrupt counts as missing.
         let replicas = self.replicas.all.map { ($0.name, $0.log.group) }.filter { name, number in
-          groups[name].map { $0.number < number || $0.number == number && !$0.isBeingRemoved }
-            ?? true
+          guard let group = groups[name] else { return !name.isEmpty }
+          return group.number < number || group.number == number && !group.isBeingRemoved
+        }
+        guard self.registry.node.hasClusterState || !replicas.isEmpty else {
+          throw ClusterError(.unavailable, "the host is empty: it has not joined its cluster")
         }
         let names = Set(groups.compactMap { $1.isBeingRemoved ? nil : $0 } + replicas.map(\.0))
         return .listedLocally(

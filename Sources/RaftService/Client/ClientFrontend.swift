@@ -62,7 +62,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     }
     guard self.options.allowsClients else {
       throw ClusterError(
-        .unsupported, "the server does not allow clients: set ServerOptions.allowsClients")
+        .unsupported,
+        "the server does not allow clients: set ServerOptions.allowsClients or RAFT_ALLOW_CLIENTS")
     }
     var start = PayloadReader(body, 0..<min(body.count, ClientRequest.bytesMax))
     let length = start.count

@@ -82,7 +82,8 @@ extension ClientRouter {
     }
     self.follower.withLock {
       guard $0 == nil, !self.isClosed.load(ordering: .acquiring) else { return }
-      $0 = Task(executorPreference: self.clock.taskExecutor) { await self.followMembers() }
+      // It belongs to no request, whose task-local values would tell a test's clock to wait for it.
+      $0 = Task.detached(executorPreference: self.clock.taskExecutor) { await self.followMembers() }
     }
     return session
   }

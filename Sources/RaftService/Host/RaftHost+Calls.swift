@@ -58,7 +58,7 @@ extension RaftHost: GroupHost {
       try await self.registry.remove(change) { id, limit in
         guard try await !self.registry.read(.local, { $0.needs(id) }) else {
           throw ClusterError(
-            .invalid, "server \(id) has replicas: move them with 'raftctl drain \(id)' first")
+            .invalid, "server \(id) has replicas: move them with 'raftctl drain \(id) ADDR' first")
         }
         try await self.removeServer(id, within: limit)
       }

@@ -12,7 +12,9 @@ extension RaftHost {
   }
 
   var machineVersions: (inForce: Int, max: Int) {
-    let inForce = self.replicas.running.map(\.server.node.metrics.machineVersion).min()
+    let inForce = self.replicas.running.map(\.server.node).filter(\.hasClusterState).map(
+      \.metrics.machineVersion
+    ).min()
     return (
       inForce ?? self.health.state.withLock { $0.machineVersion },
       Self.machineVersionMax(self.options)

@@ -91,6 +91,16 @@ package struct OperatorClient: Sendable {
     try await self.response(to: .groups, [UInt8](encoding: limit), within: self.timeout)
   }
 
+  /// Whether the server is a host that raftctl can operate.
+  package var isHost: Bool {
+    get async throws(ClusterError) {
+      do { return try await self.groups(limit: 0) != nil } catch {
+        guard error.kind == .unsupported else { throw error }
+        return false
+      }
+    }
+  }
+
   /// Makes this voter the leader, or any other than the present one; returns the new leader.
   package func transferLeadership(to id: NodeID?) async throws(ClusterError) -> NodeID {
     guard case .transferred(let leader) = try await self.change(.transfer, id) else {
@@ -194,8 +204,15 @@ package struct OperatorClient: Sendable {
     to path: String, consistency: ReadConsistency = .linearizable,
     progress: @escaping @Sendable (String) -> Void = { _ in }
   ) async throws -> HostBackupInfo? {
-    // A single server of an older release cannot decode the request for a local backup.
-    if consistency == .local, (try? await self.groups(limit: 0)) == nil { return nil }
+    if consistency == .local {
+      guard try await self.isHost else { return nil }
+      guard try await self.status().machineVersionMax != nil else {
+        throw ClusterError(
+          .invalid,
+          "\(self.address) runs an older release, whose backup needs a majority: omit --local, or "
+            + "copy its directory while it is stopped")
+      }
+    }
     var client = self.hostClient
     client.progress = progress
     do {

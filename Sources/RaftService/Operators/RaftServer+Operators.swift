@@ -19,6 +19,7 @@ extension RaftServer {
       if case let id = raft_build_id(), id != 0 {
         status.build = String(String(1 << 32 | UInt64(id), radix: 16).dropFirst())
       }
+      status.hasLeaderContact = await self.node.hasLeaderContact
       status.clusterName = self.options.clusterName
       status.health = await self.health(readiness: readiness, groups: self.host?.problems ?? [])
       return status

@@ -10,7 +10,7 @@ extension RaftServer {
   var disk: DiskLedger { self.host?.disk ?? self.node.disk }
 
   /// The health, with what only the host knows about its groups.
-  func health(readiness: ProbeResult, groups: [ServerHealth.Problem]) -> ServerHealth {
+  func health(readiness: ProbeResult, groups: [ServerHealth.Problem]) async -> ServerHealth {
     let (monitor, now) = (self.shared.monitor, self.node.clock.now())
     let times = WriteMonitor.Stage.allCases.map { monitor.times(of: $0, at: now) }
     let backup = self.backups?.summary(at: self.node.clock.timestamp())
@@ -44,7 +44,8 @@ extension RaftServer {
     if !readiness.passes, !isFull,
       !problems.contains(where: { $0.description == readiness.description })
     {
-      problems.append(.init(.notReady, readiness.description, remedy: self.readinessRemedy))
+      let remedy = await self.readinessRemedy
+      problems.append(.init(.notReady, readiness.description, remedy: remedy))
     }
     var seen: Set<String> = []
     problems = problems.filter { seen.insert($0.description).inserted }
@@ -59,8 +60,13 @@ extension RaftServer {
 
   /// What to do about a server that is not ready; `nil` if it lacks a leader.
   private var readinessRemedy: String? {
-    guard self.replica.stopping.current == nil else { return "Start it again when it has stopped." }
-    return self.node.leader.map { _ in "Give it time to catch up; if this lasts, read its log." }
+    get async {
+      guard self.replica.stopping.current == nil else {
+        return "Start it again when it has stopped."
+      }
+      guard await self.node.hasLeaderContact else { return nil }
+      return "It has a leader, so it may only need time. If this lasts, read its log."
+    }
   }
 
   private func replicaProblems() -> [ServerHealth.Problem] {

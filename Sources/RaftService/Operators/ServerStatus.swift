@@ -26,6 +26,8 @@ public struct ServerStatus: Hashable, Sendable, Codable {
   public let term: Term
   /// The leader that it knows.
   public let leader: NodeID?
+  /// Whether it still hears from that leader; `nil` from a server of release 0.5.0 or earlier.
+  public internal(set) var hasLeaderContact: Bool?
   /// Whether it leads, and a majority responds to it.
   public let hasQuorumContact: Bool
   /// Its cluster; `nil` until it has one.

@@ -135,7 +135,7 @@ extension RaftServer {
       hostFault: self.host?.storageFault)
     let parts: [String?] = [
       measures?.text, gauges.text, self.shared.monitor.prometheusText(at: self.node.clock.now()),
-      self.health(readiness: readiness, groups: groups).prometheusText,
+      await self.health(readiness: readiness, groups: groups).prometheusText,
       self.shared.repairs.prometheusText, self.forwarding.keys?.prometheusText,
       [self.forwarding.application].compactMap(\.self).prometheusText,
       self.backups?.prometheusText(at: self.node.clock.timestamp()),

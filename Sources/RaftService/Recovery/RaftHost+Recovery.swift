@@ -90,7 +90,7 @@ extension RaftHost {
       throw ClusterError(
         .outcomeUnknown,
         "the recovery of '\(name)' did not end (\(error)): repeat it, or if the group works, move "
-          + "it to the servers \(Array(servers))")
+          + "it to the servers \(Array(servers)) or run 'raftctl rebalance'")
     }
     return recovery
   }

@@ -4,6 +4,8 @@ package struct Arguments {
   package let subcommand: String
   /// The words without dashes.
   package private(set) var operands: [String] = []
+  /// Whether the last operand comes from the environment.
+  package private(set) var isLastOperandImplied = false
   private let known: [Help.Option]
   private let allowsRepeats: Bool
   private var values: [String: String] = [:]
@@ -28,7 +30,10 @@ package struct Arguments {
     self.allowsRepeats = allowsRepeats
     guard try self.take(words) else { return nil }
     let names = help.operands
-    if let lastOperand, self.operands.count == names.count - 1 { self.operands.append(lastOperand) }
+    if let lastOperand, self.operands.count == names.count - 1 {
+      self.operands.append(lastOperand)
+      self.isLastOperandImplied = true
+    }
     guard self.operands.count >= names.count(where: { !$0.hasPrefix("[") }) else {
       throw self.error("\(names[self.operands.count]) is missing")
     }

@@ -14,8 +14,11 @@ extension [ServerStatus] {
   /// The leader that the newest of these servers names, if it is not among them.
   package var unreachedLeader: UnreachedLeader? {
     let term = self.map(\.term).max()
-    for status in self where status.term == term && status.readiness.passes {
-      guard let id = status.leader, !self.contains(where: { $0.id == id }) else { continue }
+    for status in self where status.term == term {
+      // A host is ready while any of its groups works.
+      guard status.hasLeaderContact ?? (status.readiness.passes && status.health?.isHost == false),
+        let id = status.leader, !self.contains(where: { $0.id == id })
+      else { continue }
       return UnreachedLeader(id: id, follower: status.id)
     }
     return nil

@@ -14,6 +14,16 @@ struct BackupSubcommand: Equatable, Sendable {
 
   init(_ arguments: Arguments) throws(UsageError) {
     self.path = arguments.operands[0]
+    // Either is more likely a word that was left out.
+    if arguments.isLastOperandImplied, arguments.subcommand == "backup" {
+      guard self.path == "-" || access(self.path, F_OK) != 0 else {
+        throw arguments.error(
+          "\(self.path) exists: give ADDR to replace it, or use 'backup verify'")
+      }
+      guard self.path.contains("/") || (try? arguments.address(self.path, of: "FILE")) == nil else {
+        throw arguments.error("FILE is missing")
+      }
+    }
     self.consistency = arguments.has("local") ? .local : .linearizable
     self.format = try arguments.choice("format") ?? .table
   }
@@ -56,7 +66,7 @@ struct BackupSubcommand: Equatable, Sendable {
     guard isatty(STDOUT_FILENO) == 0 else {
       throw Failure(.unusable, "standard output is a terminal: redirect it, or name a file")
     }
-    guard (try? await client.groups(limit: 0)) == nil else {
+    guard try await !client.isHost else {
       throw Failure(.unusable, "the backup of a host is a directory: give a path instead of '-'")
     }
     try await client.streamBackup(consistency: self.consistency) { piece, progress in

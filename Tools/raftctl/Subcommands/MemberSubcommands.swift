@@ -35,7 +35,7 @@ struct MemberSubcommands {
     try await self.options.connectToAny { client in
       try await Self.finding { try await client.setDraining(isDraining, of: id) }
       return self.report(
-        "server \(id) \(isDraining ? "has no replicas" : "takes replicas again")",
+        "server \(id) \(isDraining ? "has no replicas" : "is no longer drained")",
         json: "{\"\(isDraining ? "drained" : "resumed")\":\(id)}")
     }
   }
