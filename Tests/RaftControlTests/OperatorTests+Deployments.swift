@@ -107,7 +107,8 @@ extension OperatorTests {
       #expect(try await shell(closed, addresses[0], in: directory) == "1\n")
     }
     try await withHosts(1) { _, peers, directory in
-      #expect(try await shell("raftctl backup -; echo $?", peers[0], in: directory) == "2\n")
+      let status = try await shell("raftctl backup -; echo $?", peers[0], in: directory)
+      #expect(status == "2\n")
     }
   }
 }

@@ -90,8 +90,10 @@ extension ClientRouter {
 
   /// Learns the members while no request does, since all known servers may be replaced meanwhile.
   private func followMembers() async {
+    // The clock of a caller's own test may end every sleep at once.
+    let pace: any NodeClock = self.clock.executing == nil ? SystemClock() : self.clock
     while !Task.isCancelled {
-      await self.clock.sleep(for: ServerList.idleInterval)
+      await pace.sleep(for: ServerList.idleInterval)
       for address in self.servers.withLock({ $0.addressesToAsk(at: self.clock.now()) }) {
         guard !Task.isCancelled,
           let session = try? await self.requestGreeting(address, within: Self.firstLimit)
