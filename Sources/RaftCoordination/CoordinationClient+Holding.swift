@@ -95,7 +95,9 @@ extension CoordinationClient {
     _ request: Coordination.Acquisition, within limit: Duration
   ) async throws -> Hold {
     let end = self.clock.now() + limit
-    var claim: UInt64?
+    // A waiter that has crashed still gets the lock, for the lease that it last asked for.
+    let waitingLease = min(request.lease, .seconds(15))
+    var (claim, lease): (UInt64?, Duration) = (nil, request.lease)
     do {
       while true {
         try Task.checkCancellation()
@@ -104,11 +106,12 @@ extension CoordinationClient {
         let response =
           if let claim {
             try await self.write(
-              .renew(name: request.name, claim: claim, lease: request.lease), end - sent)
+              .renew(name: request.name, claim: claim, lease: lease), end - sent)
           } else {
             try await self.claim(request, within: end - sent)
           }
         switch response {
+        case .holds where lease < request.lease: lease = request.lease
         case .holds(let number, let token):
           claim = number
           let hold = Hold(
@@ -120,8 +123,10 @@ extension CoordinationClient {
           claim = number
           // Only a command ends the lease of a holder that has crashed, which may be a short one.
           let renewal = sent + min(request.lease / 3, .seconds(5))
-          try await self.wait(for: number, toHold: request.name, until: min(end, renewal))
-        case .lost: claim = nil
+          let holds = try await self.wait(
+            for: number, toHold: request.name, until: min(end, renewal))
+          lease = holds ? request.lease : waitingLease
+        case .lost: (claim, lease) = (nil, request.lease)
         case .refused(.held): throw CoordinationError.notHeld
         case .refused(let rejection): throw CoordinationError.refused(rejection)
         case .released, .committed, .conflict: throw CoordinationError.wrongAnswer
@@ -176,10 +181,10 @@ extension CoordinationClient {
     }.value
   }
 
-  /// Waits until a server says that the claim holds, or until it is time to renew it.
+  /// Waits until a server says that the claim holds, or until it is time to renew it; returns which.
   private func wait(
     for claim: UInt64, toHold name: String, until end: Instant
-  ) async throws {
+  ) async throws -> Bool {
     let signals = self.replica?.signals
     defer { signals?.forget(claim) }
     while self.clock.now() < end {
@@ -190,9 +195,10 @@ extension CoordinationClient {
       let holders = await self.clock.result(before: end) {
         (try? await self.holders(of: name)) ?? []
       }
-      if holders?.contains(where: { $0.claim == claim }) == true { return }
+      if holders?.contains(where: { $0.claim == claim }) == true { return true }
       _ = await grant?.race { await self.clock.sleep(until: end) }
     }
+    return false
   }
 
   /// Ends a claim, also in a cancelled task; but not at any cost, since the lease ends by itself.

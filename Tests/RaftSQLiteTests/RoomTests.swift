@@ -11,7 +11,10 @@ import Testing
 struct RoomTests {
   private enum Notes: SQLiteApplication {
     static let version = 2
-    static let operations: Operations<Notes> = ["insert": Insert.self, "plan": Plan.self]
+    static let operations: Operations<Notes> = [
+      "insert": Insert.self, "plan": Plan.self, "send": Send.self,
+    ]
+    typealias Effect = String
   }
 
   private typealias Cluster = TestCluster<RaftServer<Notes.Machine>>
@@ -35,6 +38,17 @@ struct RoomTests {
       for (number, size) in self.sizes.enumerated() {
         step.schedule(Insert(size: size), at: step.now + .seconds(10 + number))
       }
+    }
+  }
+
+  /// Asks for an effect of this size, or cancels it.
+  private struct Send: SQLiteOperation {
+    var name: Int
+    var size: Int?
+
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) {
+      guard let size else { return step.cancelEffect("\(self.name)") }
+      step.perform(String(repeating: "x", count: size), name: "\(self.name)")
     }
   }
 
@@ -77,6 +91,33 @@ struct RoomTests {
       try await cluster.advance(by: .seconds(30))
       #expect(try await Self.sizes(in: cluster) == [1])
       #expect(!cluster.logRecords.contains { $0.message == "timers cannot fire" })
+    }
+  }
+
+  @Test("Effects that fill the disks leave room for their snapshot, and can be cancelled")
+  func effects() async throws {
+    let store = FileStoreConfiguration(
+      segmentSize: 64 << 10, segmentAllocation: .asWritten, reserveSize: 128 << 10, sealDelay: nil,
+      scrubRate: nil)
+    try await TestCluster.stage(peers: 3) {
+      Notes.Machine(in: $0)
+    } alongside: { _ in
+    } body: { (cluster: Cluster) in
+      for number in 1...3 { try await cluster.start(number, store: store) }
+      try await cluster[1].write(Insert(size: 1))
+      for number in 1...3 { try cluster.disk(number).capacity = 3 << 20 }
+      var (count, rejections) = (0, 0)
+      while rejections < 5 {
+        try await cluster.advance(by: .seconds(2))
+        let isWritten = (try? await cluster[1].write(Send(name: count, size: 30_000))) != nil
+        (count, rejections) = isWritten ? (count + 1, 0) : (count, rejections + 1)
+      }
+      #expect(count > 10 && !cluster.logRecords.contains { $0.message == "snapshot failed" })
+      for name in 0..<count {
+        try await cluster[1].write(Send(name: name))
+        try await cluster.advance(by: .seconds(2))
+      }
+      try await cluster[1].write(Send(name: 0, size: 30_000))
     }
   }
 

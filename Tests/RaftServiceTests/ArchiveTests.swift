@@ -146,6 +146,23 @@ struct ArchiveTests {
     }
   }
 
+  @Test("A backup that went to the bare mount point ends no gap on the volume")
+  func mountPoint() async throws {
+    try await self.run(servers: 1, keptForPeers: 10) { cluster in
+      try await Self.write(1...3, to: cluster)
+      try await self.site.whileUnmounted {
+        // The entries are purged before the first round finds an empty directory.
+        try await Self.write(4...70, to: cluster)
+        try self.site.files.createDirectory(self.site.root)
+        try await cluster.advance(by: .seconds(10))
+        try self.site.files.removeAll(self.site.root)
+      }
+      try await Self.write(71...72, to: cluster)
+      try await cluster.advance(by: .seconds(10))
+      #expect(try await self.site.numbers(until: .end) == Array(1...72))
+    }
+  }
+
   @Test("Retention deletes the log with its backups, and keeps all that follows the oldest")
   func retention() async throws {
     try await self.run(self.site.schedule(every: 10, keeping: 2), servers: 1) { cluster in

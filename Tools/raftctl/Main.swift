@@ -8,7 +8,7 @@ enum Main {
     // An interrupted download removes its unfinished file.
     let interruption: ProgramRun.Interruption =
       switch invocation {
-      case .backUp, .replayArchive, .dashboard: .stopsInOrder
+      case .backUp, .extractBackup, .replayArchive, .dashboard: .stopsInOrder
       case .state(let subcommand) where subcommand.server != nil: .stopsInOrder
       default: .endsAtOnce
       }

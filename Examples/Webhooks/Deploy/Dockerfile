@@ -7,6 +7,8 @@ RUN apt-get update && apt-get install -y --no-install-recommends libsqlite3-dev 
 COPY --from=swift-raft / /swift-raft
 WORKDIR /app
 COPY . .
+# Otherwise SwiftPM may pass the traits in another order, and compile the library twice.
+ENV SWIFT_DETERMINISTIC_HASHING=1
 # Built from this package, raftctl has the application's traits and its release of swift-raft.
 RUN sed -i '/"swift-raft"/s|path: "[^"]*"|path: "/swift-raft"|' Package.swift \
   && mkdir /out && for product in webhooks raftctl; do \

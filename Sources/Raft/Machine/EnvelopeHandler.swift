@@ -22,6 +22,8 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func writtenCommand(in envelope: PayloadReader) -> PayloadReader?
   /// Whether the room for this envelope was checked before it was proposed; for any thread.
   func isAdmitted(_ envelope: PayloadReader) -> Bool
+  /// About how many bytes the handler's state takes in a snapshot; for any thread.
+  var stateSize: Int { get }
   /// Through which index it knows enough of the later entries; `nil` if it never needs them.
   var previewedThrough: LogIndex? { get }
   /// Shows it an envelope some time before that is opened; some are left out, or shown twice.

@@ -17,6 +17,8 @@ protocol UntypedMachine: AnyObject, Sendable {
   func nameOfCommand(in slice: EntrySlice) -> String?
   /// Whether a write may use a part of the reserve on a full disk; for any thread.
   func mayUseReserve(_ payload: PayloadReader) -> Bool
+  /// See ``EnvelopeHandler/stateSize``.
+  var envelopeStateSize: Int { get }
   /// Applies this one entry without its command.
   func skip(_ slice: EntrySlice) throws
   /// Through which index it knows enough of the later entries; `nil` if it never needs them.

@@ -17,6 +17,7 @@ final class WitnessMachine: UntypedMachine {
   func adopt(_ terms: Membership.Terms) {}
   func nameOfCommand(in slice: EntrySlice) -> String? { nil }
   func mayUseReserve(_ payload: PayloadReader) -> Bool { false }
+  var envelopeStateSize: Int { 0 }
   func skip(_ slice: EntrySlice) {}
   var previewedThrough: LogIndex? { nil }
   func preview(_ slices: @autoclosure () -> [EntrySlice]) {}

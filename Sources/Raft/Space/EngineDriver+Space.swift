@@ -121,9 +121,11 @@ extension EngineDriver {
       self.engine.leadershipNow() == nil ? self.unflushed.byteCount : self.tail.unappliedBytes
     guard self.space.mayCompact, self.failure == nil else { return }
     if core.disk.isTight { self.compact(core) }
-    guard self.space.isStateInMemory else { return }
     let (outlook, known) = (self.engine.snapshotOutlook(), self.space.nextSnapshot)
-    let size = outlook.lastSize + outlook.logSize
+    // The snapshot of a durable machine only refers to its state, but has the keys, timers and effects.
+    let size =
+      self.space.isStateInMemory
+      ? outlook.lastSize + outlook.logSize : core.machine.envelopeStateSize
     guard
       abs(size - (known?.size ?? 0)) > core.disk.reserveOfLog
         || known.map({ $0.isBuilding != outlook.isBuilding }) == true
@@ -193,6 +195,8 @@ extension Mailbox.WriteBatch {
 }
 
 extension MachineBox {
+  @usableFromInline var envelopeStateSize: Int { self.envelopes?.stateSize ?? 0 }
+
   /// The core decodes the command, so a long one never counts.
   @usableFromInline
   func mayUseReserve(_ payload: PayloadReader) -> Bool {

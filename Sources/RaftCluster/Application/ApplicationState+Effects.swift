@@ -56,6 +56,7 @@ struct PendingEffects: Sendable {
   private(set) var queues = SortedMap<Text, Int>()
   private(set) var load = 0
   // The following is not replicated.
+  private(set) var byteCount = 0
   private(set) var changeCount = 0
   /// The effects that have changed since the leader's ``Attempts`` last looked; `nil` if none follow them.
   var changed: [Stamp]?
@@ -79,6 +80,7 @@ struct PendingEffects: Sendable {
 
   private mutating func index(_ effect: SideEffect, as stamp: Stamp, isAdded: Bool) {
     let (value, sign) = (isAdded ? stamp : nil, isAdded ? 1 : -1)
+    self.byteCount += sign * (64 + effect.bytes.count + (effect.options?.completion?.count ?? 0))
     if let name = effect.options?.name { self.byName[Text(name)] = value }
     if effect.phase == .givenUp { self.givenUp[effect.order] = value }
     guard effect.phase == .tried else { return }

@@ -110,6 +110,7 @@ package struct ApplicationState: Sendable {
   private(set) var timers = SortedMap<Stamp, Timer>()
   private(set) var timersByID = SortedMap<Text, Stamp>()
   private(set) var failingTimers = SortedMap<Stamp, Void>()
+  private var timerBytes = 0
   var pending = PendingEffects()
   var events = EventBuffer()
   /// The last index that a ``Confirmation`` covers; before the first one, actions take effect at once.
@@ -129,6 +130,11 @@ package struct ApplicationState: Sendable {
   /// Whether no command has used any of it.
   var isUnused: Bool {
     self.lastNumber == 0 && self.events.last == .start && self.unconfirmed.causes.isEmpty
+  }
+
+  /// About how much of a snapshot it takes.
+  var byteCount: Int {
+    self.timerBytes + self.pending.byteCount + self.events.byteCount + self.unconfirmed.byteCount
   }
 
   /// By the time at which they were asked for.
@@ -172,14 +178,13 @@ package struct ApplicationState: Sendable {
       case .perform(let bytes):
         self.lastNumber += 1
         self.pending[identity(of: bytes, 1)] = SideEffect(bytes: bytes, order: self.lastNumber)
-      case .recur(let command, let first, let interval, let inPhase, let id):
+      case .recur(let command, let first, let interval, _, let id):
         self.lastNumber += 1
         var (due, origin) = (
           Stamp(time: first, number: self.lastNumber), identity(of: command, 0).number
         )
         if let kept = self.timersByID[Text(id)], let timer = self.timers[kept],
-          timer.interval == interval,
-          !inPhase || kept.time.nanoseconds % interval == first.nanoseconds % interval
+          action.recurrence?.replaces(timer, at: kept) == false
         {
           guard timer.command != command else { continue }
           (due, origin) = (kept, timer.origin)
@@ -209,6 +214,7 @@ package struct ApplicationState: Sendable {
       self.timersByID[id] = due
     }
     self.timers[due] = timer
+    self.timerBytes += 64 + timer.command.count
   }
 
   /// The stamp of a pending timer; a recurring one may have fired since it had this one.
@@ -222,14 +228,14 @@ package struct ApplicationState: Sendable {
 
   /// `nil` if the timer has fired, or was cancelled or replaced.
   func pendingTimer(_ due: Stamp) -> Timer? {
-    self.timers[due].flatMap { self.unconfirmed.replaces($0) ? nil : $0 }
+    self.timers[due].flatMap { self.unconfirmed.replaces($0, at: due) ? nil : $0 }
   }
 
   /// Removes and returns a timer whose entry follows this command, if it fires there.
   mutating func fire(_ due: Stamp, after last: LogIndex, at time: Timestamp) -> Timer? {
     let last = max(last, self.unconfirmed.causes.last?.index ?? 0)
     let recent = self.foreseen.actions(through: last) ?? self.unconfirmed
-    guard let timer = self.timers[due], !recent.replaces(timer),
+    guard let timer = self.timers[due], !recent.replaces(timer, at: due),
       !self.checksOrder || due.time <= recent.earliestSuccessor ?? due.time
     else { return nil }
     return self.finishTimer(due, at: time)
@@ -249,6 +255,7 @@ package struct ApplicationState: Sendable {
   @discardableResult
   mutating func removeTimer(_ due: Stamp) -> Timer? {
     guard let timer = self.timers.removeValue(forKey: due) else { return nil }
+    self.timerBytes -= 64 + timer.command.count
     if let id = timer.id { self.timersByID[Text(id)] = nil }
     if timer.failure != nil { self.failingTimers[due] = nil }
     if case .completing(let effect, _) = timer.role { self.pending[effect] = nil }

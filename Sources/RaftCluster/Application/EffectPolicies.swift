@@ -113,11 +113,18 @@ extension Action {
   var timerID: String? {
     switch self {
     case .schedule(_, _, let id): id
-    case .cancel(let id), .recur(_, _, _, _, let id): id
+    case .cancel(let id): id
     case .request(_, let options): options.name.map(Self.timerID(ofEffect:))
     case .cancelEffect(let name): Self.timerID(ofEffect: name)
-    case .publish, .perform: nil
+    case .publish, .perform, .recur: nil
     }
+  }
+
+  /// The recurring timer that it sets, unless a pending one already has that rhythm.
+  var recurrence: Recurrence? {
+    guard case .recur(_, let first, let interval, let inPhase, let id) = self else { return nil }
+    return Recurrence(
+      id: id, interval: interval, phase: inPhase ? first.nanoseconds % interval : nil)
   }
 
   static func timerID(ofEffect name: String) -> String { "\0" + name }
@@ -129,5 +136,21 @@ extension Action {
     case .request(let bytes, let options): ApplicationState.load(of: bytes, options)
     case .schedule, .cancel, .publish, .recur, .cancelEffect: 0
     }
+  }
+}
+
+/// The rhythm that an action asks of the recurring timer with an ID.
+struct Recurrence: Hashable, Sendable {
+  let id: String
+  let interval: UInt64
+  /// `nil` if any will do.
+  let phase: UInt64?
+
+  /// Whether a pending timer with this ID loses its time.
+  ///
+  /// Otherwise it may fire meanwhile, since an application that sets it with each write would starve it.
+  func replaces(_ timer: ApplicationState.Timer, at due: Stamp) -> Bool {
+    timer.interval != self.interval
+      || self.phase.map { $0 != due.time.nanoseconds % self.interval } == true
   }
 }

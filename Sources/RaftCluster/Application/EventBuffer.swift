@@ -50,7 +50,7 @@ struct EventBuffer: Sendable {
   private(set) var events = Deque<(time: Timestamp, bytes: [UInt8])>()
   /// The position before the oldest event that is kept.
   private(set) var dropped: EventPosition
-  private var byteCount = 0
+  private(set) var byteCount = 0
 
   init(after dropped: EventPosition = .start) { self.dropped = dropped }
 

@@ -15,12 +15,13 @@ extension Step {
   ///
   /// Its times do not drift, a run that fails does not end it, and the runs that downtime has missed become one.
   /// If a timer with this ID and interval is pending, it only gets the operation, and keeps its next time.
+  /// A run that is due at that moment may still apply the former operation.
   ///
   /// - Parameters:
   ///   - operation: The operation.
   ///   - interval: From a millisecond to a hundred years.
   ///   - first: The first time; by default, an interval from now. A time in the past only sets the phase, also
-  ///     that of a pending timer.
+  ///     that of a pending timer. To move that to a time in the future, cancel it first.
   ///   - id: Identifies the timer, as for one that fires once.
   public func schedule<Operation: WriteOperation<Application>>(
     _ operation: Operation, every interval: Duration, from first: Timestamp? = nil, id: String

@@ -119,7 +119,7 @@ struct TimerTask<Machine: StateMachine> {
       end.lower(to: state.unconfirmed.causes.first?.time)
       let last = min(self.settled, end ?? self.settled)
       let due = self.candidates(in: state, room: room).lazy.prefix { $0.key.time <= last }
-      return Array(due.filter { !state.unconfirmed.replaces($0.value) }.prefix(count))
+      return Array(due.filter { !state.unconfirmed.replaces($0.value, at: $0.key) }.prefix(count))
     }
     if room <= 0, let last = due.last?.key {
       due.removeAll {

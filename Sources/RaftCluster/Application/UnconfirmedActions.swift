@@ -11,9 +11,12 @@ struct UnconfirmedActions: Sendable {
   private(set) var earliestSuccessor: Timestamp?
   /// How often each ID of a timer is set or cancelled.
   private var timerIDs = SortedMap<Text, Int>()
+  private var recurrences = SortedMap<Text, [Recurrence: Int]>()
 
-  func replaces(_ timer: ApplicationState.Timer) -> Bool {
-    timer.id.map { self.timerIDs[Text($0)] != nil } ?? false
+  func replaces(_ timer: ApplicationState.Timer, at due: Stamp) -> Bool {
+    guard let id = timer.id.map(Text.init) else { return false }
+    return self.timerIDs[id] != nil
+      || self.recurrences[id]?.keys.contains { $0.replaces(timer, at: due) } == true
   }
 
   func cancels(_ effect: SideEffect) -> Bool {
@@ -45,6 +48,12 @@ struct UnconfirmedActions: Sendable {
     self.byteCount += sign * cause.byteCount
     for action in cause.actions ?? [] {
       self.effectLoad += sign * action.effectLoad
+      if let recurrence = action.recurrence {
+        var counts = self.recurrences.removeValue(forKey: Text(recurrence.id)) ?? [:]
+        let count = (counts[recurrence] ?? 0) + sign
+        counts[recurrence] = count > 0 ? count : nil
+        if !counts.isEmpty { self.recurrences[Text(recurrence.id)] = counts }
+      }
       guard let id = action.timerID.map(Text.init) else { continue }
       let count = (self.timerIDs[id] ?? 0) + sign
       self.timerIDs[id] = count > 0 ? count : nil

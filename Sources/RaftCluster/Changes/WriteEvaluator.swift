@@ -37,11 +37,12 @@ final class WriteEvaluator {
     /// The timers that they fire, and the IDs of those that they set or cancel.
     var firedTimers: Set<Stamp> = []
     var timerIDs: Set<String> = []
+    var recurrences: [String: Set<Recurrence>] = [:]
     var earliestTimer: Timestamp?
 
     var isEmpty: Bool {
       self.keys.isEmpty && !self.hasCoordination && self.firedTimers.isEmpty
-        && self.timerIDs.isEmpty && self.earliestTimer == nil
+        && self.timerIDs.isEmpty && self.recurrences.isEmpty && self.earliestTimer == nil
     }
   }
 
@@ -195,6 +196,8 @@ final class WriteEvaluator {
     else { return nil }
     func touches(_ additions: Additions) -> Bool {
       additions.firedTimers.contains(due) || timer.id.map(additions.timerIDs.contains) == true
+        || timer.id.flatMap { additions.recurrences[$0] }?.contains { $0.replaces(timer, at: due) }
+          == true
         || additions.earliestTimer ?? due.time < due.time
     }
     guard !touches(self.unproposed), !self.proposed.contains(where: { touches($0.additions) })
@@ -217,6 +220,9 @@ final class WriteEvaluator {
       application.buffer.noteAsksForEffects(name)
     }
     for case let id? in actions.map(\.timerID) { self.unproposed.timerIDs.insert(id) }
+    for case let next? in actions.map(\.recurrence) {
+      self.unproposed.recurrences[next.id, default: []].insert(next)
+    }
     let cause = Cause(
       index: context.logID.index, time: context.timestamp, timer: envelope.timer, actions: actions)
     self.unproposed.earliestTimer.lower(to: cause.earliestTimer)

@@ -225,6 +225,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
 
   func isAdmitted(_ envelope: PayloadReader) -> Bool { ChangeEntry.isNext(in: envelope) }
 
+  var stateSize: Int {
+    64 * self.gauge.count.load(ordering: .relaxed) + (self.application?.read(\.byteCount) ?? 0)
+  }
+
   func keep(
     _ response: [UInt8], _ value: (any Sendable)?, for key: WriteEnvelope.Key,
     in context: ApplyContext

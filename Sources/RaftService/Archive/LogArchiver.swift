@@ -231,7 +231,9 @@ final class LogArchiver: Sendable {
     }
     self.state.withLock { state in
       // The directory was emptied or replaced, and its backups with it.
-      if tables.isEmpty { state.bases = [:] }
+      if tables.isEmpty || state.written.map({ known[$0] != nil && tables[$0] == nil }) == true {
+        state.bases = [:]
+      }
       state.tables = tables
     }
     return (number, tables)
@@ -243,13 +245,14 @@ final class LogArchiver: Sendable {
     let former = self.state.withLock { $0.restorable }
     var restorable: [ClusterID: Timestamp] = [:]
     for replica in replicas {
-      let end = ends[replica.cluster]
-      restorable[replica.cluster] =
-        end.flatMap { $0.missingBase == nil ? $0.reach : nil } ?? former[replica.cluster] ?? time
+      let (end, known) = (ends[replica.cluster], former[replica.cluster] ?? time)
+      // The first entries of a cluster have no time.
+      let reach = end.flatMap { $0.reach == .epoch ? nil : $0.reach } ?? known
+      restorable[replica.cluster] = end?.missingBase == nil ? reach : known
       guard let end else { continue }
       replica.log.noteArchived(
         before: end.end,
-        holdingRestUntil: now + (self.ageMax - min(max(time - end.reach, .zero), self.ageMax)))
+        holdingRestUntil: now + (self.ageMax - min(max(time - reach, .zero), self.ageMax)))
     }
     self.state.withLock { [restorable] state in
       (state.restorable, state.oldest) = (restorable, restorable.values.min())

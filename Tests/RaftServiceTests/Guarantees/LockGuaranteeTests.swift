@@ -39,6 +39,27 @@ struct LockGuaranteeTests {
     }
   }
 
+  @Test("A waiter that crashes with the holder adds seconds, and a live one gets its whole lease")
+  func crashedWaiter() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      let (first, second, lease) = try (cluster[1], cluster[2], Duration.seconds(600))
+      let jobs = (1...2).map { _ in
+        cluster.task {
+          try await first.withLock("a", lease: lease, within: .seconds(3600)) { _ in
+            _ = await Promise<Void>().value()
+          }
+        }
+      }
+      defer { for job in jobs { job.cancel() } }
+      await cluster.clock.sleep(for: .seconds(30))
+      try await cluster.crash(1)
+      try await second.withLock("a", lease: lease, within: lease + .seconds(30)) { lock in
+        await cluster.clock.sleep(for: .seconds(60))
+        try await lock.write(1)
+      }
+    }
+  }
+
   @Test("After an unsafe recovery, tokens exceed those that the survivor has missed")
   func recovery() async throws {
     try await TestCluster.run(Entries()) { cluster in

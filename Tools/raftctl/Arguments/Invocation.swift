@@ -162,7 +162,7 @@ enum Invocation: Command, Equatable {
     case .restoreBackup(let subcommand, let options): try await subcommand.restore(options)
     case .verifyBackup(let subcommand): try await subcommand.verify()
     case .extractBackup(let subcommand, let output):
-      try await subcommand.verify(extractingTo: output)
+      try await subcommand.extract(to: output, until: stop)
     case .replayArchive(let subcommand): try await subcommand.replay(until: stop)
     }
   }

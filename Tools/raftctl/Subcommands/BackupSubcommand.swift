@@ -76,6 +76,17 @@ struct BackupSubcommand: Equatable, Sendable {
     return Report(note: "check the copy with 'raftctl backup verify'")
   }
 
+  /// An interruption removes the unfinished copy.
+  func extract(to output: String, until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+    let result = await stop.race { () -> Result<Report, Failure> in
+      do throws(Failure) { return .success(try await self.verify(extractingTo: output)) } catch {
+        return .failure(error)
+      }
+    }
+    guard let result else { throw Failure(stop.current ?? .interrupted, "interrupted") }
+    return try result.get()
+  }
+
   func verify(extractingTo output: String? = nil) async throws(Failure) -> Report {
     if output == nil, (try? await LogArchive.directories(at: self.path)) != nil {
       return try await ArchiveSubcommand.verify(self.path, format: self.format)
