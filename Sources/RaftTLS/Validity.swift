@@ -9,16 +9,18 @@ struct Validity {
   /// When the first of the certificates is overdue: in the last tenth of its period, and 30 days at most.
   ///
   /// Authorities that issue certificates for hours or days renew them before that.
-  private let overdue: Int
+  private let overdue: (from: Int, end: Int)
 
   init(_ chain: [OpaquePointer]) {
     self.start = chain.map { Self.seconds(X509_get0_notBefore($0)) }.max() ?? 0
     self.end = chain.map { Self.seconds(X509_get0_notAfter($0)) }.min() ?? 0
-    self.overdue =
-      chain.map { certificate in
-        let end = Self.seconds(X509_get0_notAfter(certificate))
-        return end - min((end - Self.seconds(X509_get0_notBefore(certificate))) / 10, 30 * 86400)
-      }.min() ?? 0
+    let periods = chain.map { certificate in
+      let end = Self.seconds(X509_get0_notAfter(certificate))
+      return (
+        end - min((end - Self.seconds(X509_get0_notBefore(certificate))) / 10, 30 * 86400), end
+      )
+    }
+    self.overdue = periods.min { $0 < $1 } ?? (0, 0)
   }
 
   var rest: Duration { .seconds(self.end - time(nil)) }
@@ -30,10 +32,10 @@ struct Validity {
     return now < self.start ? "is not valid before \(Self.text(self.start))" : nil
   }
 
-  /// The end, if it has not come and a renewal is overdue.
+  /// The end of a certificate whose renewal is overdue, while the chain is still valid.
   var nearEnd: String? {
     let now = time(nil)
-    return self.overdue <= now && now < self.end ? Self.text(self.end) : nil
+    return self.overdue.from <= now && now < self.end ? Self.text(self.overdue.end) : nil
   }
 
   private static func seconds(_ time: UnsafePointer<ASN1_TIME>?) -> Int {

@@ -95,6 +95,19 @@ package final class ActionBuffer: Sendable {
     }
   }
 
+  /// The bytes of the side effects and timers that the command adds; a timer's own successor is none.
+  package var addedByteCount: Int {
+    guard !self.isEmpty else { return 0 }
+    let (actions, isOfTimer) = self.content.withLock { ($0.actions, $0.timer != nil) }
+    return actions.reduce(0) { sum, action in
+      switch action {
+      case .perform(let bytes), .request(let bytes, _): sum + 1 + bytes.count
+      case .schedule(let bytes, _, _): sum + (isOfTimer ? 0 : 1 + bytes.count)
+      case .cancel, .publish, .recur, .cancelEffect: sum
+      }
+    }
+  }
+
   package var hasUndeclaredFailure: Bool { self.content.withLock { $0.isFailureUndeclared } }
 
   package var timer: (due: Timestamp, outcome: (any Sendable)?)? {

@@ -52,6 +52,8 @@ package final class ApplicationService: Sendable {
   let hasSeenRaise = Atomic(false)
   /// The version in force when this replica was last seen to be current.
   let currentVersion = Atomic(Int.max)
+  /// The size of the replicated state, for the core, which must not wait for the lock.
+  let byteCount = Atomic(0)
   private let canRollBack: Bool
   let mistakes: ApplicationMistakes
   private let state = Guarded(State())
@@ -138,9 +140,17 @@ package final class ApplicationService: Sendable {
 
   // MARK: Changes
 
+  /// Changes the state, and publishes its size.
+  private func measuring<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
+    self.state.withLock { state in
+      defer { self.byteCount.store(state.replicated.byteCount, ordering: .relaxed) }
+      return body(&state)
+    }
+  }
+
   /// Changes the state, and then wakes the waiters that the body names.
   private func change(_ body: (inout State) -> [Waiter]) {
-    let signals = self.state.withLock { state in
+    let signals = self.measuring { state in
       let signals = body(&state).compactMap { state.signals[$0.rawValue].take() }
       if state.leadership != nil, state.timerTask == nil, self.hasLeaderWork(in: state) {
         state.timerTask = self.fireTimers.withLock { $0() }
@@ -218,7 +228,7 @@ package final class ApplicationService: Sendable {
       return self.apply(report, isInterruption: true, at: time)
     case .removal(let due):
       defer { self.wake(.timerTask) }
-      let wasPending = self.state.withLock { state in
+      let wasPending = self.measuring { state in
         state.replicated.currentStamp(of: due).flatMap { state.replicated.removeTimer($0) } != nil
       }
       self.hasRemovedTimer.store(true, ordering: .relaxed)
@@ -267,13 +277,13 @@ package final class ApplicationService: Sendable {
 
   /// See ``ApplicationState/finishTimer(_:at:)``.
   func finishTimer(_ due: Stamp, at time: Timestamp) -> ApplicationState.Timer? {
-    self.state.withLock { $0.replicated.finishTimer(due, at: time) }
+    self.measuring { $0.replicated.finishTimer(due, at: time) }
   }
 
   /// See ``ApplicationState/fire(_:after:at:)``.
   func fire(_ due: Stamp, at time: Timestamp) -> ApplicationState.Timer? {
     let last = LogIndex(self.lastCommand.load(ordering: .relaxed))
-    return self.state.withLock { $0.replicated.fire(due, after: last, at: time) }
+    return self.measuring { $0.replicated.fire(due, after: last, at: time) }
   }
 
   /// Passes on the side effects that have changed since the last call; `nil` if all must be looked at.

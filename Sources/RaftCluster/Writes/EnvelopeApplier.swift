@@ -55,6 +55,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.holder.check()
     let keys = self.state.keys
     self.gauge.keysMax.store(keys.keysMax ?? 0, ordering: .relaxed)
+    self.gauge.byteCount.store(keys.snapshotByteCount, ordering: .relaxed)
     let wasEmpty = self.gauge.count.load(ordering: .relaxed) == 0
     self.gauge.count.store(keys.count, ordering: .relaxed)
     if wasEmpty, keys.count > 0 { self.onKeys() }
@@ -226,7 +227,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   func isAdmitted(_ envelope: PayloadReader) -> Bool { ChangeEntry.isNext(in: envelope) }
 
   var stateSize: Int {
-    64 * self.gauge.count.load(ordering: .relaxed) + (self.application?.read(\.byteCount) ?? 0)
+    self.gauge.byteCount.load(ordering: .relaxed)
+      + (self.application?.byteCount.load(ordering: .relaxed) ?? 0)
   }
 
   func keep(

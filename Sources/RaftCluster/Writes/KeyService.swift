@@ -7,6 +7,7 @@ package final class KeyService: Sendable {
   /// The size of one table, for any thread.
   final class Gauge: Sendable {
     let count = Atomic(0)
+    let byteCount = Atomic(0)
     /// The limit that the log has named; 0 if none.
     let keysMax = Atomic(0)
   }

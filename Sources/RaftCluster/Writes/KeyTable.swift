@@ -61,6 +61,11 @@ final class KeyTable: @unchecked Sendable {
   private var freePages: [Int] = []
   private var large = SortedMap<Expiry, Record>()
   private var largeBytes = 0
+  /// The bytes of the keys and small responses in the pages.
+  private var entryBytes = 0
+
+  /// About how much of a snapshot it takes.
+  var snapshotByteCount: Int { 32 * self.count + self.entryBytes + self.largeBytes }
 
   /// The memory of keys and responses.
   var byteCount: Int {
@@ -180,6 +185,7 @@ final class KeyTable: @unchecked Sendable {
 
   /// Appends an entry to the first lane that stays in order, and returns its location.
   private func append(_ entry: KeyPage.Entry) -> UInt64 {
+    self.entryBytes += entry.key.count + entry.response.count
     let time = entry.expiry.time
     let lane = self.lanes.firstIndex { $0.lastTime <= time } ?? self.lanes.count
     if lane == self.lanes.count { self.lanes.append(Lane(firstTime: time, lastTime: time)) }
@@ -204,6 +210,7 @@ final class KeyTable: @unchecked Sendable {
     self.index.remove(Self.location(number, range.lowerBound), of: KeyIndex.hash(entry.key))
     if entry.response.isEmpty { self.discardResponse(entry.expiry) }
     self.count -= 1
+    self.entryBytes -= entry.key.count + entry.response.count
     self.pages[number]?.range = end..<range.upperBound
     if end == range.upperBound {
       self.pages[number] = nil

@@ -20,6 +20,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
   private let isVacuuming = Atomic(false)
   /// Whether one has run, and so has committed what came before it.
   private(set) var hasVacuumed = false
+  /// Whether a statement of the command has been a deletion.
+  private(set) var hasDeleted = false
   /// At least as many as the running migration has open.
   private var savepointsOfStep = 0
   /// Whether the command has turned foreign keys off.
@@ -56,7 +58,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     (self.verdict, self.needsReload, self.needsKeyCheck) = (nil, false, false)
     (self.wantsVacuum, self.ignoresForeignKeys, self.needsNameCheck) = (false, false, false)
     (self.work, self.workLimit, self.files.temporaryBytes) = (0, workLimit, 0)
-    (self.loan, self.hasVacuumed) = (self.files.database.loan, false)
+    (self.loan, self.hasVacuumed, self.hasDeleted) = (self.files.database.loan, false, false)
     self.start = (self.files.database.size, self.now)
     (self.script, self.needsVacuum, self.formerOrphans) = (CommandScript(), false, nil)
     self.connection.resetMemory()
@@ -129,6 +131,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
       traits.changesSchema = true
       if action.second.hasPrefix(CommandRules.prefix) { objection = Sandbox.reserved }
     case SQLITE_READ, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE:
+      if action.code == SQLITE_DELETE { traits.deletes = true }
       if action.first.hasPrefix(CommandRules.prefix) {
         objection = "the library's tables are not allowed in a command"
       } else if action.first == "sqlite_master" || action.first == "sqlite_temp_master" {
@@ -191,6 +194,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     {
       self.needsNameCheck = true
     }
+    if traits.deletes { self.hasDeleted = true }
     try self.vacuumIfDue()
     var control = traits.control
     if case .setting(let name, _) = control {

@@ -114,6 +114,9 @@ final class Evaluator {
         throw rules.verdict ?? error
       }
       if let verdict = rules.verdict { throw verdict }
+      if !self.files.database.hasRoomForCache, !rules.hasDeleted, let actions = context.actions {
+        try self.files.database.checkRoom(forActions: actions.addedByteCount)
+      }
       try rules.finish(isText: isText)
       // Most commands write only now, and then cannot fail.
       if self.files.database.writeCount == writeCount, !rules.wantsVacuum,

@@ -85,6 +85,14 @@ final class PendingDatabase: VirtualFile, PageSource {
   /// Whether the pages in SQLite's cache are certain to fit, so that a commit need not be undoable.
   var hasRoomForCache: Bool { self.top.cost + 128 << 20 <= self.room.forGrowth }
 
+  /// Pending timers and effects are data too, although they take no pages.
+  func checkRoom(forActions byteCount: Int) throws(SQLiteError) {
+    guard byteCount > 0, self.top.cost + byteCount > self.room.forGrowth else { return }
+    throw SQLiteError(
+      limit: "the disks of the leader and a majority have no room for its timers or effects",
+      cause: .space)
+  }
+
   var droppedPageCount: Int { self.top.old.pageCount - self.top.new.pageCount }
 
   var hasPendingPages: Bool { self.hasChanges || !self.proposed.layers.isEmpty }

@@ -302,7 +302,7 @@ final class LogArchiver: Sendable {
       self.clock.now() < $0.notBefore + $0.pause * 2 ? $0.pause * 2 : nil
     }
     var base = Base(
-      taken: former?.taken, notBefore: self.clock.now(),
+      taken: nil, notBefore: self.clock.now(),
       pause: min(pause ?? self.interval, self.schedule.interval))
     do {
       let info = try await replica.backUp(name.path(in: directory), self.volume)
@@ -315,6 +315,8 @@ final class LogArchiver: Sendable {
       logger.log(.warning, "base of the log archive failed", ["reason": error])
     }
     base.notBefore = self.clock.now() + base.pause
+    // The former one is forgotten if the directory was replaced meanwhile.
+    base.taken = base.taken ?? self.state.withLock { $0.bases[replica.cluster]?.taken }
     self.state.withLock { [base] in $0.bases[replica.cluster] = base }
   }
 }

@@ -41,6 +41,24 @@ struct RecurringTimerTests {
     }
   }
 
+  @Test("A write that is not confirmed yet holds it back only if it changes its rhythm")
+  func unconfirmed() {
+    let due = Stamp(time: Timestamp(nanoseconds: 107), number: 1)
+    func fires(beside actions: Action...) -> Bool {
+      var state = ApplicationState()
+      state.add(.init(id: "r", command: [1], origin: 1, role: .recurring(interval: 100)), at: due)
+      state.unconfirmed.append(Cause(index: 5, time: due.time, timer: nil, actions: actions))
+      return state.fire(due, after: 5, at: due.time) != nil
+    }
+    func again(every interval: UInt64 = 100, phase: UInt64? = nil) -> Action {
+      let first = Timestamp(nanoseconds: 200 + (phase ?? 0))
+      return .recur([2], first: first, interval: interval, inPhase: phase != nil, id: "r")
+    }
+    #expect(fires(beside: again()) && fires(beside: again(phase: 7)))
+    #expect(!fires(beside: again(every: 50)) && !fires(beside: again(), again(phase: 8)))
+    #expect(!fires(beside: .cancel(id: "r"), again()))
+  }
+
   @Test("After downtime, the missed runs become one")
   func downtime() async throws {
     try await Mailroom.run(servers: 1) { cluster, _ in

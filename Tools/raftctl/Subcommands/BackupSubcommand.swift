@@ -20,7 +20,8 @@ struct BackupSubcommand: Equatable, Sendable {
         throw arguments.error(
           "\(self.path) exists: give ADDR to replace it, or use 'backup verify'")
       }
-      guard self.path.contains("/") || (try? arguments.address(self.path, of: "FILE")) == nil else {
+      let first = String(self.path.prefix { $0 != "," })
+      guard self.path.contains("/") || (try? arguments.address(first, of: "FILE")) == nil else {
         throw arguments.error("FILE is missing")
       }
     }
