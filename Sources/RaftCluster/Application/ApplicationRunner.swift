@@ -60,7 +60,9 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
     -> ClusterError?
   {
     if let error = await self.forwarding.olderReleaseError() { return error }
-    return await self.forwarding.append(ForwardedBatch(envelopes, version: version, as: leadership))
+    if let error = await self.forwarding.beginConfirming(as: leadership) { return error }
+    return await self.forwarding.propose(
+      ForwardedBatch(envelopes, version: version, as: leadership))
   }
 
   /// Logs what the applied commands have asked for, and waits until that is applied.

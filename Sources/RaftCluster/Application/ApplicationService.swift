@@ -42,6 +42,7 @@ package final class ApplicationService: Sendable {
   /// The index of the last command that this replica has run.
   let lastCommand = Atomic<UInt64>(0)
   let recordSchedule = RecordSchedule()
+  let writeGate = WriteGate()
   /// Whether actions wait for a ``Confirmation``.
   let isConfirming = Atomic(false)
   /// Whether a task is logging the parts of a ``Confirmation``.
@@ -296,6 +297,8 @@ package final class ApplicationService: Sendable {
   func noteFailure(of due: Stamp, _ reason: String) {
     self.state.withLock { $0.replicated.noteFailure(of: due, reason) }
   }
+
+  func forgetOvertakenTimer() { self.state.withLock { $0.replicated.overtaken = nil } }
 
   func foresee(_ entry: ApplicationEntry) {
     self.state.withLock { $0.replicated.foreseen.add(entry, after: $0.replicated.confirmed) }

@@ -69,7 +69,7 @@ package struct EffectReport: Hashable, Sendable {
 /// The timers, side effects and recent events that are replicated beside the machine.
 ///
 /// Only entries of the log change it. So it is equal on all replicas, but for the number of old
-/// events that they keep, for the failures of timers, and for what is not confirmed yet.
+/// events that they keep, for what they know about late timers, and for what is not confirmed yet.
 package struct ApplicationState: Sendable {
   struct Timer {
     let id: String?
@@ -121,6 +121,8 @@ package struct ApplicationState: Sendable {
   var parts: ConfirmationParts?
   /// Whether this replica has used its own actions in place of those that a hash stands for.
   var hasGuessed = false
+  /// One timer that was due when the command at this index replaced it, and that has been due ever since.
+  var overtaken: (id: String, since: LogIndex)?
 
   /// Whether the entry of a timer does nothing if the timers before it have set an earlier one.
   ///
@@ -166,6 +168,8 @@ package struct ApplicationState: Sendable {
       return Stamp(
         time: source.time, number: source.hashed(with: counts[content, default: 0], content))
     }
+    let overtaken = self.timerOvertaken(by: cause)
+    defer { if let overtaken { self.overtaken = overtaken } }
     for action in cause.actions ?? [] {
       switch action {
       case .schedule(let command, let due, let id):
@@ -206,6 +210,16 @@ package struct ApplicationState: Sendable {
       case .cancelEffect(let name): self.cancelEffect(named: name)
       }
     }
+  }
+
+  /// The value of ``overtaken`` if a command replaces that timer, or the first such, by one that is due.
+  private func timerOvertaken(by cause: Cause) -> (id: String, since: LogIndex)? {
+    for case .schedule(_, let due, let id?) in cause.actions ?? []
+    where due <= cause.time && self.overtaken?.id ?? id == id {
+      guard let pending = self.timersByID[Text(id)], pending.time <= cause.time else { continue }
+      return self.overtaken ?? (id, cause.index)
+    }
+    return nil
   }
 
   mutating func add(_ timer: Timer, at due: Stamp) {
@@ -257,6 +271,7 @@ package struct ApplicationState: Sendable {
     guard let timer = self.timers.removeValue(forKey: due) else { return nil }
     self.timerBytes -= 64 + timer.command.count
     if let id = timer.id { self.timersByID[Text(id)] = nil }
+    if timer.id == self.overtaken?.id { self.overtaken = nil }
     if timer.failure != nil { self.failingTimers[due] = nil }
     if case .completing(let effect, _) = timer.role { self.pending[effect] = nil }
     return timer

@@ -12,6 +12,8 @@ struct TimerTask<Machine: StateMachine> {
 
   /// So many rounds in a row that leave due timers behind make it begin ``ApplicationState/checksOrder``.
   private static var lagMax: Int { 64 }
+  /// After so many rounds in which writes have overtaken one timer, they wait for at most a quarter as many.
+  private static var overtakingsMax: Int { 16 }
 
   private let runner: ApplicationRunner<Machine>
   private let application: ApplicationService
@@ -28,6 +30,7 @@ struct TimerTask<Machine: StateMachine> {
   /// Whether it holds the timers that have failed under earlier leaders.
   private var hasInherited = false
   private var rejections = (timer: Stamp?.none, count: 0)
+  private var overtakings = (since: LogIndex?.none, count: 0)
   private var rounds = (count: 0, at: Timestamp.epoch)
   private var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
 
@@ -60,7 +63,10 @@ struct TimerTask<Machine: StateMachine> {
         || nextRecord.map { due != nil || $0 <= instant } == true
       var isMoving = true
       if needsRecord { isMoving = await self.record(at: now, isBarrier: isBarrier, as: leadership) }
-      if isMoving, due != nil { isMoving = await self.fireDueTimers(as: leadership) }
+      if isMoving, due != nil {
+        isMoving = await self.fireDueTimers(as: leadership)
+        if self.isStarving() { await self.fireBetweenWrites(as: leadership) }
+      }
       self.held.endRound(at: self.clock.now())
       guard isMoving else {
         await self.clock.sleep(for: self.backoff.next())
@@ -149,6 +155,28 @@ struct TimerTask<Machine: StateMachine> {
     let tried = await self.fire(due, as: leadership)
     // After the rejection of one timer, the next confirmation shows whether to pause.
     return self.noteOutcomes(of: due.prefix(tried)) || self.settled == .epoch
+  }
+
+  /// Whether writes keep replacing a due timer before its entry follows them.
+  private mutating func isStarving() -> Bool {
+    let since = self.application.read { $0.overtaken?.since }
+    self.overtakings = (since, since == self.overtakings.since ? self.overtakings.count + 1 : 1)
+    return since != nil && self.overtakings.count >= Self.overtakingsMax
+  }
+
+  /// Fires timers while new writes wait; the first round only follows the writes in flight.
+  private mutating func fireBetweenWrites(as leadership: LeaderID) async {
+    self.application.writeGate.close()
+    defer {
+      self.application.forgetOvertakenTimer()
+      self.application.writeGate.open()
+    }
+    for _ in 0..<Self.overtakingsMax / 4 {
+      guard self.application.read({ $0.overtaken != nil }),
+        await self.record(at: self.runner.forwarding.now, isBarrier: true, as: leadership)
+      else { return }
+      _ = await self.fireDueTimers(as: leadership)
+    }
   }
 
   /// The time of a test stands still while there is work.

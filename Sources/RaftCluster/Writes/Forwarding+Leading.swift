@@ -44,12 +44,13 @@ extension Forwarding {
     }
   }
 
-  /// Appends a batch; returns the reason if it never enters the log.
+  /// Appends a batch of writers; returns the reason if it never enters the log.
   func append(_ batch: ForwardedBatch, forwarders: [NodeID] = []) async -> ClusterError? {
     if self.mayHaveActions(under: batch.version), let error = await self.olderReleaseError() {
       return error
     }
     if let error = await self.beginConfirming(as: batch.leadership) { return error }
+    await self.application?.writeGate.pass()
     return await self.propose(batch, forwarders: forwarders)
   }
 

@@ -227,7 +227,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private var isReadyToAppend: Bool {
     self.pipeline == nil && self.node.allowsEnvelopes
       && (self.application == nil
-        || self.versions.isKnownToAll(.actions) && !self.mayBeginConfirming)
+        || self.versions.isKnownToAll(.actions) && !self.mayBeginConfirming
+          && self.application?.writeGate.isOpen == true)
   }
 
   private func sendWrites(to leadership: LeaderID, isFull: Bool) {
