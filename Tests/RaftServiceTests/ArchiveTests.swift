@@ -86,6 +86,21 @@ struct ArchiveTests {
     }
   }
 
+  @Test("The archive of a new cluster is no older than that cluster")
+  func newCluster() async throws {
+    try await self.run { cluster in
+      // Without a majority, the leader archives only its first entries, which have no time.
+      let leader = try await cluster.id(of: .leader)
+      for id in cluster.ids where id != leader { try await cluster.crash(id) }
+      try self.site.files.removeAll(self.site.root)
+      try self.site.files.createDirectory(self.site.root)
+      await cluster.clock.sleep(for: .seconds(5))
+      let health = try await cluster[leader].status.health
+      #expect(health?.archiveAge ?? .max < 60)
+      cluster.isCheckedAtEnd = false
+    }
+  }
+
   @Test("A leader without its majority does not vouch for the time in which its successor writes")
   func deposedLeader() async throws {
     try await self.run { cluster in

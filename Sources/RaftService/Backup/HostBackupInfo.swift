@@ -47,8 +47,9 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
   /// One line for people.
   public var description: String {
     let short = self.groups.count { $0.backup.unappliedCount != nil }
+    let kind = self.groups.contains(where: \.backup.isLocal) ? "local backup" : "backup"
     return """
-      \(self.groups.contains(where: \.backup.isLocal) ? "local " : "")backup of \(self.groups.count) \(self.groups.count == 1 ? "group" : "groups") at version \
+      \(kind) of \(self.groups.count) \(self.groups.count == 1 ? "group" : "groups") at version \
       \(self.machineVersion) of cluster \(self.cluster?.description ?? "unknown"), made by node \
       \(self.node) at \(self.createdAt.dateText), \(self.byteCount) bytes
       """
