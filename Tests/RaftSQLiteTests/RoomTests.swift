@@ -45,8 +45,10 @@ struct RoomTests {
   private struct Send: SQLiteOperation {
     var name: Int
     var size: Int?
+    var deletes = false
 
-    func apply(to database: SQLiteDatabase, in step: Step<Notes>) {
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) throws {
+      if self.deletes { try database.execute("DELETE FROM notes WHERE length(text) > 1") }
       guard let size else { return step.cancelEffect("\(self.name)") }
       step.perform(String(repeating: "x", count: size), name: "\(self.name)")
     }
@@ -94,11 +96,13 @@ struct RoomTests {
     }
   }
 
-  @Test("Effects that fill the disks leave room for their snapshot, and can be cancelled")
-  func effects() async throws {
+  @Test(
+    "Effects that fill the disks leave room for their snapshot, and can be cancelled",
+    arguments: [false, true])
+  func effects(ofDeletions: Bool) async throws {
     let store = FileStoreConfiguration(
-      segmentSize: 64 << 10, segmentAllocation: .asWritten, reserveSize: 128 << 10, sealDelay: nil,
-      scrubRate: nil)
+      segmentSize: 64 << 10, segmentAllocation: .asWritten,
+      reserveSize: (ofDeletions ? 256 : 128) << 10, sealDelay: nil, scrubRate: nil)
     try await TestCluster.stage(peers: 3) {
       Notes.Machine(in: $0)
     } alongside: { _ in
@@ -109,10 +113,12 @@ struct RoomTests {
       var (count, rejections) = (0, 0)
       while rejections < 5 {
         try await cluster.advance(by: .seconds(2))
-        let isWritten = (try? await cluster[1].write(Send(name: count, size: 30_000))) != nil
+        let send = Send(name: count, size: 30_000, deletes: ofDeletions)
+        let isWritten = (try? await cluster[1].write(send)) != nil
         (count, rejections) = isWritten ? (count + 1, 0) : (count, rejections + 1)
       }
       #expect(count > 10 && !cluster.logRecords.contains { $0.message == "snapshot failed" })
+      if !ofDeletions { try await cluster[1].write(Send(name: 0, size: 100, deletes: true)) }
       for name in 0..<count {
         try await cluster[1].write(Send(name: name))
         try await cluster.advance(by: .seconds(2))

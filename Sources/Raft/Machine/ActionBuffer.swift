@@ -62,10 +62,16 @@ package final class ActionBuffer: Sendable {
     get { self.evaluates.load(ordering: .relaxed) }
     set { self.evaluates.store(newValue, ordering: .relaxed) }
   }
+  /// How many bytes of a full disk the timers and effects of such a command may take, if it deletes.
+  package var roomForDeletion: Int {
+    get { self.room.load(ordering: .relaxed) }
+    set { self.room.store(newValue, ordering: .relaxed) }
+  }
   /// Why such a command must not use the newest actions; set before the node runs.
   package let obstacle = Guarded<@Sendable () -> String?>({ nil })
   private let keepsUnlisted = Atomic(false)
   private let evaluates = Atomic(false)
+  private let room = Atomic(Int.max)
   private let decodeName: @Sendable (PayloadReader) throws -> String
   /// The names of the commands that have added to a long backlog of side effects.
   private let asking = Guarded<Set<String>>([])

@@ -67,6 +67,7 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
       makeThreads: node.makeCommandThreads)
     applier.changes = (store, self.sequencer)
     self.sequencer.wake = { [weak self] in self?.wake() }
+    self.sequencer.evaluator.reserveSize = node.disk.reserveSize
     self.sequencer.room = { [weak self] in self?.node.room ?? .zero }
     self.sequencer.evaluator.onQuota = { [weak self] in self?.node.noteFailedWrite(.quota, $0) }
     self.sequencer.timing = { [weak self, clock = node.clock] work in

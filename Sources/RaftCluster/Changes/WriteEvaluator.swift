@@ -48,6 +48,8 @@ final class WriteEvaluator {
 
   /// Is told of each command that fails at a quota; set before the node runs.
   var onQuota: @Sendable (String) -> Void = { _ in }
+  /// That of the log's disk; set before the node runs.
+  var reserveSize = 0
   private let store: any ChangeStore
   private unowned let applier: EnvelopeApplier
   /// The keys of all writes that have run and are not applied yet.
@@ -69,6 +71,10 @@ final class WriteEvaluator {
   func limitChange(to room: DiskRoom) {
     self.isFull = room.forGrowth == 0
     self.store.limitChange(to: room)
+    // Only a snapshot with all pending timers and effects frees the log, and a long one gets no reserve.
+    let snapshot = self.applier.stateSize
+    self.applier.actions?.roomForDeletion =
+      room.forDeletion - snapshot - min(snapshot, self.reserveSize)
   }
 
   /// Whether the applied keys and locks suffice to decide the job's writes.

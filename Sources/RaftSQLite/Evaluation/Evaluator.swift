@@ -114,8 +114,8 @@ final class Evaluator {
         throw rules.verdict ?? error
       }
       if let verdict = rules.verdict { throw verdict }
-      if !self.files.database.hasRoomForCache, !rules.hasDeleted, let actions = context.actions {
-        try self.files.database.checkRoom(forActions: actions.addedByteCount)
+      if !self.files.database.hasRoomForCache, let actions = context.actions {
+        try self.files.database.checkRoom(for: actions, ofDeletion: rules.hasDeleted)
       }
       try rules.finish(isText: isText)
       // Most commands write only now, and then cannot fail.

@@ -86,8 +86,12 @@ final class PendingDatabase: VirtualFile, PageSource {
   var hasRoomForCache: Bool { self.top.cost + 128 << 20 <= self.room.forGrowth }
 
   /// Pending timers and effects are data too, although they take no pages.
-  func checkRoom(forActions byteCount: Int) throws(SQLiteError) {
-    guard byteCount > 0, self.top.cost + byteCount > self.room.forGrowth else { return }
+  func checkRoom(for actions: ActionBuffer, ofDeletion isDeletion: Bool) throws(SQLiteError) {
+    guard case let added = actions.addedByteCount, added > 0,
+      self.top.cost + added > self.room.forGrowth
+    else { return }
+    // They go into the log and into the snapshot.
+    if isDeletion, 2 * added <= actions.roomForDeletion { return }
     throw SQLiteError(
       limit: "the disks of the leader and a majority have no room for its timers or effects",
       cause: .space)
