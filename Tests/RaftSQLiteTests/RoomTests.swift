@@ -12,7 +12,7 @@ struct RoomTests {
   private enum Notes: SQLiteApplication {
     static let version = 2
     static let operations: Operations<Notes> = [
-      "insert": Insert.self, "plan": Plan.self, "send": Send.self,
+      "insert": Insert.self, "plan": Plan.self, "add": Add.self, "remove": Remove.self,
     ]
     typealias Effect = String
   }
@@ -41,16 +41,35 @@ struct RoomTests {
     }
   }
 
-  /// Asks for an effect of this size, or cancels it.
-  private struct Send: SQLiteOperation {
-    var name: Int
-    var size: Int?
-    var deletes = false
+  /// What takes room in a snapshot, but no pages.
+  enum Load: Codable, CaseIterable { case effect, effectOfDeletion, recurringTimer, key }
 
-    func apply(to database: SQLiteDatabase, in step: Step<Notes>) throws {
-      if self.deletes { try database.execute("DELETE FROM notes WHERE length(text) > 1") }
-      guard let size else { return step.cancelEffect("\(self.name)") }
-      step.perform(String(repeating: "x", count: size), name: "\(self.name)")
+  private struct Add: SQLiteOperation {
+    var load: Load
+    var name: Int
+    var size = 30_000
+
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) throws -> String {
+      let text = String(repeating: "x", count: self.size)
+      switch self.load {
+      case .effectOfDeletion:
+        try database.execute("DELETE FROM notes WHERE length(text) > 1")
+        fallthrough
+      case .effect: step.perform(text, name: "\(self.name)")
+      case .recurringTimer:
+        step.schedule(Remove(name: text), every: .seconds(86_400), id: "\(self.name)")
+      case .key: return text
+      }
+      return ""
+    }
+  }
+
+  private struct Remove: SQLiteOperation {
+    var name: String
+
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) {
+      step.cancelEffect(self.name)
+      step.cancelTimer(self.name)
     }
   }
 
@@ -97,12 +116,12 @@ struct RoomTests {
   }
 
   @Test(
-    "Effects that fill the disks leave room for their snapshot, and can be cancelled",
-    arguments: [false, true])
-  func effects(ofDeletions: Bool) async throws {
+    "Effects, timers and keys that fill the disks leave room for their snapshot, and for deletions",
+    arguments: Load.allCases)
+  func fills(with load: Load) async throws {
     let store = FileStoreConfiguration(
       segmentSize: 64 << 10, segmentAllocation: .asWritten,
-      reserveSize: (ofDeletions ? 256 : 128) << 10, sealDelay: nil, scrubRate: nil)
+      reserveSize: (load == .effect ? 128 : 256) << 10, sealDelay: nil, scrubRate: nil)
     try await TestCluster.stage(peers: 3) {
       Notes.Machine(in: $0)
     } alongside: { _ in
@@ -110,20 +129,26 @@ struct RoomTests {
       for number in 1...3 { try await cluster.start(number, store: store) }
       try await cluster[1].write(Insert(size: 1))
       for number in 1...3 { try cluster.disk(number).capacity = 3 << 20 }
+      func add(_ name: Int) async throws {
+        let key = load == .key ? "\(name)" : nil
+        _ = try await cluster[1].write(Add(load: load, name: name), key: key)
+      }
       var (count, rejections) = (0, 0)
       while rejections < 5 {
         try await cluster.advance(by: .seconds(2))
-        let send = Send(name: count, size: 30_000, deletes: ofDeletions)
-        let isWritten = (try? await cluster[1].write(send)) != nil
+        let isWritten = (try? await add(count)) != nil
         (count, rejections) = isWritten ? (count + 1, 0) : (count, rejections + 1)
       }
       #expect(count > 10 && !cluster.logRecords.contains { $0.message == "snapshot failed" })
-      if !ofDeletions { try await cluster[1].write(Send(name: 0, size: 100, deletes: true)) }
+      if load == .effect || load == .key {
+        _ = try await cluster[1].write(Add(load: .effectOfDeletion, name: 0, size: 100))
+      }
       for name in 0..<count {
-        try await cluster[1].write(Send(name: name))
+        try await cluster[1].write(Remove(name: "\(name)"))
         try await cluster.advance(by: .seconds(2))
       }
-      try await cluster[1].write(Send(name: 0, size: 30_000))
+      if load == .key { try await cluster.advance(by: .seconds(600)) }
+      try await add(count)
     }
   }
 

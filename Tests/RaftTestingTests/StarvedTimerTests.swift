@@ -64,6 +64,39 @@ struct StarvedTimerTests {
     }
   }
 
+  private struct Sweeper: ReplicatedState {
+    /// Sets timers for eight past times, also those that have fired.
+    struct Touch: ReplicatedOperation {
+      func apply(to sweeper: inout Sweeper, in step: Step<Sweeper>) -> Bool {
+        guard sweeper.swept.count < 8 else { return false }
+        for part in 1...8 {
+          step.schedule(Sweep(part: part), at: .epoch + .seconds(part), id: "\(part)")
+        }
+        return true
+      }
+    }
+
+    struct Sweep: ReplicatedOperation {
+      var part: Int
+
+      func apply(to sweeper: inout Sweeper, in step: Step<Sweeper>) {
+        if !sweeper.swept.contains(self.part) { sweeper.swept.append(self.part) }
+      }
+    }
+
+    static let operations: Operations<Sweeper> = ["touch": Touch.self, "sweep": Sweep.self]
+    var swept: [Int] = []
+  }
+
+  @Test("So does the last of several")
+  func several() async throws {
+    try await TestCluster.run(Sweeper()) { cluster in
+      try await Self.keepBusy(cluster) { try await $0.write(Sweeper.Touch()) }
+      let swept = try await cluster[1].read { $0.swept }
+      #expect(swept == Array(1...8))
+    }
+  }
+
   #if SQLite
   private enum Table: SQLiteApplication {
     struct Bid: SQLiteOperation {

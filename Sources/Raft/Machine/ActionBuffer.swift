@@ -62,16 +62,12 @@ package final class ActionBuffer: Sendable {
     get { self.evaluates.load(ordering: .relaxed) }
     set { self.evaluates.store(newValue, ordering: .relaxed) }
   }
-  /// How many bytes of a full disk the timers and effects of such a command may take, if it deletes.
-  package var roomForDeletion: Int {
-    get { self.room.load(ordering: .relaxed) }
-    set { self.room.store(newValue, ordering: .relaxed) }
-  }
+  /// What the timers and effects of such a command may add to the disks.
+  package let room = Guarded(DiskRoom.unlimited)
   /// Why such a command must not use the newest actions; set before the node runs.
   package let obstacle = Guarded<@Sendable () -> String?>({ nil })
   private let keepsUnlisted = Atomic(false)
   private let evaluates = Atomic(false)
-  private let room = Atomic(Int.max)
   private let decodeName: @Sendable (PayloadReader) throws -> String
   /// The names of the commands that have added to a long backlog of side effects.
   private let asking = Guarded<Set<String>>([])
@@ -101,16 +97,32 @@ package final class ActionBuffer: Sendable {
     }
   }
 
-  /// The bytes of the side effects and timers that the command adds; a timer's own successor is none.
-  package var addedByteCount: Int {
-    guard !self.isEmpty else { return 0 }
-    let (actions, isOfTimer) = self.content.withLock { ($0.actions, $0.timer != nil) }
-    return actions.reduce(0) { sum, action in
+  /// Takes the ``room`` for the command's timers and side effects; returns `false` if they do not fit.
+  ///
+  /// A timer's first successor takes its room. Recurring timers count as those of a deletion do, since
+  /// servers set them again when they start.
+  ///
+  /// - Parameter cost: That of the changes so far.
+  package func takeRoom(beside cost: Int, isDeletion: Bool) -> Bool {
+    guard !self.isEmpty else { return true }
+    var (actions, hasVacancy) = self.content.withLock { ($0.actions, $0.timer != nil) }
+    var (added, recurring) = (0, 0)
+    for action in actions {
       switch action {
-      case .perform(let bytes), .request(let bytes, _): sum + 1 + bytes.count
-      case .schedule(let bytes, _, _): sum + (isOfTimer ? 0 : 1 + bytes.count)
-      case .cancel, .publish, .recur, .cancelEffect: sum
+      case .perform(let bytes): added += 64 + bytes.count
+      case .request(let bytes, let options):
+        added += 64 + bytes.count + (options.completion?.count ?? 0)
+      case .schedule(let bytes, _, _):
+        if !exchange(&hasVacancy, with: false) { added += 64 + bytes.count }
+      case .recur(let bytes, _, _, _, _): recurring += 64 + bytes.count
+      case .cancel, .publish, .cancelEffect: break
       }
+    }
+    guard case let total = added + recurring, total > 0 else { return true }
+    return self.room.withLock { [mayUseReserve = isDeletion || added == 0] room in
+      let fits = cost + total <= room.forGrowth || mayUseReserve && total <= room.forDeletion
+      if fits { room = room.less(total) }
+      return fits
     }
   }
 

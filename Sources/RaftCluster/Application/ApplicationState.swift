@@ -135,9 +135,9 @@ package struct ApplicationState: Sendable {
   }
 
   /// About how much of a snapshot it takes.
-  var byteCount: Int {
-    self.timerBytes + self.pending.byteCount + self.events.byteCount + self.unconfirmed.byteCount
-  }
+  var byteCount: Int { self.pendingByteCount + self.events.byteCount + self.unconfirmed.byteCount }
+  /// The part of the timers and side effects.
+  var pendingByteCount: Int { self.timerBytes + self.pending.byteCount }
 
   /// By the time at which they were asked for.
   var effects: SortedMap<Stamp, SideEffect> { self.pending.effects }

@@ -12,7 +12,7 @@ struct TimerTask<Machine: StateMachine> {
 
   /// So many rounds in a row that leave due timers behind make it begin ``ApplicationState/checksOrder``.
   private static var lagMax: Int { 64 }
-  /// After so many rounds in which writes have overtaken one timer, they wait for at most a quarter as many.
+  /// New writes wait after so many rounds in a row in which writes have overtaken one timer.
   private static var overtakingsMax: Int { 16 }
 
   private let runner: ApplicationRunner<Machine>
@@ -31,6 +31,8 @@ struct TimerTask<Machine: StateMachine> {
   private var hasInherited = false
   private var rejections = (timer: Stamp?.none, count: 0)
   private var overtakings = (since: LogIndex?.none, count: 0)
+  /// For how many rounds the writes have last waited.
+  private var gatedRounds = 0
   private var rounds = (count: 0, at: Timestamp.epoch)
   private var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
 
@@ -65,7 +67,10 @@ struct TimerTask<Machine: StateMachine> {
       if needsRecord { isMoving = await self.record(at: now, isBarrier: isBarrier, as: leadership) }
       if isMoving, due != nil {
         isMoving = await self.fireDueTimers(as: leadership)
-        if self.isStarving() { await self.fireBetweenWrites(as: leadership) }
+        if let since = self.application.read({ $0.overtaken?.since }) {
+          await self.noteOvertaking(since: since, as: leadership)
+          isMoving = true
+        }
       }
       self.held.endRound(at: self.clock.now())
       guard isMoving else {
@@ -157,25 +162,33 @@ struct TimerTask<Machine: StateMachine> {
     return self.noteOutcomes(of: due.prefix(tried)) || self.settled == .epoch
   }
 
-  /// Whether writes keep replacing a due timer before its entry follows them.
-  private mutating func isStarving() -> Bool {
-    let since = self.application.read { $0.overtaken?.since }
+  /// Counts a round in which writes have replaced a due timer before its entry could follow them.
+  private mutating func noteOvertaking(since: LogIndex, as leadership: LeaderID) async {
     self.overtakings = (since, since == self.overtakings.since ? self.overtakings.count + 1 : 1)
-    return since != nil && self.overtakings.count >= Self.overtakingsMax
+    guard self.overtakings.count >= max(Self.overtakingsMax, 4 * self.gatedRounds) else { return }
+    self.application.writeGate.close()
+    await self.fireBetweenWrites(as: leadership)
+    self.application.forgetOvertakenTimer()
+    self.application.writeGate.open()
   }
 
-  /// Fires timers while new writes wait; the first round only follows the writes in flight.
+  /// Fires the timers that are due once the writes in flight are applied, for about two seconds at most.
   private mutating func fireBetweenWrites(as leadership: LeaderID) async {
-    self.application.writeGate.close()
-    defer {
-      self.application.forgetOvertakenTimer()
-      self.application.writeGate.open()
-    }
-    for _ in 0..<Self.overtakingsMax / 4 {
-      guard self.application.read({ $0.overtaken != nil }),
-        await self.record(at: self.runner.forwarding.now, isBarrier: true, as: leadership)
-      else { return }
-      _ = await self.fireDueTimers(as: leadership)
+    let deadline = self.clock.now() + .seconds(2)
+    var (last, idleRounds) = (Timestamp?.none, 0)
+    self.gatedRounds = 0
+    // The first round only follows the writes in flight.
+    while idleRounds < 3, self.gatedRounds < 3 || self.clock.now() < deadline,
+      await self.record(at: self.runner.forwarding.now, isBarrier: true, as: leadership)
+    {
+      if self.gatedRounds == 1 { last = self.settled }
+      self.gatedRounds += 1
+      if await !self.fireDueTimers(as: leadership) { idleRounds += 1 }
+      let room = self.application.effectRoom
+      let next = self.application.read {
+        self.candidates(in: $0, room: room).first { _ in true }?.key.time
+      }
+      if let last, next.map({ $0 > last }) ?? true { return }
     }
   }
 

@@ -1,6 +1,8 @@
 import Raft
 import RaftCollections
+import RaftConcurrency
 import RaftSessions
+import Synchronization
 
 /// Runs writes on the leader: it decides keys and fences, also against writes in flight, and lets the store
 /// run the commands that remain.
@@ -62,6 +64,7 @@ final class WriteEvaluator {
   private var version = 1
   /// Whether the cluster takes no more data at all.
   private var isFull = false
+  private var takesKeys = true
 
   init(_ store: any ChangeStore, _ applier: EnvelopeApplier) {
     (self.store, self.applier) = (store, applier)
@@ -71,10 +74,19 @@ final class WriteEvaluator {
   func limitChange(to room: DiskRoom) {
     self.isFull = room.forGrowth == 0
     self.store.limitChange(to: room)
-    // Only a snapshot with all pending timers and effects frees the log, and a long one gets no reserve.
+    // Only a snapshot with all keys, timers and effects frees the log, and a long one gets no reserve.
     let snapshot = self.applier.stateSize
-    self.applier.actions?.roomForDeletion =
-      room.forDeletion - snapshot - min(snapshot, self.reserveSize)
+    // They also take room in the log.
+    let spare = (room.forDeletion - snapshot - min(snapshot, self.reserveSize)) / 2
+    // A few of each are always allowed, so that neither kind can prevent all deletions.
+    let few = self.reserveSize / 8
+    self.takesKeys =
+      !self.isFull || spare > 0 || self.applier.gauge.byteCount.load(ordering: .relaxed) <= few
+    guard let application = self.applier.application else { return }
+    let rest = spare < few ? few - application.read(\.pendingByteCount) : 0
+    application.buffer.room.withLock {
+      $0 = DiskRoom(forGrowth: room.forGrowth, forDeletion: max(spare, rest))
+    }
   }
 
   /// Whether the applied keys and locks suffice to decide the job's writes.
@@ -255,6 +267,11 @@ final class WriteEvaluator {
       of: envelope, at: context.timestamp, pendingKeys: self.keys.count)
     {
       return failure(error)
+    }
+    if envelope.key != nil, !self.takesKeys {
+      cause = .space
+      return failure(
+        ClusterError(.storageFull, "the disks have no room for more keys until older ones expire"))
     }
     // Only this server knows which commands ask for effects, and it has checked its own writes.
     if envelope.origin != 0, envelope.origin != self.applier.outbox.origin,

@@ -87,11 +87,7 @@ final class PendingDatabase: VirtualFile, PageSource {
 
   /// Pending timers and effects are data too, although they take no pages.
   func checkRoom(for actions: ActionBuffer, ofDeletion isDeletion: Bool) throws(SQLiteError) {
-    guard case let added = actions.addedByteCount, added > 0,
-      self.top.cost + added > self.room.forGrowth
-    else { return }
-    // They go into the log and into the snapshot.
-    if isDeletion, 2 * added <= actions.roomForDeletion { return }
+    if actions.takeRoom(beside: self.top.cost, isDeletion: isDeletion) { return }
     throw SQLiteError(
       limit: "the disks of the leader and a majority have no room for its timers or effects",
       cause: .space)
