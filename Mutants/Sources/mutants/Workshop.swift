@@ -30,7 +30,7 @@ struct Workshop {
     "RaftCodec", "RaftMemoryStore", "RaftSessions", "RaftCoordination", "RaftSimulator",
     "RaftCollections", "RaftJSON", "RaftCluster", "RaftFiles", "RaftFileStore", "RaftStoreTesting",
     "RaftSockets", "RaftHTTP", "RaftHTTPTransport", "RaftTCPTransport", "RaftService", "CSQLite",
-    "RaftSQLite", "RaftTesting", "RaftFaultRun",
+    "RaftSQLite", "COpenSSL", "RaftTLS", "RaftTesting", "RaftFaultRun",
   ]
 
   /// The runner, and the crash test of the shared log.
