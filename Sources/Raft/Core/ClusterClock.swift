@@ -126,6 +126,8 @@ struct ClusterClock: Sendable {
       offset = min(max(guess, earliest), latest)
     }
     (self.offset, self.log.offset) = (offset, offset)
+    let newest = received.lazy.filter { [id] in $0.node != id }.map(\.at).max() ?? now
+    self.log.expiry = newest.advanced(byNanoseconds: Self.lifetime)
     self.isConfirmed = count(near: offset, within: Self.second) >= max(majority, 2)
     self.isLogAhead = self.log.time(aheadBy: Self.lagMax, at: now) != nil
     // A single clock may be wrong, so it must not outweigh those of members that join later.

@@ -12,7 +12,12 @@ extension EngineDriver {
     }
     // This node's clock is wrong or was just set, or this turn has taken long, so compare again.
     self.compareClocks()
-    return self.clocks.log.time(own: own, at: core.clock.now())
+    let now = core.clock.now()
+    guard self.clocks.log.isInDoubt(own: own, at: now) else {
+      return self.clocks.log.time(own: own, at: now)
+    }
+    if self.engine.isQuiescent { core.hosting?.wake() }
+    return nil
   }
 
   /// The timestamp for an entry without a command; the epoch unless a majority confirms the time.

@@ -6,6 +6,8 @@
 struct LogClock: Sendable {
   /// The offset of the majority's time; see ``ClusterClock``.
   var offset: Int64 = 0
+  /// When the readings behind that offset are too old to overrule this node's own clock.
+  var expiry = Instant.distantFuture
   /// A timestamp of the log, and an instant by which the log had reached it.
   private var origin = (time: Timestamp.epoch, at: Instant.distantFuture)
   /// The last entry that was noted.
@@ -30,6 +32,11 @@ struct LogClock: Sendable {
   func time(own: Timestamp, at now: Instant) -> Timestamp {
     self.time(aheadBy: ClusterClock.tolerance, at: now)
       ?? ClusterClock.time(offset: self.offset, own: own, at: now)
+  }
+
+  /// Whether the members' clocks must be read first, as all may have been set while a group was quiescent.
+  func isInDoubt(own: Timestamp, at now: Instant) -> Bool {
+    self.expiry < now && abs(ClusterClock.offset(of: own, at: now) - self.offset) > 1_000_000_000
   }
 
   private func continued(at now: Instant) -> Timestamp {

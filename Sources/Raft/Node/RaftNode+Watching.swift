@@ -51,6 +51,14 @@ extension RaftNode {
       .time(own: self.core.clock.timestamp(), at: self.core.clock.now())
   }
 
+  /// The ``clusterTime``, unless the next entry would wait for the members' clocks.
+  package var certainClusterTime: Timestamp? {
+    let (own, now) = (self.core.clock.timestamp(), self.core.clock.now())
+    return self.core.logClock.withLock { $0 }.flatMap {
+      $0.isInDoubt(own: own, at: now) ? nil : $0.time(own: own, at: now)
+    }
+  }
+
   /// On a leader: the time by the clocks of a majority; `nil` when ``clusterTime`` is.
   ///
   /// It goes back when these clocks do. Compare it with dates that come from outside the cluster.

@@ -116,7 +116,7 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
     let (node, sequencer) = (self.node, self.sequencer)
     do throws(WriteError) {
       let outcome = try await node.append {
-        sequencer.prepare(after: $0, as: node.metrics.leadership, at: node.clusterTime)
+        sequencer.prepare(after: $0, as: node.metrics.leadership, at: node.certainClusterTime)
       }
       guard let (proposal, result) = outcome, proposal.finish(with: result, self.queue) else {
         return
