@@ -41,7 +41,7 @@ space := $() $()
 # These have the traits whose libraries are installed, unless the variable names others, or none.
 WITH_TRAITS := verify older-releases monitoring dashboard build released test test-times examples interface upgrade $(PARTS)
 $(WITH_TRAITS): export SWIFT_RAFT_TRAITS ?= $(shell .ci/installed-traits)
-verify verify-all crash-suite: export SWIFT_RAFT_TEST_DEPTH ?= full
+verify-all crash-suite: export SWIFT_RAFT_TEST_DEPTH ?= full
 fuzz fuzz-smoke simulate: export SWIFT_RAFT_TRAITS ?= $(findstring SQLite,$(shell .ci/installed-traits))
 
 # Commands for .ci/together. The upgrades use different ports; the other two use the same.
@@ -65,7 +65,7 @@ help:
 	@echo "  make scripts   the syntax of the shell scripts"
 	@echo "  make links     files, headings, paths and symbols that the documents name"
 	@echo "  make build     everything, warnings being errors"
-	@echo "  make test      all tests: swift test; verify sets SWIFT_RAFT_TEST_DEPTH=full"
+	@echo "  make test      all tests: swift test; verify-all sets SWIFT_RAFT_TEST_DEPTH=full"
 	@echo "  make examples  the programs in the documents compile, and the first one runs"
 	@echo "  make interface  programs written for the newest release, or RELEASED, still compile"
 	@echo "  make upgrade   rolling upgrades under load: of programs and an application from that release, and of a machine"

@@ -4,7 +4,7 @@ internal import RaftPlatform
 ///
 /// Every test runs at both depths, and a sample is the same in each run.
 public enum TestDepth {
-  /// Whether the loops take all their cases, as in CI.
+  /// Whether the loops take all their cases, as in `make verify-all`.
   public static let isFull: Bool = {
     let name = getenv("SWIFT_RAFT_TEST_DEPTH").map { String(cString: $0).lowercased() } ?? ""
     precondition(
