@@ -99,27 +99,29 @@ package final class ActionBuffer: Sendable {
 
   /// Takes the ``room`` for the command's timers and side effects; returns `false` if they do not fit.
   ///
-  /// A timer's first successor takes its room. Recurring timers count as those of a deletion do, since
-  /// servers set them again when they start.
+  /// Timers that recur, or that a timer sets, count as those of a deletion do, so that periodic work goes on.
   ///
   /// - Parameter cost: That of the changes so far.
   package func takeRoom(beside cost: Int, isDeletion: Bool) -> Bool {
     guard !self.isEmpty else { return true }
-    var (actions, hasVacancy) = self.content.withLock { ($0.actions, $0.timer != nil) }
-    var (added, recurring) = (0, 0)
+    let (actions, isOfTimer) = self.content.withLock { ($0.actions, $0.timer != nil) }
+    var (total, isPeriodic) = (0, true)
     for action in actions {
+      let byteCount: Int
       switch action {
-      case .perform(let bytes): added += 64 + bytes.count
+      case .perform(let bytes): (byteCount, isPeriodic) = (bytes.count, false)
       case .request(let bytes, let options):
-        added += 64 + bytes.count + (options.completion?.count ?? 0)
+        (byteCount, isPeriodic) = (bytes.count + (options.completion?.count ?? 0), false)
       case .schedule(let bytes, _, _):
-        if !exchange(&hasVacancy, with: false) { added += 64 + bytes.count }
-      case .recur(let bytes, _, _, _, _): recurring += 64 + bytes.count
-      case .cancel, .publish, .cancelEffect: break
+        (byteCount, isPeriodic) = (bytes.count, isPeriodic && isOfTimer)
+      case .recur(let bytes, _, _, _, _): byteCount = bytes.count
+      case .cancel, .publish, .cancelEffect: continue
       }
+      // It goes into the log and into the snapshot.
+      total += 2 * (64 + byteCount)
     }
-    guard case let total = added + recurring, total > 0 else { return true }
-    return self.room.withLock { [mayUseReserve = isDeletion || added == 0] room in
+    guard total > 0 else { return true }
+    return self.room.withLock { [total, mayUseReserve = isDeletion || isPeriodic] room in
       let fits = cost + total <= room.forGrowth || mayUseReserve && total <= room.forDeletion
       if fits { room = room.less(total) }
       return fits

@@ -121,8 +121,8 @@ package struct ApplicationState: Sendable {
   var parts: ConfirmationParts?
   /// Whether this replica has used its own actions in place of those that a hash stands for.
   var hasGuessed = false
-  /// One timer that was due when the command at this index replaced it, and that has been due ever since.
-  var overtaken: (id: String, since: LogIndex)?
+  /// One timer that commands have replaced by a due one while it was due, and the first and last of those.
+  var overtaken: (id: String, by: ClosedRange<LogIndex>)?
 
   /// Whether the entry of a timer does nothing if the timers before it have set an earlier one.
   ///
@@ -213,11 +213,11 @@ package struct ApplicationState: Sendable {
   }
 
   /// The value of ``overtaken`` if a command replaces that timer, or the first such, by one that is due.
-  private func timerOvertaken(by cause: Cause) -> (id: String, since: LogIndex)? {
+  private func timerOvertaken(by cause: Cause) -> (id: String, by: ClosedRange<LogIndex>)? {
     for case .schedule(_, let due, let id?) in cause.actions ?? []
     where due <= cause.time && self.overtaken?.id ?? id == id {
       guard let pending = self.timersByID[Text(id)], pending.time <= cause.time else { continue }
-      return self.overtaken ?? (id, cause.index)
+      return (id, min(self.overtaken?.by.lowerBound ?? cause.index, cause.index)...cause.index)
     }
     return nil
   }

@@ -12,7 +12,7 @@ struct TimerTask<Machine: StateMachine> {
 
   /// So many rounds in a row that leave due timers behind make it begin ``ApplicationState/checksOrder``.
   private static var lagMax: Int { 64 }
-  /// New writes wait after so many rounds in a row in which writes have overtaken one timer.
+  /// New writes wait after so many rounds in which writes have overtaken one timer.
   private static var overtakingsMax: Int { 16 }
 
   private let runner: ApplicationRunner<Machine>
@@ -30,7 +30,7 @@ struct TimerTask<Machine: StateMachine> {
   /// Whether it holds the timers that have failed under earlier leaders.
   private var hasInherited = false
   private var rejections = (timer: Stamp?.none, count: 0)
-  private var overtakings = (since: LogIndex?.none, count: 0)
+  private var overtakings = (by: ClosedRange<LogIndex>?.none, count: 0)
   /// For how many rounds the writes have last waited.
   private var gatedRounds = 0
   private var rounds = (count: 0, at: Timestamp.epoch)
@@ -67,8 +67,8 @@ struct TimerTask<Machine: StateMachine> {
       if needsRecord { isMoving = await self.record(at: now, isBarrier: isBarrier, as: leadership) }
       if isMoving, due != nil {
         isMoving = await self.fireDueTimers(as: leadership)
-        if let since = self.application.read({ $0.overtaken?.since }) {
-          await self.noteOvertaking(since: since, as: leadership)
+        if let writes = self.application.read({ $0.overtaken?.by }), writes != self.overtakings.by {
+          await self.noteOvertaking(by: writes, as: leadership)
           isMoving = true
         }
       }
@@ -163,8 +163,11 @@ struct TimerTask<Machine: StateMachine> {
   }
 
   /// Counts a round in which writes have replaced a due timer before its entry could follow them.
-  private mutating func noteOvertaking(since: LogIndex, as leadership: LeaderID) async {
-    self.overtakings = (since, since == self.overtakings.since ? self.overtakings.count + 1 : 1)
+  private mutating func noteOvertaking(by writes: ClosedRange<LogIndex>, as leadership: LeaderID)
+    async
+  {
+    let isSameTimer = writes.lowerBound == self.overtakings.by?.lowerBound
+    self.overtakings = (writes, isSameTimer ? self.overtakings.count + 1 : 1)
     guard self.overtakings.count >= max(Self.overtakingsMax, 4 * self.gatedRounds) else { return }
     self.application.writeGate.close()
     await self.fireBetweenWrites(as: leadership)

@@ -76,8 +76,7 @@ final class WriteEvaluator {
     self.store.limitChange(to: room)
     // Only a snapshot with all keys, timers and effects frees the log, and a long one gets no reserve.
     let snapshot = self.applier.stateSize
-    // They also take room in the log.
-    let spare = (room.forDeletion - snapshot - min(snapshot, self.reserveSize)) / 2
+    let spare = room.forDeletion - snapshot - min(snapshot, self.reserveSize)
     // A few of each are always allowed, so that neither kind can prevent all deletions.
     let few = self.reserveSize / 8
     self.takesKeys =
