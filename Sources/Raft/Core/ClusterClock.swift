@@ -22,6 +22,8 @@ struct ClusterClock: Sendable {
   private static let lifetime: Int64 = 10_000_000_000
 
   private let id: NodeID
+  /// How long readings can overrule this node's own clock; a leader that is awake gets new ones sooner.
+  private let freshness: Int64
   private var readings: [Reading] = []
   /// The offset suggested by the log or the last comparison; it decides if the clocks disagree.
   private var expected = Int64.min / 4
@@ -43,8 +45,9 @@ struct ClusterClock: Sendable {
   /// When the clocks are compared again.
   var reviewDue = Instant.distantFuture
 
-  init(of id: NodeID) {
+  init(of id: NodeID, heartbeatInterval: Duration = .zero) {
     self.id = id
+    self.freshness = max(Self.second, (heartbeatInterval * 3).nanoseconds)
   }
 
   /// The offset of a clock; limited, so that differences of offsets cannot overflow.
@@ -126,8 +129,8 @@ struct ClusterClock: Sendable {
       offset = min(max(guess, earliest), latest)
     }
     (self.offset, self.log.offset) = (offset, offset)
-    let newest = received.lazy.filter { [id] in $0.node != id }.map(\.at).max() ?? now
-    self.log.expiry = newest.advanced(byNanoseconds: Self.lifetime)
+    let readAt = membership.quorumValue { id in received.first { $0.node == id }?.at } ?? now
+    self.log.expiry = readAt.advanced(byNanoseconds: self.freshness)
     self.isConfirmed = count(near: offset, within: Self.second) >= max(majority, 2)
     self.isLogAhead = self.log.time(aheadBy: Self.lagMax, at: now) != nil
     // A single clock may be wrong, so it must not outweigh those of members that join later.

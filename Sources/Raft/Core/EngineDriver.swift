@@ -113,7 +113,7 @@ struct EngineDriver {
     self.observer = core.setup.withLock { $0.observer }
     let time = core.clock.timestamp()
     self.pause = core.worker.workerState.pause
-    self.clocks = ClusterClock(of: core.id)
+    self.clocks = ClusterClock(of: core.id, heartbeatInterval: core.configuration.heartbeatInterval)
     var configuration = core.configuration.engine
     configuration.machineVersion = core.machineVersion
     self.isHosted = core.hosting != nil
