@@ -12,7 +12,8 @@ struct RoomTests {
   private enum Notes: SQLiteApplication {
     static let version = 2
     static let operations: Operations<Notes> = [
-      "insert": Insert.self, "plan": Plan.self, "add": Add.self, "remove": Remove.self,
+      "insert": Insert.self, "plan": Plan.self, "add": Add.self, "sweep": Sweep.self,
+      "remove": Remove.self,
     ]
     typealias Effect = String
   }
@@ -64,6 +65,19 @@ struct RoomTests {
     }
   }
 
+  /// Sets itself again until it has deleted the first note, beside a large timer that is never due.
+  private struct Sweep: SQLiteOperation {
+    var round = 0
+
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) throws {
+      if self.round == 0 {
+        step.schedule(Remove(name: String(repeating: "x", count: 200_000)), after: .seconds(86_400))
+      }
+      if self.round < 3 { return step.schedule(Sweep(round: self.round + 1), after: .seconds(10)) }
+      try database.execute("DELETE FROM notes WHERE rowid = 1")
+    }
+  }
+
   private struct Remove: SQLiteOperation {
     var name: String
 
@@ -75,7 +89,7 @@ struct RoomTests {
 
   /// Runs the body while the followers are full, and checks the sizes of all notes after they have room again.
   private static func whileFull(
-    after first: Plan = Plan(sizes: []), expecting sizes: [Int],
+    after first: some SQLiteOperation<Notes> = Plan(sizes: []), expecting sizes: [Int],
     _ body: @Sendable (Cluster) async throws -> Void
   ) async throws {
     let store = FileStoreConfiguration(
@@ -112,6 +126,14 @@ struct RoomTests {
       try await cluster.advance(by: .seconds(30))
       #expect(try await Self.sizes(in: cluster) == [1])
       #expect(!cluster.logRecords.contains { $0.message == "timers cannot fire" })
+    }
+  }
+
+  @Test("A timer that sets itself again goes on, although no further one fits")
+  func successor() async throws {
+    try await Self.whileFull(after: Sweep(), expecting: []) { cluster in
+      try await cluster.advance(by: .seconds(40))
+      #expect(try await Self.sizes(in: cluster) == [])
     }
   }
 

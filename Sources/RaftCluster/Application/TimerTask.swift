@@ -12,7 +12,7 @@ struct TimerTask<Machine: StateMachine> {
 
   /// So many rounds in a row that leave due timers behind make it begin ``ApplicationState/checksOrder``.
   private static var lagMax: Int { 64 }
-  /// New writes wait after so many rounds in which writes have overtaken one timer.
+  /// New writes wait after so many rounds in a row in which writes have overtaken one timer.
   private static var overtakingsMax: Int { 16 }
 
   private let runner: ApplicationRunner<Machine>
@@ -67,10 +67,7 @@ struct TimerTask<Machine: StateMachine> {
       if needsRecord { isMoving = await self.record(at: now, isBarrier: isBarrier, as: leadership) }
       if isMoving, due != nil {
         isMoving = await self.fireDueTimers(as: leadership)
-        if let writes = self.application.read({ $0.overtaken?.by }), writes != self.overtakings.by {
-          await self.noteOvertaking(by: writes, as: leadership)
-          isMoving = true
-        }
+        if await self.noteOvertaking(as: leadership) { isMoving = true }
       }
       self.held.endRound(at: self.clock.now())
       guard isMoving else {
@@ -162,17 +159,23 @@ struct TimerTask<Machine: StateMachine> {
     return self.noteOutcomes(of: due.prefix(tried)) || self.settled == .epoch
   }
 
-  /// Counts a round in which writes have replaced a due timer before its entry could follow them.
-  private mutating func noteOvertaking(by writes: ClosedRange<LogIndex>, as leadership: LeaderID)
-    async
-  {
+  /// Returns whether writes have replaced a due timer in this round, and holds them back if that goes on.
+  private mutating func noteOvertaking(as leadership: LeaderID) async -> Bool {
+    guard let writes = self.application.read({ $0.overtaken?.by }) else { return false }
+    guard writes != self.overtakings.by else {
+      // It waits for another reason, and must not hide one that starves.
+      self.application.forgetOvertakenTimer()
+      return false
+    }
     let isSameTimer = writes.lowerBound == self.overtakings.by?.lowerBound
     self.overtakings = (writes, isSameTimer ? self.overtakings.count + 1 : 1)
-    guard self.overtakings.count >= max(Self.overtakingsMax, 4 * self.gatedRounds) else { return }
-    self.application.writeGate.close()
-    await self.fireBetweenWrites(as: leadership)
-    self.application.forgetOvertakenTimer()
-    self.application.writeGate.open()
+    if self.overtakings.count >= max(Self.overtakingsMax, 4 * self.gatedRounds) {
+      self.application.writeGate.close()
+      await self.fireBetweenWrites(as: leadership)
+      self.application.forgetOvertakenTimer()
+      self.application.writeGate.open()
+    }
+    return true
   }
 
   /// Fires the timers that are due once the writes in flight are applied, for about two seconds at most.

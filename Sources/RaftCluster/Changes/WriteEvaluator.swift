@@ -84,7 +84,7 @@ final class WriteEvaluator {
     guard let application = self.applier.application else { return }
     let rest = spare < few ? few - application.read(\.pendingByteCount) : 0
     application.buffer.room.withLock {
-      $0 = DiskRoom(forGrowth: room.forGrowth, forDeletion: max(spare, rest))
+      $0 = DiskRoom(forGrowth: room.forGrowth, forDeletion: max(spare, rest, 0))
     }
   }
 
@@ -185,6 +185,10 @@ final class WriteEvaluator {
         buffer?.isEvaluating = false
       }
       if let timer, let due = envelope.timer { buffer?.timer = (due.time, timer.outcome) }
+      // It leaves its room to a successor, which may be a little longer.
+      if let timer, timer.interval == nil {
+        buffer?.room.withLock { $0.forDeletion += 2 * (128 + timer.command.count) }
+      }
       var cause: CommandFailure.Cause?
       let (kind, response) = try self.run(reader, in: envelope, context, failure: &cause)
       // The writers try again, and find the successor that this leader is looking for.
