@@ -116,7 +116,10 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
     let (node, sequencer) = (self.node, self.sequencer)
     do throws(WriteError) {
       let outcome = try await node.append {
-        sequencer.prepare(after: $0, as: node.metrics.leadership, at: node.certainClusterTime)
+        let time = node.certainClusterTime
+        return sequencer.prepare(
+          after: $0, as: node.metrics.leadership, at: time ?? node.clusterTime,
+          isInDoubt: time == nil)
       }
       guard let (proposal, result) = outcome, proposal.finish(with: result, self.queue) else {
         return

@@ -19,7 +19,7 @@ final class ChangeSequencer: @unchecked Sendable {
 
   typealias Prepared = (entries: PreparedEntries, tag: Proposal)
 
-  /// Requests another call of ``prepare(after:as:at:)``; set before the node runs.
+  /// Requests another call of ``prepare(after:as:at:isInDoubt:)``; set before the node runs.
   var wake: @Sendable () -> Void = {}
   /// Runs and times a batch of commands; set before the node runs.
   var timing: @Sendable (() -> Void) -> Void = { $0() }
@@ -138,7 +138,10 @@ final class ChangeSequencer: @unchecked Sendable {
   ///   - applied: The last applied entry.
   ///   - leadership: The node's leadership, if it leads.
   ///   - time: The cluster's time, if the node knows it.
-  func prepare(after applied: ApplyContext?, as leadership: LeaderID?, at time: Timestamp?)
+  ///   - isInDoubt: Whether no command may get that time before the members' clocks are read again.
+  func prepare(
+    after applied: ApplyContext?, as leadership: LeaderID?, at time: Timestamp?, isInDoubt: Bool
+  )
     -> Prepared?
   {
     defer { self.settle() }
@@ -160,7 +163,7 @@ final class ChangeSequencer: @unchecked Sendable {
       logID: LogID(leader: leadership, index: index),
       timestamp: max(time ?? .epoch, applied.timestamp), version: applied.version)
     do throws(StorageError) {
-      let prepared = try self.prepare(in: context, knowsTime: time != nil)
+      let prepared = try self.prepare(in: context, knowsTime: time != nil && !isInDoubt)
       if prepared != nil, self.hasWork { self.wake() }
       return prepared
     } catch {
