@@ -34,7 +34,8 @@ struct ClockJumpTests {
 
   @Test("In memory", arguments: [1, 3], [2, 20])
   func memory(servers: Int, pause: Int) async throws {
-    try await TestCluster.runHosts(machine: { _ in Watch() }, servers: servers) { hosts in
+    let machine: @Sendable (HostedReplica) -> Watch = { _ in Watch() }
+    try await TestCluster.runHosts(machine: machine, servers: servers) { hosts in
       try await Self.check(hosts, after: pause) { try await $0.write(Watch.Look()) }
     }
   }
