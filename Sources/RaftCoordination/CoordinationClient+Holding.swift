@@ -28,7 +28,8 @@ extension CoordinationClient {
     let isQueued = limit > .zero
     let request = Coordination.Acquisition(
       name, by: owner, permits: permits, lease: lease, isQueued: isQueued)
-    let hold = try await self.acquire(request, within: isQueued ? limit : lease)
+    let hold = try await self.acquire(
+      request, within: isQueued ? limit : lease, waitingLease: min(lease, .seconds(15)))
     guard let value = try await self.run(body, under: hold) else {
       throw CoordinationError.leaseLost
     }
@@ -50,7 +51,8 @@ extension CoordinationClient {
     while !Task.isCancelled {
       let hold: Hold?
       do {
-        hold = try await self.acquire(request, within: .seconds(3600))
+        // Candidates wait for ever, perhaps in thousands of groups, so they must write seldom.
+        hold = try await self.acquire(request, within: .seconds(3600), waitingLease: lease)
       } catch CoordinationError.refused(let rejection) {
         throw CoordinationError.refused(rejection)
       } catch {
@@ -91,12 +93,13 @@ extension CoordinationClient {
     sent + lease / 10 * 9
   }
 
+  /// Claims a name, and waits until the claim holds.
+  ///
+  /// - Parameter waitingLease: What it asks for meanwhile, since a waiter that has crashed still gets the lock.
   private func acquire(
-    _ request: Coordination.Acquisition, within limit: Duration
+    _ request: Coordination.Acquisition, within limit: Duration, waitingLease: Duration
   ) async throws -> Hold {
     let end = self.clock.now() + limit
-    // A waiter that has crashed still gets the lock, for the lease that it last asked for.
-    let waitingLease = min(request.lease, .seconds(15))
     var (claim, lease): (UInt64?, Duration) = (nil, request.lease)
     do {
       while true {
@@ -122,7 +125,7 @@ extension CoordinationClient {
         case .waits(let number):
           claim = number
           // Only a command ends the lease of a holder that has crashed, which may be a short one.
-          let renewal = sent + min(request.lease / 3, .seconds(5))
+          let renewal = sent + waitingLease / 3
           let holds = try await self.wait(
             for: number, toHold: request.name, until: min(end, renewal))
           lease = holds ? request.lease : waitingLease

@@ -60,6 +60,25 @@ struct LockGuaranteeTests {
     }
   }
 
+  @Test("The candidates for a job with a long lease write seldom")
+  func quietCandidates() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      let jobs = try cluster.ids.map { try cluster[$0] }.map { server in
+        cluster.task {
+          try await server.runOnOneServer("job", lease: .seconds(600)) { _ in
+            _ = await Promise<Void>().value()
+          }
+        }
+      }
+      defer { for job in jobs { job.cancel() } }
+      await cluster.clock.sleep(for: .seconds(2))
+      let before = try cluster[1].node.metrics.lastLogID
+      await cluster.clock.sleep(for: .seconds(20))
+      let after = try cluster[1].node.metrics.lastLogID
+      #expect(after == before)
+    }
+  }
+
   @Test("After an unsafe recovery, tokens exceed those that the survivor has missed")
   func recovery() async throws {
     try await TestCluster.run(Entries()) { cluster in
