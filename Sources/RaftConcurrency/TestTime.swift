@@ -19,6 +19,17 @@ package protocol TestTime: AnyObject, Sendable {
   func pause(for duration: Duration) async
 }
 
+extension TestTime {
+  /// Holds the time until the returned job has run, on whichever thread.
+  func holding(for job: @escaping WorkerThread.Job) -> WorkerThread.Job {
+    self.hold()
+    return {
+      TestThread.run(for: self, job)
+      self.release()
+    }
+  }
+}
+
 /// The test for which a thread works; outside of tests there is none.
 package enum TestThread {
   private final class Binding {

@@ -29,6 +29,8 @@ package final class ThreadPool: TaskExecutor {
 
   /// Adds a job; jobs begin in their order.
   package func submit(_ job: @escaping WorkerThread.Job) {
+    // A thread that works for no test may take the job.
+    let job = TestThread.time?.holding(for: job) ?? job
     let thread = self.state.withLock { state -> WorkerThread? in
       state.late.append(job)
       if let thread = state.idle.popLast() { return thread }

@@ -42,11 +42,7 @@ package final class WorkerThread: Sendable {
   /// Adds a job; returns `false` if the thread is stopped.
   package func submit(_ job: @escaping Job) -> Bool {
     guard let time = TestThread.time else { return self.add(job) }
-    time.hold()
-    let isAccepted = self.add {
-      TestThread.run(for: time, job)
-      time.release()
-    }
+    let isAccepted = self.add(time.holding(for: job))
     if !isAccepted { time.release() }
     return isAccepted
   }

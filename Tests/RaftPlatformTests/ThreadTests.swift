@@ -5,6 +5,17 @@ import Testing
 
 private struct StrayError: Error {}
 
+private final class CountedHolds: TestTime {
+  let count = Guarded(0)
+
+  func hold() { self.count.withLock { $0 += 1 } }
+  func release() { self.count.withLock { $0 -= 1 } }
+  func beginWait() -> Bool { false }
+  func endWait() {}
+  func willBlock() {}
+  func pause(for duration: Duration) async {}
+}
+
 @Suite("Threads")
 struct ThreadTests {
   @Test("Each thread sees its own mark")
@@ -48,6 +59,21 @@ struct ThreadTests {
     gate.withLock { $0 = true }
     gate.wake()
     #expect(order.withLock { $0 } == Array(0..<1000))
+  }
+
+  @Test("A job holds the time of its test also if a thread that works for none takes it")
+  func poolHoldsTime() async throws {
+    let (pool, time) = (try ThreadPool(named: "pool", threadsMax: 1), CountedHolds())
+    let (gate, seen, ended) = (Monitor(false), Promise<Bool>(), Promise<Void>())
+    TestThread.detached { pool.submit { _ = gate.wait { $0 ? true : nil } } }
+    TestThread.run(for: time) { pool.submit { seen.fulfill(TestThread.time === time) } }
+    TestThread.detached { pool.submit { ended.fulfill(()) } }
+    #expect(time.count.withLock { $0 } == 1)
+    gate.withLock { $0 = true }
+    gate.wake()
+    #expect(await seen.wait())
+    await ended.wait()
+    #expect(time.count.withLock { $0 } == 0)
   }
 
   @Test("Work on another executor runs there before it first suspends")
