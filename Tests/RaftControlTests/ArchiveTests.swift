@@ -51,12 +51,12 @@ struct ArchiveTests {
     }
   }
 
-  /// Waits until the archive has all that the server has applied.
+  /// Waits until the archive has all that the server has applied; a backup can be ahead of its log.
   private static func awaitArchive(of server: RaftServer<some StateMachine>, in backups: String)
     async
   {
     let index = await server.node.settledMetrics.committed?.index ?? 0
-    while (try? await LogArchive.verify(backups))?.first?.ranges.last?.entries.contains(index)
+    while (try? await LogArchive.verify(backups))?.first?.ranges.first?.entries.contains(index)
       != true, !Task.isCancelled
     {
       await server.node.clock.sleep(for: .milliseconds(50))
