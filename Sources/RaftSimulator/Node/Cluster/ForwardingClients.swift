@@ -175,7 +175,7 @@ final class ForwardingClients: @unchecked Sendable {
         isUncertain = isUncertain || error.mayHaveTakenEffect
         switch error.kind {
         case .unavailable, .overloaded, .tooLarge, .outcomeUnknown: break
-        case .storageFull where self.hasChanges: break
+        case .storageFull where self.hasChanges || process.host.disk.hasBeenFull: break
         case .lockLost where token != nil && response == nil: self.world.coverage.tokensRefused += 1
         default: self.world.fail(.clientOracle, "\(command) at node \(process.host.id): \(error)")
         }

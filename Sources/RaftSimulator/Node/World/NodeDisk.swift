@@ -29,6 +29,8 @@ final class NodeDisk: @unchecked Sendable {
   /// Whether the next flush fails, and whether the next snapshot does.
   var failsNextFlush = false
   var failsNextSnapshot = false
+  /// Whether a snapshot has ever found no space, after which the server may reject its own writers.
+  var hasBeenFull = false
   /// Until when it is nearly full.
   var shortUntil: Int64 = 0
   /// Whether no write becomes durable, and what happens when that ends.

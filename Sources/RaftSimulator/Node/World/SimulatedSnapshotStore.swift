@@ -97,7 +97,7 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
       try await self.store.work()
       let server = self.store.server
       if server.disk.failsNextSnapshot {
-        server.disk.failsNextSnapshot = false
+        (server.disk.failsNextSnapshot, server.disk.hasBeenFull) = (false, true)
         throw StorageError(.full, "injected: no space is left")
       }
       let stored = try await self.base.commit()
