@@ -23,11 +23,16 @@ struct Report {
     )
   }
 
-  /// The seeds in which a checker complains about the unchanged engine.
-  private var guiltySeeds: [Int] {
-    let all = self.known.map(\.findings) + self.mechanical.map(\.findings)
-    return Set(all.flatMap { $0.outcomes.flatMap(\.guiltySeeds) }).sorted()
+  /// The seeds in which a checker complains about the unchanged engine, by the kind of their run.
+  private var guiltyRuns: [String: Set<Int>] {
+    let all =
+      self.known.map { ($0.mutant.subject, $0.findings) }
+      + self.mechanical.map { ("engines", $0.findings) }
+    let seeds = all.map { ($0, Set($1.outcomes.flatMap(\.guiltySeeds))) }
+    return Dictionary(seeds) { $0.union($1) }.filter { !$1.isEmpty }
   }
+
+  private var guiltySeeds: [Int] { Set(self.guiltyRuns.values.joined()).sorted() }
 
   /// Whether the checkers bite, and never the unchanged engine: every known mutant found by one of
   /// them, 90 of 100 mechanical ones
@@ -79,11 +84,11 @@ struct Report {
 
         """
     }
-    if !self.guiltySeeds.isEmpty {
+    for (subject, seeds) in self.guiltyRuns.sorted(by: { $0.key < $1.key }) {
       text += """
 
-        the unchanged engine is found guilty in the seeds \
-        \(self.guiltySeeds.map(String.init).joined(separator: ", "))
+        the unchanged code is found guilty in runs of the kind '\(subject)', in the seeds \
+        \(seeds.sorted().map(String.init).joined(separator: ", "))
 
         """
     }
