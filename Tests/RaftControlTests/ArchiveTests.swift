@@ -56,9 +56,9 @@ struct ArchiveTests {
     async
   {
     let index = await server.node.settledMetrics.committed?.index ?? 0
-    while (try? await LogArchive.verify(backups))?.first?.ranges.first?.entries.contains(index)
-      != true, !Task.isCancelled
-    {
+    while !Task.isCancelled {
+      let entries = (try? await LogArchive.verify(backups))?.first?.ranges.first?.entries
+      if entries?.lowerBound == 0, entries?.contains(index) == true { return }
       await server.node.clock.sleep(for: .milliseconds(50))
     }
   }
