@@ -94,7 +94,7 @@ package enum SQLiteJournal: SQLiteApplication {
     "append": Append.self, "read": Read.self, "ballast": Ballast.self, "obstacle": Obstacle.self,
     "note": Note.self, "records": Records.self,
   ]
-  fileprivate static let schema = [
+  private static let schema = [
     """
     CREATE TABLE journal (number INTEGER PRIMARY KEY, kind, write, timer, delay, time, token, version,
       repeats, outage)
@@ -102,6 +102,20 @@ package enum SQLiteJournal: SQLiteApplication {
     "CREATE TABLE builds (number INTEGER PRIMARY KEY); CREATE TABLE obstacles (value)",
     "CREATE TABLE records (json)",
   ]
+
+  /// The machine with its schema and its function, on the real disk.
+  package static func machine(in directory: String, logger: NodeLogger = .forMachines) -> Machine {
+    let build = Build.installed(in: directory)
+    let check = SQLFunction("checkBuild", argumentCount: 1) { arguments in
+      if case .integer(let count) = arguments[0], count < build.number {
+        build.onFault("not migrated: build \(build.number) meets the database of build \(count)")
+      }
+      return .null
+    }
+    let machine = Machine(in: directory, functions: [check], logger: logger)
+    machine.store.declare(SQLiteMigrations(Self.schema + build.migrations))
+    return machine
+  }
 
   /// Only the function knows the ``Build`` that runs it.
   private static func checkBuild(against database: SQLiteDatabase) throws {
@@ -113,15 +127,7 @@ extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
   package var fingerprint: Int { Int(truncatingIfNeeded: self.digest ?? 0) }
 
   package static func make(in directory: String) -> Self {
-    let build = Build.installed(in: directory)
-    let check = SQLFunction("checkBuild", argumentCount: 1) { arguments in
-      if case .integer(let count) = arguments[0], count < build.number {
-        build.onFault("not migrated: build \(build.number) meets the database of build \(count)")
-      }
-      return .null
-    }
-    let machine = Self(in: directory, functions: [check])
-    machine.store.declare(SQLiteMigrations(SQLiteJournal.schema + build.migrations))
+    let machine = SQLiteJournal.machine(in: directory)
     machine.store.simulateDisk { FullDisks.availableBytes(in: directory) }
     return machine
   }

@@ -31,7 +31,7 @@ struct JournalServer: Sendable {
     self.options.run(as: Invocation.program) { logger, stop in
       if self.store == .file { return try await self.serve(Journal(), logger, until: stop) }
       #if SQLite
-      let machine = SQLiteJournal.Machine(in: self.options.data, logger: logger)
+      let machine = SQLiteJournal.machine(in: self.options.data, logger: logger)
       try await self.serve(machine, logger, until: stop)
       #else
       throw Failure(.unusable, "--store sqlite needs a build with the trait SQLite")
