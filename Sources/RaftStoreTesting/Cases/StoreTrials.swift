@@ -4,7 +4,7 @@
 /// report they take a copy of what a power cut would leave at that time, and later open each copy
 /// like any location.
 ///
-/// For a store on a ``SimulatedFileSystem``, the copy is a copy of the disk after a simulated
+/// For a store on a `SimulatedFileSystem`, the copy is a copy of the disk after a simulated
 /// crash. For a store on the machine's own disk it may be a copy of its files, which shows what
 /// remains when the process ends.
 public protocol CrashingStoreFactory: StoreFactory {
