@@ -57,9 +57,15 @@ extension RaftServer {
     guard !Preparation.isRepeated.get() else { return false }
     let store = try await self.read(within: .seconds(60)) { $0.store }
     if !replacing, try await store.inspect({ try $0.connection.hasTables() }) { return false }
-    let thread = try BackgroundThread(named: "raft-import")
-    let copy = try await onExecutor(thread) {
-      try await DatabaseImport.make(of: path, history: history, for: store) { progress($0 / 2) }
+    let (thread, time) = (try BackgroundThread(named: "raft-import"), TestThread.time)
+    let copy: DatabaseImport
+    do {
+      // A real timer may resume the task on that thread, which then holds no virtual time by itself.
+      time?.hold()
+      defer { time?.release() }
+      copy = try await onExecutor(thread) {
+        try await DatabaseImport.make(of: path, history: history, for: store) { progress($0 / 2) }
+      }
     }
     let isKept = Guarded(false)
     let deadline = self.node.clock.deadline(in: .seconds(60))
