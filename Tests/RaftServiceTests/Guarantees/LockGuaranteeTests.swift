@@ -63,9 +63,11 @@ struct LockGuaranteeTests {
   @Test("The candidates for a job with a long lease write seldom")
   func quietCandidates() async throws {
     try await TestCluster.run(Entries()) { cluster in
+      let starts = Guarded(0)
       let jobs = try cluster.ids.map { try cluster[$0] }.map { server in
         cluster.task {
           try await server.runOnOneServer("job", lease: .seconds(600)) { _ in
+            starts.withLock { $0 += 1 }
             _ = await Promise<Void>().value()
           }
         }
@@ -76,6 +78,7 @@ struct LockGuaranteeTests {
       await cluster.clock.sleep(for: .seconds(20))
       let after = try cluster[1].node.metrics.lastLogID
       #expect(after == before)
+      #expect(starts.withLock { $0 } == 1)
     }
   }
 
