@@ -56,6 +56,7 @@ struct FaultRunTests {
     }
   }
 
+  #if SQLite
   @Test(
     "New builds migrate under faults, and one that fails for a journal halts its upgrade",
     arguments: [true, false].sampled(oneIn: 2))
@@ -64,6 +65,7 @@ struct FaultRunTests {
       [.rollingRestart, .powerCutOfAll], with: [.sqlite, .timers] + (hosts ? [.hosts] : []))
     #expect(report.contains("corrects the rows"))
   }
+  #endif
 
   @Test(
     "Points of the archived log have the states that the replicas had there",
