@@ -1,4 +1,5 @@
 #if SQLite
+import RaftPlatform
 import RaftSQLite
 import Testing
 
@@ -30,13 +31,23 @@ final class ChangeLog {
     try self.run(SQLCommand(statements, workLimit: workLimit))
   }
 
+  /// Repeats the command if it has reached its limit of time while its thread hardly ran.
+  ///
+  /// That limit is one of real time, and the threads of long runs give way to all others.
   func run(_ command: SQLCommand) throws -> SQLiteResponse<[SQLResult]> {
     var writer = PayloadWriter()
     SQLMachine.encode(command, into: &writer)
     let context = ApplyContext(logID: self.leader.position, timestamp: Replica.time)
-    var response = PayloadReader(
-      try self.leader.changes.run(PayloadReader(writer.bytes), in: context))
-    return try response.decode()
+    for _ in 0..<10 {
+      let start = threadProcessorTime()
+      var reader = PayloadReader(
+        try self.leader.changes.run(PayloadReader(writer.bytes), in: context))
+      let response: SQLiteResponse<[SQLResult]> = try reader.decode()
+      guard case .failure(let error) = response, error.message.contains("takes longer than"),
+        threadProcessorTime() - start < .seconds(10)
+      else { return response }
+    }
+    throw StorageError(.io, "the command has run out of time repeatedly, with an idle thread")
   }
 
   /// The parts of the change of the commands that have run since the last call.

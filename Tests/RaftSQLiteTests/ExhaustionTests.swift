@@ -46,11 +46,10 @@ struct ExhaustionTests {
     try log.execute("CREATE TABLE t (x)")
     let values = (0..<12).map { "zeroblob(60000000) || \($0)" }.joined(separator: ", ")
     let select = SQL(text: "SELECT length(max(\(values)))")
-    // A slow machine would reach the usual limit of time first.
-    let error = try log.error("INSERT INTO t VALUES (1); INSERT INTO t \(select)", workLimit: .max)
+    let error = try log.error("INSERT INTO t VALUES (1); INSERT INTO t \(select)")
     #expect(error?.message.contains("384 MiB") == true)
     await #expect(throws: SQLiteError.self) { try await log.leader.query(select, as: Int.self) }
-    try log.execute("INSERT INTO t SELECT zeroblob(60000000) || 1 IS NOT NULL", workLimit: .max)
+    try log.execute("INSERT INTO t SELECT zeroblob(60000000) || 1 IS NOT NULL")
     #expect(try await log.rows("SELECT x FROM t") == [[.integer(1)]])
   }
 
@@ -62,8 +61,7 @@ struct ExhaustionTests {
     let log = try ChangeLog()
     try log.execute("CREATE TABLE t (x)")
     let error = try log.error(
-      SQL(text: "WITH c0 AS (SELECT '\(text)' AS a FROM t)\(tables) SELECT * FROM c13"),
-      workLimit: .max)
+      SQL(text: "WITH c0 AS (SELECT '\(text)' AS a FROM t)\(tables) SELECT * FROM c13"))
     #expect(error?.message.contains("384 MiB") == true)
   }
 
