@@ -95,6 +95,9 @@ final class HTTPPeerConnection: PeerConnection {
       throw .tooLarge("a body of \(body.count) bytes", limit: self.bodyBytesMax)
     }
     guard limit > .zero else { throw .timedOut }
+    // The request could win the race below.
+    let closed = TransportError.connectionLost("this node closed the connection")
+    guard self.closing.current == nil else { throw closed }
     var headers = contact.headers
     headers.append("Content-Type", "application/json")
     // Repeating a message is harmless, except for a transfer request, which might start a second
@@ -115,7 +118,7 @@ final class HTTPPeerConnection: PeerConnection {
     switch result {
     case .success(let response)?: return try PeerReply(response, to: route)
     case .failure(let error)?: throw TransportError(error)
-    case nil: throw .connectionLost("this node closed the connection")
+    case nil: throw closed
     }
   }
 }
