@@ -39,12 +39,12 @@ final class ChangeLog {
     SQLMachine.encode(command, into: &writer)
     let context = ApplyContext(logID: self.leader.position, timestamp: Replica.time)
     for _ in 0..<10 {
-      let start = threadProcessorTime()
+      let (start, used) = (ContinuousClock.now, threadProcessorTime())
       var reader = PayloadReader(
         try self.leader.changes.run(PayloadReader(writer.bytes), in: context))
       let response: SQLiteResponse<[SQLResult]> = try reader.decode()
       guard case .failure(let error) = response, error.message.contains("takes longer than"),
-        threadProcessorTime() - start < .seconds(10)
+        ContinuousClock.now - start > .seconds(30), threadProcessorTime() - used < .seconds(10)
       else { return response }
     }
     throw StorageError(.io, "the command has run out of time repeatedly, with an idle thread")
