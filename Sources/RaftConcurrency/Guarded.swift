@@ -7,6 +7,17 @@ public import RaftPlatform
 /// correct programs with the other one. Mutex and value share one allocation, which all copies refer
 /// to, so access needs no exclusivity check. Keep critical sections short: no recursion and no waiting.
 ///
+/// **The state must not be a closure, or a tuple or optional with one.** Generic code calls closures by
+/// another convention than concrete code does, and Swift converts between the two by wrapping the closure
+/// in a new one. It wraps the state once to lend it as `inout`, and once more to write it back, even if the
+/// body only reads. Each access thus adds two allocations and two stack frames to every later call, until
+/// one overflows the stack. The same holds for `Monitor`, `Mutex` and any other generic type that lends
+/// its content.
+///
+/// Use `GuardedClosure` instead, or make the closure a property of a struct, which is never converted.
+/// `TidyTests` checks that. An array or dictionary of closures is lent unconverted too, but an element
+/// grows in the same way each time that it is taken out and put back.
+///
 /// The type is public, though no product contains this module: the compiler inlines an inlinable
 /// method into other modules only if it is public, and an unspecialized call of the lock costs
 /// several times as much.

@@ -36,7 +36,7 @@ extension Site {
     }
   }
 
-  private func allows(_ mistake: String) -> Bool { self.allowsMistake.withLock { $0 }(mistake) }
+  private func allows(_ mistake: String) -> Bool { self.allowsMistake.current(mistake) }
 
   /// Whether a test that has waited for so long, as for an event that never comes, must be ended.
   func givesUp(after time: Duration) -> Bool {

@@ -58,7 +58,7 @@ final class Site: Sendable {
   let records = Guarded<[NodeLogger.Record]>([])
   let mistake = Guarded<TestClusterError?>(nil)
   /// Says which mistakes the test expects, by their descriptions.
-  let allowsMistake = Guarded<@Sendable (String) -> Bool>({ _ in false })
+  let allowsMistake = GuardedClosure<@Sendable (String) -> Bool>({ _ in false })
   let endlessWait = Guarded<TestClusterError?>(nil)
   let isCheckedAtEnd = Guarded(true)
   /// The real directory for the files of machines, once one has asked for it.

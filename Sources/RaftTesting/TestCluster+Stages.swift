@@ -91,7 +91,7 @@ extension TestCluster {
   /// Lets the test pass although replicas ask for different actions, or timers are failing.
   package func allowMistakes(where isExpected: @escaping @Sendable (String) -> Bool = { _ in true })
   {
-    self.site.allowsMistake.withLock { $0 = isExpected }
+    self.site.allowsMistake.replace(with: isExpected)
   }
 
   package var network: InProcessNetwork { self.site.network }

@@ -18,10 +18,10 @@ struct FullDiskTests {
     let store = log.follower.machine.store
     try log.execute("CREATE TABLE t AS SELECT randomblob(100000) AS x")
     let size = store.byteCount
-    store.layer.space.available.withLock { $0 = { 50_000 } }
+    store.layer.space.available.replace { 50_000 }
     #expect(try !store.use { try $0.checkpoint(isUrgent: false) } && store.byteCount == size)
     #expect(try await log.rows("SELECT length(x) FROM t").count == 1)
-    store.layer.space.available.withLock { $0 = { 1 << 30 } }
+    store.layer.space.available.replace { 1 << 30 }
     #expect(try store.use { try $0.checkpoint(isUrgent: false) } && store.byteCount > size)
   }
 
@@ -29,9 +29,7 @@ struct FullDiskTests {
   private static func limit(
     _ number: Int, to byteCount: Int, in cluster: TestCluster<RaftServer<SQLMachine>>
   ) async throws {
-    try await cluster[number].read(.local) { $0.store.layer.space }.available.withLock {
-      $0 = { byteCount }
-    }
+    try await cluster[number].read(.local) { $0.store.layer.space }.available.replace { byteCount }
     try await cluster.advance(by: .seconds(2))
   }
 

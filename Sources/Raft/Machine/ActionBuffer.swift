@@ -65,7 +65,7 @@ package final class ActionBuffer: Sendable {
   /// What the timers and effects of such a command may add to the disks.
   package let room = Guarded(DiskRoom.unlimited)
   /// Why such a command must not use the newest actions; set before the node runs.
-  package let obstacle = Guarded<@Sendable () -> String?>({ nil })
+  package let obstacle = GuardedClosure<@Sendable () -> String?>({ nil })
   private let keepsUnlisted = Atomic(false)
   private let evaluates = Atomic(false)
   private let decodeName: @Sendable (PayloadReader) throws -> String

@@ -12,13 +12,11 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
 
   /// Lets the replica fire timers whenever it leads; call it before the node runs.
   func start(on executor: (any TaskExecutor)?) {
-    self.forwarding.application?.fireTimers.withLock {
-      $0 = { [weak forwarding = self.forwarding] in
-        guard let forwarding, let application = forwarding.application else { return nil }
-        return Task.detached(executorPreference: executor) {
-          var task = TimerTask(Self(forwarding: forwarding), application)
-          await task.run()
-        }
+    self.forwarding.application?.fireTimers.replace { [weak forwarding = self.forwarding] in
+      guard let forwarding, let application = forwarding.application else { return nil }
+      return Task.detached(executorPreference: executor) {
+        var task = TimerTask(Self(forwarding: forwarding), application)
+        await task.run()
       }
     }
   }

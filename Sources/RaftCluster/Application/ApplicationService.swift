@@ -38,7 +38,7 @@ package final class ApplicationService: Sendable {
   let limits: ApplicationLimits
   let log: @Sendable (NodeLogger.Level, String, [String: Any]) -> Void
   /// Fires timers until ``nextRound()`` returns `nil`; set before the node runs.
-  let fireTimers = Guarded<@Sendable () -> Task<Void, Never>?>({ nil })
+  let fireTimers = GuardedClosure<@Sendable () -> Task<Void, Never>?>({ nil })
   /// The index of the last command that this replica has run.
   let lastCommand = Atomic<UInt64>(0)
   let recordSchedule = RecordSchedule()
@@ -154,7 +154,7 @@ package final class ApplicationService: Sendable {
     let signals = self.measuring { state in
       let signals = body(&state).compactMap { state.signals[$0.rawValue].take() }
       if state.leadership != nil, state.timerTask == nil, self.hasLeaderWork(in: state) {
-        state.timerTask = self.fireTimers.withLock { $0() }
+        state.timerTask = self.fireTimers.current()
       }
       return signals
     }

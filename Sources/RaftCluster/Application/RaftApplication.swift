@@ -90,7 +90,7 @@ public struct Step<Application: RaftApplication> {
 
   func add(_ action: Action) {
     guard let buffer else { return }
-    if action.needsOptions, buffer.isEvaluating, let reason = buffer.obstacle.withLock({ $0 })() {
+    if action.needsOptions, buffer.isEvaluating, let reason = buffer.obstacle.current() {
       return self.reject("an option of a timer or an effect", reason)
     }
     buffer.add(action)

@@ -57,7 +57,7 @@ final class ChecksumVFS: @unchecked Sendable {
   init(for path: String) {
     self.space = DiskSpace(of: path)
     (self.repair, self.index) = (PageRepair(of: path), LogIndexCopy(of: path))
-    self.repair.prepare.withLock { $0 = { [weak self] in self?.findCopies() } }
+    self.repair.prepare.replace { [weak self] in self?.findCopies() }
     // This must precede the first use of SQLite.
     _ = AllocationHook.isInstalled
     self.methods.initialize(repeating: raft_sqlite_methods(), count: Kind.allCases.count)

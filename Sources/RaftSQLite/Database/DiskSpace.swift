@@ -7,22 +7,27 @@ import Synchronization
 
 /// Lets the writes of committed entries outlast a full disk, which all replicas may meet at once.
 final class DiskSpace: Sendable {
-  typealias Handler = @Sendable (DiskEvent) -> Bool
+  /// What the database needs of the node that it belongs to.
+  struct Node: Sendable {
+    let ledger: DiskLedger
+    /// Informs the node, and returns whether a write without space should be tried again.
+    let handler: @Sendable (DiskEvent) -> Bool
+  }
 
   /// Of all databases, since many small ones fill a disk too.
   private static let writtenBytes = Atomic(0)
 
-  /// The node's ledger, and its function that says whether a write without space should be tried again.
-  let node = Guarded<(ledger: DiskLedger, handler: Handler)?>(nil)
+  /// `nil` until a node observes the disk.
+  let node = Guarded<Node?>(nil)
   /// The free bytes, if they are known.
-  let available: Guarded<@Sendable () -> Int?>
+  let available: GuardedClosure<@Sendable () -> Int?>
   /// Whether writes fail while ``available`` has less than a page, as on the simulated disk of a test.
   let isSimulated = Atomic(false)
   private let path: String
 
   init(of path: String) {
     self.path = path
-    self.available = Guarded {
+    self.available = GuardedClosure {
       try? SystemFileSystem().availableBytes(at: FilePath.parent(of: path))
     }
   }
@@ -30,7 +35,7 @@ final class DiskSpace: Sendable {
   /// The bytes that a replica needs for so many changed pages: in its log, its parts, and its write-ahead log.
   static func cost(ofPages count: Int) -> Int { count * Page.size * 13 / 4 }
 
-  var availableBytes: Int? { self.available.withLock { $0 }() }
+  var availableBytes: Int? { self.available.current() }
   var isTight: Bool { self.node.withLock { $0?.ledger.isTight == true } }
   /// The pages after which a checkpoint must come, since it needs as much room again.
   var logPagesMax: Int { max(16, self.node.withLock { $0?.ledger.slack ?? .max } / 32 / Page.size) }

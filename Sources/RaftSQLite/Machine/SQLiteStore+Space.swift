@@ -10,7 +10,7 @@ extension SQLiteStore: DiskUser {
 
   package func observeDisk(_ ledger: DiskLedger, _ handler: @escaping @Sendable (DiskEvent) -> Bool)
   {
-    self.layer.space.node.withLock { $0 = (ledger, handler) }
+    self.layer.space.node.withLock { $0 = DiskSpace.Node(ledger: ledger, handler: handler) }
   }
 
   package func tidyUp() -> Int {
@@ -30,7 +30,7 @@ extension SQLiteStore: DiskUser {
 
   /// Lets a test's function give the free bytes, and fails writes while there are none.
   package func simulateDisk(available: @escaping @Sendable () -> Int?) {
-    self.layer.space.available.withLock { $0 = available }
+    self.layer.space.available.replace(with: available)
     self.layer.space.isSimulated.store(true, ordering: .relaxed)
   }
 

@@ -27,7 +27,7 @@ final class PageRepair: Sendable {
   /// For how long a request is repeated, since peers may be behind; that begins when the cluster is back.
   let timeout = Guarded(Duration.seconds(5))
   /// Brings the hashes up to date before a page is judged.
-  let prepare = Guarded<(@Sendable () -> Void)?>(nil)
+  let prepare = GuardedClosure<@Sendable () -> Void>({})
   private let failure = Guarded<(finding: String, time: ContinuousClock.Instant)?>(nil)
   private let lock = Monitor(())
 
@@ -105,7 +105,7 @@ final class PageRepair: Sendable {
     return self.lock.withLongLock { _ in
       // Reads that have waited for a repair share its outcome.
       if let time = self.failure.withLock({ $0?.time }), time > start { return false }
-      self.prepare.withLock { $0 }?()
+      self.prepare.current()
       do { try self.repair(offset / Page.size + 1) } catch {
         self.noteFailure(of: "the page at byte \(offset)", because: "\(error)")
         return false

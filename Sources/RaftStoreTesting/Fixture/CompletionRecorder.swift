@@ -45,11 +45,11 @@ final class CompletionRecorder: Sendable {
   var issued: UInt64 { self.state.withLock { $0.issued } }
 
   /// Called first with each write that is reported as durable.
-  private let listener = Guarded<(@Sendable (UInt64) -> Void)?>(nil)
+  private let listener = GuardedClosure<@Sendable (UInt64) -> Void>({ _ in })
 
   /// Sets a closure that is called with each write that is reported as durable.
   func listen(_ body: @escaping @Sendable (UInt64) -> Void) {
-    self.listener.withLock { $0 = body }
+    self.listener.replace(with: body)
   }
 
   /// The completion of the next write.
@@ -64,7 +64,7 @@ final class CompletionRecorder: Sendable {
 
   /// Records the result of a call.
   func returned(_ durability: Durability, from io: IOID) {
-    if durability == .flushed { self.listener.withLock { $0 }?(io.sequence) }
+    if durability == .flushed { self.listener.current(io.sequence) }
     self.update { state in
       state.returned[io.sequence] = durability
       if durability == .flushed { state.watermark = max(state.watermark, io.sequence) }
@@ -72,7 +72,7 @@ final class CompletionRecorder: Sendable {
   }
 
   private func reported(_ io: IOID, _ error: StorageError?) {
-    if error == nil { self.listener.withLock { $0 }?(io.sequence) }
+    if error == nil { self.listener.current(io.sequence) }
     self.update { state in
       state.reports[io.sequence, default: 0] += 1
       if let error {

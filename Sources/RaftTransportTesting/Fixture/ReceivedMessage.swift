@@ -59,13 +59,18 @@ enum ReceivedMessage: Sendable {
 
 /// The function that responds to a message; only the first call counts.
 final class PendingResponse<Response: Sendable>: Sendable {
-  private let send: Guarded<PeerMessage.ResponseHandler<Response>?>
+  private struct Recipient {
+    let send: PeerMessage.ResponseHandler<Response>
+  }
+
+  /// `nil` after the first call.
+  private let recipient: Guarded<Recipient?>
 
   init(_ send: @escaping PeerMessage.ResponseHandler<Response>) {
-    self.send = Guarded(send)
+    self.recipient = Guarded(Recipient(send: send))
   }
 
   func callAsFunction(_ result: Result<Response, RequestError>) {
-    self.send.withLock { $0.take() }?(result)
+    self.recipient.withLock { $0.take() }?.send(result)
   }
 }

@@ -1,0 +1,17 @@
+/// A closure that one thread can replace while others call it.
+///
+/// A closure that is itself the state of a ``Guarded`` gets slower and needs more stack after each access;
+/// that type explains why. This one lends its closure to nobody. Callers get a copy, and only
+/// ``replace(with:)`` writes, so a call costs the same however many came before it.
+package struct GuardedClosure<Closure: Sendable>: Sendable {
+  private let closure: Guarded<Closure>
+
+  /// Creates a holder of this closure.
+  package init(_ closure: Closure) { self.closure = Guarded(closure) }
+
+  /// A copy of the closure, to be called outside the lock.
+  package var current: Closure { self.closure.withLock { $0 } }
+
+  /// Replaces the closure; a thread that already has a copy of the former one may still call that.
+  package func replace(with closure: Closure) { self.closure.withLock { $0 = closure } }
+}
