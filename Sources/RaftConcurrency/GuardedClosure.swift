@@ -12,6 +12,11 @@ package struct GuardedClosure<Closure: Sendable>: Sendable {
   /// A copy of the closure, to be called outside the lock.
   package var current: Closure { self.closure.withLock { $0 } }
 
-  /// Replaces the closure; a thread that already has a copy of the former one may still call that.
-  package func replace(with closure: Closure) { self.closure.withLock { $0 = closure } }
+  /// Replaces the closure, and returns the former one.
+  ///
+  /// A thread that already has a copy of the former closure may still call it.
+  @discardableResult
+  package func replace(with closure: Closure) -> Closure {
+    self.closure.withLock { exchange(&$0, with: closure) }
+  }
 }

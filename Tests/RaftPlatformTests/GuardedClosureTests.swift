@@ -20,4 +20,11 @@ struct GuardedClosureTests {
     }
     #expect([closure.current(), closure.current()] == [1, 2])
   }
+
+  @Test("Replacing it returns the former one, so only one caller can take it")
+  func taking() {
+    let closure = GuardedClosure<(@Sendable () -> Int)?> { 1 }
+    #expect(closure.replace(with: nil)?() == 1)
+    #expect(closure.replace(with: nil)?() == nil)
+  }
 }

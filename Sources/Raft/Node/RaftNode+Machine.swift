@@ -33,15 +33,16 @@ extension RaftNode {
     }
     guard !self.isRepairingAtStart else { throw .noQuorum(heard: []) }
     // Whoever takes the body decides whether it runs.
-    let (waiting, result) = (Guarded(Optional(body)), Promise<Value?>())
+    let waiting = GuardedClosure(Optional(body))
+    let result = Promise<Value?>()
     let loan = MachineWorker.MachineAccess(
-      lend: { if let body = waiting.withLock({ $0.take() }) { result.fulfill(body(box.machine)) } },
+      lend: { if let body = waiting.replace(with: nil) { result.fulfill(body(box.machine)) } },
       reject: { result.fulfill(nil) })
     if !self.core.worker.add(.lend(loan)) { loan.reject() }
     let clock = self.core.clock
     let deadline = clock.now().advanced(byNanoseconds: limit.nanoseconds)
     _ = await result.race { await clock.sleep(until: deadline) }
-    guard result.current != nil || waiting.withLock({ $0.take() == nil }) else { return nil }
+    guard result.current != nil || waiting.replace(with: nil) == nil else { return nil }
     if let value = await result.wait() { return value }
     throw try await self.reasonForRejection()
   }

@@ -59,18 +59,13 @@ enum ReceivedMessage: Sendable {
 
 /// The function that responds to a message; only the first call counts.
 final class PendingResponse<Response: Sendable>: Sendable {
-  private struct Recipient {
-    let send: PeerMessage.ResponseHandler<Response>
-  }
-
-  /// `nil` after the first call.
-  private let recipient: Guarded<Recipient?>
+  private let send: GuardedClosure<PeerMessage.ResponseHandler<Response>?>
 
   init(_ send: @escaping PeerMessage.ResponseHandler<Response>) {
-    self.recipient = Guarded(Recipient(send: send))
+    self.send = GuardedClosure(send)
   }
 
   func callAsFunction(_ result: Result<Response, RequestError>) {
-    self.recipient.withLock { $0.take() }?.send(result)
+    self.send.replace(with: nil)?(result)
   }
 }

@@ -2,7 +2,10 @@
 ///
 /// `Guarded` explains why such a closure grows at each access. The search reads declared types, through
 /// tuples, optionals and type aliases. Where the type of a lock is inferred, it reads the initial value,
-/// and looks up names among the declarations of the same file.
+/// and looks up names among the variables and parameters of the same file. It does not know the types of
+/// functions, of their results, or of other files' variables.
+///
+/// Every generic type counts as a container unless it is listed as safe, so a new one is checked too.
 struct ClosureSearch {
   /// A declaration `typealias Name = Type`.
   private struct Alias {
@@ -83,30 +86,29 @@ struct ClosureSearch {
     }
   }
 
-  /// Whether an expression is a closure or the name of one, or a tuple with either.
+  /// Whether an expression is a closure or the name of one, or a tuple or optional with either.
   private func isClosure(value: Range<Int>, in source: SourceTokens) -> Bool {
     Self.outerIndices(of: value, in: source).contains { index in
       switch source[index].text {
       case "{":
-        return ["(", ",", ":"].contains(source[index - 1].text)
+        return ["(", ",", ":", "?"].contains(source[index - 1].text)
       case "as":
         return self.isClosure(type: source.type(at: index + 1), in: source)
       case let name:
-        let isOwn = source[index - 1].text != "." || source[index - 2].text.lowercased() == "self"
         let endsElement = [")", ","].contains(source[index + 1].text)
-        return isOwn && endsElement && self.declaresClosure(named: name, in: source)
+        return endsElement && self.declaresClosure(named: name, in: source)
       }
     }
   }
 
-  /// Whether a file has a function of this name, or a parameter or variable that is a closure.
+  /// Whether a file has a parameter or variable of this name that is a closure.
   private func declaresClosure(named name: String, in source: SourceTokens) -> Bool {
     source.indices.contains { index in
       guard source[index].text == name, source[index].isName else { return false }
       switch source[index + 1].text {
       case ":": return self.isClosure(type: source.type(at: index + 2), in: source)
       case "=": return source[index + 2].text == "{"
-      default: return source[index - 1].text == "func"
+      default: return false
       }
     }
   }
@@ -130,8 +132,9 @@ struct ClosureSearch {
       indices.append(index)
       let isCall =
         source[index].isAttached && (source[index - 1].isName || source[index - 1].text == ">")
-      let isTuple = source[index].text == "(" && !isCall
-      let content = isTuple ? nil : source.content(ofBracketAt: index)
+      let isTupleOrOptional =
+        source[index].text == "(" && (!isCall || source[index - 1].text == "Optional")
+      let content = isTupleOrOptional ? nil : source.content(ofBracketAt: index)
       index = (content?.upperBound ?? index) + 1
     }
     return indices

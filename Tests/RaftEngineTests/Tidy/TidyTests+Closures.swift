@@ -47,7 +47,9 @@ extension TidyTests {
       "func a() {\n  typealias Run = () -> Bool\n  let b: Guarded<Run>\n}",
       "a = Guarded {\n  1\n}", "a = Guarded({ 1 })", "a = Mutex((count: 0, run: { 1 }))",
       "a = Guarded(nil as Notice?)", "init(run: @escaping () -> Void) { a = Guarded((0, run)) }",
-      "let run: Notice\nlet a = Monitor(self.run)", "func run() {}\nlet a = Guarded(run)",
+      "let run: Notice\nlet a = Monitor(self.run)", "a = Guarded(run ?? {})",
+      "func a(_ run: @escaping () -> Void) { b = Guarded(Optional(run)) }",
+      "struct B { var run: Notice }\nlet a = Guarded(options.run)",
       "let run = { 1 }\nlet a = Guarded(run)",
     ])
   func searchFindsClosures(text: String) {
