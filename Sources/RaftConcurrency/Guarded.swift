@@ -15,9 +15,9 @@ public import RaftPlatform
 /// its content.
 ///
 /// Use `GuardedClosure` instead, or make the closure a property of a struct, which is never converted.
-/// `TidyTests` checks that for declared types, and for inferred ones where the same file reveals them. An
-/// array or dictionary of closures is lent unconverted too, but an element grows in the same way each time
-/// that it is taken out and put back.
+/// `TidyTests` checks that wherever the type is written out, and for the common ways to have it inferred.
+/// An array or dictionary of closures is lent unconverted too, but an element grows in the same way each
+/// time that it is taken out and put back.
 ///
 /// The type is public, though no product contains this module: the compiler inlines an inlinable
 /// method into other modules only if it is public, and an unspecialized call of the lock costs

@@ -5,7 +5,8 @@
 /// and looks up names among the variables and parameters of the same file. It does not know the types of
 /// functions, of their results, or of other files' variables.
 ///
-/// Every generic type counts as a container unless it is listed as safe, so a new one is checked too.
+/// Any type with written generic arguments counts as a container unless it is listed as safe, so a new one
+/// is checked too.
 struct ClosureSearch {
   /// A declaration `typealias Name = Type`.
   private struct Alias {

@@ -68,8 +68,7 @@ extension TidyTests {
       "func a(_ b: (Guarded<Int>) -> Void)", "if a < b, c({ () -> Int in 1 }) > 0 {}",
       "init(run: @escaping () -> Void) { a = Guarded(State(run: run)) }",
       "a = Guarded(items.map { $0.count })", "extension Guarded {}",
-      "func count() -> Int { 1 }\nlet a = Guarded(count())",
-      "func end() {}\nlet a = Guarded(hold.end)",
+      "let count: () -> Int\nlet a = Guarded(count())",
     ])
   func searchPassesClosures(text: String) {
     #expect(Self.bareClosures(in: text) == [])
