@@ -1,3 +1,5 @@
+import RaftCommandLine
+
 extension ClusterReport {
   /// Latency by throughput; with several round trips, latency and throughput by distance.
   var charts: [Chart] {

@@ -1,36 +1,71 @@
 /// Curves; by default of times in microseconds, on a logarithmic scale.
-struct Chart {
-  struct Curve {
-    var name = ""
-    let values: [Double]
+package struct Chart: Sendable {
+  /// One line of a chart.
+  package struct Curve: Sendable {
+    /// What stands after its last value.
+    package var name: String
+    /// Its heights, from left to right.
+    package let values: [Double]
     /// Where each value stands, counted in labels from the first one; `nil`: one at each label.
-    var indices: [Double]?
+    package var indices: [Double]?
     /// What stands at each value.
-    var notes: [String] = []
+    package var notes: [String]
     /// The number of its color; `nil` for its index among the curves.
-    var color: Int?
-    var isDashed = false
+    package var color: Int?
+    /// Whether the line has gaps.
+    package var isDashed: Bool
+
+    /// Creates a curve.
+    package init(
+      name: String = "", values: [Double], indices: [Double]? = nil, notes: [String] = [],
+      color: Int? = nil, isDashed: Bool = false
+    ) {
+      self.name = name
+      self.values = values
+      self.indices = indices
+      self.notes = notes
+      self.color = color
+      self.isDashed = isDashed
+    }
   }
 
   /// Wide enough for the names behind the curves.
-  static let width = 640
-  static let height = 400
+  package static let width = 640
+  /// The height of one chart.
+  package static let height = 400
   private static let colors = ["#1f77b4", "#d62728", "#888", "#2ca02c", "#9467bd"]
 
-  let title: String
+  /// What stands above the chart.
+  package let title: String
+  /// What the labels mean.
+  package let axis: String
   /// The labels of the points, from left to right.
-  let axis: String
-  let labels: [String]
-  let curves: [Curve]
+  package let labels: [String]
+  /// The lines.
+  package let curves: [Curve]
   /// Where the scale begins: a power of ten.
-  var bottom = 0.1
+  package var bottom: Double
   /// What follows the numbers of the scale.
-  var unit = " us"
+  package var unit: String
   /// Whether the scale is linear instead, and begins at zero.
-  var isLinear = false
+  package var isLinear: Bool
+
+  /// Creates a chart.
+  package init(
+    title: String, axis: String, labels: [String], curves: [Curve], bottom: Double = 0.1,
+    unit: String = " us", isLinear: Bool = false
+  ) {
+    self.title = title
+    self.axis = axis
+    self.labels = labels
+    self.curves = curves
+    self.bottom = bottom
+    self.unit = unit
+    self.isLinear = isLinear
+  }
 
   /// From zero to at least this value, in up to six steps of 1, 2 or 5 times a power of ten.
-  static func marks(through most: Double) -> [Double] {
+  package static func marks(through most: Double) -> [Double] {
     var (step, factors) = (0.1, [2.0, 2.5, 2.0])
     while step * 6 < most {
       step *= factors[0]
@@ -40,13 +75,13 @@ struct Chart {
   }
 
   /// A mark as text, with a decimal only if it has one.
-  static func label(_ mark: Double) -> String {
+  package static func label(_ mark: Double) -> String {
     let tenths = Int((mark * 10).rounded())
     return tenths.isMultiple(of: 10) ? "\(tenths / 10)" : "\(tenths / 10).\(tenths % 10)"
   }
 
   /// Charts, one below the other.
-  static func svg(_ charts: [Chart]) -> String {
+  package static func svg(_ charts: [Chart]) -> String {
     let height = Self.height * charts.count
     var text = """
       <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 \(Self.width) \(height)" \
