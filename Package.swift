@@ -414,7 +414,7 @@ let package = Package(
       ]),
     tests(
       of: "raft-bench", named: "RaftBenchTests",
-      with: ["RaftSockets", "RaftCommandLine"]),
+      with: ["RaftSockets", "RaftCommandLine", "RaftConcurrency"]),
     tests(
       of: "raft-chaos", named: "RaftChaosTests",
       with: ["RaftCommandLine", "RaftConcurrency", "RaftFiles", "RaftSimulator", "RaftServing"]),

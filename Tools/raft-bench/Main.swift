@@ -49,11 +49,15 @@ enum Main {
       self.perform(bench.run)
     case .groups(let bench):
       self.perform(bench.run)
+    case .scale(let bench):
+      self.perform(bench.run)
     case .serve(let server):
       server.run(as: Invocation.program)
     case .serveEmbedded(let server):
       server.run()
     case .serveSQL(let server):
+      server.run()
+    case .serveScale(let server):
       server.run()
     case .engine(let options):
       let report = try EngineBench(options: options).run()

@@ -34,8 +34,10 @@ package struct TestServerOptions: Sendable {
   }
 
   /// Opens the API port on the thread of a server.
+  ///
+  /// The limit is that of each request. A write to each of thousands of new databases can take minutes.
   package func openPort(
-    on executor: any TaskExecutor,
+    on executor: any TaskExecutor, within limit: Duration = .seconds(290),
     _ respond: @escaping @Sendable (HTTPRequest) async -> HTTPResponse
   ) async throws -> HTTPServer {
     guard let loop = executor as? EventLoop else {
@@ -44,8 +46,7 @@ package struct TestServerOptions: Sendable {
     var settings = HTTPServer.Configuration()
     settings.handlerExecutor = loop
     settings.browserGuard = HTTPServer.BrowserGuard()
-    // A write to each of thousands of new databases can take minutes.
-    settings.handlerTimeout = .seconds(290)
+    settings.handlerTimeout = limit
     return try await HTTPServer.bind(to: self.location.api, on: loop, settings) {
       await respond($0)
     }

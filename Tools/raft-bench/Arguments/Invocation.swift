@@ -9,9 +9,11 @@ enum Invocation: Command {
   case effects(EffectsBench)
   case state(StateBench)
   case groups(GroupsBench)
+  case scale(ScaleBench)
   case serve(GroupServer)
   case serveEmbedded(EmbeddedServer)
   case serveSQL(SQLServer)
+  case serveScale(ScaleServer)
   case curves(CurvesOptions)
   case engine(EngineOptions)
   case encoding
@@ -27,6 +29,7 @@ enum Invocation: Command {
     .init("effects", EffectsBench.help) { try .effects(EffectsBench($0)) },
     .init("state", .state) { try .state(StateBench($0)) },
     .init("groups", .groups) { try .groups(GroupsBench($0)) },
+    .init("scale", ScaleBench.help) { try .scale(ScaleBench($0)) },
     .init("curves", .curves) { try .curves(CurvesOptions($0)) },
     .init("engine", .engine) { try .engine(EngineOptions($0)) },
     .init("encoding", .encoding) { _ in .encoding },
@@ -34,5 +37,6 @@ enum Invocation: Command {
     .init("serve", GroupServer.help(of: "raft-bench")) { try .serve(GroupServer($0)) },
     .init("serve-embedded", EmbeddedServer.help) { try .serveEmbedded(EmbeddedServer($0)) },
     .init("serve-sql", SQLServer.help) { try .serveSQL(SQLServer($0)) },
+    .init("serve-scale", ScaleServer.help) { try .serveScale(ScaleServer($0)) },
   ]
 }
