@@ -6,6 +6,9 @@ SWIFT ?= swift
 export SWIFT_RAFT_STRICT ?= 1
 # How long `make soak` goes on.
 SOAK_MINUTES ?= 60
+# How long `make endurance` goes on, and where its servers keep their data: in memory, if possible.
+ENDURANCE_MINUTES ?= 60
+ENDURANCE_DIRECTORY ?= $(firstword $(wildcard /dev/shm) .build)
 # How long `make fuzz` tries each decoder, and which; all if none is named.
 FUZZ_SECONDS ?= 60
 DECODERS ?=
@@ -31,7 +34,7 @@ PART_network += RaftTransportTestingTests
 PART_server := RaftServiceTests RaftSQLiteTests RaftServingTests RaftTestingTests
 PART_simulator := RaftSimulatorTests
 PART_programs := RaftCommandLineTests RaftKVTests RaftControlTests RaftBenchTests RaftChaosTests
-PART_programs += raft-sim sensor-fleet CRaftFaults
+PART_programs += RaftEnduranceTests raft-sim sensor-fleet CRaftFaults
 PART_fleet := SensorFleetModelTests SensorFleetTests CRaftFaults
 PART_library := $(PART_engine) $(PART_core) $(PART_storage) $(PART_network) $(PART_server)
 PARTS := $(addprefix test-,library engine core storage network server simulator programs fleet)
@@ -50,7 +53,7 @@ UPGRADES = $(foreach name,upgrade fleet-upgrade machine-upgrade application-upgr
   $(if $(findstring SQLite,$(SWIFT_RAFT_TRAITS)),"PORT=23610 .ci/timed sqlite-upgrade .ci/check-application-upgrade sqlite")
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
-.PHONY: $(PARTS) prove prove-mutants alerts monitoring dashboard released plain-test test-times install-packages
+.PHONY: $(PARTS) endurance prove prove-mutants alerts monitoring dashboard released plain-test test-times install-packages
 .PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves bench-embedded fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
@@ -97,6 +100,7 @@ help:
 	@echo "make bench-curves  what it costs as members, commands, logs and delays grow"
 	@echo "make bench-costs  write the table anew that bench-check compares with: .ci/bench-costs"
 	@echo "make soak      new seeds of simulated clusters for SOAK_MINUTES (60)"
+	@echo "make endurance  real servers and hosts grow old for ENDURANCE_MINUTES (60): .build/endurance.svg"
 	@echo "make fuzz      every decoder, each for FUZZ_SECONDS (60), or only DECODERS"
 	@echo "make mutants   do the simulator's checkers find known bugs? takes many minutes"
 	@echo "make prove-mutants  does TLC reject the traces of known bugs?"
@@ -226,6 +230,12 @@ simulate:
 soak:
 	$(SWIFT) build -c release --product raft-sim
 	.build/release/raft-sim soak --minutes $(SOAK_MINUTES) --jobs $(JOBS) $(if $(FIRST),--first $(FIRST))
+
+endurance: export SWIFT_RAFT_TRAITS ?= SQLite
+endurance:
+	$(SWIFT) build -c release --product raft-endurance
+	.build/release/raft-endurance run --minutes $(ENDURANCE_MINUTES) --directory $(ENDURANCE_DIRECTORY) \
+	  --plot .build/endurance.svg --samples .build/endurance.csv
 
 fuzz:
 	@.ci/timed fuzz .ci/fuzz $(FUZZ_SECONDS) $(DECODERS)

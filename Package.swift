@@ -107,6 +107,7 @@ let package = Package(
     .executable(name: "raft-bench", targets: ["raft-bench"]),
     .executable(name: "raftctl", targets: ["raftctl"]),
     .executable(name: "raft-chaos", targets: ["raft-chaos"]),
+    .executable(name: "raft-endurance", targets: ["raft-endurance"]),
     .library(name: "raft-faults", type: .dynamic, targets: ["CRaftFaults"]),
     .executable(name: "sensor-fleet", targets: ["sensor-fleet"]),
   ],
@@ -285,6 +286,12 @@ let package = Package(
         .sqlite("RaftSQLite"),
       ]),
     program(
+      "raft-endurance",
+      on: [
+        "RaftCommandLine", "RaftConcurrency", "RaftFiles", "RaftFileStore", "RaftHTTP",
+        "RaftService", "RaftServing", "CRaftMemory", .sqlite("RaftSQLite"),
+      ]),
+    program(
       "raftctl",
       on: [
         "Raft", "RaftFileStore", "RaftHTTPTransport", "RaftJSON", "RaftCommandLine", "RaftServing",
@@ -418,6 +425,7 @@ let package = Package(
     tests(
       of: "raft-chaos", named: "RaftChaosTests",
       with: ["RaftCommandLine", "RaftConcurrency", "RaftFiles", "RaftSimulator", "RaftServing"]),
+    tests(of: "raft-endurance", named: "RaftEnduranceTests", with: ["RaftCommandLine"]),
     tests(
       of: "raft-kv", named: "RaftKVTests",
       with: [

@@ -5,7 +5,7 @@ import RaftPlatform
 package struct OptionVariables: Sendable {
   /// The programs that read such variables.
   package static let programs = [
-    "raft-kv", "raftctl", "sensor-fleet", "raft-sim", "raft-bench", "raft-chaos",
+    "raft-kv", "raftctl", "sensor-fleet", "raft-sim", "raft-bench", "raft-chaos", "raft-endurance",
   ]
 
   private let prefix: String

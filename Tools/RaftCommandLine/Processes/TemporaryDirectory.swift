@@ -5,9 +5,9 @@ package struct TemporaryDirectory: Sendable {
   /// The directory's path.
   package let path: String
 
-  /// Creates a directory with a unique name.
-  package init(prefix: String) throws(Failure) {
-    let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
+  /// Creates a directory with a unique name, in another parent if one is given.
+  package init(prefix: String, in parent: String? = nil) throws(Failure) {
+    let parent = parent ?? getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
     var template = Array("\(parent)/\(prefix)XXXXXX".utf8CString)
     // On macOS, TMPDIR ends with a slash and leads through a link.
     guard mkdtemp(&template) != nil, let resolved = realpath(template, nil) else {
