@@ -59,13 +59,14 @@ struct ProcessTests {
     }
   }
 
-  @Test("A thread leaves the process's signals to others, and its own faults are reported")
+  @Test("A thread leaves the process's signals to others, but not those of a crash")
   func signals() async throws {
     let blocked = Promise<[Int32]>()
     try startThread {
       var mask = sigset_t()
       pthread_sigmask(SIG_BLOCK, nil, &mask)
-      blocked.fulfill([SIGTERM, SIGHUP, SIGSEGV, SIGILL].filter { sigismember(&mask, $0) == 1 })
+      let signals: [Int32] = [SIGTERM, SIGHUP, SIGSEGV, SIGILL, SIGPROF]
+      blocked.fulfill(signals.filter { sigismember(&mask, $0) == 1 })
     }
     #expect(await blocked.value() == [SIGTERM, SIGHUP])
   }
