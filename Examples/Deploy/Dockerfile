@@ -7,7 +7,7 @@ ARG VERSION
 RUN make dist TRAITS=TLS VERSION="$VERSION"
 
 FROM debian:bookworm-slim
-RUN apt-get update && apt-get install -y --no-install-recommends curl libssl3 \
+RUN apt-get update && apt-get install -y --no-install-recommends curl libssl3 tini \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o 10001 -g 10001 /var/lib/raft-kv
 COPY --from=build /src/.build/dist/ /usr/local/bin/
@@ -18,5 +18,6 @@ ENV RAFT_KV_DATA=/var/lib/raft-kv/data \
   RAFT_KV_API_ADDR=0.0.0.0:21001 \
   RAFT_KV_RAFT_ADDR=0.0.0.0:22001
 EXPOSE 21001 22001
-ENTRYPOINT ["raft-kv"]
+# The kernel drops the signals that process 1 does not handle, such as a SIGTERM during the start.
+ENTRYPOINT ["tini", "--", "raft-kv"]
 CMD ["serve"]

@@ -16,7 +16,7 @@ RUN sed -i '/"swift-raft"/s|path: "[^"]*"|path: "/swift-raft"|' Package.swift \
     && strip --strip-debug -o /out/$product /build/release/$product || exit; done
 
 FROM docker.io/library/debian:bookworm-slim
-RUN apt-get update && apt-get install -y --no-install-recommends curl libsqlite3-0 libssl3 \
+RUN apt-get update && apt-get install -y --no-install-recommends curl libsqlite3-0 libssl3 tini \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o 10001 -g 10001 /var/lib/webhooks /backups /tls /tls/members /tls/client-admin
 COPY --from=build /out/ /usr/local/bin/
@@ -31,4 +31,6 @@ ENV RAFT_DIRECTORY=/var/lib/webhooks/data \
   RAFTCTL_ADDR=127.0.0.1:7200 \
   RAFTCTL_TLS=/tls/client-admin
 EXPOSE 7200 8200 9200
+# The kernel drops the signals that process 1 does not handle, such as a SIGTERM during the start.
+ENTRYPOINT ["tini", "--"]
 CMD ["webhooks", "0.0.0.0:8200"]
