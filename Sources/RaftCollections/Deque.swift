@@ -1,7 +1,7 @@
 /// A queue in a ring buffer, with value semantics and indices from 0.
 ///
 /// Appending takes amortized constant time. Removing at either end takes constant time and releases
-/// the element at once. The buffer never shrinks, so a queue in steady use does not allocate.
+/// the element at once. Only ``shrink()`` shrinks the buffer, so a queue in steady use does not allocate.
 ///
 /// The types of this module are public so that other modules can specialize them.
 public struct Deque<Element>: RandomAccessCollection, MutableCollection {
@@ -101,6 +101,15 @@ public struct Deque<Element>: RandomAccessCollection, MutableCollection {
       let element = self.removeFirst()
       if !shouldBeRemoved(element) { self.append(element) }
     }
+  }
+
+  /// Frees most of a large buffer that is less than a quarter full; takes amortized constant time.
+  @inlinable
+  public mutating func shrink() {
+    let capacity: Int = self.storage.ring.pointee.mask &+ 1
+    var reduced: Int = capacity
+    while reduced > 64, self.count < reduced / 4 { reduced /= 2 }
+    if reduced < capacity { self.reallocate(capacity: reduced) }
   }
 
   @inlinable

@@ -17,7 +17,8 @@ extension RaftServer {
   public func observe<Value: Equatable & Sendable>(
     within limit: Duration = .seconds(10), _ body: @escaping @Sendable (Machine) throws -> Value
   ) -> ObservedValues<Value> {
-    ObservedValues(at: self, overhead: .microseconds(250)) { consistency, meter in
+    ObservedValues(at: self, overhead: .microseconds(250), dispatch: .microseconds(50)) {
+      consistency, meter in
       try await self.read(consistency, within: limit) { machine in
         try meter.measure { try body(machine) }
       }
@@ -30,7 +31,8 @@ extension RaftServer {
 /// The first value shows every write that any server had acknowledged. Later ones follow this
 /// server's state, and never go back; while the server is cut off, none arrives. A value is computed
 /// when it is asked for, so a slow reader skips values, gets the newest one, and uses no memory.
-/// While writes continue, evaluations are spaced so that they take a fortieth of the time.
+/// While writes continue, evaluations are spaced: those of one observer take a fortieth of the time, and
+/// those of all observers of a server or host a tenth.
 ///
 /// The sequence ends only by an error: `CancellationError`, a `ClusterError` if the replica stops, is
 /// removed or goes out of service, or what the observed closure throws. Each iteration begins anew.
@@ -38,20 +40,25 @@ public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendab
   private let evaluate: @Sendable (ReadConsistency, EvaluationMeter) async throws -> Value
   private let applied: @Sendable () -> LogID?
   /// Waits until an evaluation is due, and an entry after this one is applied.
-  private let wait: @Sendable (LogID?, EvaluationPace) async throws -> Void
-  private let overhead: Duration
+  private let wait: @Sendable (LogID?, inout EvaluationPace) async throws -> Void
+  /// The pace with which each iteration begins.
+  private let pace: EvaluationPace
 
   /// Creates the sequence of what a function returns.
   ///
-  /// - Parameter overhead: What an evaluation costs the writers, besides what it measures itself.
+  /// - Parameters:
+  ///   - overhead: What an evaluation costs the writers; evaluations at the same time cost that once.
+  ///   - dispatch: The processor time that each evaluation takes besides what it measures itself.
   package init<Machine>(
-    at server: RaftServer<Machine>, overhead: Duration,
+    at server: RaftServer<Machine>, overhead: Duration, dispatch: Duration = .zero,
     _ evaluate: @escaping @Sendable (ReadConsistency, EvaluationMeter) async throws -> Value
   ) {
     let replica = server.replica
-    (self.evaluate, self.overhead) = (evaluate, overhead)
+    self.evaluate = evaluate
+    self.pace = EvaluationPace(
+      overhead: overhead, dispatch: dispatch, sharing: server.shared.observerShare)
     self.applied = { replica.node.metrics.applied }
-    self.wait = { try await replica.waitForEntry(after: $0, at: $1) }
+    self.wait = { try await replica.waitForEntry(after: $0, at: &$1) }
   }
 
   /// Begins an iteration.
@@ -62,10 +69,13 @@ public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendab
     private let values: ObservedValues
     /// The last value, and an entry that was applied before it was last computed.
     private var last: (value: Value, applied: LogID?)?
-    private var pace = EvaluationPace()
+    private var pace: EvaluationPace
     private var isFinished = false
 
-    fileprivate init(of values: ObservedValues) { self.values = values }
+    fileprivate init(of values: ObservedValues) {
+      self.values = values
+      self.pace = values.pace
+    }
 
     /// The newest value that differs from the one before; `nil` after an error was thrown.
     public mutating func next() async throws -> Value? {
@@ -78,13 +88,13 @@ public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendab
 
     private mutating func nextValue() async throws -> Value {
       while true {
-        if let last { try await self.values.wait(last.applied, self.pace) }
+        if let last { try await self.values.wait(last.applied, &self.pace) }
         try Task.checkCancellation()
         // The position is taken first, so a change during the evaluation leads to another one.
         let (applied, meter) = (self.values.applied(), EvaluationMeter())
         let value = try await self.values.evaluate(self.last == nil ? .linearizable : .local, meter)
         let isNew = meter.measure { self.last.map { $0.value != value } ?? true }
-        self.pace.spend(meter.cost + self.values.overhead, at: SystemClock().now())
+        self.pace.spend(meter.cost, at: SystemClock().now())
         self.last = (value, applied)
         if isNew { return value }
       }
@@ -106,28 +116,13 @@ package final class EvaluationMeter: Sendable {
   }
 }
 
-/// Limits the share of time that the evaluations of one observer take.
-struct EvaluationPace {
-  /// Evaluations take at most one part in so many of the time, since writes can wait for them.
-  private static let timePerCost = 40
-  /// How much of an idle time counts, so that occasional changes are shown at once.
-  private static let credit = Duration.milliseconds(250)
-
-  /// When the next evaluation may begin.
-  private(set) var due = Instant(nanoseconds: .min)
-
-  mutating func spend(_ cost: Duration, at now: Instant) {
-    self.due = max(self.due, now + (.zero - Self.credit)) + cost * Self.timePerCost
-  }
-}
-
 extension ReplicaService {
-  fileprivate func waitForEntry(after applied: LogID?, at pace: EvaluationPace) async throws {
-    // Under the clock of a test there is no pause, since time may stand still there.
-    if self.node.clock is SystemClock, case let pause = pace.due - self.node.clock.now(),
-      pause > .zero
+  fileprivate func waitForEntry(after applied: LogID?, at pace: inout EvaluationPace) async throws {
+    let clock = SystemClock()
+    while !Task.isCancelled, self.stopped.current == nil,
+      let end = pace.endOfNextPause(at: clock.now())
     {
-      _ = await self.stopped.value(within: pause)
+      _ = await self.stopped.value(within: end - clock.now())
     }
     guard let applied else { return }
     for await progress in self.node.watch(\.subscriberProgress) {

@@ -19,7 +19,8 @@ extension RaftServer {
 
   /// Takes part in the cluster until the process is asked to end by SIGTERM, or by Ctrl-C (SIGINT).
   ///
-  /// A second signal ends the process at once. The task can be cancelled, too.
+  /// A second signal ends the process at once, unless that is process 1 of a container, which therefore
+  /// needs an init such as `tini`. The task can be cancelled, too.
   ///
   /// - Throws: `NodeFailure` if the node stopped by itself.
   public func runUntilTerminated() async throws(NodeFailure) {
@@ -181,6 +182,8 @@ extension RaftServer {
     if drained.current == nil, self.node.metrics.failure == nil {
       await clock.sleep(for: self.options.shutdownDelay)
     }
+    // The groups of a host are still there to write their lines.
+    self.shared.logThrottle.writeSummaries(endsAll: true)
     application.cancel()
     if await drained.value(within: limit, on: clock) == nil {
       self.logger.log(.warning, "application did not drain in time", ["timeout": limit])
@@ -220,6 +223,7 @@ extension RaftServer {
         var watch = LossWatch()
         while !Task.isCancelled {
           self.checkCertificate()
+          self.shared.logThrottle.writeSummaries()
           if let error = await watch.check(self.node.checkFiles(), at: self) { return fail(error) }
           await self.node.clock.sleep(for: .seconds(1))
         }

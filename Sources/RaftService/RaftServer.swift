@@ -176,7 +176,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       self.node, caller: caller, on: self.shared.transport.executor,
       keyLifetime: options.keyLifetime,
       keys: KeyService(self.node, caller: caller, keysMax: options.keyCountMax, logger: logger),
-      isStateInMemory: options.isStateInMemory, limits: options.applicationLimits)
+      isStateInMemory: options.isStateInMemory, limits: self.shared.applicationLimits())
     self.replica = ReplicaService(
       forwarding, formation: formation, on: self.shared.transport.executor)
     self.node.setServerRecorder(lifecycle.measures)
@@ -189,7 +189,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   /// Creates the replica of a group, which shares the port and the options of the host's own server.
   init(
     _ node: RaftNode<Machine>, beside host: RaftServer<GroupRegistry>, caller: any ServiceCaller,
-    sharing: SharedForwarding? = nil, logger: NodeLogger
+    sharing: SharedForwarding? = nil, eventBudget: EventBudget? = nil, logger: NodeLogger
   ) {
     (self.node, self.member, self.shared) = (node, host.member, host.shared)
     (self.logger, self.role, self.backups) = (logger, .group, nil)
@@ -198,7 +198,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       Forwarding(
         node, caller: caller, on: host.executor, keyLifetime: host.options.keyLifetime,
         keys: host.forwarding.keys, isStateInMemory: host.options.isStateInMemory,
-        limits: host.options.applicationLimits, shared: sharing), on: host.executor)
+        limits: host.shared.applicationLimits(within: eventBudget), shared: sharing),
+      on: host.executor)
     node.setMonitor(host.shared.monitor)
     node.reportWarnings(to: logger)
     host.backups?.archiver?.attach(node)

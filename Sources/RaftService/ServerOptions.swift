@@ -79,13 +79,20 @@ public struct ServerOptions: Sendable {
   /// How much memory the newest events of a `RaftApplication` take, on a server or in each group.
   ///
   /// An event counts with its encoding and 64 bytes. A subscriber that falls further behind gets an
-  /// error. Snapshots have these events too.
+  /// error. Snapshots have these events too. The groups of a host also share a limit: see
+  /// ``RaftHostOptions/memoryBytesMax``.
   public var eventBytesMax = 4 << 20
   /// How many side effects may be pending before the operations that ask for more are rejected as
   /// `overloaded`, and their timers wait.
   ///
   /// A long effect counts once more for each 16 KiB.
   public var effectCountMax = 10_000
+  /// How many timers may be pending, on a server or in each group, before the operations that set more
+  /// are rejected as `overloaded`.
+  ///
+  /// Timers are in memory, also if the state is in SQLite, and take about 300 bytes each. A long timer
+  /// counts once more for each KiB of its operation and ID.
+  public var timerCountMax: Int = 5_000_000
   /// Declares that the machine stores nothing itself although it implements `recover()`.
   ///
   /// Locks and idempotency keys need a machine in memory, or a `DurableStateMachine`.

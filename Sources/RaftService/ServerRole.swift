@@ -44,6 +44,11 @@ final class SharedResources: Sendable {
   let run = UInt64.random(in: 0 ... .max)
   /// Kept when the shutdown of the server or host begins.
   let stopping = Promise<Void>()
+  let logThrottle: LogThrottle
+  /// The time of all observers; `nil` under the clock of a test, where time may stand still.
+  let observerShare: SharedTime?
+  /// The same for all subscribers of events.
+  private let subscriberShare: SharedTime?
 
   init(
     _ options: ServerOptions, _ transport: any ServerTransport, _ endpoint: ServerEndpoint,
@@ -51,5 +56,20 @@ final class SharedResources: Sendable {
   ) {
     (self.options, self.transport) = (options, transport)
     (self.endpoint, self.listeningAddress) = (endpoint, listeningAddress)
+    self.logThrottle = LogThrottle(clock: options.clock)
+    self.observerShare = options.clock is SystemClock ? SharedTime() : nil
+    self.subscriberShare = options.clock is SystemClock ? SharedTime() : nil
+  }
+
+  /// The limits of the server's own replica, or of a group whose events count towards a budget.
+  func applicationLimits(within eventBudget: EventBudget? = nil) -> ApplicationLimits {
+    var limits = ApplicationLimits()
+    limits.eventBytesMax = self.options.eventBytesMax
+    limits.effectCountMax = self.options.effectCountMax
+    limits.timerCountMax = self.options.timerCountMax
+    limits.eventBudget = eventBudget
+    limits.subscriberShare = self.subscriberShare
+    limits.logThrottle = self.logThrottle
+    return limits
   }
 }

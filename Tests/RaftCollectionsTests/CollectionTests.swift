@@ -41,6 +41,21 @@ struct CollectionTests {
     #expect(isReleased && deque.isEmpty)
   }
 
+  @Test("A deque that shrinks keeps its elements, and those of its copies")
+  func shrinkingDeque() {
+    var deque = Deque<Int>()
+    for number in 0..<4000 { deque.append(number) }
+    for _ in 0..<2000 { deque.removeFirst() }
+    deque.shrink()
+    #expect(deque.storage.ring.pointee.mask + 1 == 4096)
+
+    for _ in 0..<1900 { deque.removeFirst() }
+    let copy: Deque<Int> = deque
+    deque.shrink()
+    #expect(deque.storage.ring.pointee.mask + 1 == 256)
+    #expect(deque.elementsEqual(3900..<4000) && copy.elementsEqual(3900..<4000))
+  }
+
   @Test("Timers come due by time, then by insertion, without the cancelled ones")
   mutating func timers() {
     var queue = TimerQueue<Int>()

@@ -108,6 +108,26 @@ struct ApplicationTests {
     }
   }
 
+  @Test("At the limit of timers, all servers reject only the operations that set more")
+  func timerLimit() async throws {
+    try await TestCluster.run {
+      Orders.Machine(in: $0)
+    } configure: {
+      $1.timerCountMax = 2
+    } body: { cluster in
+      for item in ["tea", "milk"] { try await cluster.follower.write(Submit(item: item)) }
+      for id in cluster.ids {
+        let error: ClusterError? = await #expect(throws: ClusterError.self) {
+          try await cluster[id].write(Submit(item: "rice"))
+        }
+        #expect(error?.kind == .overloaded)
+        #expect(error?.message.contains("timerCountMax") == true)
+      }
+      try await cluster.follower.write(Pay(item: "tea"))
+      #expect(try await cluster.follower.write(Submit(item: "rice")) == 3)
+    }
+  }
+
   @Test("Each operation of one call gets its own response or error")
   func batch() async throws {
     try await TestCluster.run {

@@ -124,21 +124,6 @@ struct ObservingTests {
     }
   }
 
-  @Test("Evaluations take a fortieth of the time, and an occasional one does not wait")
-  func pace() {
-    var (pace, now) = (EvaluationPace(), Instant(nanoseconds: 0))
-    for _ in 0..<1000 {
-      now = max(now, pace.due) + .milliseconds(1)
-      pace.spend(.milliseconds(1), at: now)
-    }
-    #expect((39_000_000_000...40_000_000_000).contains(now.nanoseconds))
-    now = now + .seconds(1)
-    pace.spend(.milliseconds(5), at: now)
-    #expect(pace.due <= now)
-    pace.spend(.milliseconds(5), at: now)
-    #expect(pace.due == now + .milliseconds(150))
-  }
-
   @Test("The error of a read's body reaches the caller, and other reads keep their typed errors")
   func throwingReads() async throws {
     @Sendable func typed(_ server: RaftServer<Tally>) async throws(ClusterError) -> [Int] {

@@ -69,8 +69,6 @@ package final class ActionBuffer: Sendable {
   private let keepsUnlisted = Atomic(false)
   private let evaluates = Atomic(false)
   private let decodeName: @Sendable (PayloadReader) throws -> String
-  /// The names of the commands that have added to a long backlog of side effects.
-  private let asking = Guarded<Set<String>>([])
   private let content = Guarded(Content())
   /// Whether there is content, so that a command without any takes no lock.
   private let isUsed = Atomic(false)
@@ -145,13 +143,6 @@ package final class ActionBuffer: Sendable {
 
   /// The name of an encoded command.
   package func name(of command: PayloadReader) throws -> String { try self.decodeName(command) }
-
-  @usableFromInline
-  package func noteAsksForEffects(_ name: String) { self.asking.withLock { _ = $0.insert(name) } }
-
-  package func asksForEffects(_ name: String) -> Bool { self.asking.withLock { $0.contains(name) } }
-
-  package func forgetWhatAsksForEffects() { self.asking.withLock { $0 = [] } }
 
   /// Drops the actions of a command that has failed.
   package func discard(because error: any Error, isDeclared: Bool = true) {

@@ -34,8 +34,8 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   var actions: ActionBuffer? { get }
   /// Applies the actions of the last command, before anybody gets its response.
   ///
-  /// - Returns: Whether the command adds to a long backlog of side effects.
-  func finishActions(in context: ApplyContext) -> Bool
+  /// - Parameter name: Computes the name of the command, which is seldom needed.
+  func finishActions(in context: ApplyContext, name: () -> String)
   /// Applies the actions of a command that a durable machine had applied before the start.
   func replayActions(in context: ApplyContext) throws
   /// Notes that all entries of earlier leaderships are applied.
@@ -96,8 +96,8 @@ extension MachineBox {
   /// Applies the actions of the command that the machine has just applied.
   @inlinable @inline(__always)
   func finishActions(of command: Machine.Command, in context: ApplyContext) {
-    guard context.actions != nil, self.envelopes?.finishActions(in: context) == true else { return }
-    context.actions?.noteAsksForEffects(commandName(of: command))
+    guard context.actions != nil else { return }
+    self.envelopes?.finishActions(in: context) { commandName(of: command) }
   }
 
   /// Opens an envelope, and returns the command that the machine shall apply.

@@ -1,9 +1,14 @@
-/// The limits of the events and side effects of one replica; replicas need not agree on them.
+/// The limits of the timers, events and side effects of one replica; replicas need not agree on them.
 package struct ApplicationLimits: Sendable {
-  package var eventBytesMax: Int
-  package var effectCountMax: Int
+  package var eventBytesMax: Int = 4 << 20
+  package var effectCountMax: Int = 10_000
+  package var timerCountMax: Int = 5_000_000
+  /// Limits the events of all groups of a host; `nil` on a server.
+  package var eventBudget: EventBudget?
+  /// Limits the time of all subscribers of a server or host; `nil` if they never pause.
+  package var subscriberShare: SharedTime?
+  /// Limits the log lines of all replicas of a server or host; `nil` if each failure is logged.
+  package var logThrottle: LogThrottle?
 
-  package init(eventBytesMax: Int = 4 << 20, effectCountMax: Int = 10_000) {
-    (self.eventBytesMax, self.effectCountMax) = (eventBytesMax, effectCountMax)
-  }
+  package init() {}
 }

@@ -18,8 +18,6 @@ package final class ApplicationService: Sendable {
     /// The task that confirms actions and fires timers; it exists only on a leader that has some.
     var timerTask: Task<Void, Never>?
     var isPerforming = false
-    /// How many more commands pass a full backlog; none once side effects are performed here.
-    var startupAllowance = 1000
     var closed: String?
     /// Why subscribers get no events for now, not even those that are kept.
     var suspended: String?
@@ -28,15 +26,18 @@ package final class ApplicationService: Sendable {
     var earliestNewTimer: Timestamp?
   }
 
-  /// With more unconfirmed actions, writes are rejected.
-  private static let unconfirmedBytesMax = 64 << 20
+  /// About how much processor time it takes to wake a subscriber and to hand it a batch of events.
+  private static let deliveryCost: Duration = .microseconds(10)
 
   /// Whether this task is performing a side effect.
   static let isInHandler = TaskLocal(wrappedValue: false)
 
   let buffer: ActionBuffer
   let limits: ApplicationLimits
-  let log: @Sendable (NodeLogger.Level, String, [String: Any]) -> Void
+  let admission = Guarded(Admission())
+  private let writeLog: LogThrottle.Destination
+  /// This replica's number in the ``EventBudget`` of its host.
+  private let budgetNumber: UInt64?
   /// Fires timers until ``nextRound()`` returns `nil`; set before the node runs.
   let fireTimers = GuardedClosure<@Sendable () -> Task<Void, Never>?>({ nil })
   /// The index of the last command that this replica has run.
@@ -63,9 +64,25 @@ package final class ApplicationService: Sendable {
     _: Application.Type, for node: RaftNode<Machine>, limits: ApplicationLimits
   ) {
     self.buffer = ActionBuffer(for: Machine.self, isUnderTest: node.clock.executing != nil)
-    (self.limits, self.log) = (limits, node.log)
+    self.limits = limits
+    self.writeLog = node.log
+    self.budgetNumber = limits.eventBudget?.nextNumber()
     self.canRollBack = Machine.self is any ChangeMachine.Type
     self.mistakes = ApplicationMistakes(Application.self, self.buffer, log: node.log)
+    if let budgetNumber { limits.eventBudget?.add(self, as: budgetNumber) }
+  }
+
+  deinit {
+    guard let budgetNumber else { return }
+    self.limits.eventBudget?.remove(budgetNumber, releasing: self.read { $0.events.byteCount })
+  }
+
+  /// Logs a failure, unless the ``LogThrottle`` only counts it.
+  func log(_ level: NodeLogger.Level, _ message: String, _ fields: [String: Any]) {
+    guard let throttle = self.limits.logThrottle else {
+      return self.writeLog(level, message, fields)
+    }
+    throttle.log(level, message, fields, of: self.name, to: self.writeLog)
   }
 
   /// The first thing that the application has done wrong since this replica has started.
@@ -104,48 +121,28 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// How many more side effects the backlog takes.
-  var effectRoom: Int { max(self.limits.effectCountMax, 1) - self.read { $0.effectLoad } }
-
-  /// Whether these actions have an effect, and the backlog is at least half full with them.
-  func fillsBacklog(_ actions: [Action]) -> Bool {
-    let count = actions.count { $0.effectLoad > 0 }
-    return count > 0 && 2 * (self.effectRoom - count) <= self.limits.effectCountMax
-  }
-
-  /// Why commands with these names must be rejected.
-  ///
-  /// A state in memory cannot be rolled back, so a full backlog of side effects holds back the kinds of
-  /// commands that have helped to fill it. It could never shrink without the writes of handlers, and
-  /// without those that a program makes before it starts its handler, such as migrations. So these pass.
-  func rejection(areOfClient: Bool = false, of names: () -> [String]) -> ClusterError? {
-    let (load, bytes) = self.read { ($0.effectLoad, $0.unconfirmed.byteCount) }
-    guard bytes <= Self.unconfirmedBytesMax else {
-      return ClusterError(
-        .overloaded, "the leader has not logged the last timers, events and effects")
-    }
-    guard load >= max(self.limits.effectCountMax, 1), !Self.isInHandler.get(),
-      case let names = names(), names.contains(where: self.buffer.asksForEffects)
-    else { return nil }
-    let passes = self.state.withLock { state in
-      guard !areOfClient, state.startupAllowance >= names.count else { return false }
-      state.startupAllowance -= names.count
-      return true
-    }
-    guard !passes else { return nil }
-    return ClusterError(
-      .overloaded,
-      "the backlog of effects is full, and this operation asks for more: see pendingEffects(), and "
-        + "check that every server calls performEffects")
-  }
-
   // MARK: Changes
 
   /// Changes the state, and publishes its size.
   private func measuring<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
     self.state.withLock { state in
-      defer { self.byteCount.store(state.replicated.byteCount, ordering: .relaxed) }
-      return body(&state)
+      let eventBytes: Int = state.replicated.events.byteCount
+      let value: Value = body(&state)
+      self.byteCount.store(state.replicated.byteCount, ordering: .relaxed)
+      self.limits.eventBudget?.count(state.replicated.events.byteCount - eventBytes)
+      return value
+    }
+  }
+
+  /// Drops the oldest events until so many bytes are free, but none that is later than the time.
+  ///
+  /// - Returns: How many bytes it has freed, and the time of the oldest event that is left.
+  func dropEvents(through time: Timestamp?, freeing bytes: Int) -> (freed: Int, oldest: Timestamp?)
+  {
+    self.measuring { state in
+      let before: Int = state.replicated.events.byteCount
+      state.replicated.events.trim(to: before - bytes, through: time)
+      return (before - state.replicated.events.byteCount, state.replicated.events.oldestTime)
     }
   }
 
@@ -159,6 +156,7 @@ package final class ApplicationService: Sendable {
       return signals
     }
     for signal in signals { signal.fulfill(()) }
+    self.limits.eventBudget?.enforce()
   }
 
   /// Changes the replicated state, and wakes those for whom there is something new.
@@ -266,7 +264,7 @@ package final class ApplicationService: Sendable {
       wasPending = state.apply(report, isInterruption: isInterruption, at: time)
       load = state.effectLoad
     }
-    if 2 * load < self.limits.effectCountMax / 2 { self.buffer.forgetWhatAsksForEffects() }
+    if 2 * load < self.limits.effectCountMax / 2 { self.forgetWhatAsksForEffects() }
     return wasPending
   }
 
@@ -370,6 +368,7 @@ package final class ApplicationService: Sendable {
 
   /// Waits for the events after a position; `nil` if this replica has not reached that position.
   func events(after position: EventPosition) async throws(ClusterError) -> [EncodedEvent]? {
+    await self.paceSubscriber(at: position)
     var signal: Promise<Void>?
     while !Task.isCancelled {
       let (events, closed) = self.state.withLock { state in
@@ -391,6 +390,17 @@ package final class ApplicationService: Sendable {
     return []
   }
 
+  /// Pauses while the subscribers together exceed their share of the time, so that batches grow.
+  ///
+  /// A subscriber that is far behind does not pause: its batch is long already, and it could lose events.
+  private func paceSubscriber(at position: EventPosition) async {
+    guard let share = self.limits.subscriberShare else { return }
+    let batchBytes: Int = min(EventBuffer.batchBytesMax, self.limits.eventBytesMax / 4)
+    guard self.read({ $0.events.estimatedByteCount(after: position) }) < batchBytes else { return }
+    let now: Instant = SystemClock().now()
+    await SystemTimers.sleep(for: share.spend(Self.deliveryCost, at: now) - now)
+  }
+
   /// The leadership under which the timer task goes on; `nil` if the task must end.
   func nextRound() -> LeaderID? {
     self.state.withLock { state in
@@ -404,9 +414,7 @@ package final class ApplicationService: Sendable {
 
   /// Notes whether a task performs the side effects here, and returns whether one did before.
   func setPerforming(_ isPerforming: Bool) -> Bool {
-    self.state.withLock { state in
-      state.startupAllowance = 0
-      return exchange(&state.isPerforming, with: isPerforming)
-    }
+    self.admission.withLock { $0.startupAllowance = 0 }
+    return self.state.withLock { exchange(&$0.isPerforming, with: isPerforming) }
   }
 }

@@ -111,6 +111,7 @@ package struct ApplicationState: Sendable {
   private(set) var timersByID = SortedMap<Text, Stamp>()
   private(set) var failingTimers = SortedMap<Stamp, Void>()
   private var timerBytes = 0
+  private var confirmedTimerLoad: Int = 0
   var pending = PendingEffects()
   var events = EventBuffer()
   /// The last index that a ``Confirmation`` covers; before the first one, actions take effect at once.
@@ -146,6 +147,16 @@ package struct ApplicationState: Sendable {
 
   /// How much of the backlog the pending side effects take.
   var effectLoad: Int { (self.pending.load + self.unconfirmed.effectLoad) / Self.loadUnit }
+
+  /// How much the pending timers count towards their limit.
+  ///
+  /// A timer that replaces another one counts beside it until the leader has confirmed it.
+  var timerLoad: Int { self.confirmedTimerLoad + self.unconfirmed.timerLoad }
+
+  /// A timer counts once, and again for each KiB of its command and ID.
+  static func load(ofTimer command: [UInt8], id: String?) -> Int {
+    1 + (command.count + (id?.utf8.count ?? 0)) / 1024
+  }
 
   /// An effect in a queue holds up no others, so the backlog takes so many times more of those.
   private static let loadUnit = 25
@@ -229,6 +240,7 @@ package struct ApplicationState: Sendable {
     }
     self.timers[due] = timer
     self.timerBytes += 64 + timer.command.count
+    self.confirmedTimerLoad += Self.load(ofTimer: timer.command, id: timer.id)
   }
 
   /// The stamp of a pending timer; a recurring one may have fired since it had this one.
@@ -270,6 +282,7 @@ package struct ApplicationState: Sendable {
   mutating func removeTimer(_ due: Stamp) -> Timer? {
     guard let timer = self.timers.removeValue(forKey: due) else { return nil }
     self.timerBytes -= 64 + timer.command.count
+    self.confirmedTimerLoad -= Self.load(ofTimer: timer.command, id: timer.id)
     if let id = timer.id { self.timersByID[Text(id)] = nil }
     if timer.id == self.overtaken?.id { self.overtaken = nil }
     if timer.failure != nil { self.failingTimers[due] = nil }

@@ -16,8 +16,8 @@ struct FiredTimer {
 extension EnvelopeApplier {
   var actions: ActionBuffer? { self.application?.buffer }
 
-  func finishActions(in context: ApplyContext) -> Bool {
-    guard let application else { return false }
+  func finishActions(in context: ApplyContext, name: () -> String) {
+    guard let application else { return }
     let (timer, index) = (self.firedTimer.take(), context.logID.index)
     // Where every replica runs the SQL, a timer that has failed sets itself again.
     if let timer = timer?.timer, timer.interval == nil, application.buffer.hasUndeclaredFailure,
@@ -27,6 +27,7 @@ extension EnvelopeApplier {
       application.buffer.add(.schedule(timer.command, at: time, id: timer.id))
     }
     let actions = application.takeActions(at: context, of: timer?.name)
+    if timer == nil { application.noteTimers(in: actions, of: name) }
     if !actions.isEmpty || timer != nil {
       // A durable machine does not apply the command again after a restart.
       if !actions.isEmpty { self.journal?.add(actions.bytes, of: .actions, at: index) }
@@ -36,7 +37,7 @@ extension EnvelopeApplier {
     application.lastCommand.store(index.rawValue, ordering: .releasing)
     // The leader also records that commands ask for nothing, so that no later build adds to them.
     if !exchange(&self.hasUnrecordedCommand, with: true) { application.wake(.timerTask) }
-    return application.fillsBacklog(actions)
+    application.noteEffects(in: actions, of: name)
   }
 
   func replayActions(in context: ApplyContext) throws {

@@ -46,6 +46,8 @@ public struct EventPosition: Hashable, Comparable, Sendable, Codable, LosslessSt
 struct EventBuffer: Sendable {
   /// The memory that an event takes beside its bytes.
   private static let overhead = 64
+  /// A batch ends with the event that reaches this size.
+  static let batchBytesMax: Int = 1 << 18
 
   private(set) var events = Deque<(time: Timestamp, bytes: [UInt8])>()
   /// The position before the oldest event that is kept.
@@ -55,6 +57,9 @@ struct EventBuffer: Sendable {
   init(after dropped: EventPosition = .start) { self.dropped = dropped }
 
   var last: EventPosition { self.position(after: self.events.count) }
+
+  /// When the oldest event that is kept was published.
+  var oldestTime: Timestamp? { self.events.first?.time }
 
   private func position(after count: Int) -> EventPosition {
     guard count > 0 else { return self.dropped }
@@ -68,14 +73,24 @@ struct EventBuffer: Sendable {
   }
 
   /// Drops the oldest events until the others take at most this much memory.
-  mutating func trim(to bytesMax: Int) {
-    while self.byteCount > bytesMax, !self.events.isEmpty {
+  ///
+  /// - Parameter time: Later events are kept in any case.
+  mutating func trim(to bytesMax: Int, through time: Timestamp? = nil) {
+    while self.byteCount > bytesMax, let oldest = self.oldestTime, oldest <= time ?? oldest {
       self.dropped = self.position(after: 1)
       self.byteCount -= self.events.removeFirst().bytes.count + Self.overhead
     }
+    self.events.shrink()
   }
 
-  /// The next events, of about 256 KiB at most; `nil` if this replica has not reached the position.
+  /// The memory of the events after a position, if all events had the same size.
+  func estimatedByteCount(after position: EventPosition) -> Int {
+    guard !self.events.isEmpty, position.stamp.number < self.last.stamp.number else { return 0 }
+    let count = min(Int(self.last.stamp.number - position.stamp.number), self.events.count)
+    return count * (self.byteCount / self.events.count)
+  }
+
+  /// The next batch of events; `nil` if this replica has not reached the position.
   func events(after position: EventPosition) throws(ClusterError) -> [EncodedEvent]? {
     guard position.stamp.number <= self.last.stamp.number else { return nil }
     guard position.stamp.number >= self.dropped.stamp.number else {
@@ -86,7 +101,7 @@ struct EventBuffer: Sendable {
     var count = Int(position.stamp.number - self.dropped.stamp.number)
     guard self.position(after: count) == position else { throw .unknown(position) }
     var (batch, bytes) = ([EncodedEvent](), 0)
-    while count < self.events.count, bytes < 1 << 18 {
+    while count < self.events.count, bytes < Self.batchBytesMax {
       batch.append((self.events[count].bytes, self.position(after: count + 1)))
       bytes += self.events[count].bytes.count + Self.overhead
       count += 1

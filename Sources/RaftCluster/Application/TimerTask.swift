@@ -130,8 +130,9 @@ struct TimerTask<Machine: StateMachine> {
       return Array(due.filter { !state.unconfirmed.replaces($0.value, at: $0.key) }.prefix(count))
     }
     if room <= 0, let last = due.last?.key {
-      due.removeAll {
-        (try? buffer.asksForEffects(buffer.name(of: PayloadReader($0.value.command)))) == true
+      due.removeAll { [application] timer in
+        let name: String? = try? buffer.name(of: PayloadReader(timer.value.command))
+        return name.map(application.asksForEffects) ?? false
       }
       if due.isEmpty {
         self.waiting = (last, self.waiting?.since ?? self.clock.now())

@@ -7,6 +7,7 @@ struct UnconfirmedActions: Sendable {
   private(set) var causes = Deque<Cause>()
   private(set) var byteCount = 0
   private(set) var effectLoad = 0
+  private(set) var timerLoad: Int = 0
   /// When the first timer is due that the commands of timers have set.
   private(set) var earliestSuccessor: Timestamp?
   /// How often each ID of a timer is set or cancelled.
@@ -17,6 +18,11 @@ struct UnconfirmedActions: Sendable {
     guard let id = timer.id.map(Text.init) else { return false }
     return self.timerIDs[id] != nil
       || self.recurrences[id]?.keys.contains { $0.replaces(timer, at: due) } == true
+  }
+
+  /// Whether a timer with this ID is set or cancelled.
+  func mentions(timer id: String) -> Bool {
+    self.timerIDs[Text(id)] != nil || self.recurrences[Text(id)] != nil
   }
 
   func cancels(_ effect: SideEffect) -> Bool {
@@ -48,6 +54,7 @@ struct UnconfirmedActions: Sendable {
     self.byteCount += sign * cause.byteCount
     for action in cause.actions ?? [] {
       self.effectLoad += sign * action.effectLoad
+      self.timerLoad += sign * action.timerLoad
       if let recurrence = action.recurrence {
         var counts = self.recurrences.removeValue(forKey: Text(recurrence.id)) ?? [:]
         let count = (counts[recurrence] ?? 0) + sign

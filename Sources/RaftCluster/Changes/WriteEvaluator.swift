@@ -237,9 +237,9 @@ final class WriteEvaluator {
     guard let application = self.applier.application else { return [] }
     let actions = application.takeActions(at: context, of: timer?.name ?? envelope.timer?.text)
     guard !actions.isEmpty else { return [] }
-    if application.fillsBacklog(actions), let name = try? application.buffer.name(of: command) {
-      application.buffer.noteAsksForEffects(name)
-    }
+    func name() -> String? { try? application.buffer.name(of: command) }
+    application.noteEffects(in: actions, of: name)
+    if envelope.timer == nil { application.noteTimers(in: actions, of: name) }
     for case let id? in actions.map(\.timerID) { self.unproposed.timerIDs.insert(id) }
     for case let next? in actions.map(\.recurrence) {
       self.unproposed.recurrences[next.id, default: []].insert(next)
@@ -276,7 +276,7 @@ final class WriteEvaluator {
       return failure(
         ClusterError(.storageFull, "the disks have no room for more keys until older ones expire"))
     }
-    // Only this server knows which commands ask for effects, and it has checked its own writes.
+    // Only this server knows which commands add effects or timers, and it has checked its own writes.
     if envelope.origin != 0, envelope.origin != self.applier.outbox.origin,
       let application = self.applier.application,
       let error = application.rejection(

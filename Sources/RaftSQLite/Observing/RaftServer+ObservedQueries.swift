@@ -16,7 +16,8 @@ extension RaftServer {
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) -> ObservedValues<Value> where Machine == SQLiteMachine<Command> {
     // A query makes the writer commit the pages that it has collected in memory.
-    ObservedValues(at: self, overhead: .milliseconds(2)) { consistency, meter in
+    ObservedValues(at: self, overhead: .milliseconds(2), dispatch: .microseconds(200)) {
+      consistency, meter in
       try await Readers.isPaced.withValue(true) {
         try await self.query(consistency, within: limit) { database in
           try meter.measure { try body(database) }

@@ -159,9 +159,3 @@ extension RaftServer where Machine: RaftApplication {
     try await self.replica.application.removeEffect(id, within: limit)
   }
 }
-
-extension ServerOptions {
-  var applicationLimits: ApplicationLimits {
-    ApplicationLimits(eventBytesMax: self.eventBytesMax, effectCountMax: self.effectCountMax)
-  }
-}

@@ -12,6 +12,7 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
   let network: GroupNetwork
   let heartbeats: HostHeartbeats
   let forwarding: SharedForwarding
+  let eventBudget: EventBudget
   let makeNode: RaftHost<Machine>.MakeNode
 
   init(
@@ -24,6 +25,8 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
     self.forwarding = SharedForwarding(
       caller: network.view(of: GroupNetwork.allGroups), clock: registry.node.clock,
       on: registry.executor, timeout: options.configuration.appendTimeout * 2)
+    self.eventBudget = EventBudget(
+      bytesMax: max(options.memoryBytesMax / 2, options.server.eventBytesMax))
   }
 
   var clock: any NodeClock { self.nodes.clock }
@@ -46,7 +49,8 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
     _ = node.join(self.nodes, as: log.group)
     if let supervision { node.supervise(supervision) }
     let server = RaftServer(
-      node, beside: self.registry, caller: view, sharing: self.forwarding, logger: logger)
+      node, beside: self.registry, caller: view, sharing: self.forwarding,
+      eventBudget: self.eventBudget, logger: logger)
     self.allowRepairs(of: node, on: log, by: view)
     server.forwarding.application?.name = name
     return server

@@ -103,9 +103,9 @@ struct TimerTests {
   }
 }
 
-extension TestCluster where Server == RaftServer<Alarms> {
+extension TestCluster {
   /// Has each running server build a snapshot of all acknowledged writes, and purge its log.
-  func takeSnapshots() async throws {
+  func takeSnapshots<Machine>() async throws where Server == RaftServer<Machine> {
     for id in self.running {
       try await self[id].read { _ in }
       let node = try self[id].node

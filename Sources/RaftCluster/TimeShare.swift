@@ -1,0 +1,41 @@
+package import Raft
+import RaftConcurrency
+
+/// Limits the share of time that some work takes, such as the evaluations of an observer.
+///
+/// Each cost moves a time ``due`` ahead by a multiple of that cost, and the work pauses until then. Idle time
+/// counts for a quarter of a second at most, so occasional work does not pause, and none can save up a burst.
+package struct TimeShare: Sendable {
+  private static let credit: Duration = .milliseconds(250)
+
+  private let timePerCost: Int
+  /// When the work may go on.
+  package private(set) var due = Instant(nanoseconds: .min)
+
+  /// Creates a share of one part in so many of the time.
+  package init(onePartIn timePerCost: Int) { self.timePerCost = timePerCost }
+
+  /// Counts the time that the work has taken.
+  package mutating func spend(_ cost: Duration, at now: Instant) {
+    self.due = max(self.due, now + (.zero - Self.credit)) + cost * self.timePerCost
+  }
+}
+
+/// A tenth of the time, which any number of tasks share.
+///
+/// A share for each task would let a thousand of them take the whole processor from the writers. Here each
+/// task reports what it has spent, and pauses until that and all earlier reports are paid for. So the tasks
+/// take turns, and the more there are, the longer each one pauses.
+package final class SharedTime: Sendable {
+  private let share = Guarded(TimeShare(onePartIn: 10))
+
+  package init() {}
+
+  /// Counts the time that a task has taken, and returns when that task may go on.
+  package func spend(_ cost: Duration, at now: Instant) -> Instant {
+    self.share.withLock { share in
+      share.spend(cost, at: now)
+      return share.due
+    }
+  }
+}

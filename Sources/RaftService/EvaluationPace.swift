@@ -1,0 +1,57 @@
+import Raft
+import RaftCluster
+
+/// Says how long an observer pauses between its evaluations, since writes can wait for those.
+///
+/// An observer has a fortieth of the time, and also pays for each evaluation from the time that all observers
+/// share. It pays afterwards, so a change after a quiet period reaches all observers at once.
+///
+/// No evaluation begins before the previous one is paid for in both shares.
+struct EvaluationPace: Sendable {
+  private static let timePerCost: Int = 40
+  /// A slow observer pays in parts, so that the others have their turns in between.
+  private static let installmentMax: Duration = .milliseconds(5)
+
+  private let overhead: Duration
+  private let dispatch: Duration
+  private let shared: SharedTime?
+  private var own = TimeShare(onePartIn: Self.timePerCost)
+  /// What is yet to be paid from the shared time.
+  private var debt: Duration = .zero
+
+  /// Creates the pace of an observer that has not run yet.
+  ///
+  /// - Parameters:
+  ///   - overhead: What an evaluation costs the writers; evaluations at the same time cost that once.
+  ///   - dispatch: The processor time that each evaluation takes besides what it measures.
+  ///   - shared: The time of all observers; without it, the observer never pauses.
+  init(overhead: Duration, dispatch: Duration, sharing shared: SharedTime?) {
+    self.overhead = overhead
+    self.dispatch = dispatch
+    self.shared = shared
+  }
+
+  /// Counts an evaluation, which has measured this processor time.
+  mutating func spend(_ cost: Duration, at now: Instant) {
+    self.own.spend(cost + self.overhead, at: now)
+    self.debt = cost + self.dispatch
+  }
+
+  /// When to ask again; `nil` if the next evaluation may begin.
+  mutating func endOfNextPause(at now: Instant) -> Instant? {
+    guard let shared else { return nil }
+    while self.debt > .zero {
+      let installment: Duration = min(self.debt, Self.installmentMax)
+      self.debt -= installment
+      let paid: Instant = shared.spend(installment, at: now)
+      if paid > now { return self.aligned(paid) }
+    }
+    return self.own.due > now ? self.aligned(self.own.due) : nil
+  }
+
+  /// The next of the times at which all pauses end, so that the observers cause the overhead together.
+  private func aligned(_ time: Instant) -> Instant {
+    let period: Int64 = max((self.overhead * Self.timePerCost).nanoseconds, 1)
+    return Instant(nanoseconds: (time.nanoseconds + period - 1) / period * period)
+  }
+}

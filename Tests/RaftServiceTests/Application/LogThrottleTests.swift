@@ -1,0 +1,95 @@
+import RaftConcurrency
+import RaftTesting
+import Testing
+
+@testable import RaftCluster
+
+@Suite("Failures that repeat are summed up in the log")
+struct LogThrottleTests {
+  private static let message: String = "effect failed, and will be retried"
+
+  /// The records about failed attempts, and for how many failures they stand.
+  private static func failures(in records: [NodeLogger.Record])
+    -> (records: [NodeLogger.Record], count: Int)
+  {
+    let failures: [NodeLogger.Record] = records.filter { $0.message == Self.message }
+    let counts: [Int] = failures.map { $0.fields["occurrences"].flatMap { Int($0) } ?? 1 }
+    return (failures, counts.reduce(0, +))
+  }
+
+  /// Performs the effects of a replica: each fails with the next reason, until there is none.
+  private static func fail(at server: RaftServer<Alarms>, with reasons: Guarded<[String]>)
+    async throws
+  {
+    try await server.performEffects { _, _ in
+      guard let reason = reasons.withLock({ $0.popLast() }) else { return }
+      throw EffectFailure.retry(after: .milliseconds(100), reason)
+    }
+  }
+
+  /// The records of one effect that fails for these reasons in turn, and then succeeds.
+  private static func records(of reasons: [String]) async throws -> [NodeLogger.Record] {
+    let remaining = Guarded<[String]>(reasons.reversed())
+    return try await TestCluster.run(
+      Alarms(), servers: 1, alongside: { try await Self.fail(at: $0, with: remaining) },
+      body: { cluster in
+        try await cluster[1].write(Alarms.Ring("effect"))
+        try await cluster.advance(by: .seconds(70))
+        #expect(remaining.withLock { $0.isEmpty })
+        return cluster.logRecords
+      })
+  }
+
+  @Test("A new reason is logged at once, and the repetitions of a minute in one line")
+  func reasons() async throws {
+    let reasons: [String] = ["down", "full", "down"].flatMap { Array(repeating: $0, count: 100) }
+    let (records, count) = Self.failures(in: try await Self.records(of: reasons))
+    #expect(records.map { $0.fields["reason"] } == ["down", "full", "down"])
+    #expect(records.map { $0.fields["occurrences"] } == [nil, nil, "298"])
+    #expect(count == reasons.count)
+  }
+
+  @Test("Reasons that never repeat have a limit too")
+  func distinctReasons() async throws {
+    let reasons: [String] = (0..<300).map { "request \($0) has failed" }
+    let (records, count) = Self.failures(in: try await Self.records(of: reasons))
+    #expect(records.count == LogThrottle.linesMax + 1)
+    #expect(records.last?.fields["reason"] == reasons.last)
+    #expect(count == reasons.count)
+  }
+
+  @Test("A server that stops sums up what it has left out")
+  func shutdown() async throws {
+    let remaining = Guarded<[String]>(Array(repeating: "down", count: 20))
+    try await TestCluster.run(
+      Alarms(), servers: 1, alongside: { try await Self.fail(at: $0, with: remaining) },
+      body: { cluster in
+        try await cluster[1].write(Alarms.Ring("effect"))
+        try await cluster.advance(by: .seconds(10))
+        try await cluster.stop(1)
+        #expect(Self.failures(in: cluster.logRecords).count == 20)
+        try await cluster.restart(1)
+      })
+  }
+
+  @Test("The groups of a host share the limit")
+  func groups() async throws {
+    let groupCount: Int = LogThrottle.linesMax + 3
+    try await TestCluster.runHosts(
+      machine: { _ in Alarms() }, servers: 1,
+      prepare: { host in
+        host.runOnEachReplica { try await Self.fail(at: $1, with: Guarded(["down", "down"])) }
+      },
+      body: { hosts in
+        for number in 0..<groupCount {
+          try await hosts[1].createGroup("g\(number)")
+          try await hosts[1].group("g\(number)").write(Alarms.Ring("effect"))
+        }
+        try await hosts.advance(by: .seconds(70))
+        let (records, count) = Self.failures(in: hosts.logRecords)
+        #expect(records.count == LogThrottle.linesMax + 1)
+        #expect(Set(records.dropLast().map { $0.fields["group"] }).count == LogThrottle.linesMax)
+        #expect(count == 2 * groupCount)
+      })
+  }
+}

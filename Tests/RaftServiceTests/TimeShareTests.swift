@@ -1,0 +1,124 @@
+import RaftConcurrency
+import TestPace
+import TestServers
+import Testing
+
+@testable import Raft
+@testable import RaftCluster
+@testable import RaftService
+
+@Suite(
+  "Observers and subscribers keep to their shares of the time", .realTime, .timeLimit(.minutes(5)))
+struct TimeShareTests {
+  /// How often each observer evaluates in a hundred seconds of continuous writes, and at how many times.
+  private static func simulate(costs: [Duration]) -> (counts: [Int], timeCount: Int) {
+    let shared = SharedTime()
+    let first = EvaluationPace(overhead: .milliseconds(2), dispatch: .zero, sharing: shared)
+    var paces: [EvaluationPace] = costs.map { _ in first }
+    var pauseEnds: [Instant] = costs.map { _ in Instant(nanoseconds: 0) }
+    var counts: [Int] = costs.map { _ in 0 }
+    var times: Set<Int64> = []
+    while let now = pauseEnds.min(), now.nanoseconds < 100_000_000_000 {
+      for index in costs.indices {
+        while pauseEnds[index] == now {
+          if let end = paces[index].endOfNextPause(at: now) {
+            pauseEnds[index] = end
+          } else {
+            paces[index].spend(costs[index], at: now)
+            counts[index] += 1
+            times.insert(now.nanoseconds)
+          }
+        }
+      }
+    }
+    return (counts, times.count)
+  }
+
+  @Test("Occasional work does not pause, and continuous work takes its share")
+  func share() {
+    var share = TimeShare(onePartIn: 40)
+    var now = Instant(nanoseconds: 0)
+    for _ in 0..<1000 {
+      now = max(now, share.due) + .milliseconds(1)
+      share.spend(.milliseconds(1), at: now)
+    }
+    #expect((39_000_000_000...40_000_000_000).contains(now.nanoseconds))
+    now = now + .seconds(1)
+    share.spend(.milliseconds(5), at: now)
+    #expect(share.due <= now)
+    share.spend(.milliseconds(5), at: now)
+    #expect(share.due == now + .milliseconds(150))
+  }
+
+  @Test("One observer takes a fortieth of the time", arguments: [1, 8, 98])
+  func oneObserver(milliseconds: Int) {
+    let count: Int = Self.simulate(costs: [.milliseconds(milliseconds)]).counts[0]
+    let expected: Int = 100_000 / 40 / (milliseconds + 2)
+    #expect((expected...expected + 3).contains(count))
+  }
+
+  @Test("Many observers take a tenth of the time in equal parts, and evaluate together")
+  func manyObservers() throws {
+    let (counts, timeCount) = Self.simulate(costs: Array(repeating: .milliseconds(1), count: 200))
+    // The last evaluation of each observer is not paid for yet.
+    #expect((10_000...10_000 + 200 + 25).contains(counts.reduce(0, +)))
+    #expect(try #require(counts.min()) >= 49)
+    #expect(timeCount <= 100_000 / 80)
+  }
+
+  @Test("A slow observer does not hold up the others")
+  func slowObserver() {
+    let counts: [Int] = Self.simulate(costs: [.seconds(20), .milliseconds(1)]).counts
+    #expect(counts[0] == 1)
+    #expect(counts[1] > 100_000 / 40 / 3 * 9 / 10)
+  }
+
+  /// Writes to a real server while a thousand readers count their turns, until each has had a few.
+  ///
+  /// A slow computer lowers the number of turns, so the limit holds on any.
+  private static func expectShare(
+    ofTurnsCosting cost: Duration,
+    _ reader: @escaping @Sendable (RaftServer<Alarms>, _ turn: () -> Void) async throws -> Void
+  ) async throws {
+    let readerCount: Int = 1000
+    try await LoopbackSite.with { site in
+      let (server, end) = try await site.start(Alarms(), in: "readers")
+      try await server.waitUntilReady(within: .generous)
+      let turns = Guarded<[Int]>(Array(repeating: 0, count: readerCount))
+      let start: Instant = SystemClock().now()
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        for index in 0..<readerCount {
+          group.addTask { try await reader(server) { turns.withLock { $0[index] += 1 } } }
+        }
+        while turns.withLock({ $0.contains { $0 < 8 } }) {
+          try await server.write(Alarms.Ring(""), within: .generous)
+        }
+        group.cancelAll()
+      }
+      // The first turn of each reader is free, and the idle time before counts.
+      let paid: Int = turns.withLock { $0.reduce(0, +) } - readerCount
+      #expect(cost * paid * 10 <= SystemClock().now() - start + .milliseconds(250))
+      await server.shutdown()
+      try await end.value
+    }
+  }
+
+  @Test("The observers of a server share their time")
+  func observers() async throws {
+    let cost: Duration = .microseconds(50)
+    try await Self.expectShare(ofTurnsCosting: cost) { server, turn in
+      for try await _ in server.observe(within: .generous, { $0.rung.count }) { turn() }
+    }
+  }
+
+  @Test("The subscribers of a server share their time")
+  func subscribers() async throws {
+    try await Self.expectShare(ofTurnsCosting: .microseconds(10)) { server, turn in
+      var position: EventPosition = .start
+      while let last = try await server.replica.application.events(after: position).last {
+        position = last.position
+        turn()
+      }
+    }
+  }
+}
