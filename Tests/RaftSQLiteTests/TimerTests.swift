@@ -101,11 +101,11 @@ struct TimerTests {
       }
       try await cluster.advance(by: .seconds(200))
       try await cluster.leader.write(Plan(text: "ALTER TABLE done ADD note", milliseconds: 500))
-      let before = cluster.logRecords.count
-      try await cluster.crash(.leader)
+      let former: NodeID = try await cluster.crash(.leader)
       try await cluster.advance(by: .seconds(20))
       #expect(try await cluster.leader.query("SELECT count(*) FROM done", as: Int.self) == [5])
-      #expect(!cluster.logRecords.dropFirst(before).contains { $0.message == "timers cannot fire" })
+      let failures = cluster.logRecords.filter { $0.message == "timers cannot fire" }
+      #expect(Set(failures.map { $0.fields["node"] }) == ["\(former)"])
     }
   }
 
