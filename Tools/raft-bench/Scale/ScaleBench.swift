@@ -24,7 +24,7 @@ struct ScaleBench: Sendable {
       .init("divide-by", "N", "Divide all sizes by N. Default: 1."),
       .init("calls", "N", "The calls of one round, of which 64 are in flight. Default: 5000."),
       .init("rounds", "N", "Report the medians of N rounds in each cluster. Default: 3."),
-      .init("seconds", "N", "For how long a cluster is measured without calls. Default: 5."),
+      .init("seconds", "N", "How long a cluster idles after the calls of a round. Default: 3."),
       .init("interval", "SECONDS", "The interval of each tenant's timer. Default: 30."),
       .init("directory", "DIR", "Where temporary data goes. Default: the working directory."),
       .init("first-port", "PORT", "Use six loopback ports from this one on. Default: free ones."),
@@ -112,12 +112,15 @@ struct ScaleBench: Sendable {
     let callCount = self.options.callCount
     let filling = try await cluster.cost { try await workload.fill() }
     var calls: [ScaleCluster.Cost] = []
+    var idlings: [ScaleCluster.Cost] = []
+    // The pauses are apart, so that one long snapshot does not fall into all of them.
     for round in 0..<self.options.rounds {
       let numbers = round * callCount..<(round + 1) * callCount
       calls.append(try await cluster.cost { try await workload.call(numbers) })
-    }
-    let idling = try await cluster.cost {
-      try await ContinuousClock().sleep(for: .seconds(self.options.idleSeconds))
+      let idling = try await cluster.cost {
+        try await ContinuousClock().sleep(for: .seconds(self.options.idleSeconds))
+      }
+      idlings.append(idling)
     }
     let memory = cluster.memory
     var failovers: [ScaleCluster.Cost] = []
@@ -136,7 +139,7 @@ struct ScaleBench: Sendable {
     return [
       ("fillCPUSeconds", filling.processorSeconds),
       ("cpuMicrosecondsPerCall", calls.median(\.processorSeconds) * 1e6 / Double(callCount)),
-      ("idleCPUPercent", 100 * idling.processorSeconds / idling.seconds),
+      ("idleCPUPercent", idlings.median { 100 * $0.processorSeconds / $0.seconds }),
       ("memoryMiB", Double(memory) / 0x1p20),
       ("startSeconds", starts.median(\.seconds)),
       ("startCPUSeconds", starts.median(\.processorSeconds)),

@@ -34,7 +34,7 @@ struct ScaleOptions: Sendable {
     guard !self.cases.isEmpty else { throw arguments.error("migrations need the store sqlite") }
     self.callCount = try arguments.magnitude("calls", in: 1...1_000_000) ?? 5000
     self.rounds = try arguments.number("rounds", in: 1...100) ?? 3
-    self.idleSeconds = try arguments.number("seconds", in: 1...3600) ?? 5
+    self.idleSeconds = try arguments.number("seconds", in: 1...3600) ?? 3
     self.timerSeconds = try arguments.number("interval", in: 1...200) ?? 30
     self.directory = arguments.value("directory") ?? "."
     self.format = try arguments.choice("format") ?? .text

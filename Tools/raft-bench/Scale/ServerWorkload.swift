@@ -47,22 +47,32 @@ struct ServerWorkload<Machine: ScaleMachine>: ScaleWorkload {
   }
 
   func verify() async throws {
-    let found: Int
     switch self.measured.subject {
     case .timers:
-      found = try await self.server.pendingTimers(limit: .max, within: .scaleLimit).count
-    case .effects, .retries:
-      found = try await self.server.pendingEffects(limit: .max, within: .scaleLimit).count
+      try await self.verify(gauge: "raft_timers_pending")
+    case .effects:
+      try await self.verify(gauge: "raft_effects_pending")
+    case .retries:
+      try await self.verify(gauge: "raft_effects_failing")
     case .keys:
       // Keys expire in order, so all are left if a retry with the first one gets its old response.
       guard try await self.write(.count, key: Self.key(0)) == 1 else {
         throw BenchFailure("the first key has expired during the measurement")
       }
-      return
     case .clients, .migrations, .tenants:
-      return
+      break
     }
-    guard found == self.size else { throw BenchFailure("\(found) of \(self.size) are left") }
+  }
+
+  /// Throws unless this gauge of the server shows the size.
+  private func verify(gauge name: String) async throws {
+    // The read waits until this server has applied all writes.
+    _ = try await Machine.count(at: self.server)
+    let lines = await self.server.prometheusText.split(separator: "\n")
+    let line = lines.first { $0.hasPrefix("\(name) ") } ?? "no \(name)"
+    guard line == "\(name) \(self.size)" else {
+      throw BenchFailure("the server shows \(line), and should show \(self.size)")
+    }
   }
 
   private func action(_ number: Int) -> ScaleAction {
