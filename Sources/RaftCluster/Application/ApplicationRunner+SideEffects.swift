@@ -339,8 +339,7 @@ extension ApplicationRunner {
     async throws(ClusterError) -> [PendingEffect<Effect>]
   {
     let application = try await self.current(within: limit)
-    let effects = application.read(\.effects).sorted { $0.value.order < $1.value.order }
-    return effects.prefix(max(count, 0)).map { stamp, effect in
+    return application.read(\.pending).oldestFirst.prefix(max(count, 0)).map { stamp, effect in
       var reader = PayloadReader(effect.bytes)
       return PendingEffect(
         id: application.id(of: stamp), effect: try? reader.decode(Effect.self),

@@ -50,11 +50,15 @@ struct PendingEffects: Sendable {
   private(set) var effects = SortedMap<Stamp, SideEffect>()
   private(set) var attempts = SortedMap<Stamp, Stamp>()
   private(set) var byName = SortedMap<Text, Stamp>()
+  /// All effects, in the order in which they were asked for.
+  private(set) var byOrder = SortedMap<UInt64, Stamp>()
   /// By their order.
   private(set) var givenUp = SortedMap<UInt64, Stamp>()
   /// How many effects of each queue are still tried.
   private(set) var queues = SortedMap<Text, Int>()
   private(set) var load = 0
+  /// How many of those that are still tried have failed before.
+  private(set) var retryCount: Int = 0
   // The following is not replicated.
   private(set) var byteCount = 0
   private(set) var changeCount = 0
@@ -81,14 +85,23 @@ struct PendingEffects: Sendable {
   private mutating func index(_ effect: SideEffect, as stamp: Stamp, isAdded: Bool) {
     let (value, sign) = (isAdded ? stamp : nil, isAdded ? 1 : -1)
     self.byteCount += sign * (64 + effect.bytes.count + (effect.options?.completion?.count ?? 0))
+    self.byOrder[effect.order] = value
     if let name = effect.options?.name { self.byName[Text(name)] = value }
     if effect.phase == .givenUp { self.givenUp[effect.order] = value }
     guard effect.phase == .tried else { return }
     self.attempts[Stamp(time: effect.nextAttempt, number: effect.order)] = value
+    if effect.nextAttempt > .epoch { self.retryCount += sign }
     self.load += sign * ApplicationState.load(of: effect.bytes, effect.options)
     guard let queue = effect.options?.queue.map(Text.init) else { return }
     let count = (self.queues[queue] ?? 0) + sign
     self.queues[queue] = count > 0 ? count : nil
+  }
+}
+
+extension PendingEffects {
+  /// The effects in the order in which they were asked for; each is looked up only when it is reached.
+  var oldestFirst: some Sequence<(stamp: Stamp, effect: SideEffect)> {
+    self.byOrder.values.compactMap { stamp in self.effects[stamp].map { (stamp, $0) } }
   }
 }
 

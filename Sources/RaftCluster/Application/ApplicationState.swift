@@ -345,9 +345,4 @@ extension ApplicationState {
       self.unconfirmed.causes.isEmpty
     )
   }
-
-  /// The attempts of the side effects that have failed.
-  var retries: SortedMap<Stamp, Stamp>.SubSequence {
-    self.attempts.elements(from: Stamp(time: Timestamp(nanoseconds: 1), number: 0))
-  }
 }

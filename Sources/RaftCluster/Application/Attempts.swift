@@ -7,6 +7,10 @@ import RaftConcurrency
 /// Queues take turns. The first attempts and the retries of effects without a queue are two queues as well. A
 /// quarter of the room is kept for queues that have no attempt running and whose last one did not fail slowly,
 /// so silent ones cannot take it all. No step takes longer for the number of queues or effects, beyond that of sorted maps.
+///
+/// A new leader must learn of all pending effects, and holds the lock of the state while it does, so no entry can be
+/// applied meanwhile. It therefore reads them in slices, the oldest first, and begins attempts in between. An effect
+/// that changes is known at once, unless it keeps the order of its queue and might overtake one that is unread.
 struct Attempts: Sendable {
   enum Key: Hashable, Sendable {
     case first, retries
@@ -46,6 +50,11 @@ struct Attempts: Sendable {
     var hasExtraTurn = false
   }
 
+  /// How many effects one update reads, beside those that have changed.
+  static let sliceCount: Int = 1024
+  /// A slice takes a small part of this time, which leaves the lock of the state to others.
+  private static let sliceInterval: Duration = .milliseconds(5)
+
   let concurrency: Int
   /// The attempts that have begun, and whose outcome is not in the state yet.
   private(set) var begun: [Stamp: Attempt] = [:]
@@ -65,21 +74,42 @@ struct Attempts: Sendable {
   private var (lastQueue, firstCount): (UInt64, Int) = (0, 0)
   /// Until then, first attempts may take all the room.
   private var hasSeenQueue = false
+  /// The order of the first effect that is not read yet, and when its slice is due; `nil` once all are read.
+  private var unread: (order: UInt64, due: Timestamp)?
 
   init(concurrency: Int) { self.concurrency = concurrency }
 
-  /// When the next pause ends.
-  var next: Timestamp? { self.pausing.first?.key.time }
+  /// When the next update is due, because a pause ends or effects are unread.
+  var next: Timestamp? {
+    var next: Timestamp? = self.pausing.first?.key.time
+    next.lower(to: self.unread?.due)
+    return next
+  }
 
   // MARK: Following the state
 
-  /// Takes note of these effects, or with `nil` of all.
+  /// Takes note of these effects, and of the next slice of the unread ones; after `nil`, all count as unread.
   mutating func update(_ changed: [Stamp]?, in state: ApplicationState, at now: Timestamp) {
-    let all = changed ?? Array(self.waiting.keys) + self.begun.keys + state.attempts.values
-    for stamp in exchange(&self.finished, with: []) + all { self.update(stamp, in: state, at: now) }
+    if changed == nil { self.unread = (order: 0, due: now) }
+    let known: [Stamp] = changed ?? Array(self.waiting.keys) + self.begun.keys
+    let slice: [Stamp] = self.takeSlice(of: state, at: now)
+    for stamp in exchange(&self.finished, with: []) + known + slice {
+      self.update(stamp, in: state, at: now)
+    }
     while let (due, stamp) = self.pausing.first, due.time <= now {
       self.update(stamp, in: state, at: now)
     }
+  }
+
+  /// Returns the oldest unread effects, which count as read from now on.
+  private mutating func takeSlice(of state: ApplicationState, at now: Timestamp) -> [Stamp] {
+    guard let unread else { return [] }
+    let rest = state.pending.byOrder.elements(from: unread.order)
+    let slice = rest.prefix(Self.sliceCount)
+    self.unread = rest[slice.endIndex...].first.map {
+      (order: $0.key, due: now + Self.sliceInterval)
+    }
+    return slice.map(\.value)
   }
 
   private mutating func update(_ stamp: Stamp, in state: ApplicationState, at now: Timestamp) {
@@ -92,6 +122,7 @@ struct Attempts: Sendable {
       return
     }
     guard let effect, effect.phase == .tried else { return }
+    if let unread, effect.order >= unread.order, effect.options?.concurrency == 1 { return }
     let key = effect.options?.queue.map(Key.named) ?? (effect.failures == 0 ? .first : .retries)
     let due = Stamp(time: effect.nextAttempt, number: effect.order)
     self.lastQueue += 1

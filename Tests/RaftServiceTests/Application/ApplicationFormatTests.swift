@@ -74,7 +74,7 @@ struct ApplicationFormatTests {
     var restored = try #require(read.state.application)
     restored.apply(Cause(index: 2, time: Self.time(8), actions: [.cancel(id: "t")]))
     #expect(restored.timers.isEmpty)
-    #expect(restored.retries.count == 1)
+    #expect(restored.pending.retryCount == 1)
   }
 
   @Test("An operation reads the log entries of an enum with a case of its name")
