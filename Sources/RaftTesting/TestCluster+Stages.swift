@@ -129,3 +129,11 @@ extension TestCluster {
     }
   }
 }
+
+/// Lets the clusters of the body run without the task that looks for a standstill each real second.
+///
+/// That task runs in Swift's global pool, whose threads keep a block of memory from each of their first
+/// thousand jobs. A test that counts the heap would see it grow with the real time.
+package func withoutStandstillCheck(_ body: () async throws -> Void) async throws {
+  try await VirtualClock.standstillSeconds.withValue(nil) { try await body() }
+}

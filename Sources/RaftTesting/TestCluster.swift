@@ -44,6 +44,7 @@ public struct TestCluster<Server: Sendable>: Sendable {
   ) async throws -> Value {
     let site = try Site(serverCount: count)
     let watcher = Task.detached { [seconds = VirtualClock.standstillSeconds.get()] in
+      guard let seconds else { return }
       if await site.clock.waitForStandstill(seconds: seconds) { await site.endStandstill() }
     }
     let result: Result<Value, any Error> = await site.clock.run {

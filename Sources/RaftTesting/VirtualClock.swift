@@ -90,8 +90,8 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
   }
 
   static let owner = TaskLocal<Owner?>(wrappedValue: nil)
-  /// After how many real seconds without any work a test fails.
-  static let standstillSeconds = TaskLocal(wrappedValue: 60)
+  /// After how many real seconds without any work a test fails; `nil` for never.
+  static let standstillSeconds = TaskLocal<Int?>(wrappedValue: 60)
   private static let checkInterval: Int64 = 600_000_000_000
   /// The beginning of the year 2030.
   private static let start: UInt64 = 1_893_456_000_000_000_000

@@ -1,6 +1,7 @@
 package import Raft
 package import RaftCollections
 import RaftSessions
+package import Synchronization
 
 /// The registry of groups and of their servers: a state machine that all hosts replicate.
 ///
@@ -113,7 +114,10 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     package let number: UInt64
   }
 
-  private static let changesMax = 2048
+  /// How many of the last changes are kept.
+  ///
+  /// They are replicated state, so only a test that has all hosts in its own process may lower this.
+  package static let changesMax = Atomic(2048)
 
   package private(set) var groups = SortedMap<String, Group>()
   /// The groups whose memberships may differ from their assignments.
@@ -389,7 +393,8 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     }
     self.groups[name] = group.leaving.count <= group.harmlessCount ?? -1 ? nil : group
     self.unsettled[name] = isSettled ? nil : true
-    if self.changes.count == Self.changesMax { self.changes.removeFirst(Self.changesMax / 2) }
+    let changesMax = Self.changesMax.load(ordering: .relaxed)
+    if self.changes.count == changesMax { self.changes.removeFirst(changesMax / 2) }
     self.changes.append(Change(name: name, number: group.number))
   }
 }
