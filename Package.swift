@@ -324,6 +324,15 @@ let package = Package(
       in: "Tests"),
     .target(name: "CTestLimits", dependencies: ["CRaftPlatform"], path: "Tests/CTestLimits"),
     module("TestPace", on: ["RaftPlatform", "RaftConcurrency", "CTestLimits"], in: "Tests"),
+    .target(name: "CProcessCensus", path: "Tests/CProcessCensus"),
+    // AgingTests start it. They do not link it, since it replaces malloc.
+    program(
+      "raft-aging",
+      on: [
+        "CProcessCensus", "RaftCluster", "RaftCommandLine", "RaftConcurrency", "RaftFileStore",
+        "RaftMemoryStore", "RaftService", "RaftTesting", .sqlite("RaftSQLite"),
+      ],
+      in: "Tests"),
     tests(of: "RaftPlatform", with: ["RaftConcurrency"]),
     tests(of: "RaftEngine"),
     tests(of: "RaftCollections", with: ["RaftEngine"]),
