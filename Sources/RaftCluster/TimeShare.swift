@@ -19,6 +19,8 @@ package struct TimeShare: Sendable {
   package mutating func spend(_ cost: Duration, at now: Instant) {
     self.due = max(self.due, now + (.zero - Self.credit)) + cost * self.timePerCost
   }
+
+  fileprivate mutating func shorten(by time: Duration) { self.due = self.due + (.zero - time) }
 }
 
 /// A tenth of the time, which any number of tasks share.
@@ -26,16 +28,34 @@ package struct TimeShare: Sendable {
 /// A share for each task would let a thousand of them take the whole processor from the writers. Here each
 /// task reports what it has spent, and pauses until that and all earlier reports are paid for. So the tasks
 /// take turns, and the more there are, the longer each one pauses.
+///
+/// A task that ends its pause early gives its turn back. So a pause depends on the tasks that pause now, and
+/// not on how many have come and gone.
 package final class SharedTime: Sendable {
-  private let share = Guarded(TimeShare(onePartIn: 10))
+  /// The time in which one report is paid for.
+  package struct Turn: Sendable {
+    fileprivate let duration: Duration
+    /// When the task may go on.
+    package let end: Instant
+  }
+
+  private static let timePerCost: Int = 10
+
+  private let share = Guarded(TimeShare(onePartIn: SharedTime.timePerCost))
 
   package init() {}
 
-  /// Counts the time that a task has taken, and returns when that task may go on.
-  package func spend(_ cost: Duration, at now: Instant) -> Instant {
+  /// Counts the time that a task has taken.
+  package func spend(_ cost: Duration, at now: Instant) -> Turn {
     self.share.withLock { share in
       share.spend(cost, at: now)
-      return share.due
+      return Turn(duration: cost * Self.timePerCost, end: share.due)
     }
+  }
+
+  /// Gives back what is left of a turn, whose task no longer pauses; call it at most once for each.
+  package func leave(_ turn: Turn, at now: Instant) {
+    guard turn.end > now else { return }
+    self.share.withLock { $0.shorten(by: min(turn.duration, turn.end - now)) }
   }
 }

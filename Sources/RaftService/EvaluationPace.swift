@@ -18,6 +18,8 @@ struct EvaluationPace: Sendable {
   private var own = TimeShare(onePartIn: Self.timePerCost)
   /// What is yet to be paid from the shared time.
   private var debt: Duration = .zero
+  /// The turn of the last installment.
+  private var turn: SharedTime.Turn?
 
   /// Creates the pace of an observer that has not run yet.
   ///
@@ -43,10 +45,16 @@ struct EvaluationPace: Sendable {
     while self.debt > .zero {
       let installment: Duration = min(self.debt, Self.installmentMax)
       self.debt -= installment
-      let paid: Instant = shared.spend(installment, at: now)
-      if paid > now { return self.aligned(paid) }
+      let turn: SharedTime.Turn = shared.spend(installment, at: now)
+      self.turn = turn
+      if turn.end > now { return self.aligned(turn.end) }
     }
     return self.own.due > now ? self.aligned(self.own.due) : nil
+  }
+
+  /// Notes that the observer no longer pauses, since it may go on or has ended.
+  mutating func endPause(at now: Instant) {
+    if let turn = self.turn.take() { self.shared?.leave(turn, at: now) }
   }
 
   /// The next of the times at which all pauses end, so that the observers cause the overhead together.

@@ -124,6 +124,7 @@ extension ReplicaService {
     {
       _ = await self.stopped.value(within: end - clock.now())
     }
+    pace.endPause(at: clock.now())
     guard let applied else { return }
     for await progress in self.node.watch(\.subscriberProgress) {
       do { if try progress.get().nextIndex > applied.index.next { return } } catch {

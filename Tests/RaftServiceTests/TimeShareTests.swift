@@ -73,6 +73,53 @@ struct TimeShareTests {
     #expect(counts[1] > 100_000 / 40 / 3 * 9 / 10)
   }
 
+  /// Runs a real server, whose observers and subscribers pause.
+  private static func withServer(_ body: (RaftServer<Alarms>) async throws -> Void) async throws {
+    try await LoopbackSite.with { site in
+      let (server, end) = try await site.start(Alarms(), in: "readers")
+      try await server.waitUntilReady(within: .generous)
+      try await body(server)
+      await server.shutdown()
+      try await end.value
+    }
+  }
+
+  /// Returns once a task has taken a turn after this one.
+  private static func waitForTurn(after turn: SharedTime.Turn, in share: SharedTime) async {
+    while share.spend(.zero, at: SystemClock().now()).end == turn.end { await Task.yield() }
+  }
+
+  @Test("An observer pauses for the others, and gives its turn back when it is cancelled")
+  func cancelledObserver() async throws {
+    try await Self.withServer { server in
+      let share: SharedTime = try #require(server.shared.observerShare)
+      let others: SharedTime.Turn = share.spend(.seconds(3600), at: SystemClock().now())
+      let observer = Task {
+        for try await _ in server.observe(within: .generous, { $0.rung.count }) {}
+      }
+      await Self.waitForTurn(after: others, in: share)
+      observer.cancel()
+      await #expect(throws: CancellationError.self) { try await observer.value }
+      #expect(share.spend(.zero, at: SystemClock().now()).end == others.end)
+    }
+  }
+
+  @Test("A subscriber pauses for the others, but not while its own events pile up")
+  func longBatch() async throws {
+    try await Self.withServer { server in
+      let share: SharedTime = try #require(server.forwarding.application?.limits.subscriberShare)
+      let others: SharedTime.Turn = share.spend(.seconds(3600), at: SystemClock().now())
+      let subscriber = Task { try await server.events(after: .start).take(1) }
+      await Self.waitForTurn(after: others, in: share)
+      let long = String(repeating: "e", count: EventBuffer.batchBytesMax)
+      try await server.write(Alarms.Ring(long), within: .generous)
+      #expect(try await subscriber.value.map(\.event) == [long])
+      // One that is far behind from the start does not pause at all.
+      #expect(try await server.events(after: .start).take(1).map(\.event) == [long])
+      #expect(share.spend(.zero, at: SystemClock().now()).end == others.end)
+    }
+  }
+
   /// Writes to a real server while a thousand readers count their turns, until each has had a few.
   ///
   /// A slow computer lowers the number of turns, so the limit holds on any.
@@ -81,9 +128,7 @@ struct TimeShareTests {
     _ reader: @escaping @Sendable (RaftServer<Alarms>, _ turn: () -> Void) async throws -> Void
   ) async throws {
     let readerCount: Int = 1000
-    try await LoopbackSite.with { site in
-      let (server, end) = try await site.start(Alarms(), in: "readers")
-      try await server.waitUntilReady(within: .generous)
+    try await Self.withServer { server in
       let turns = Guarded<[Int]>(Array(repeating: 0, count: readerCount))
       let start: Instant = SystemClock().now()
       try await withThrowingTaskGroup(of: Void.self) { group in
@@ -98,8 +143,6 @@ struct TimeShareTests {
       // The first turn of each reader is free, and the idle time before counts.
       let paid: Int = turns.withLock { $0.reduce(0, +) } - readerCount
       #expect(cost * paid * 10 <= SystemClock().now() - start + .milliseconds(250))
-      await server.shutdown()
-      try await end.value
     }
   }
 

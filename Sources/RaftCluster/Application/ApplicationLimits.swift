@@ -5,7 +5,7 @@ package struct ApplicationLimits: Sendable {
   package var timerCountMax: Int = 5_000_000
   /// Limits the events of all groups of a host; `nil` on a server.
   package var eventBudget: EventBudget?
-  /// Limits the time of all subscribers of a server or host; `nil` if they never pause.
+  /// Limits how often all subscribers of a server or host are woken; `nil` if they never pause.
   package var subscriberShare: SharedTime?
   /// Limits the log lines of all replicas of a server or host; `nil` if each failure is logged.
   package var logThrottle: LogThrottle?

@@ -8,7 +8,9 @@ import Synchronization
 /// The state has its own lock, so that these tasks neither wait for the machine nor open its database.
 package final class ApplicationService: Sendable {
   /// Who waits for a change.
-  enum Waiter: Int, CaseIterable { case subscribers, timerTask, effectTask, readers }
+  enum Waiter: Int, CaseIterable {
+    case subscribers, pausedSubscribers, timerTask, effectTask, readers
+  }
 
   private struct State {
     var replicated = ApplicationState()
@@ -24,6 +26,8 @@ package final class ApplicationService: Sendable {
     var name: String?
     /// When the first timer is due that the log has set since the leader chose the next ones.
     var earliestNewTimer: Timestamp?
+    /// The memory of the events since the pauses of subscribers were last ended.
+    var newEventBytes: Int = 0
   }
 
   /// About how much processor time it takes to wake a subscriber and to hand it a batch of events.
@@ -78,11 +82,15 @@ package final class ApplicationService: Sendable {
   }
 
   /// Logs a failure, unless the ``LogThrottle`` only counts it.
-  func log(_ level: NodeLogger.Level, _ message: String, _ fields: [String: Any]) {
+  ///
+  /// - Parameter item: Names what has failed for good, if the line is its only record.
+  func log(
+    _ level: NodeLogger.Level, _ message: String, _ fields: [String: Any], item: String? = nil
+  ) {
     guard let throttle = self.limits.logThrottle else {
       return self.writeLog(level, message, fields)
     }
-    throttle.log(level, message, fields, of: self.name, to: self.writeLog)
+    throttle.log(level, message, fields, of: self.name, item: item, to: self.writeLog)
   }
 
   /// The first thing that the application has done wrong since this replica has started.
@@ -177,7 +185,11 @@ package final class ApplicationService: Sendable {
       state.replicated.events.trim(to: self.limits.eventBytesMax)
       let (before, load) = (state.replicated.progress, state.replicated.effectLoad)
       let timerCount = state.replicated.timers.count
+      let eventBytes: Int = state.replicated.events.byteCount
       body(&state.replicated)
+      state.newEventBytes += state.replicated.events.byteCount - eventBytes
+      let hasLongBatch: Bool = state.newEventBytes >= self.longBatchBytes
+      if hasLongBatch { state.newEventBytes = 0 }
       let after = state.replicated.progress
       losses = state.replicated.pending.losses.take().flatMap {
         state.leadership == nil ? nil : $0
@@ -188,6 +200,7 @@ package final class ApplicationService: Sendable {
       return Waiter.allCases.filter {
         switch $0 {
         case .subscribers: after.event != before.event
+        case .pausedSubscribers: hasLongBatch
         case .timerTask:
           // A new timer can be the next one although it is not the first, if that one has failed.
           after.timer != before.timer || after.isConfirmed != before.isConfirmed
@@ -248,7 +261,7 @@ package final class ApplicationService: Sendable {
     }
     self.noteConfirming(true)
     guard let reason = try differing.get() else { return }
-    if self.mistakes.note(reason) { self.log(.error, "replicas differ", ["reason": reason]) }
+    if self.mistakes.note(reason) { self.writeLog(.error, "replicas differ", ["reason": reason]) }
     self.mistakes.reportUndecodable(confirmation.causes.flatMap { $0.actions ?? [] })
   }
 
@@ -390,15 +403,22 @@ package final class ApplicationService: Sendable {
     return []
   }
 
+  /// A subscriber does not wait for more events than these, since it could lose some.
+  private var longBatchBytes: Int { min(EventBuffer.batchBytesMax, self.limits.eventBytesMax / 4) }
+
   /// Pauses while the subscribers together exceed their share of the time, so that batches grow.
   ///
-  /// A subscriber that is far behind does not pause: its batch is long already, and it could lose events.
+  /// The pause ends early, or is left out, if the subscriber has a long batch to read.
   private func paceSubscriber(at position: EventPosition) async {
     guard let share = self.limits.subscriberShare else { return }
-    let batchBytes: Int = min(EventBuffer.batchBytesMax, self.limits.eventBytesMax / 4)
-    guard self.read({ $0.events.estimatedByteCount(after: position) }) < batchBytes else { return }
     let now: Instant = SystemClock().now()
-    await SystemTimers.sleep(for: share.spend(Self.deliveryCost, at: now) - now)
+    let turn: SharedTime.Turn = share.spend(Self.deliveryCost, at: now)
+    guard turn.end > now else { return }
+    let signal: Promise<Void> = self.signal(for: .pausedSubscribers)
+    if self.read({ $0.events.estimatedByteCount(after: position) }) < self.longBatchBytes {
+      _ = await signal.value(within: turn.end - now)
+    }
+    share.leave(turn, at: SystemClock().now())
   }
 
   /// The leadership under which the timer task goes on; `nil` if the task must end.

@@ -111,7 +111,8 @@ extension ApplicationService {
       self.mistakes.note("entry \(context.logID.index): \(reason)")
     }
     if let timer, let failure = content.failure {
-      self.log(.warning, "command of a timer failed", ["timer": timer, "reason": failure])
+      self.log(
+        .warning, "command of a timer failed", ["timer": timer, "reason": failure], item: timer)
     }
     return content.actions
   }

@@ -5,11 +5,12 @@ import RaftConcurrency
 ///
 /// A receiver that is down fails each attempt of each effect, which would fill the disk with equal lines.
 /// So the first line with a message begins a minute, in which that message is written once for each group
-/// and reason, and at most ``linesMax`` times. The other lines are counted. When the minute is over, the
-/// last of them is written, with their number in the field `occurrences`.
+/// and reason, up to a limit for each group and one for all. The other lines are counted. When the minute is
+/// over, the last of them is written, with their number in the field `occurrences`. A line that is the only
+/// record of an item is written once for each item, up to a much higher limit.
 ///
-/// So the lines of a minute, and the memory that they take here, do not depend on the number of failures,
-/// reasons or groups.
+/// So the lines of a minute, and the memory that they take here, have a limit, whatever the number of
+/// failures, reasons or groups.
 package final class LogThrottle: Sendable {
   /// Writes a line, with the fields of its replica.
   package typealias Destination = @Sendable (NodeLogger.Level, String, [String: Any]) -> Void
@@ -18,6 +19,7 @@ package final class LogThrottle: Sendable {
   private struct Subject: Hashable {
     let group: String?
     let reason: String?
+    let item: String?
   }
 
   /// The last of the lines that were left out.
@@ -26,12 +28,12 @@ package final class LogThrottle: Sendable {
     let message: String
     let fields: [String: String]
     let destination: Destination
-    let count: Int
+    /// The number of all those lines, and the totals of their ``LogThrottle/summedFields``.
+    let totals: [String: Int]
 
     func write() {
-      var fields: [String: Any] = self.fields
-      fields["occurrences"] = self.count
-      self.destination(self.level, self.message, fields)
+      self.destination(
+        self.level, self.message, self.fields.merging(self.totals.mapValues(String.init)) { $1 })
     }
   }
 
@@ -40,10 +42,28 @@ package final class LogThrottle: Sendable {
     let end: Instant
     var written: Set<Subject> = []
     var omission: Omission?
+
+    /// Returns whether a line is to be written, and then notes it.
+    mutating func admit(_ subject: Subject) -> Bool {
+      let hasRoom: Bool =
+        if subject.item != nil {
+          self.written.count < LogThrottle.itemLinesMax
+        } else {
+          self.written.count < LogThrottle.linesMax
+            && self.written.count { $0.group == subject.group } < LogThrottle.groupLinesMax
+        }
+      return hasRoom && self.written.insert(subject).inserted
+    }
   }
 
   /// How many lines with one message are written in a window, besides the summary.
-  package static let linesMax: Int = 10
+  package static let linesMax: Int = 30
+  /// How many of those one group gets, so that it cannot hide the failures of the others.
+  package static let groupLinesMax: Int = 5
+  /// The limit for lines about items.
+  package static let itemLinesMax: Int = 1000
+  /// The fields that count something.
+  private static let summedFields: [String] = ["count", "dropped"]
   private static let windowDuration: Duration = .seconds(60)
 
   private let clock: any NodeClock
@@ -55,21 +75,23 @@ package final class LogThrottle: Sendable {
   /// Writes a line or counts it; the field `reason` says whether it repeats another one of its group.
   package func log(
     _ level: NodeLogger.Level, _ message: String, _ fields: [String: Any], of group: String?,
-    to destination: @escaping Destination
+    item: String?, to destination: @escaping Destination
   ) {
     self.writeSummaries()
     let texts: [String: String] = fields.mapValues { "\($0)" }
-    let subject = Subject(group: group, reason: texts["reason"])
+    let subject = Subject(group: group, reason: texts["reason"], item: item)
     let end: Instant = self.clock.now() + Self.windowDuration
     let isWritten: Bool = self.windows.withLock { windows in
       var window: Window = windows.removeValue(forKey: message) ?? Window(end: end)
       defer { windows[message] = window }
-      if window.written.count < Self.linesMax, window.written.insert(subject).inserted {
-        return true
+      if window.admit(subject) { return true }
+      var totals: [String: Int] = window.omission?.totals ?? [:]
+      totals["occurrences", default: 0] += 1
+      for name in Self.summedFields {
+        if let count = texts[name].flatMap({ Int($0) }) { totals[name, default: 0] += count }
       }
       window.omission = Omission(
-        level: level, message: message, fields: texts, destination: destination,
-        count: (window.omission?.count ?? 0) + 1)
+        level: level, message: message, fields: texts, destination: destination, totals: totals)
       return false
     }
     if isWritten { destination(level, message, texts) }

@@ -6,6 +6,33 @@ import Testing
 
 @Suite("Failures that repeat are summed up in the log")
 struct LogThrottleTests {
+  private struct StoppedClock: NodeClock {
+    func now() -> Instant { Instant(nanoseconds: 0) }
+    func timestamp() -> Timestamp { .epoch }
+    func sleep(until deadline: Instant) async {}
+  }
+
+  /// An application whose timers throw their own failure.
+  private struct Invoices: ReplicatedState {
+    struct Plan: ReplicatedOperation {
+      var names: [String]
+
+      func apply(to invoices: inout Invoices, in step: Step<Invoices>) {
+        for name in self.names { step.schedule(Charge(), after: .seconds(1), id: name) }
+      }
+    }
+
+    struct Charge: ReplicatedOperation {
+      enum Failure: Error, Codable { case declined }
+
+      func apply(to invoices: inout Invoices, in step: Step<Invoices>) throws(Failure) {
+        throw .declined
+      }
+    }
+
+    static let operations: Operations<Invoices> = ["plan": Plan.self, "charge": Charge.self]
+  }
+
   private static let message: String = "effect failed, and will be retried"
 
   /// The records about failed attempts, and for how many failures they stand.
@@ -53,9 +80,36 @@ struct LogThrottleTests {
   func distinctReasons() async throws {
     let reasons: [String] = (0..<300).map { "request \($0) has failed" }
     let (records, count) = Self.failures(in: try await Self.records(of: reasons))
-    #expect(records.count == LogThrottle.linesMax + 1)
+    #expect(records.count == LogThrottle.groupLinesMax + 1)
     #expect(records.last?.fields["reason"] == reasons.last)
     #expect(count == reasons.count)
+  }
+
+  @Test("Each timer that has failed for good is named")
+  func finalFailures() async throws {
+    try await TestCluster.run(Invoices(), servers: 1) { cluster in
+      let names: [String] = (0..<LogThrottle.linesMax + 3).map { "invoice \($0)" }
+      try await cluster[1].write(Invoices.Plan(names: names))
+      try await cluster.advance(by: .seconds(2))
+      let records = cluster.logRecords.filter { $0.message == "command of a timer failed" }
+      #expect(records.map { $0.fields["timer"] } == names)
+    }
+  }
+
+  @Test("The lines about items have a limit, and a summary adds up what its lines have counted")
+  func totals() {
+    let throttle = LogThrottle(clock: StoppedClock())
+    let lines = Guarded<[[String: String]]>([])
+    for number in 0..<LogThrottle.itemLinesMax + 7 {
+      throttle.log(.error, "lost", ["count": 3, "dropped": 2], of: nil, item: "\(number)") {
+        _, _, fields in
+        let texts: [String: String] = fields.mapValues { "\($0)" }
+        lines.withLock { $0.append(texts) }
+      }
+    }
+    throttle.writeSummaries(endsAll: true)
+    #expect(lines.withLock { $0.count } == LogThrottle.itemLinesMax + 1)
+    #expect(lines.withLock { $0.last } == ["count": "21", "dropped": "14", "occurrences": "7"])
   }
 
   @Test("A server that stops sums up what it has left out")
