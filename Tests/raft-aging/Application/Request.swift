@@ -22,6 +22,8 @@ enum Request: Codable {
   /// Asks for an effect without options.
   case performPlainEffect
   /// Asks for an effect with a name, a queue and a completion, whose first attempt fails.
+  ///
+  /// It also asks for a second effect, and cancels that.
   case performQueuedEffect(round: Int)
 
   static let timerDelay: Duration = .milliseconds(100)
@@ -55,6 +57,8 @@ enum Request: Codable {
         .failsOnce, name: uniqueName("effect", round),
         queue: EffectQueue(uniqueName("queue", round)),
         retries: EffectRetries(pause: .milliseconds(10)), then: count)
+      step.perform(.succeeds, name: uniqueName("withdrawn", round))
+      step.cancelEffect(uniqueName("withdrawn", round))
     }
   }
 }
