@@ -10,6 +10,11 @@ import RaftServing
 struct ProcessCluster: Sendable {
   /// Longer than a process repeats a call, so that its own account of a failure arrives first.
   private static let requestLimit: Duration = .seconds(280)
+  /// Starts a program without glibc's caches of freed blocks.
+  ///
+  /// Each thread has such a cache, whose blocks count as used. They fill over thousands of rounds, by
+  /// megabytes in all, which would look like a leak.
+  private static let launcher = ["/usr/bin/env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=0"]
 
   let kind: ClusterKind
   /// The name of its directory, and in messages.
@@ -49,7 +54,8 @@ struct ProcessCluster: Sendable {
         "\(probes[index])",
       ]
       let id = index + 1
-      self.servers.add(ServerProcess(id, at: location) { $0.serve(program, id: id) + options })
+      self.servers.add(
+        ServerProcess(id, at: location) { Self.launcher + $0.serve(program, id: id) + options })
     }
   }
 
