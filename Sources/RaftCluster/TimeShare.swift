@@ -29,8 +29,8 @@ package struct TimeShare: Sendable {
 /// task reports what it has spent, and pauses until that and all earlier reports are paid for. So the tasks
 /// take turns, and the more there are, the longer each one pauses.
 ///
-/// A task that ends its pause early gives its turn back. So a pause depends on the tasks that pause now, and
-/// not on how many have come and gone.
+/// A task that ends its pause early gives its turn back. So a new pause depends on the tasks that pause now,
+/// and not on how many have come and gone.
 package final class SharedTime: Sendable {
   /// The time in which one report is paid for.
   package struct Turn: Sendable {

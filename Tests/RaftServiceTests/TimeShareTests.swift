@@ -120,6 +120,17 @@ struct TimeShareTests {
     }
   }
 
+  @Test("A client's poll that ends before its turn gets the events that are there")
+  func shortPoll() async throws {
+    try await Self.withServer { server in
+      let share: SharedTime = try #require(server.forwarding.application?.limits.subscriberShare)
+      try await server.write(Alarms.Ring("once"), within: .generous)
+      #expect(try await server.events(after: .start).take(1).map(\.event) == ["once"])
+      _ = share.spend(.seconds(3600), at: SystemClock().now())
+      #expect(try await server.poll(after: .start, within: .milliseconds(1)).count == 1)
+    }
+  }
+
   /// Writes to a real server while a thousand readers count their turns, until each has had a few.
   ///
   /// A slow computer lowers the number of turns, so the limit holds on any.

@@ -403,6 +403,14 @@ package final class ApplicationService: Sendable {
     return []
   }
 
+  /// The events after a position that are here already; none if there is a reason to deliver none.
+  package func availableEvents(after position: EventPosition) -> [EncodedEvent] {
+    self.state.withLock { state in
+      guard state.suspended == nil else { return [] }
+      return (try? state.replicated.events.events(after: position)) ?? []
+    }
+  }
+
   /// A subscriber does not wait for more events than these, since it could lose some.
   private var longBatchBytes: Int { min(EventBuffer.batchBytesMax, self.limits.eventBytesMax / 4) }
 

@@ -6,7 +6,7 @@ import RaftConcurrency
 ///
 /// Queues take turns. The first attempts and the retries of effects without a queue are two queues as well. A
 /// quarter of the room is kept for queues that have no attempt running and whose last one did not fail slowly,
-/// so silent ones cannot take it all. No step takes longer for the number of queues or effects, beyond that of sorted maps.
+/// so silent ones cannot take it all. On average, a step takes logarithmic time in the number of queues and effects.
 ///
 /// A new leader must learn of all pending effects, and holds the lock of the state while it does, so no entry can be
 /// applied meanwhile. It therefore reads them in slices, the oldest first, and begins attempts in between. An effect
@@ -91,6 +91,7 @@ struct Attempts: Sendable {
   /// Takes note of these effects, and of the next slice of the unread ones; after `nil`, all count as unread.
   mutating func update(_ changed: [Stamp]?, in state: ApplicationState, at now: Timestamp) {
     if changed == nil { self.unread = (order: 0, due: now) }
+    if !state.pending.queues.isEmpty { self.hasSeenQueue = true }
     let known: [Stamp] = changed ?? Array(self.waiting.keys) + self.begun.keys
     let slice: [Stamp] = self.takeSlice(of: state, at: now)
     for stamp in exchange(&self.finished, with: []) + known + slice {
@@ -126,7 +127,6 @@ struct Attempts: Sendable {
     let key = effect.options?.queue.map(Key.named) ?? (effect.failures == 0 ? .first : .retries)
     let due = Stamp(time: effect.nextAttempt, number: effect.order)
     self.lastQueue += 1
-    self.hasSeenQueue = self.hasSeenQueue || effect.options?.queue != nil
     var queue = self.queues[key] ?? Queue(number: Timestamp(nanoseconds: self.lastQueue))
     queue.effectCount += 1
     (self.queues[key], self.waiting[stamp]) = (queue, (key, due))

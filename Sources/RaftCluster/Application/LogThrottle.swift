@@ -79,7 +79,7 @@ package final class LogThrottle: Sendable {
   ) {
     self.writeSummaries()
     let texts: [String: String] = fields.mapValues { "\($0)" }
-    let subject = Subject(group: group, reason: texts["reason"], item: item)
+    let subject = Subject(group: group, reason: item == nil ? texts["reason"] : nil, item: item)
     let end: Instant = self.clock.now() + Self.windowDuration
     let isWritten: Bool = self.windows.withLock { windows in
       var window: Window = windows.removeValue(forKey: message) ?? Window(end: end)

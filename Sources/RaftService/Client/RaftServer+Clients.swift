@@ -65,6 +65,10 @@ extension RaftServer {
       return await group.next() ?? nil
     }
     if let result { return try result.get() }
+    // The limit may be shorter than the pause for the other subscribers.
+    if let events = self.forwarding.application?.availableEvents(after: position), !events.isEmpty {
+      return events
+    }
     // A replica that has been quiescent since its start cannot show that it is current.
     if let reason = await self.replica.notReadyReason(), await !self.isQuiescentInContact {
       throw ClusterError(.unavailable, reason)

@@ -61,6 +61,19 @@ struct BacklogTests {
     #expect(Self.knownCount(of: attempts) == state.effects.count)
   }
 
+  @Test("Room is kept for a queue whose effects are still unread")
+  func unreadQueue() {
+    var state = ApplicationState()
+    let unqueued = [Action](repeating: .request([], EffectOptions()), count: Attempts.sliceCount)
+    state.apply(Cause(index: 1, time: .epoch, actions: unqueued))
+    Self.add(1, to: &state, queue: "q")
+    var attempts = Attempts(concurrency: 16)
+    attempts.update(nil, in: state, at: .epoch)
+    #expect(attempts.begin(in: state).count == 12)
+    attempts.update([], in: state, at: .epoch)
+    #expect(attempts.begin(in: state).map(\.key) == [.named("q")])
+  }
+
   @Test("After a failover, an effect behind several slices of silent ones is performed at once")
   func failover() async throws {
     try await Mailroom.run { cluster, log in

@@ -96,6 +96,19 @@ struct LogThrottleTests {
     }
   }
 
+  @Test("An item that fails for ever new reasons hides no other item")
+  func recurringItem() {
+    let throttle = LogThrottle(clock: StoppedClock())
+    let written = Guarded<[String]>([])
+    let items = [String](repeating: "recurring", count: LogThrottle.itemLinesMax) + ["invoice"]
+    for (number, item) in items.enumerated() {
+      throttle.log(.warning, "failed", ["reason": number], of: nil, item: item) { _, _, _ in
+        written.withLock { $0.append(item) }
+      }
+    }
+    #expect(written.withLock { $0 } == ["recurring", "invoice"])
+  }
+
   @Test("The lines about items have a limit, and a summary adds up what its lines have counted")
   func totals() {
     let throttle = LogThrottle(clock: StoppedClock())
