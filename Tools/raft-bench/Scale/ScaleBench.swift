@@ -78,8 +78,7 @@ struct ScaleBench: Sendable {
     return try await BenchDirectory.with(in: self.options.directory) { directory in
       let cluster = try ScaleCluster(measured, self.options, in: directory, http)
       let result = await outcome {
-        try await cluster.start(cluster.servers.all)
-        return try await self.figures(of: self.workload(of: measured, in: cluster), in: cluster)
+        try await self.figures(of: self.workload(of: measured, in: cluster), in: cluster)
       }
       let logs = cluster.servers.logTails
       await cluster.servers.killAll()
@@ -110,7 +109,11 @@ struct ScaleBench: Sendable {
     -> Figures
   {
     let callCount = self.options.callCount
-    let filling = try await cluster.cost { try await workload.fill() }
+    // The first start counts, since it applies the migrations.
+    let filling = try await cluster.cost {
+      try await cluster.start(cluster.servers.all)
+      try await workload.fill()
+    }
     var calls: [ScaleCluster.Cost] = []
     var idlings: [ScaleCluster.Cost] = []
     // The pauses are apart, so that one long snapshot does not fall into all of them.
