@@ -30,32 +30,32 @@ struct PlanTests {
   }
 
   @Test(
-    "The first process is never ended, a majority always runs, and all run at the end",
+    "Only a running process is ended or elected, and all run at the end",
     arguments: [RunOptions.roundsMin, 66, 100, 333, 2000])
   func disruptions(rounds: Int) {
-    var down: Int?
+    var isDown: Bool = false
     for round in 1...rounds {
       switch Disruption.planned(for: round, of: rounds) {
-      case .kill(let id), .stop(let id):
-        #expect(down == nil && [2, 3].contains(id))
-        down = id
-      case .restart(let id):
-        #expect(down == id)
-        down = nil
+      case .kill, .stop:
+        #expect(!isDown)
+        isDown = true
+      case .restart:
+        #expect(isDown)
+        isDown = false
       case .promote:
-        #expect(down == nil)
+        #expect(!isDown)
       case nil:
         break
       }
     }
-    #expect(down == nil)
+    #expect(!isDown)
   }
 
   @Test("The warm-up has each kind of disruption", arguments: [RunOptions.roundsMin, 100, 2000])
   func warmUp(rounds: Int) {
     let early = (1...(rounds / 3)).compactMap { Disruption.planned(for: $0, of: rounds) }
-    #expect(early.starts(with: [.kill(2), .restart(2), .stop(3), .restart(3)]))
-    #expect(early.dropFirst(4).starts(with: [.promote(2), .kill(2), .restart(2)]))
+    #expect(early.starts(with: [.kill, .restart, .stop, .restart]))
+    #expect(early.dropFirst(4).starts(with: [.promote, .kill, .restart]))
   }
 
   @Test("The expected counters are those of the calls, and any other value is reported")

@@ -40,6 +40,11 @@ struct TrendTests {
     #expect(try Self.rise { 10 * max(0, $0 - 300) } > 2500)
   }
 
+  @Test("An array that doubles once is found, early or late", arguments: [307, 400, 495])
+  func singleStep(round: Int) throws {
+    #expect(try Self.rise { $0 < round ? 4096 : 8192 } >= 4096)
+  }
+
   @Test("A series that cannot fill the windows has no trend")
   func shortSeries() {
     #expect(Trend(of: []) == nil)

@@ -10,7 +10,7 @@ struct VerdictTests {
     leaking leak: (resource: Resource, perRound: Double)? = nil,
     milliseconds: (_ round: Int) -> Int = { _ in 100 }, ratios: [Double] = [1]
   ) -> TrialRecord {
-    var record = TrialRecord(kind: .sqliteServers)
+    var record = TrialRecord(kind: .sqliteServers, elder: .leader)
     for round in 0..<300 {
       var levels = Dictionary(uniqueKeysWithValues: Resource.allCases.map { ($0, 50.0) })
       if let leak { levels[leak.resource] = 50 + leak.perRound * Double(round) }
@@ -33,7 +33,8 @@ struct VerdictTests {
     #expect(Self.record(leaking: (resource, 0.95 * perRound)).findings == [])
     let findings = Self.record(leaking: (resource, 1.05 * perRound)).findings
     #expect(findings.count == 1)
-    #expect(findings.allSatisfy { $0.hasPrefix("sqlite-servers: \(resource.rawValue) rose by") })
+    #expect(
+      findings.allSatisfy { $0.hasPrefix("sqlite-servers leader: \(resource.rawValue) rose by") })
   }
 
   @Test("A large level may rise by a tenth")
@@ -46,7 +47,7 @@ struct VerdictTests {
     #expect(Self.record(ratios: [1.09, 1.09, 5]).findings == [])
     #expect(
       Self.record(ratios: [0.2, 1.12, 1.12]).findings == [
-        "sqlite-servers: a call costs 1.12 times the CPU that it costs a young process, "
+        "sqlite-servers leader: a call costs 1.12 times the CPU that it costs a young process, "
           + "and may cost 1.1 times"
       ])
   }
@@ -61,14 +62,17 @@ struct VerdictTests {
 
   @Test("What was not measured does not pass")
   func missingFigures() {
-    #expect(TrialRecord(kind: .memoryHosts).findings.count == Resource.allCases.count + 1)
+    let record = TrialRecord(kind: .memoryHosts, elder: .follower)
+    #expect(record.findings.count == Resource.allCases.count + 1)
   }
 
   @Test("The charts show each figure of each cluster, also of one that failed at its start")
   func charts() throws {
     let leaking = Self.record(leaking: (.descriptors, 1))
-    let charts = EnduranceReport(records: [leaking, TrialRecord(kind: .memoryHosts)]).charts
-    #expect(charts.count == Resource.allCases.count + 1)
+    let failed = Elder.allCases.map { TrialRecord(kind: .memoryHosts, elder: $0) }
+    let charts = EnduranceReport(records: [leaking] + failed).charts
+    #expect(charts.count == 2 * (Resource.allCases.count + 1))
+    #expect(charts.last?.curves.map(\.name) == ["memory-hosts"])
     let chart = try #require(charts.first { $0.title.hasSuffix("descriptors") })
     #expect(chart.curves.map(\.name) == ["sqlite-servers", "memory-hosts"])
     #expect(chart.curves[0].values.first == 51 && chart.curves[0].values.last == 348)

@@ -27,11 +27,12 @@ extension Help {
       round of sqlite-servers has 500 separate commits, and one of sqlite-hosts has 112 effects with
       queues. No round is left out, so the run takes longer if the computer or its disk is too slow.
 
-      The first process of each cluster is never restarted, and is measured after each round. The
-      other two are killed, stopped and elected in turn. All threads have stacks of 256 KiB.
+      The leader and one follower of each cluster grow old, and are measured after each round. The
+      third process is killed, stopped and elected in turn. All threads have stacks of 256 KiB.
 
-      At the end, a new cluster works beside each old one for another minute or two. The old process
-      may need at most 1.1 times the CPU of the new one for the same calls.
+      At the end, a new cluster works beside each old one for another minute or two. An old process
+      may need at most 1.1 times the CPU of a new one for the same calls. Then the old processes are
+      restarted, and must have all their data.
       """,
     examples: [
       "raft-endurance run --directory /dev/shm --plot endurance.svg",

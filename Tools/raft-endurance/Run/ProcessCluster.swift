@@ -6,10 +6,11 @@ import RaftServing
 
 /// The three processes of a cluster, as the run sees them from outside.
 ///
-/// The first one, the *elder*, is never restarted. It makes the calls, usually leads, and is measured.
+/// The first two are ``Elder``s, which grow old and are measured. The third one meets each ``Disruption``.
 struct ProcessCluster: Sendable {
   /// Longer than a process repeats a call, so that its own account of a failure arrives first.
   private static let requestLimit: Duration = .seconds(280)
+  private static let stopLimit: Duration = .seconds(60)
   /// Starts a program without glibc's caches of freed blocks.
   ///
   /// Each thread has such a cache, whose blocks count as used. They fill over thousands of rounds, by
@@ -21,7 +22,8 @@ struct ProcessCluster: Sendable {
   let name: String
   let servers = ServerList<Int>()
   private let backups: String
-  private let elderProbes: SocketAddress
+  /// Where each process serves its metrics.
+  private let probes: [SocketAddress]
   private let http: HTTPClient
 
   /// Prepares the processes, and starts none.
@@ -43,7 +45,7 @@ struct ProcessCluster: Sendable {
     self.kind = kind
     self.name = name
     self.backups = backups
-    self.elderProbes = probes[0]
+    self.probes = probes
     self.http = http
 
     let program = try CurrentExecutable.path()
@@ -59,43 +61,49 @@ struct ProcessCluster: Sendable {
     }
   }
 
-  private var elder: ServerProcess<Int> { self.process(1) }
+  private var disrupted: ServerProcess<Int> { self.servers.all[2] }
 
-  private func process(_ id: Int) -> ServerProcess<Int> { self.servers.all[id - 1] }
+  private func process(_ elder: Elder) -> ServerProcess<Int> { self.servers.all[elder.id - 1] }
 
   // MARK: Steering
 
-  /// Starts all processes, and lets the elder lead.
+  /// Starts all processes, and lets the first one lead.
   func start() async throws {
     try await self.servers.concurrently { try await $0.start() }
-    try await self.send(.lead, to: self.elder)
+    try await self.send(.lead, to: self.process(.leader))
   }
 
-  /// Lets the elder make the calls of the next round, with a disruption before or during them.
+  /// Stops all processes, which must exit with 0, and starts them again.
+  func restart() async throws {
+    try await self.servers.concurrently { try await $0.stop(within: Self.stopLimit) }
+    try await self.start()
+  }
+
+  /// Lets the first process make the calls of the next round, with a disruption before or during them.
   func performRound(with disruption: Disruption? = nil) async throws {
     switch disruption {
-    case .promote(let id):
-      try await self.send(.lead, to: self.process(id))
-    case .restart(let id):
-      try await self.process(id).start()
-      try await self.send(.lead, to: self.elder)
+    case .promote:
+      try await self.send(.lead, to: self.disrupted)
+    case .restart:
+      try await self.disrupted.start()
+      try await self.send(.lead, to: self.process(.leader))
     case .kill, .stop, nil:
       break
     }
     async let ending: Void = self.endProcess(by: disruption)
-    try await self.send(.round, to: self.elder)
+    try await self.send(.round, to: self.process(.leader))
     try await ending
   }
 
   private func endProcess(by disruption: Disruption?) async throws {
     let delay = Duration.milliseconds(Int.random(in: 0...50))
     switch disruption {
-    case .kill(let id):
+    case .kill:
       try await ContinuousClock().sleep(for: delay)
-      await self.process(id).kill()
-    case .stop(let id):
+      await self.disrupted.kill()
+    case .stop:
       try await ContinuousClock().sleep(for: delay)
-      try await self.process(id).stop(within: .seconds(60))
+      try await self.disrupted.stop(within: Self.stopLimit)
     case .promote, .restart, nil:
       break
     }
@@ -151,9 +159,9 @@ struct ProcessCluster: Sendable {
 
   // MARK: Measuring
 
-  /// The CPU time that the elder has used since its start.
-  var processorTime: Duration {
-    .nanoseconds(self.elder.child.map { raft_processor_time($0.pid) } ?? 0)
+  /// The CPU time that an elder has used since its start.
+  func processorTime(of elder: Elder) -> Duration {
+    .nanoseconds(self.process(elder).child.map { raft_processor_time($0.pid) } ?? 0)
   }
 
   /// The names of the scheduled backups, which are in a directory with the cluster's ID.
@@ -165,23 +173,24 @@ struct ProcessCluster: Sendable {
     return Set(names.filter { $0.hasSuffix(".backup") })
   }
 
-  /// How many effects have succeeded in the elder.
-  func effectCount() async throws -> Int {
-    Int(try await self.send(.effects, to: self.elder)) ?? 0
+  /// How many effects have succeeded in an elder.
+  func effectCount(of elder: Elder) async throws -> Int {
+    Int(try await self.send(.effects, to: self.process(elder))) ?? 0
   }
 
-  /// Scrapes the elder's metrics, and measures what it holds.
-  func measure() async throws -> [Resource: Double] {
+  /// Scrapes an elder's metrics, and measures what it holds.
+  func measure(_ elder: Elder) async throws -> [Resource: Double] {
+    let server: ServerProcess<Int> = self.process(elder)
     let metrics = try await self.http.send(
-      HTTPRequest(.get, "/metrics"), to: self.elderProbes, within: Self.requestLimit)
+      HTTPRequest(.get, "/metrics"), to: self.probes[elder.id - 1], within: Self.requestLimit)
     guard metrics.status == .ok else { throw Failure(.failed, "a scrape got \(metrics.status)") }
-    let memory = try await self.send(.memory, to: self.elder).split(separator: " ")
+    let memory = try await self.send(.memory, to: server).split(separator: " ")
       .compactMap { Double($0) }
-    guard memory.count == 2, memory.allSatisfy({ $0 > 0 }), let pid = self.elder.child?.pid else {
+    guard memory.count == 2, memory.allSatisfy({ $0 > 0 }), let pid = server.child?.pid else {
       throw Failure(.unusable, "heap and stacks cannot be measured; that needs glibc 2.33")
     }
     let files = SystemFileSystem()
-    let data = DiskUsage(of: self.elder.data)
+    let data = DiskUsage(of: server.data)
     return [
       .heap: memory[0],
       .stack: memory[1],

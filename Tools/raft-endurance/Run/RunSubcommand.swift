@@ -26,7 +26,7 @@ struct RunSubcommand: Sendable {
         await trial.cluster.servers.killAll()
         await trial.twin.servers.killAll()
       }
-      let report = EnduranceReport(records: trials.map(\.record))
+      let report = EnduranceReport(records: trials.flatMap(\.records))
       try self.writeFiles(of: report)
       return Self.conclude(report, after: result, in: directory, signal: stop.current)
     }
@@ -83,6 +83,8 @@ struct RunSubcommand: Sendable {
     try await withThrowingDiscardingTaskGroup { group in
       for trial in trials { group.addTask { try await trial.compare() } }
     }
+    self.timeline.report("restarting the old processes")
+    for trial in trials { try await trial.restart() }
   }
 
   private func writeFiles(of report: EnduranceReport) throws(Failure) {

@@ -2,7 +2,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftServing
 
-/// The ageing of one cluster: its rounds, and then its comparison with a young twin.
+/// The ageing of one cluster: its rounds, its comparison with a young twin, and a restart of all processes.
 final class Trial: Sendable {
   /// The rounds that fill the twin's caches before it is measured.
   private static let twinWarmUp = 10
@@ -13,7 +13,7 @@ final class Trial: Sendable {
   let twin: ProcessCluster
   private let options: RunOptions
   private let timeline: Timeline
-  private let state: Guarded<TrialRecord>
+  private let state: Guarded<[Elder: TrialRecord]>
 
   init(_ cluster: ProcessCluster, twin: ProcessCluster, _ options: RunOptions, _ timeline: Timeline)
   {
@@ -21,11 +21,14 @@ final class Trial: Sendable {
     self.twin = twin
     self.options = options
     self.timeline = timeline
-    self.state = Guarded(TrialRecord(kind: cluster.kind))
+    let records = Elder.allCases.map { ($0, TrialRecord(kind: cluster.kind, elder: $0)) }
+    self.state = Guarded(Dictionary(uniqueKeysWithValues: records))
   }
 
   /// What was measured so far.
-  var record: TrialRecord { self.state.withLock { $0 } }
+  var records: [TrialRecord] {
+    self.state.withLock { records in Elder.allCases.compactMap { records[$0] } }
+  }
 
   /// Performs all rounds, each no earlier than its share of the time allows.
   func age() async throws {
@@ -42,7 +45,7 @@ final class Trial: Sendable {
       }
       if round == rounds / 2 { earlyBackups = try self.cluster.backupNames() }
       if round.isMultiple(of: rounds / 10) {
-        self.timeline.report(self.record.progress(of: rounds))
+        for record in self.records { self.timeline.report(record.progress(of: rounds)) }
       }
     }
     try await self.explainingFailure(of: self.cluster, "after its last round") {
@@ -54,42 +57,58 @@ final class Trial: Sendable {
   }
 
   private func performRound(_ round: Int, until end: ContinuousClock.Instant) async throws {
-    let before = self.cluster.processorTime
+    let before: [Duration] = Elder.allCases.map(self.cluster.processorTime)
     let disruption = Disruption.planned(for: round, of: self.options.rounds)
     try await self.cluster.performRound(with: disruption)
     if case .restart = disruption { try await self.cluster.checkReplicas(after: round) }
     try await ContinuousClock().sleep(until: end)
-    let levels = try await self.cluster.measure()
-    let sample = Sample(levels: levels, processorTime: self.cluster.processorTime - before)
-    let effectCount = try await self.cluster.effectCount()
-    self.state.withLock { record in
-      record.samples.append(sample)
-      record.effectCount = effectCount
+    for (elder, start) in zip(Elder.allCases, before) {
+      let levels = try await self.cluster.measure(elder)
+      let time: Duration = self.cluster.processorTime(of: elder) - start
+      let effectCount = try await self.cluster.effectCount(of: elder)
+      self.state.withLock { records in
+        records[elder]?.samples.append(Sample(levels: levels, processorTime: time))
+        records[elder]?.effectCount = effectCount
+      }
     }
   }
 
   /// Starts the twin, and lets both clusters perform the same rounds at the same time.
   func compare() async throws {
     try await self.explainingFailure(of: self.twin, "at its start") { try await self.twin.start() }
-    var comparison = CostComparison()
     for round in 1...(Self.twinWarmUp + Self.comparedRounds) {
-      let oldBefore = self.cluster.processorTime
-      let youngBefore = self.twin.processorTime
+      let before: [(old: Duration, young: Duration)] = Elder.allCases.map(self.processorTimes)
       try await withThrowingDiscardingTaskGroup { group in
         for cluster in [self.cluster, self.twin].shuffled() {
           group.addTask {
             try await self.explainingFailure(of: cluster, "in round \(round) of the comparison") {
               try await cluster.performRound()
-              _ = try await cluster.measure()
+              for elder in Elder.allCases { _ = try await cluster.measure(elder) }
             }
           }
         }
       }
       guard round > Self.twinWarmUp else { continue }
-      comparison.add(
-        old: self.cluster.processorTime - oldBefore, young: self.twin.processorTime - youngBefore)
+      for (elder, start) in zip(Elder.allCases, before) {
+        let end = self.processorTimes(of: elder)
+        self.state.withLock {
+          $0[elder]?.comparison.add(old: end.old - start.old, young: end.young - start.young)
+        }
+      }
     }
-    self.state.withLock { [comparison] in $0.comparison = comparison }
+  }
+
+  private func processorTimes(of elder: Elder) -> (old: Duration, young: Duration) {
+    (self.cluster.processorTime(of: elder), self.twin.processorTime(of: elder))
+  }
+
+  /// Checks that the old processes stop cleanly, and that new ones find all their data.
+  func restart() async throws {
+    try await self.explainingFailure(of: self.cluster, "at the restart of all processes") {
+      try await self.cluster.restart()
+      try await self.cluster.checkReplicas(
+        after: self.options.rounds + Self.twinWarmUp + Self.comparedRounds)
+    }
   }
 
   /// Runs a step, and then checks the processes.

@@ -4,10 +4,10 @@ import Synchronization
 
 /// The calls of a cluster, round after round, and the checks of their results.
 ///
-/// It runs in the process that is never restarted, so that this one ages in every role: as a leader, as a
-/// caller, and as the home of a client, an observer and a subscriber. All activities of a round run at
-/// once. The round ends when its timers and effects have ended too and the counters are exact, so the
-/// state has the same size after every round.
+/// It runs in the first process, so that this one ages in many roles: as a leader, as a caller, and as the
+/// home of a client, an observer and a subscriber. All activities of a round run at once. The round ends
+/// when its timers and effects have ended too and the counters are exact, so the state has the same size
+/// after every round.
 final class Workload<Application: CounterApplication>: Sendable {
   typealias Replica = Application.Replica
 

@@ -10,12 +10,12 @@ struct EnduranceReport {
   /// Why the run fails; empty if it passes.
   var findings: [String] { self.records.flatMap(\.findings) }
 
-  /// A section for each cluster.
+  /// A section for each old process.
   var text: String { self.records.map { "\n" + Self.section(of: $0) }.joined() + "\n" }
 
   private static func section(of record: TrialRecord) -> String {
     var text = """
-      \(record.kind.rawValue): one process outlived \(record.commitCount) separate commits, \
+      \(record.name): it outlived \(record.commitCount) separate commits, \
       and performed \(record.effectCount) effects with queues
 
       """
@@ -37,20 +37,24 @@ struct EnduranceReport {
     return text
   }
 
-  /// A chart for each resource and one for the CPU, with a curve for each cluster.
-  var charts: [Chart] {
+  /// For each role, a chart for each resource and one for the CPU, with a curve for each cluster.
+  var charts: [Chart] { Elder.allCases.flatMap(self.charts) }
+
+  private func charts(of elder: Elder) -> [Chart] {
     let resources = Resource.allCases.map { resource in
-      self.chart(resource.rawValue, unit: resource.unit.name) { record in
+      self.chart(resource.rawValue, of: elder, unit: resource.unit.name) { record in
         record.series(of: resource).map { $0 / resource.unit.size }
       }
     }
-    return resources + [self.chart("CPU for each call", unit: " us") { $0.costs }]
+    return resources + [self.chart("CPU for each call", of: elder, unit: " us") { $0.costs }]
   }
 
-  private func chart(_ title: String, unit: String, _ series: (TrialRecord) -> [Double]) -> Chart {
+  private func chart(
+    _ title: String, of elder: Elder, unit: String, _ series: (TrialRecord) -> [Double]
+  ) -> Chart {
     let rounds = self.records.map(\.samples.count).max() ?? 0
     let marks = Chart.marks(through: Double(rounds))
-    let curves = self.records.map { record in
+    let curves = self.records.filter { $0.elder == elder }.map { record in
       let values = series(record)
       let points = values.parts(min(values.count, Self.pointsMax)).compactMap(\.mean)
       let labelsPerPoint = Double(values.count) / Double(max(1, points.count)) / marks[1]
@@ -59,19 +63,19 @@ struct EnduranceReport {
         indices: points.indices.map { Double($0 + 1) * labelsPerPoint })
     }
     return Chart(
-      title: "The oldest process: \(title)", axis: "rounds", labels: marks.map(Chart.label),
+      title: "The old \(elder): \(title)", axis: "rounds", labels: marks.map(Chart.label),
       curves: curves, unit: unit, isLinear: true)
   }
 
-  /// A line for each round of each cluster, with amounts in bytes or as counts.
+  /// A line for each round of each old process, with amounts in bytes or as counts.
   var csv: String {
-    var lines = [["cluster", "round"] + Resource.allCases.map(\.rawValue) + ["cpu microseconds"]]
+    var lines = [["process", "round"] + Resource.allCases.map(\.rawValue) + ["cpu microseconds"]]
     for record in self.records {
       for (index, sample) in record.samples.enumerated() {
         let amounts =
           Resource.allCases.map { sample.levels[$0] ?? 0 }
           + [sample.processorTime / .microseconds(1)]
-        lines.append([record.kind.rawValue, "\(index + 1)"] + amounts.map { $0.rounded(to: 0) })
+        lines.append([record.name, "\(index + 1)"] + amounts.map { $0.rounded(to: 0) })
       }
     }
     return lines.map { $0.joined(separator: ",") + "\n" }.joined()

@@ -5,6 +5,9 @@
 /// divided into windows, of which only the medians count. The slope is the median of the slopes between
 /// all pairs of windows (the Theil–Sen estimator), which a few unusual windows cannot move. A steady
 /// leak moves every pair, and so is measured in full.
+///
+/// An array that leaks doubles its capacity, which may happen only once in a run, and moves too few pairs.
+/// So a lasting step counts too: the amount by which both of the last two windows exceed the first two.
 struct Trend: Equatable, Sendable {
   private static let windowCount = 8
 
@@ -24,7 +27,9 @@ struct Trend: Equatable, Sendable {
         slopes.append((medians[later] - medians[earlier]) / Double(later - earlier))
       }
     }
+    let steadyRise: Double = (slopes.median ?? 0) * Double(Self.windowCount)
+    let step: Double = (medians.suffix(2).min() ?? 0) - (medians.prefix(2).max() ?? 0)
     self.level = level
-    self.rise = (slopes.median ?? 0) * Double(Self.windowCount)
+    self.rise = step > 0 ? max(steadyRise, step) : steadyRise
   }
 }

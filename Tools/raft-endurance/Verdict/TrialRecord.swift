@@ -1,6 +1,6 @@
 import RaftCommandLine
 
-/// The figures of the oldest process after one round.
+/// The figures of an old process after one round.
 struct Sample: Sendable {
   /// What it holds.
   let levels: [Resource: Double]
@@ -8,14 +8,18 @@ struct Sample: Sendable {
   let processorTime: Duration
 }
 
-/// All that was measured of one cluster, and the verdict on it.
+/// All that was measured of one old process, and the verdict on it.
 struct TrialRecord: Sendable {
   let kind: ClusterKind
+  let elder: Elder
   /// One for each round.
   var samples: [Sample] = []
-  /// The effects that have succeeded in the oldest process.
+  /// The effects that have succeeded in the process.
   var effectCount = 0
   var comparison = CostComparison()
+
+  /// The cluster and the role.
+  var name: String { "\(self.kind.rawValue) \(self.elder)" }
 
   /// The writes that had a commit of their own.
   var commitCount: Int { self.samples.count * self.kind.mix.commits }
@@ -38,7 +42,7 @@ struct TrialRecord: Sendable {
   /// One sentence for each figure that has risen too much, or was not measured.
   var findings: [String] {
     (Resource.allCases.map(self.finding) + [self.costFinding]).compactMap { finding in
-      finding.map { "\(self.kind.rawValue): \($0)" }
+      finding.map { "\(self.name): \($0)" }
     }
   }
 
@@ -64,7 +68,7 @@ struct TrialRecord: Sendable {
     let levels = [Resource.heap, .stack, .descriptors, .files].compactMap { resource in
       self.samples.last?.levels[resource].map { "\(resource.rawValue) \(resource.text(of: $0))" }
     }
-    return "\(self.kind.rawValue): round \(self.samples.count) of \(rounds), "
+    return "\(self.name): round \(self.samples.count) of \(rounds), "
       + levels.joined(separator: ", ")
   }
 }
