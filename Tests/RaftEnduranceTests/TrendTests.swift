@@ -40,7 +40,7 @@ struct TrendTests {
     #expect(try Self.rise { 10 * max(0, $0 - 300) } > 2500)
   }
 
-  @Test("An array that doubles once is found, early or late", arguments: [307, 400, 495])
+  @Test("An array that doubles once is found, early or late", arguments: [240, 270, 307, 400, 495])
   func singleStep(round: Int) throws {
     #expect(try Self.rise { $0 < round ? 4096 : 8192 } >= 4096)
   }

@@ -31,7 +31,7 @@ extension Deployment {
 
   /// Performs a plain effect, and one with options that is retried and then completed.
   var effects: Activity {
-    Activity("effects", rounds: 4) { (round: Int) in
+    Activity("effects", rounds: 8) { (round: Int) in
       let leader = try await self.leader
       try await leader.send(.performPlainEffect)
       let count = try await leader.send(.performQueuedEffect(round: round))

@@ -16,7 +16,7 @@ extension Deployment {
 
   /// Cuts the leader off until the others have elected a new one.
   var elections: Activity {
-    Activity("elections", rounds: 4) { (_: Int) in
+    Activity("elections", rounds: 8) { (_: Int) in
       let former = try await self.leader.member.id
       try await self.cluster.isolate(former)
       let leader = try await self.leader

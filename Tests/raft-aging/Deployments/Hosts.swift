@@ -20,6 +20,9 @@ struct Hosts<Machine: CounterMachine>: Deployment {
       options.store = SmallLimits.store
       options.registryStore = SmallLimits.store
       options.registryStore.segmentSize = 1
+      // Without seals, a log keeps as many files as it has ever needed at once.
+      options.server.configuration.snapshotAfter = 2
+      options.server.configuration.entriesKeptForPeers = 0
       options.logBytesMax = 1
     } prepare: { host in
       host.runOnEachReplica { _, replica in try await replica.deliver() }
@@ -35,7 +38,7 @@ struct Hosts<Machine: CounterMachine>: Deployment {
 
   /// Creates a group with a new name, writes to it, and removes it.
   private var groups: Activity {
-    Activity("groups", rounds: 3) { (round: Int) in
+    Activity("groups", rounds: 6) { (round: Int) in
       let name = uniqueName("group", round)
       let host = try await self.cluster.follower
       try require(try await host.createGroup(name))

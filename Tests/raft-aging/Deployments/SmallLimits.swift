@@ -23,6 +23,7 @@ enum SmallLimits {
   static func apply(to configuration: inout Configuration) {
     configuration.snapshotAfter = 32
     configuration.entriesKept = 0
+    configuration.entriesKeptForPeers = 32
     configuration.tailBytesMax = 1024
     configuration.digestInterval = 1
   }

@@ -37,7 +37,7 @@ struct ScaleBench: Sendable {
       which clients and tenants take turns. A failover lasts from the SIGKILL of the leader until a
       call is done, or one of each client or tenant. A start lasts until that server is ready again.
       CPU is that of all running servers, but for a start that of the starting one. Memory is that
-      of the largest server. The run fails if a server has lost any of its filling.
+      of the largest server. The run fails if a server has lost timers, effects or keys.
       """,
     examples: ["raft-bench scale", "raft-bench scale --only timers,keys --divide-by 10"])
 

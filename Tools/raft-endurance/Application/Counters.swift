@@ -29,8 +29,9 @@ enum Counter: String, CaseIterable, Codable, Sendable {
 /// All that the application stores, condensed into a few numbers.
 ///
 /// A run makes millions of calls, too many to keep a history. But every call changes a counter, and the
-/// calls of a run are known in advance. So a call that is lost or applied twice leaves a difference
-/// from ``RoundMix/counters(after:)`` that lasts until the end.
+/// calls of a run are known in advance. So a call that is lost leaves a difference from
+/// ``RoundMix/counters(after:)`` that lasts until the end. So does a write with a key, a timer or a
+/// completion that is applied twice. Numbered writes ignore a repetition, since the run retries them.
 struct Counters: Codable, Equatable, Sendable {
   private var values: [String: Int] = [:]
 

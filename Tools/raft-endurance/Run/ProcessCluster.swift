@@ -149,7 +149,6 @@ struct ProcessCluster: Sendable {
     do {
       let text = try await self.send(.counters, to: server)
       guard let counters = Counters(text: text) else { return "it reports '\(text)'" }
-      guard counters[.ticks] > 0 else { return "the recurring timer has never fired" }
       let differences = counters.differences(from: expected)
       return differences.isEmpty ? nil : differences.joined(separator: ", ")
     } catch {
@@ -171,6 +170,11 @@ struct ProcessCluster: Sendable {
       try files.names(in: "\(self.backups)/\(cluster)")
     }
     return Set(names.filter { $0.hasSuffix(".backup") })
+  }
+
+  /// How often the recurring timer has fired.
+  func tickCount() async throws -> Int {
+    Counters(text: try await self.send(.counters, to: self.process(.leader)))?[.ticks] ?? 0
   }
 
   /// How many effects have succeeded in an elder.

@@ -7,7 +7,7 @@
 /// leak moves every pair, and so is measured in full.
 ///
 /// An array that leaks doubles its capacity, which may happen only once in a run, and moves too few pairs.
-/// So a lasting step counts too: the amount by which both of the last two windows exceed the first two.
+/// So a lasting step counts too: the amount by which both of the last two windows exceed the first one.
 struct Trend: Equatable, Sendable {
   private static let windowCount = 8
 
@@ -28,7 +28,7 @@ struct Trend: Equatable, Sendable {
       }
     }
     let steadyRise: Double = (slopes.median ?? 0) * Double(Self.windowCount)
-    let step: Double = (medians.suffix(2).min() ?? 0) - (medians.prefix(2).max() ?? 0)
+    let step: Double = (medians.suffix(2).min() ?? 0) - medians[0]
     self.level = level
     self.rise = step > 0 ? max(steadyRise, step) : steadyRise
   }
