@@ -72,7 +72,7 @@ package final class LogThrottle: Sendable {
 
   package init(clock: any NodeClock) { self.clock = clock }
 
-  /// Writes a line or counts it; the field `reason` says whether it repeats another one of its group.
+  /// Writes a line or counts it; its item, or else its field `reason`, says whether it repeats one of its group.
   package func log(
     _ level: NodeLogger.Level, _ message: String, _ fields: [String: Any], of group: String?,
     item: String?, to destination: @escaping Destination

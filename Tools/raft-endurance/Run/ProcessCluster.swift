@@ -10,6 +10,10 @@ import RaftServing
 struct ProcessCluster: Sendable {
   /// Longer than a process repeats a call, so that its own account of a failure arrives first.
   private static let requestLimit: Duration = .seconds(280)
+  /// Twice the size at which a write-ahead log gets a checkpoint.
+  ///
+  /// It takes hundreds of rounds to get there, so these logs have a limit instead of a trend.
+  private static let writeAheadBytesMax: Double = 64 * 1024 * 1024
   private static let stopLimit: Duration = .seconds(60)
   /// Starts a program without glibc's caches of freed blocks.
   ///
@@ -172,8 +176,18 @@ struct ProcessCluster: Sendable {
     return Set(names.filter { $0.hasSuffix(".backup") })
   }
 
-  /// How often the recurring timer has fired.
-  func tickCount() async throws -> Int {
+  /// Waits until the recurring timer fires again.
+  func checkRecurringTimer() async throws {
+    let clock = ContinuousClock()
+    let deadline = clock.now + retryLimit
+    let before: Int = try await self.tickCount()
+    while try await self.tickCount() == before {
+      guard clock.now < deadline else { throw Failure(.failed, "the recurring timer has stopped") }
+      try await clock.sleep(for: .milliseconds(50))
+    }
+  }
+
+  private func tickCount() async throws -> Int {
     Counters(text: try await self.send(.counters, to: self.process(.leader)))?[.ticks] ?? 0
   }
 
@@ -195,13 +209,16 @@ struct ProcessCluster: Sendable {
     }
     let files = SystemFileSystem()
     let data = DiskUsage(of: server.data)
+    guard data.writeAheadLogs <= Self.writeAheadBytesMax else {
+      throw Failure(.failed, "server \(server.id): SQLite's write-ahead logs get no checkpoints")
+    }
     return [
       .heap: memory[0],
       .stack: memory[1],
       .descriptors: Double(try files.names(in: "/proc/\(pid)/fd").count),
       .threads: Double(try files.names(in: "/proc/\(pid)/task").count),
       .files: Double(data.fileCount),
-      .disk: data.all,
+      .disk: data.all - data.writeAheadLogs,
       .backupFiles: Double(DiskUsage(of: self.backups).fileCount),
       .metrics: Double(metrics.body.count),
     ]

@@ -39,13 +39,11 @@ final class Trial: Sendable {
     }
     let start = clock.now
     var earlyBackups: Set<String> = []
-    var earlyTicks: Int = 0
     for round in 1...rounds {
       try await self.explainingFailure(of: self.cluster, "in round \(round)") {
         try await self.performRound(round, until: start + self.options.duration * round / rounds)
       }
       if round == rounds / 2 { earlyBackups = try self.cluster.backupNames() }
-      if round == rounds * 9 / 10 { earlyTicks = try await self.cluster.tickCount() }
       if round.isMultiple(of: rounds / 10) {
         for record in self.records { self.timeline.report(record.progress(of: rounds)) }
       }
@@ -55,9 +53,7 @@ final class Trial: Sendable {
       guard try !self.cluster.backupNames().isSubset(of: earlyBackups) else {
         throw Failure(.failed, "no backup was taken in the second half of the run")
       }
-      guard try await self.cluster.tickCount() > earlyTicks else {
-        throw Failure(.failed, "the recurring timer did not fire in the last tenth of the run")
-      }
+      try await self.cluster.checkRecurringTimer()
     }
   }
 
@@ -113,6 +109,7 @@ final class Trial: Sendable {
       try await self.cluster.restart()
       try await self.cluster.checkReplicas(
         after: self.options.rounds + Self.twinWarmUp + Self.comparedRounds)
+      try await self.cluster.checkRecurringTimer()
     }
   }
 

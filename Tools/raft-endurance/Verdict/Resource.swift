@@ -10,7 +10,7 @@ enum Resource: String, CaseIterable, Sendable {
   case threads
   /// The files and directories in the data directory.
   case files
-  /// Their bytes.
+  /// Their bytes, without SQLite's write-ahead logs.
   case disk
   /// The files and directories of the backups and of the archived log.
   case backupFiles = "backup files"
@@ -28,8 +28,7 @@ enum Resource: String, CaseIterable, Sendable {
     switch self {
     case .heap: 1024 * 1024
     case .stack: 24 * 1024
-    case .descriptors, .files, .backupFiles: 16
-    case .threads: 8
+    case .descriptors, .threads, .files, .backupFiles: 16
     case .disk: 2 * 1024 * 1024
     case .metrics: 1024
     }
