@@ -40,7 +40,8 @@ extension ApplicationService {
 extension ApplicationRunner {
   private struct Handler {
     let timeout: Duration
-    let threads: (any TaskExecutor)?
+    /// `nil` if handlers run on the executor of the clock.
+    let threads: HandlerThreads?
     let call: @Sendable ([UInt8], _ id: String, _ attempt: Int) async throws -> Void
   }
 
@@ -61,7 +62,7 @@ extension ApplicationRunner {
     defer { _ = application.setPerforming(false) }
     let (clock, draining, ended) = (self.node.clock, Promise<Void>(), Promise<Void>())
     let handler = Handler(
-      timeout: timeout, threads: clock is SystemClock ? HandlerThreads() : clock.taskExecutor
+      timeout: timeout, threads: clock is SystemClock ? HandlerThreads() : nil
     ) { bytes, id, attempt in
       let effect = try bytes.decoded(as: Effect.self)
       try await ApplicationService.isInHandler.withValue(true) {
@@ -277,40 +278,50 @@ extension ApplicationRunner {
   ) async -> EffectReport {
     let (result, number) = (attempt.result, attempt.effect.failures + 1)
     let success = EffectReport(attempt.stamp, failure: nil)
-    let task = Task(executorPreference: handler.threads) {
-      // It may have waited for a thread beyond its time.
+    let executor: AttemptExecutor? = handler.threads.map(AttemptExecutor.init)
+    let task = Task(executorPreference: executor ?? self.node.clock.taskExecutor) {
+      // The effect may have been cancelled, or the leadership lost, while the task waited for a thread.
       guard result.current == nil else { return onReturn(nil) }
+      executor?.begin()
       do {
         try await handler.call(attempt.effect.bytes, application.id(of: attempt.stamp), Int(number))
       } catch {
         let failure = error as? EffectFailure
         result.fulfill(
-          .failure(failure ?? EffectFailure(description: "\(error)", pause: nil, givesUp: false)))
+          .failure(failure ?? EffectFailure(description: "\(error)", sequel: .usualPause)))
         return onReturn(nil)
       }
       result.fulfill(.success)
       onReturn(result.current == .timeout ? success : nil)
     }
-    if await result.value(within: handler.timeout, on: self.node.clock) == nil {
-      result.fulfill(.timeout)
+    var rest: Duration = handler.timeout
+    while await result.value(within: rest, on: self.node.clock) == nil {
+      guard !Task.isCancelled, let used = executor?.usedTime, used < handler.timeout else {
+        result.fulfill(.timeout)
+        break
+      }
+      // The time may stand still just before its end, which must not keep this loop busy.
+      rest = max(handler.timeout - used, Outbox.tick)
     }
     var failure = EffectFailure(
-      description: "the handler took more than \(handler.timeout)", pause: nil, givesUp: false)
+      description: "the handler took more than \(handler.timeout)", sequel: .usualPause)
     switch result.current {
     case .success: return success
     case .failure(let thrown): failure = thrown
     case .timeout, .cancelled, nil: task.cancel()
     }
+    let chosen: Duration? = failure.pause(insteadOf: attempt.effect.pause(isInterruption: false))
+    let givesUp: Bool = failure.sequel == .givingUp
     var hasVerdict = attempt.effect.options != nil
     // Beside release 0.5.0 it is an ordinary failure.
-    if !hasVerdict, failure.pause != nil || failure.givesUp {
+    if !hasVerdict, chosen != nil || givesUp {
       hasVerdict = await self.forwarding.versions.membersLackingOptions().isEmpty
     }
-    let pause = failure.pause.flatMap { min(max($0, .milliseconds(10)), .intervalMax).asInterval }
+    let pause = chosen.flatMap { min(max($0, .milliseconds(10)), .intervalMax).asInterval }
     return EffectReport(
       attempt.stamp, failure: String(failure.description.unicodeScalars.prefix(200)),
       verdict: hasVerdict
-        ? .init(attempt: number, pause: pause ?? 0, givesUp: failure.givesUp) : nil)
+        ? .init(attempt: number, pause: pause ?? 0, givesUp: givesUp) : nil)
   }
 
   /// Appends the reports, unless the leadership ends first.

@@ -28,7 +28,7 @@ struct SideEffect: Sendable {
   /// The pause after its next failure, and up to a quarter more, so that retries spread out.
   ///
   /// An attempt that may end its server waits eight times as long each time, up to an hour.
-  fileprivate func pause(isInterruption: Bool) -> Duration {
+  func pause(isInterruption: Bool) -> Duration {
     let policy = self.options ?? EffectOptions()
     let grown = UInt128(policy.pause / 1_000_000) << min(self.failures, 63)
     let pause =

@@ -38,20 +38,43 @@ public struct EffectRetries: Hashable, Sendable {
 
 /// An error with which the handler of a side effect decides what follows the attempt.
 public struct EffectFailure: Error, Hashable, Sendable, CustomStringConvertible {
+  /// What follows the attempt.
+  enum Sequel: Hashable, Sendable {
+    case usualPause
+    case pause(Duration)
+    case pauseAtLeast(Duration)
+    case givingUp
+  }
+
   /// The reason, which operators and the effect's completion see.
   public let description: String
-  /// `nil` for the pause of the effect's policy.
-  let pause: Duration?
-  let givesUp: Bool
+  let sequel: Sequel
 
   /// The attempt has failed, and the next one follows after this pause, unless it was the last.
+  ///
+  /// A short pause uses up the attempts quickly. For a pause that a receiver asks for, use
+  /// ``retry(afterAtLeast:_:)``.
   public static func retry(after pause: Duration, _ reason: String) -> EffectFailure {
-    EffectFailure(description: reason, pause: pause, givesUp: false)
+    EffectFailure(description: reason, sequel: .pause(pause))
+  }
+
+  /// The attempt has failed, and the next one follows after this pause, or after that of the policy if it is longer.
+  public static func retry(afterAtLeast pause: Duration, _ reason: String) -> EffectFailure {
+    EffectFailure(description: reason, sequel: .pauseAtLeast(pause))
   }
 
   /// The attempt has failed, and no other can succeed.
   public static func giveUp(_ reason: String) -> EffectFailure {
-    EffectFailure(description: reason, pause: nil, givesUp: true)
+    EffectFailure(description: reason, sequel: .givingUp)
+  }
+
+  /// The pause that replaces this one of the effect's policy; `nil` if that holds.
+  func pause(insteadOf usual: Duration) -> Duration? {
+    switch self.sequel {
+    case .pause(let pause): pause
+    case .pauseAtLeast(let pause): pause > usual ? pause : nil
+    case .usualPause, .givingUp: nil
+    }
   }
 }
 

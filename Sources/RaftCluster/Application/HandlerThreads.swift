@@ -6,7 +6,9 @@ import RaftConcurrency
 /// They have threads of their own, so they neither wait for the global pool nor delay the library. A handler may
 /// block its thread, even beyond its timeout. So each replica can always have one, and all take turns for the further
 /// ones.
-final class HandlerThreads: TaskExecutor, @unchecked Sendable {
+final class HandlerThreads: @unchecked Sendable {
+  private typealias Work = (job: UnownedJob, executor: AttemptExecutor)
+
   private struct Shared {
     var furtherCount = 0
     var turns = Deque<HandlerThreads>()
@@ -18,21 +20,21 @@ final class HandlerThreads: TaskExecutor, @unchecked Sendable {
   /// Its lock also guards the properties of each instance.
   private static let shared = Guarded(Shared())
 
-  private var jobs = Deque<UnownedJob>()
+  private var jobs = Deque<Work>()
   private var (runningCount, hasTurn) = (0, false)
 
   /// `nil` if the system provides no thread.
   init?() { guard Self.pool != nil else { return nil } }
 
-  func enqueue(_ job: consuming ExecutorJob) {
-    let job = UnownedJob(job)
-    self.change { _ in self.jobs.append(job) }
+  /// Lets the executor run its job as soon as this replica gets a thread for it.
+  func submit(_ job: UnownedJob, of executor: AttemptExecutor) {
+    self.change { _ in self.jobs.append((job, executor)) }
   }
 
   private func change(_ body: (inout Shared) -> Void) {
     let starts = Self.shared.withLock { shared in
       body(&shared)
-      var starts: [(HandlerThreads, UnownedJob)] = []
+      var starts: [(HandlerThreads, Work)] = []
       if self.runningCount == 0, let job = self.jobs.popFirst() {
         self.runningCount = 1
         starts.append((self, job))
@@ -50,9 +52,9 @@ final class HandlerThreads: TaskExecutor, @unchecked Sendable {
       }
       return starts
     }
-    for (owner, job) in starts {
+    for (owner, work) in starts {
       Self.pool?.submit {
-        job.runSynchronously(on: owner.asUnownedTaskExecutor())
+        work.executor.run(work.job)
         owner.change { shared in
           owner.runningCount -= 1
           if owner.runningCount > 0 { shared.furtherCount -= 1 }

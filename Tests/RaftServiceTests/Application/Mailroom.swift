@@ -67,8 +67,8 @@ struct Mailroom: ReplicatedState {
 
   /// Runs a cluster whose handler does what the first letter of an effect says.
   ///
-  /// `d` fails, `f` fails twice, `g` gives up, `r` asks for a pause once, `s` is silent, `h` is silent for 100 s and
-  /// ignores its cancellation, `w` works for a second, and any other succeeds.
+  /// `d` fails, `f` fails twice, `g` gives up, `r` asks for a pause once, `l` always asks for at least 10 s, `s` is
+  /// silent, `h` is silent for 100 s and ignores its cancellation, `w` works for a second, and any other succeeds.
   static func run(
     servers: Int = 3, configure: (@Sendable (NodeID, inout ServerOptions) throws -> Void)? = nil,
     _ body: @Sendable (Cluster, Log) async throws -> Void
@@ -91,6 +91,7 @@ struct Mailroom: ReplicatedState {
         case "f" where number < 3: throw Down()
         case "g": throw EffectFailure.giveUp("gone")
         case "r" where number == 1: throw EffectFailure.retry(after: .seconds(500), "busy")
+        case "l": throw EffectFailure.retry(afterAtLeast: .seconds(10), "busy")
         case "s": await clock.sleep(for: .seconds(1000))
         case "h":
           await Task(executorPreference: clock.taskExecutor) {

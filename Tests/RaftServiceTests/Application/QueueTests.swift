@@ -104,7 +104,8 @@ struct QueueTests {
 struct HandlerThreadTests {
   @Test("Handlers that block all threads of their replica leave one for another")
   func shares() async throws {
-    let (greedy, other) = (HandlerThreads(), HandlerThreads())
+    let greedy = AttemptExecutor(on: try #require(HandlerThreads()))
+    let other = AttemptExecutor(on: try #require(HandlerThreads()))
     let gate = Monitor((count: 0, isOpen: false))
     func open() {
       gate.withLock { $0.isOpen = true }

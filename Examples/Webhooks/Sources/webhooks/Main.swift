@@ -58,7 +58,7 @@ enum Main {
     switch (response.status.code, response.headers["retry-after"].flatMap { UInt16($0) }) {
     case (200..<300, _): return
     case (410, _): throw EffectFailure.giveUp(reason)
-    case (_, let seconds?): throw EffectFailure.retry(after: .seconds(seconds), reason)
+    case (_, let seconds?): throw EffectFailure.retry(afterAtLeast: .seconds(seconds), reason)
     default: throw Rejection(description: reason)
     }
   }

@@ -21,7 +21,7 @@ import Testing
   try await deliver("200")
   await #expect(throws: Main.Rejection.self) { try await deliver("503") }
   await #expect(throws: EffectFailure.giveUp("\(HTTPStatus(410))")) { try await deliver("410") }
-  await #expect(throws: EffectFailure.retry(after: .seconds(120), "429 Too Many Requests")) {
+  await #expect(throws: EffectFailure.retry(afterAtLeast: .seconds(120), "429 Too Many Requests")) {
     try await deliver("429")
   }
   #expect(keys.withLock { $0 } == ["7", "7", "7", "7"])
