@@ -311,10 +311,11 @@ final class ChangeSequencer: @unchecked Sendable {
     let loan = MachineLoan(
       from: self.holder, machineThreads: self.threads?.machines, requestTurn: self.wake)
     let work: @Sendable () -> Void = {
+      let start: ContinuousClock.Instant = loan.workTime
       self.timing {
         self.evaluator.runJobs(of: self.queue, into: batch, bytesMax: self.partBytes, from: context)
         {
-          !loan.wasInterrupted
+          loan.wasInterrupted ? loan.workTime - start : nil
         }
       }
     }

@@ -48,6 +48,11 @@ final class WriteEvaluator {
     }
   }
 
+  /// After this time a batch begins no further timer, since all writes wait for it.
+  ///
+  /// Each batch of timers waits for its commit, so a much shorter time would lower their rate.
+  private static let timerTimeMax: Duration = .milliseconds(50)
+
   /// Is told of each command that fails at a quota; set before the node runs.
   var onQuota: @Sendable (String) -> Void = { _ in }
   /// That of the log's disk; set before the node runs.
@@ -119,29 +124,33 @@ final class WriteEvaluator {
 
   /// Runs the first jobs of the queue, unless they have to wait.
   ///
-  /// - Parameter first: The context of the batch's first write.
+  /// - Parameters:
+  ///   - first: The context of the batch's first write.
+  ///   - elapsed: How long the batch has run; `nil` during its first turn, in which it takes further jobs.
   func runJobs(
     of queue: ChangeQueue, into batch: Batch, bytesMax: Int, from first: ApplyContext,
-    while goesOn: () -> Bool
+    elapsed: () -> Duration?
   ) {
     // Only a whole batch can be sent on to the successor of a leader whose migration fails.
     let isAlone = self.store.status.schema.obstacle != nil
     // A long job, or a version that a member lacks, may be rejected, which must not fail other jobs.
-    while batch.failure == nil, batch.version == nil || !isAlone && goesOn(),
+    while batch.failure == nil, batch.version == nil || !isAlone && elapsed() == nil,
       let job = queue.take(if: {
         $0.leadership == first.logID.leader && self.canRun($0, at: first.timestamp)
           && (batch.version == nil
             || $0.version == batch.version && batch.byteCount + $0.byteCount <= bytesMax)
       })
     {
-      do { try self.run(job, into: batch, from: first) } catch { batch.failure = error }
+      do { try self.run(job, into: batch, from: first, elapsed: elapsed) } catch {
+        batch.failure = error
+      }
     }
   }
 
   /// Runs a job, and adds it to the batch even if that throws.
-  private func run(_ job: ChangeJob, into batch: Batch, from first: ApplyContext)
-    throws(StorageError)
-  {
+  private func run(
+    _ job: ChangeJob, into batch: Batch, from first: ApplyContext, elapsed: () -> Duration?
+  ) throws(StorageError) {
     batch.group.add(job)
     if batch.version == nil { batch.formerVersion = self.version }
     batch.version = job.version
@@ -165,6 +174,8 @@ final class WriteEvaluator {
       switch envelope.body {
       case .command: break
       case .timer(let due):
+        // The leader asks again for the timers that are left out, behind the writes that wait.
+        guard batch.writes.isEmpty || elapsed() ?? .zero < Self.timerTimeMax else { continue }
         guard !batch.holdsTimers, let fired = self.fire(due) else { continue }
         (timer, reader) = (fired, PayloadReader(fired.command))
       case .coordination, .leaseExtension:
