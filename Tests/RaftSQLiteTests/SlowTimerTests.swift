@@ -11,14 +11,17 @@ import Testing
 struct SlowTimerTests {
   private enum Reports: SQLiteApplication {
     static let operations: Operations<Reports> = ["plan": Plan.self, "run": Run.self]
-    static let migrations: SQLiteMigrations = ["CREATE TABLE runs (number INTEGER)"]
+    static let migrations: SQLiteMigrations = ["CREATE TABLE runs (number INTEGER NOT NULL)"]
   }
 
   /// Sets timers for one moment.
   private struct Plan: SQLiteOperation {
     var count: Int
+    /// The interval of a further timer with the number 0.
+    var interval: Duration?
 
     func apply(to database: SQLiteDatabase, in step: Step<Reports>) {
+      if let interval { step.schedule(Run(number: 0), every: interval, id: "recurring") }
       for number in 1...self.count { step.schedule(Run(number: number), after: .zero) }
     }
   }
@@ -32,6 +35,46 @@ struct SlowTimerTests {
     }
   }
 
+  /// Blocks for longer than a batch of timers may take.
+  private static func work() { _ = Monitor(()).wait(atMost: 60_000_000) { _ in Bool?.none } }
+
+  private static func withServer(
+    _ slowly: SQLFunction, _ body: (RaftServer<Reports.Machine>) async throws -> Void
+  ) async throws {
+    try await LoopbackCluster<RaftServer<Reports.Machine>>.run(addresses: 1) { site in
+      let servers = try await site.startAll { address, directory in
+        try await RaftServer(
+          Reports.Machine(in: directory, functions: [slowly]), at: address, in: directory,
+          peers: site.addresses
+        ) { $0.logger = site.logger }
+      }
+      try await body(servers[0])
+    }
+  }
+
+  @Test("A healthy timer fires between the retries of slow ones that fail")
+  func failingTimers() async throws {
+    let failed = Guarded<Set<Int64>>([])
+    // The numbers of the retries, and of the healthy runs after the first retry.
+    let calls = Guarded<[Int64]>([])
+    let slowly = SQLFunction("slowly") { arguments in
+      guard case .integer(let number) = arguments[0], number > 0 else {
+        calls.withLock { if !$0.isEmpty { $0.append(0) } }
+        return arguments[0]
+      }
+      if failed.withLock({ !$0.insert(number).inserted }) {
+        calls.withLock { $0.append(number) }
+        Self.work()
+      }
+      return .null
+    }
+    try await Self.withServer(slowly) { server in
+      try await server.write(Plan(count: 100, interval: .milliseconds(10)), within: .generous)
+      try await LoopbackSite.until { calls.withLock { $0.count } >= 20 }
+      #expect(calls.withLock { $0.prefix(20).contains(0) })
+    }
+  }
+
   @Test("A write passes the timers that are due, which keep their order")
   func writePasses() async throws {
     let count: Int64 = 500
@@ -39,18 +82,10 @@ struct SlowTimerTests {
     let isWritten = Guarded(false)
     let slowly = SQLFunction("slowly") { arguments in
       hasBegun.withLock { $0 = true }
-      if !isWritten.withLock({ $0 }) {
-        _ = Monitor(()).wait(atMost: 60_000_000) { _ in Bool?.none }
-      }
+      if !isWritten.withLock({ $0 }) { Self.work() }
       return arguments[0]
     }
-    try await LoopbackCluster<RaftServer<Reports.Machine>>.run(addresses: 1) { site in
-      let server = try await site.startAll { address, directory in
-        try await RaftServer(
-          Reports.Machine(in: directory, functions: [slowly]), at: address, in: directory,
-          peers: site.addresses
-        ) { $0.logger = site.logger }
-      }[0]
+    try await Self.withServer(slowly) { server in
       try await server.write(Plan(count: Int(count)), within: .generous)
       try await LoopbackSite.until { hasBegun.withLock { $0 } }
       try await server.write(Run(number: 0), within: .generous)

@@ -5,6 +5,7 @@ import RaftConcurrency
 /// When other handlers block all threads, this one waits: before it begins, and again after each `await`. If that
 /// counted towards its timeout, an effect could be given up although its handler was never called. So the time of an
 /// attempt stands still while it has work for a thread, and no thread.
+/// An actor runs on the executor of its first caller, so the time of a second caller goes on meanwhile.
 final class AttemptExecutor: TaskExecutor {
   private struct State {
     var waitingCount: Int = 0

@@ -13,15 +13,16 @@ struct HeldTimers {
   private var lastRelease: (count: Int, time: Instant)?
   private var backoff = Backoff(from: .seconds(1), upTo: .seconds(60))
 
-  /// Begins a round, and releases the next timers if their pause is over.
-  mutating func release(at now: Instant, atMost countMax: Int) {
-    guard let next, next <= now else { return }
+  /// Begins a round, and releases the next timers if their pause is over; returns whether it is.
+  mutating func release(at now: Instant, atMost countMax: Int) -> Bool {
+    guard let next, next <= now else { return false }
     var (rest, start) = self.retry ?? (self.stamps.sorted()[...], now)
     let last = self.lastRelease.flatMap { now - $0.time < .milliseconds(250) ? $0.count : nil }
     let count = last.map { min(2 * $0, countMax) } ?? 1
     self.stamps.subtract(rest.prefix(count))
     rest = rest.dropFirst(count)
     (self.retry, self.lastRelease) = ((rest, start), (count, now))
+    return true
   }
 
   mutating func hold(_ failed: [Stamp]) { self.stamps.formUnion(failed) }

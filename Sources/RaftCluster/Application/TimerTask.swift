@@ -19,6 +19,8 @@ struct TimerTask<Machine: StateMachine> {
   private let application: ApplicationService
   private let clock: any NodeClock
   private var held = HeldTimers()
+  /// When held timers were last released; `nil` after a round in which no timer could fire.
+  private var releasedAt: Timestamp?
   /// The timers through this one wait for room in the backlog of effects, and since when.
   private var waiting: (last: Stamp, since: Instant)?
   /// All commands from before this time are applied.
@@ -49,6 +51,7 @@ struct TimerTask<Machine: StateMachine> {
       self.settled = min(self.settled, now)
       self.endPauses(at: instant)
       let room = self.application.effectRoom
+      self.releaseHeldTimers(at: instant, time: now, room: room)
       let (first, isBehind, confirmed) = self.application.read {
         (
           self.candidates(in: $0, room: room).first { _ in true }?.key.time,
@@ -71,6 +74,7 @@ struct TimerTask<Machine: StateMachine> {
       }
       self.held.endRound(at: self.clock.now())
       guard isMoving else {
+        self.releasedAt = nil
         await self.clock.sleep(for: self.backoff.next())
         continue
       }
@@ -89,7 +93,19 @@ struct TimerTask<Machine: StateMachine> {
       self.held.resume(at: now)
     }
     if let since = self.waiting?.since, since + .seconds(60) <= now { self.waiting = nil }
-    self.held.release(at: now, atMost: self.runner.batchCountMax)
+  }
+
+  /// Releases further held timers, once all timers that were due at the last release have had their turn.
+  ///
+  /// Held timers are older than the others, and so come first. A batch can end after one slow timer, so
+  /// with a release in each round the others would never fire.
+  private mutating func releaseHeldTimers(at now: Instant, time: Timestamp, room: Int) {
+    guard self.held.next != nil else { return }
+    let first: Timestamp? = self.application.read {
+      self.candidates(in: $0, room: room).first { _ in true }?.key.time
+    }
+    if let first, let releasedAt, first <= min(releasedAt, time) { return }
+    if self.held.release(at: now, atMost: self.runner.batchCountMax) { self.releasedAt = time }
   }
 
   /// The timers that may fire, in their order.
