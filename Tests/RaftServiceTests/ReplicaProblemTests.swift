@@ -60,7 +60,8 @@ struct ReplicaProblemTests {
   private static func diverge(_ id: NodeID, in cluster: Cluster) async throws {
     cluster.allowMistakes()
     try await cluster[id].spoil()
-    try await cluster[id].write(Raise())
+    // The spoiled replica fails its own writes as soon as it notices, which can be before it responds.
+    try await cluster[id == 1 ? NodeID(2) : NodeID(1)].write(Raise())
     try await cluster.wait { try cluster[id].problemKinds == [.diverged] }
   }
 
