@@ -70,7 +70,7 @@ struct SlowTimerTests {
     }
     try await Self.withServer(slowly) { server in
       try await server.write(Plan(count: 100, interval: .milliseconds(10)), within: .generous)
-      try await LoopbackSite.until { calls.withLock { $0.count } >= 20 }
+      try await LoopbackSite.until { calls.withLock { $0.count { $0 > 0 } } >= 20 }
       #expect(calls.withLock { $0.prefix(20).contains(0) })
     }
   }
