@@ -4,8 +4,8 @@ import RaftConcurrency
 /// One replica's share of the threads on which the handlers of side effects run.
 ///
 /// They have threads of their own, so they neither wait for the global pool nor delay the library. A handler may
-/// block its thread, even beyond its timeout. So each replica can have one while the pool has any, and all take turns
-/// for the further ones.
+/// block its thread, even beyond its timeout. So each replica can have one as long as a thread of the pool is free,
+/// and all take turns for the further ones.
 final class HandlerThreads: @unchecked Sendable {
   private typealias Work = (job: UnownedJob, executor: AttemptExecutor)
 

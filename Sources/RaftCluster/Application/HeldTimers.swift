@@ -13,7 +13,7 @@ struct HeldTimers {
   private var lastRelease: (count: Int, time: Instant)?
   private var backoff = Backoff(from: .seconds(1), upTo: .seconds(60))
 
-  /// Begins a round, and releases the next timers if their pause is over; returns whether it is.
+  /// Releases the next timers if their pause is over, and returns whether it is.
   mutating func release(at now: Instant, atMost countMax: Int) -> Bool {
     guard let next, next <= now else { return false }
     var (rest, start) = self.retry ?? (self.stamps.sorted()[...], now)
