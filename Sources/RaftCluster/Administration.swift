@@ -27,6 +27,8 @@ package struct AdministrationCall: Sendable, Codable {
 
   let cluster: ClusterID?
   package let request: Request
+  /// Whether the caller repeats the request while attempts of side effects are running; see ``AttemptGate``.
+  var waitsForAttempts: Bool?
 }
 
 /// Forwards administrative requests from any member to the leader, with retries until a deadline.
@@ -38,15 +40,26 @@ package struct Administration<Machine: StateMachine>: Sendable {
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
   private let peers: [String]
+  private let application: ApplicationService?
 
-  init(_ node: RaftNode<Machine>, caller: any ServiceCaller, peers: [String] = []) {
-    (self.node, self.caller, self.peers) = (node, caller, peers)
+  init(
+    _ node: RaftNode<Machine>, caller: any ServiceCaller, peers: [String] = [],
+    application: ApplicationService? = nil
+  ) {
+    self.node = node
+    self.caller = caller
+    self.peers = peers
+    self.application = application
   }
 
   package func perform(_ request: Request, within limit: Duration) async throws(ClusterError) {
     let deadline = self.node.clock.deadline(in: limit)
+    // The request itself must still fit into its limit.
+    let graceMax: Duration = limit - min(limit / 2, Self.attempt)
+    let grace: Deadline = self.node.clock.deadline(
+      in: min(self.application?.limits.attemptGrace ?? .zero, graceMax))
     var isUncertain = false
-    while let error = await self.send(request, until: deadline) {
+    while let error = await self.send(request, until: deadline, waitsForAttempts: !grace.isOver) {
       isUncertain = isUncertain || error.mayHaveTakenEffect
       guard error.isTransient, self.node.metrics.failure == nil,
         await deadline.pause(for: Outbox.tick * 5)
@@ -54,21 +67,27 @@ package struct Administration<Machine: StateMachine>: Sendable {
     }
   }
 
-  private func send(_ request: Request, until deadline: Deadline) async -> ClusterError? {
+  private func send(_ request: Request, until deadline: Deadline, waitsForAttempts: Bool) async
+    -> ClusterError?
+  {
     // The last attempt must not be too short to learn why the request fails.
     let rest = max(deadline.remaining, .milliseconds(500))
     let metrics = self.node.metrics
     // A member that has removed itself may never learn of the next leader.
     if request == .remove(metrics.id), metrics.removedAt != nil { return nil }
     guard metrics.state != .leader else {
-      return await self.executeOnLeader(request, within: min(rest, Self.attempt))
+      return await self.executeOnLeader(
+        request, within: min(rest, Self.attempt), waitsForAttempts: waitsForAttempts)
     }
     guard let leader = self.node.leader?.member else {
       return ClusterError(.unavailable, "no leader is known", cause: .noLeader)
     }
     do throws(TransportError) {
       return try await self.caller.call(
-        request.call, with: AdministrationCall(cluster: metrics.cluster, request: request),
+        request.call,
+        with: AdministrationCall(
+          cluster: metrics.cluster, request: request,
+          waitsForAttempts: waitsForAttempts ? true : nil),
         at: leader.address,
         member: leader.id,
         within: min(rest, Self.attempt * 2 + self.node.configuration.electionTimeoutMax))
@@ -82,11 +101,31 @@ package struct Administration<Machine: StateMachine>: Sendable {
     guard call.cluster == self.node.metrics.cluster else {
       return ClusterError(.unavailable, "another cluster has that address")
     }
-    return await self.executeOnLeader(call.request, within: Self.attempt)
+    return await self.executeOnLeader(
+      call.request, within: Self.attempt, waitsForAttempts: call.waitsForAttempts == true)
   }
 
-  private func executeOnLeader(_ request: Request, within limit: Duration) async -> ClusterError? {
+  /// Whether carrying out the request would take the leadership from this node.
+  private func endsLeadership(_ request: Request) -> Bool {
+    let id: NodeID = self.node.id
+    guard self.node.voterIDs.count > 1 else { return false }
+    switch request {
+    case .remove(let member), .demote(let member), .makeLearner(let member): return member == id
+    case .transfer(let target?, _): return target != id && self.node.voterIDs.contains(target)
+    case .transfer(nil, let former): return former ?? id == id
+    case .promote, .describe, .skip: return false
+    }
+  }
+
+  private func executeOnLeader(_ request: Request, within limit: Duration, waitsForAttempts: Bool)
+    async -> ClusterError?
+  {
     guard self.node.isLeader else { return ClusterError(.unavailable, "the leader is changing") }
+    if self.endsLeadership(request), waitsForAttempts,
+      self.application?.attemptGate.close() == false
+    {
+      return ClusterError(.unavailable, "attempts of effects are still running")
+    }
     switch request {
     case .remove(let id), .demote(let id):
       let judged = self.node.metrics.effectiveMembership

@@ -22,6 +22,8 @@ package final class PeerVersions: Sendable {
     case confirmationParts = 6
     /// The options of side effects, the verdicts of their handlers, and recurring timers.
     case effectOptions = 7
+    /// Cancellations that keep the completion, values of handlers, and effects that are kept when given up.
+    case effectOutcomes = 8
 
     /// Each ``LeaseExtension``.
     static let leaseExtensions = Feature.confirmations
@@ -40,7 +42,8 @@ package final class PeerVersions: Sendable {
     var isComplete = false
     /// The lowest version after the last survey of all members, or 0 if one has never responded.
     var lowestConfirmed = UInt8.max
-    var hasUsedOptions = false
+    /// The newest feature that ``members(preventing:)`` has allowed.
+    var newestUsed: Feature = .keys
     /// The last survey of all members, and when it began.
     var survey: (task: Task<Void, Never>, at: Instant)?
   }
@@ -108,11 +111,11 @@ package final class PeerVersions: Sendable {
     return self.peers?.map(\.id).filter { (1..<feature.rawValue).contains(self[$0]) } ?? []
   }
 
-  /// The replicas that keep options out of the log; before the first use all are asked, since one may be rolled back.
-  func membersLackingOptions() async -> [NodeID] {
-    if !self.state.withLock({ $0.hasUsedOptions }) { await self.recentSurvey().value }
-    let members = await self.members(lacking: .effectOptions)
-    self.state.withLock { $0.hasUsedOptions = $0.hasUsedOptions || members.isEmpty }
+  /// The replicas that keep a feature out of the log; before its first use all are asked, since one may be rolled back.
+  func members(preventing feature: Feature) async -> [NodeID] {
+    if self.state.withLock({ $0.newestUsed < feature }) { await self.recentSurvey().value }
+    let members = await self.members(lacking: feature)
+    if members.isEmpty { self.state.withLock { $0.newestUsed = max($0.newestUsed, feature) } }
     return members
   }
 

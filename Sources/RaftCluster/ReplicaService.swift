@@ -32,7 +32,8 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   ) {
     (self.node, self.forwarding, self.formation) = (forwarding.node, forwarding, formation)
     self.administration = Administration(
-      forwarding.node, caller: forwarding.caller, peers: formation?.identity.peers ?? [])
+      forwarding.node, caller: forwarding.caller, peers: formation?.identity.peers ?? [],
+      application: forwarding.application)
     self.application = ApplicationRunner(forwarding: forwarding)
     self.stopping = Promise()
     self.migrator =
@@ -160,6 +161,14 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
       open.withLock { $0 > 0 }
         || replica.forwarding.application?.isLoggingParts.load(ordering: .relaxed) == true
     }
+  }
+
+  /// Whether no attempt of a side effect is running.
+  package var isWithoutAttempts: Bool { self.forwarding.application?.attemptGate.isIdle ?? true }
+
+  /// Whether housekeeping may move the leadership now; ask again soon if not. See ``AttemptGate``.
+  package func prepareHandover() -> Bool {
+    self.forwarding.application?.attemptGate.closeForHousekeeping() ?? true
   }
 
   /// Stops the node; a leader transfers its leadership first.

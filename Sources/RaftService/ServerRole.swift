@@ -67,6 +67,8 @@ final class SharedResources: Sendable {
     limits.eventBytesMax = self.options.eventBytesMax
     limits.effectCountMax = self.options.effectCountMax
     limits.timerCountMax = self.options.timerCountMax
+    // The rest of the time is for the reports.
+    limits.attemptGrace = self.options.drainTimeout * 0.9
     limits.eventBudget = eventBudget
     limits.subscriberShare = self.subscriberShare
     limits.logThrottle = self.logThrottle

@@ -14,6 +14,11 @@ package enum Action: Hashable, Sendable {
   /// Asks for a side effect, in place of the one with the same name.
   indirect case request([UInt8], EffectOptions)
   case cancelEffect(name: String)
+  // Release 0.6.0 cannot read the following, nor a request that keeps an effect that is given up.
+  /// Cancels a side effect, whose completion is applied nevertheless.
+  case cancelKeepingCompletion(name: String)
+  /// Says when the side effect was asked for that the command completes; the IDs of the other actions follow from it.
+  case completing(effectOf: Timestamp)
 }
 
 /// What a command can say about a side effect; times are in nanoseconds.
@@ -26,6 +31,8 @@ package struct EffectOptions: Hashable, Sendable {
   package var (pause, pauseMax): (UInt64, UInt64) = (1_000_000_000, 300_000_000_000)
   /// The encoded command that is applied when it has ended.
   package var completion: [UInt8]?
+  /// Whether it stays for an operator when it is given up, however many others follow.
+  package var keepsGivenUp: Bool = false
 
   package init() {}
 }
@@ -64,8 +71,8 @@ package final class ActionBuffer: Sendable {
   }
   /// What the timers and effects of such a command may add to the disks.
   package let room = Guarded(DiskRoom.unlimited)
-  /// Why such a command must not use the newest actions; set before the node runs.
-  package let obstacle = GuardedClosure<@Sendable () -> String?>({ nil })
+  /// Why such a command must not use an action; set before the node runs.
+  package let obstacle = GuardedClosure<@Sendable (Action) -> String?>({ _ in nil })
   private let keepsUnlisted = Atomic(false)
   private let evaluates = Atomic(false)
   private let decodeName: @Sendable (PayloadReader) throws -> String
@@ -113,7 +120,7 @@ package final class ActionBuffer: Sendable {
       case .schedule(let bytes, _, _):
         (byteCount, isPeriodic) = (bytes.count, isPeriodic && isOfTimer)
       case .recur(let bytes, _, _, _, _): byteCount = bytes.count
-      case .cancel, .publish, .cancelEffect: continue
+      case .cancel, .publish, .cancelEffect, .cancelKeepingCompletion, .completing: continue
       }
       // It goes into the log and into the snapshot.
       total += 2 * (64 + byteCount)

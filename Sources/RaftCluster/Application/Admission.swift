@@ -130,7 +130,9 @@ extension Action {
     switch self {
     case .schedule(let command, _, let id): ApplicationState.load(ofTimer: command, id: id)
     case .recur(let command, _, _, _, let id): ApplicationState.load(ofTimer: command, id: id)
-    case .cancel, .publish, .perform, .request, .cancelEffect: 0
+    case .cancel, .publish, .perform, .request, .cancelEffect, .cancelKeepingCompletion,
+      .completing:
+      0
     }
   }
 }

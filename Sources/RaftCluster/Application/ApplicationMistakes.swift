@@ -46,7 +46,7 @@ final class ApplicationMistakes: Sendable {
         case .request(let bytes, let options):
           try self.checks.effect(bytes)
           _ = try options.completion.map { try self.buffer.name(of: PayloadReader($0)) }
-        case .cancel, .cancelEffect: break
+        case .cancel, .cancelEffect, .cancelKeepingCompletion, .completing: break
         }
       } catch {
         (count, first) = (count + 1, first ?? "\("\(error)".prefix(300))")

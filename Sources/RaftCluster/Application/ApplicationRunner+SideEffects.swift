@@ -1,56 +1,29 @@
-public import Raft
+import Raft
 import RaftCollections
 import RaftConcurrency
 import Synchronization
 
-/// A side effect that is not performed yet.
-public struct PendingEffect<Effect: Sendable>: Sendable {
-  /// The ID that its handler gets.
-  public let id: String
-  /// The effect; `nil` if this build cannot decode it.
-  public let effect: Effect?
-  /// How many attempts have failed.
-  public let failureCount: Int
-  /// The error of the last of them; `nil` if none has failed.
-  public let lastFailure: String?
-  /// The name that its operation has given it.
-  public let name: String?
-  /// The name of its queue.
-  public let queue: String?
-  /// When its pause ends; `nil` before the first failure, and if no attempt follows.
-  public let nextAttempt: Timestamp?
-  /// Whether it has ended: it is given up and waits for an operator, or its completion is about to be applied.
-  public let hasEnded: Bool
-}
-
-extension ApplicationService {
-  /// The ID of a side effect, which differs between the groups of a host.
-  func id(of effect: Stamp) -> String { (self.name.map { "\($0)/" } ?? "") + effect.text }
-
-  /// `nil` unless the text could be the ID of one of its side effects.
-  func stamp(ofEffect id: String) -> Stamp? {
-    id.split(separator: "/").last.flatMap(Stamp.init(text:)).flatMap {
-      self.id(of: $0) == id ? $0 : nil
-    }
-  }
-}
-
 // The leader performs side effects, and reports the outcomes to the log. An effect stays in the
 // replicated state until such a report removes it, so the next leader repeats what was not reported.
 extension ApplicationRunner {
-  private struct Handler {
-    let timeout: Duration
-    /// `nil` if handlers run on the executor of the clock.
-    let threads: HandlerThreads?
-    let call: @Sendable ([UInt8], _ id: String, _ attempt: Int) async throws -> Void
+  /// What the leader does next.
+  private struct Plan: Sendable {
+    var due: [Attempts.Attempt] = []
+    var hasDoomed: Bool = false
+    /// When it must look again, even without a signal.
+    var next: Timestamp?
   }
 
   /// Performs side effects whenever this node leads, until it stops or the task is cancelled.
   ///
-  /// - Parameter grace: How long running attempts may go on after the cancellation.
+  /// - Parameters:
+  ///   - returnsValues: Whether the handler may return anything but `nil`.
+  ///   - isStopping: Whether running attempts may go on for a while after the cancellation.
   package func performEffects<Effect: Decodable & Sendable>(
-    concurrency: Int, timeout: Duration, grace: () -> Duration = { .zero },
-    _ handler: @escaping @Sendable (Effect, _ id: String, _ attempt: Int) async throws -> Void
+    concurrency: Int, timeout: Duration, returnsValues: Bool, isStopping: () -> Bool,
+    _ handler:
+      @escaping @Sendable (Effect, _ id: String, _ attempt: Int) async throws ->
+      (any Encodable & Sendable)?
   ) async throws(ClusterError) {
     guard self.node.configuration.role == .replica else { return await self.waitForStop() }
     let application = try self.requireApplication()
@@ -61,11 +34,12 @@ extension ApplicationRunner {
     }
     defer { _ = application.setPerforming(false) }
     let (clock, draining, ended) = (self.node.clock, Promise<Void>(), Promise<Void>())
-    let handler = Handler(
-      timeout: timeout, threads: clock is SystemClock ? HandlerThreads() : nil
+    let handler = EffectHandler(
+      timeout: timeout, threads: clock is SystemClock ? HandlerThreads() : nil,
+      returnsValues: returnsValues
     ) { bytes, id, attempt in
       let effect = try bytes.decoded(as: Effect.self)
-      try await ApplicationService.isInHandler.withValue(true) {
+      return try await ApplicationService.isInHandler.withValue(true) {
         try await handler(effect, id, attempt)
       }
     }
@@ -77,7 +51,8 @@ extension ApplicationRunner {
       }
       ended.fulfill(())
     }
-    if await ended.value() == nil, case let grace = grace(), grace > .zero {
+    let grace: Duration = application.limits.attemptGrace
+    if await ended.value() == nil, isStopping(), grace > .zero {
       draining.fulfill(())
       application.wake(.effectTask)
       if self.node.metrics.leadership != nil {
@@ -94,7 +69,7 @@ extension ApplicationRunner {
 
   private func perform(
     of application: ApplicationService, _ concurrency: Int,
-    as leadership: LeaderID, until draining: Promise<Void>, _ handler: Handler
+    as leadership: LeaderID, until draining: Promise<Void>, _ handler: EffectHandler
   ) async {
     let (attempts, clock) = (Guarded(Attempts(concurrency: concurrency)), self.node.clock)
     var confirmedUntil = clock.now()
@@ -102,7 +77,11 @@ extension ApplicationRunner {
       attempts.withLock(body)
       application.wake(.effectTask)
     }
-    defer { application.stopFollowingEffects() }
+    defer {
+      application.stopFollowingEffects()
+      application.attemptGate.reset()
+    }
+    var drain: Drain?
     let isTransferring = Guarded(false)
     await withDiscardingTaskGroup { group in
       defer { group.cancelAll() }
@@ -114,12 +93,7 @@ extension ApplicationRunner {
       }
       while !Task.isCancelled {
         let (signal, now) = (application.signal(for: .effectTask), self.forwarding.now)
-        let reports = attempts.withLock { state in
-          let reports = Array(state.reports.prefix(state.isReporting ? 0 : self.batchCountMax))
-          state.reports.removeFirst(reports.count)
-          state.isReporting = state.isReporting || !reports.isEmpty
-          return reports
-        }
+        let reports = attempts.withLock { $0.takeReports(atMost: self.batchCountMax) }
         if !reports.isEmpty {
           group.addTask {
             await self.report(reports, to: application, as: leadership)
@@ -133,26 +107,24 @@ extension ApplicationRunner {
             }
           }
         }
-        var due: [Attempts.Attempt] = []
-        let (isIdle, next) = attempts.withLock { attempts in
-          application.followEffects { changed, state in
-            attempts.update(changed, in: state, at: now)
-            if draining.current == nil { due = attempts.begin(in: state) }
-          }
-          return (attempts.begun.isEmpty, attempts.next)
+        let plan: Plan = attempts.withLock {
+          self.plan(&$0, &drain, of: application, at: now, isStopping: draining.current != nil)
         }
-        if draining.current != nil, isIdle { break }
-        guard !due.isEmpty else {
-          await self.waitAsLibrary(for: signal, until: draining.current == nil ? next : nil)
+        let due: [Attempts.Attempt] = plan.due
+        if draining.current != nil, application.attemptGate.isIdle { break }
+        guard !due.isEmpty || plan.hasDoomed else {
+          await self.waitAsLibrary(for: signal, until: draining.current == nil ? plan.next : nil)
           continue
         }
         // A leader that still replays its log, or that was replaced, would repeat effects.
         var isConfirmed = clock.now() < confirmedUntil
-        if !isConfirmed, await self.confirm(leadership) {
+        if !isConfirmed, await self.confirm(leadership, for: handler) {
           (isConfirmed, confirmedUntil) = (
             true, clock.now() + self.node.configuration.heartbeatInterval
           )
         }
+        if isConfirmed, plan.hasDoomed { self.dismiss(in: attempts, of: application) }
+        guard !due.isEmpty else { continue }
         let admitted = isConfirmed ? await self.admit(due, of: application, as: leadership) : []
         for attempt in due {
           guard admitted.contains(attempt.stamp), !attempt.effect.isBegun else {
@@ -188,6 +160,44 @@ extension ApplicationRunner {
       isStopping: draining.current != nil)
     // The server takes no more writes once its work has ended.
     if draining.current != nil { await handover?.value }
+  }
+
+  /// Follows the state, and begins the attempts that the ``AttemptGate`` lets pass.
+  private func plan(
+    _ attempts: inout Attempts, _ drain: inout Drain?, of application: ApplicationService,
+    at now: Timestamp, isStopping: Bool
+  ) -> Plan {
+    var plan = Plan()
+    application.followEffects { changed, state in
+      attempts.update(changed, in: state, at: now)
+      application.attemptGate.pass { wish in
+        drain = wish == .housekeeping ? drain ?? Drain(at: now) : nil
+        let closed: Set<Attempts.Key>? =
+          wish == nil ? [] : drain?.closedQueues(beside: attempts.begun.values, at: now)
+        if let closed, !isStopping { plan.due = attempts.begin(in: state, except: closed) }
+        // Nothing signals that the gate opens, or that an attempt has become long.
+        if wish != nil { plan.next = now + .milliseconds(250) }
+        return attempts.begun.isEmpty
+      }
+    }
+    plan.next.lower(to: attempts.next)
+    plan.hasDoomed = attempts.hasDoomed
+    return plan
+  }
+
+  private func dismiss(in attempts: Guarded<Attempts>, of application: ApplicationService) {
+    let reports: [EffectReport] = attempts.withLock { attempts in
+      application.read { attempts.dismiss(in: $0) }
+    }
+    // The state takes the removal of an effect for a success, and logs nothing.
+    let removed: [EffectReport] = reports.filter { $0.failure == nil }
+    guard let last = removed.last else { return }
+    application.log(
+      .error, "effect given up",
+      [
+        "id": application.id(of: last.effect), "reason": EffectReport.fullQueue,
+        "count": removed.count, "dropped": removed.count,
+      ])
   }
 
   /// The clock of a test would stop at each of the sleeps if they belonged to the application's task.
@@ -257,10 +267,17 @@ extension ApplicationRunner {
   /// Whether a majority confirms the leadership, and this node has applied all earlier entries.
   ///
   /// Beside an older release it is `false`, since no outcome could be reported.
-  private func confirm(_ leadership: LeaderID) async -> Bool {
-    let obstacle = await self.forwarding.olderReleaseError()
+  private func confirm(_ leadership: LeaderID, for handler: EffectHandler) async -> Bool {
+    var obstacle: String? = await self.forwarding.olderReleaseError()?.message
+    if obstacle == nil, handler.returnsValues,
+      case let older = await self.forwarding.versions.members(preventing: .effectOutcomes),
+      !older.isEmpty
+    {
+      obstacle =
+        "performEffects(returning:) needs this release of the library on the nodes \(older)"
+    }
     if let obstacle {
-      self.forwarding.keys?.warnOnce("effects are not performed", "reason", obstacle.message)
+      self.forwarding.keys?.warnOnce("effects are not performed", "reason", obstacle)
     }
     let read: Void? = try? await self.node.read(.linearizable, retryingFor: .zero) { _ in }
     if obstacle == nil, read != nil, self.node.metrics.leadership == leadership { return true }
@@ -268,68 +285,12 @@ extension ApplicationRunner {
     return false
   }
 
-  /// Runs an attempt, and returns its report.
-  ///
-  /// - Parameter onReturn: Is called when the handler has returned, for which this does not wait after a timeout or
-  ///   a cancellation; with a further report if it has then succeeded.
-  private func run(
-    _ attempt: Attempts.Attempt, of application: ApplicationService, _ handler: Handler,
-    onReturn: @escaping @Sendable (EffectReport?) -> Void
-  ) async -> EffectReport {
-    let (result, number) = (attempt.result, attempt.effect.failures + 1)
-    let success = EffectReport(attempt.stamp, failure: nil)
-    let executor: AttemptExecutor? = handler.threads.map(AttemptExecutor.init)
-    let task = Task(executorPreference: executor ?? self.node.clock.taskExecutor) {
-      // The effect may have been cancelled, or the leadership lost, while the task waited for a thread.
-      guard result.current == nil else { return onReturn(nil) }
-      executor?.begin()
-      do {
-        try await handler.call(attempt.effect.bytes, application.id(of: attempt.stamp), Int(number))
-      } catch {
-        let failure = error as? EffectFailure
-        result.fulfill(
-          .failure(failure ?? EffectFailure(description: "\(error)", sequel: .usualPause)))
-        return onReturn(nil)
-      }
-      result.fulfill(.success)
-      onReturn(result.current == .timeout ? success : nil)
-    }
-    var rest: Duration = handler.timeout
-    while await result.value(within: rest, on: self.node.clock) == nil {
-      guard !Task.isCancelled, let used = executor?.usedTime, used < handler.timeout else {
-        result.fulfill(.timeout)
-        break
-      }
-      // The time may stand still just before its end, which must not keep this loop busy.
-      rest = max(handler.timeout - used, Outbox.tick)
-    }
-    var failure = EffectFailure(
-      description: "the handler took more than \(handler.timeout)", sequel: .usualPause)
-    switch result.current {
-    case .success: return success
-    case .failure(let thrown): failure = thrown
-    case .timeout, .cancelled, nil: task.cancel()
-    }
-    let chosen: Duration? = failure.pause(insteadOf: attempt.effect.pause(isInterruption: false))
-    let givesUp: Bool = failure.sequel == .givingUp
-    var hasVerdict = attempt.effect.options != nil
-    // Beside release 0.5.0 it is an ordinary failure.
-    if !hasVerdict, chosen != nil || givesUp {
-      hasVerdict = await self.forwarding.versions.membersLackingOptions().isEmpty
-    }
-    let pause = chosen.flatMap { min(max($0, .milliseconds(10)), .intervalMax).asInterval }
-    return EffectReport(
-      attempt.stamp, failure: String(failure.description.unicodeScalars.prefix(200)),
-      verdict: hasVerdict
-        ? .init(attempt: number, pause: pause ?? 0, givesUp: givesUp) : nil)
-  }
-
   /// Appends the reports, unless the leadership ends first.
   private func report(
     _ reports: [EffectReport], to application: ApplicationService, as leadership: LeaderID
   ) async {
     if let failed = reports.first(where: { $0.failure != nil && $0.verdict?.givesUp != true }),
-      !Task.isCancelled
+      !Task.isCancelled, application.read({ $0.effects[failed.effect]?.phase != .cancelling })
     {
       application.log(
         .warning, "effect failed, and will be retried",
@@ -342,21 +303,6 @@ extension ApplicationRunner {
     var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
     while !Task.isCancelled, await self.append(envelopes, as: leadership) != nil {
       await self.node.clock.sleep(for: backoff.next())
-    }
-  }
-
-  /// The oldest pending side effects, after all writes that any server has acknowledged.
-  package func pendingEffects<Effect: Decodable>(limit count: Int, within limit: Duration)
-    async throws(ClusterError) -> [PendingEffect<Effect>]
-  {
-    let application = try await self.current(within: limit)
-    return application.read(\.pending).oldestFirst.prefix(max(count, 0)).map { stamp, effect in
-      var reader = PayloadReader(effect.bytes)
-      return PendingEffect(
-        id: application.id(of: stamp), effect: try? reader.decode(Effect.self),
-        failureCount: Int(effect.failures),
-        lastFailure: effect.shownFailure, name: effect.options?.name, queue: effect.options?.queue,
-        nextAttempt: effect.shownNextAttempt, hasEnded: effect.phase != .tried)
     }
   }
 }

@@ -76,8 +76,8 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
         $0.confirmation(through: last, bytesMax: self.partBytes)
       }) ?? (isBarrier ? .first : nil)
     else { return false }
-    if confirmation.causes.contains(where: \.needsOptions),
-      case let older = await self.forwarding.versions.membersLackingOptions(),
+    if let feature = confirmation.causes.map(\.feature).max(), feature >= .effectOptions,
+      case let older = await self.forwarding.versions.members(preventing: feature),
       !older.isEmpty
     {
       self.forwarding.keys?.warnOnce(
@@ -93,6 +93,23 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
     }
     return await self.log(.confirmation(confirmation), as: leadership)
       && application.read { $0.confirmed ?? 0 >= confirmation.through }
+  }
+
+  /// Logs which of these completions belong to effects that were cancelled before any attempt.
+  ///
+  /// The state calls the result of each cancelled effect unknown, since only a replica that has followed the
+  /// effect from its beginning knows better; see ``SideEffect/Standing``.
+  ///
+  /// - Returns: Whether there are any; the timers must then be chosen again.
+  func clarifyOutcomes(of timers: [Stamp], as leadership: LeaderID) async -> Bool {
+    let known: [Stamp] =
+      self.forwarding.application?.read { timers.filter($0.knowsUnattempted) } ?? []
+    guard !known.isEmpty else { return false }
+    let entries: [WriteEnvelope] = known.map { WriteEnvelope(.application(.unattempted($0))) }
+    if await self.append(entries, as: leadership) != nil {
+      await self.node.clock.sleep(for: Outbox.tick * 10)
+    }
+    return true
   }
 
   private var partBytes: Int { min(self.node.entryBytesMax / 2, 1 << 20) }

@@ -7,7 +7,7 @@ extension ApplicationService {
     self.read {
       (
         $0.timers.count, $0.failingTimers.count, $0.effects.count,
-        $0.pending.retryCount + $0.pending.givenUp.count
+        $0.pending.retryCount + $0.pending.givenUp.count + $0.pending.keptCount
       )
     }
   }

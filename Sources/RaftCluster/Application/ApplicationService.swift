@@ -48,6 +48,7 @@ package final class ApplicationService: Sendable {
   let lastCommand = Atomic<UInt64>(0)
   let recordSchedule = RecordSchedule()
   let writeGate = WriteGate()
+  let attemptGate: AttemptGate
   /// Whether actions wait for a ``Confirmation``.
   let isConfirming = Atomic(false)
   /// Whether a task is logging the parts of a ``Confirmation``.
@@ -73,6 +74,9 @@ package final class ApplicationService: Sendable {
     self.budgetNumber = limits.eventBudget?.nextNumber()
     self.canRollBack = Machine.self is any ChangeMachine.Type
     self.mistakes = ApplicationMistakes(Application.self, self.buffer, log: node.log)
+    self.attemptGate = AttemptGate(
+      clock: node.clock, electionTimeout: node.configuration.electionTimeoutMax)
+    self.state.withLock { $0.replicated.pending.backlogMax = limits.backlogMax }
     if let budgetNumber { limits.eventBudget?.add(self, as: budgetNumber) }
   }
 
@@ -250,6 +254,9 @@ package final class ApplicationService: Sendable {
       return self.state.withLock { $0.replicated.retry(effect, at: time) }
     case .failure(let effect, let reason, let verdict):
       return self.apply(EffectReport(effect, failure: reason, verdict: verdict), at: time)
+    case .success(let effect, let value):
+      return self.apply(EffectReport(effect, value: value), at: time)
+    case .unattempted(let due): return self.state.withLock { $0.replicated.noteUnattempted(due) }
     }
     return true
   }
@@ -333,6 +340,7 @@ package final class ApplicationService: Sendable {
   func restore(_ replicated: ApplicationState) {
     self.change { state in
       state.replicated = replicated
+      state.replicated.pending.backlogMax = self.limits.backlogMax
       return Waiter.allCases
     }
     self.noteConfirming(replicated.confirmed != nil)

@@ -8,11 +8,12 @@ let unknownForm = ClusterError(
 private enum ActionTag: UInt8 {
   case schedule = 1
   case cancel, publish, perform, recur, request, cancelEffect
+  case keptRequest, cancelKeepingCompletion, completing
 }
 
 private enum EntryTag: UInt8 {
   case confirmation = 1
-  case attempt, interruption, removal, retry, part, lastPart, failure
+  case attempt, interruption, removal, retry, part, lastPart, failure, success, unattempted
 }
 
 /// The optional parts of a ``Cause``; one without actions has their hash.
@@ -112,6 +113,13 @@ extension [Action] {
             inPhase: reader.readFlag(), id: reader.read()))
       case .request: try self.append(.request(reader.readCounted(), reader.readOptions()))
       case .cancelEffect: try self.append(.cancelEffect(name: reader.read()))
+      case .keptRequest:
+        let bytes: [UInt8] = try reader.readCounted()
+        var options: EffectOptions = try reader.readOptions()
+        options.keepsGivenUp = true
+        self.append(.request(bytes, options))
+      case .cancelKeepingCompletion: try self.append(.cancelKeepingCompletion(name: reader.read()))
+      case .completing: try self.append(.completing(effectOf: reader.readTime()))
       case nil: throw unknownForm
       }
     }
@@ -143,12 +151,18 @@ extension [Action] {
         writer.write(flag: inPhase)
         writer.write(id)
       case .request(let bytes, let options):
-        writer.write(ActionTag.request.rawValue)
+        writer.write((options.keepsGivenUp ? ActionTag.keptRequest : .request).rawValue)
         writer.write(counted: bytes)
         writer.write(options)
       case .cancelEffect(let name):
         writer.write(ActionTag.cancelEffect.rawValue)
         writer.write(name)
+      case .cancelKeepingCompletion(let name):
+        writer.write(ActionTag.cancelKeepingCompletion.rawValue)
+        writer.write(name)
+      case .completing(let time):
+        writer.write(ActionTag.completing.rawValue)
+        writer.write(time.nanoseconds)
       }
     }
     return writer.bytes
@@ -197,6 +211,10 @@ extension PayloadWriter {
       self.write(verdict.attempt)
       self.write(verdict.pause)
       self.write(flag: verdict.givesUp)
+    case .success(let stamp, let value):
+      self.write(.success, stamp)
+      self.write(counted: value)
+    case .unattempted(let stamp): self.write(.unattempted, stamp)
     }
   }
 
@@ -241,6 +259,8 @@ extension PayloadReader {
       return try .failure(
         self.readStamp(), self.read(),
         .init(attempt: self.read(), pause: self.read(), givesUp: self.readFlag()))
+    case .success: return try .success(self.readStamp(), self.readCounted())
+    case .unattempted: return .unattempted(try self.readStamp())
     case .part, .lastPart:
       return .part(
         try ConfirmationPart(

@@ -10,14 +10,24 @@ private enum AttemptsByte {
   static let interruptionsMax: UInt8 = 4
 }
 
+extension EffectOutcome.Status {
+  /// In the order of their bytes.
+  fileprivate static let all: [Self] = [
+    .succeeded, .givenUp, .cancelledBeforeAttempt, .cancelledWithUnknownResult,
+  ]
+}
+
 extension ApplicationState {
   /// The lowest version of the ``ServiceState`` that can hold it.
   var version: ServiceState.Version {
-    let needsOptions =
-      self.timers.contains { $0.value.role != nil }
-      || self.effects.contains { $0.value.needsOptions }
-      || self.unconfirmed.causes.contains(where: \.needsOptions)
-    return needsOptions ? .effectOptions : self.baseVersion
+    var version: ServiceState.Version = self.baseVersion
+    for (_, timer) in self.timers where timer.role != nil {
+      version = max(version, timer.outcome?.hasDetails == true ? .effectOutcomes : .effectOptions)
+    }
+    for (_, effect) in self.effects where effect.needsOptions {
+      version = max(version, effect.needsOutcomes ? .effectOutcomes : .effectOptions)
+    }
+    return self.unconfirmed.causes.reduce(version) { max($0, $1.feature) }
   }
 
   private var baseVersion: ServiceState.Version {
@@ -54,6 +64,33 @@ extension ApplicationState {
           let phase = SideEffect.Phase(rawValue: try piece.read())
         else { throw unknownForm }
         (effect.phase, effect.options) = (phase, try piece.readFlag() ? piece.readOptions() : nil)
+        guard phase != .cancelling || version >= .effectOutcomes else { throw unknownForm }
+        self.pending[stamp] = effect
+      }
+    }
+    if version >= .effectOutcomes { try await self.readOutcomes(from: reader) }
+  }
+
+  private mutating func readOutcomes(from reader: PiecewiseReader) async throws {
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd {
+        let due: Stamp = try piece.readStamp()
+        let status = Int(try piece.read(UInt8.self))
+        guard case .completing(let effect, var outcome) = self.timers[due]?.role,
+          EffectOutcome.Status.all.indices.contains(status)
+        else { throw unknownForm }
+        outcome.status = EffectOutcome.Status.all[status]
+        outcome.isKept = try piece.readFlag()
+        outcome.encodedValue = try piece.readFlag() ? piece.readCounted() : nil
+        _ = self.setRole(.completing(effect, outcome), of: due)
+      }
+    }
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd {
+        let stamp: Stamp = try piece.readStamp()
+        guard var effect = self.effects[stamp], effect.options != nil else { throw unknownForm }
+        effect.options?.keepsGivenUp = try piece.readFlag()
+        effect.completionCount = try piece.read()
         self.pending[stamp] = effect
       }
     }
@@ -106,7 +143,8 @@ extension ApplicationState {
   }
 
   func write(to sink: SnapshotSink) async throws {
-    guard self.version >= .effectOptions else { return try await self.writeBase(to: sink) }
+    let version: ServiceState.Version = self.version
+    guard version >= .effectOptions else { return try await self.writeBase(to: sink) }
     try await sink.write { $0.write(self.baseVersion.rawValue) }
     try await self.writeBase(to: sink)
     try await sink.write(piecesOf: self.timers.lazy.filter { $0.value.role != nil }) {
@@ -125,6 +163,24 @@ extension ApplicationState {
       writer.write(effect.value.phase.rawValue)
       writer.write(flag: effect.value.options != nil)
       if let options = effect.value.options { writer.write(options) }
+    }
+    if version >= .effectOutcomes { try await self.writeOutcomes(to: sink) }
+  }
+
+  private func writeOutcomes(to sink: SnapshotSink) async throws {
+    try await sink.write(piecesOf: self.timers) { writer, timer in
+      guard let outcome = timer.value.outcome, outcome.hasDetails else { return }
+      writer.write(timer.key)
+      writer.write(UInt8(EffectOutcome.Status.all.prefix { $0 != outcome.status }.count))
+      writer.write(flag: outcome.isKept)
+      writer.write(flag: outcome.encodedValue != nil)
+      if let value = outcome.encodedValue { writer.write(counted: value) }
+    }
+    try await sink.write(piecesOf: self.effects.lazy.filter(\.value.needsOutcomes)) {
+      writer, effect in
+      writer.write(effect.key)
+      writer.write(flag: effect.value.options?.keepsGivenUp == true)
+      writer.write(effect.value.completionCount)
     }
   }
 
@@ -165,6 +221,9 @@ extension ApplicationState {
 
 extension SideEffect {
   fileprivate var needsOptions: Bool { self.options != nil || self.phase != .tried }
+  fileprivate var needsOutcomes: Bool {
+    self.options?.keepsGivenUp == true || self.phase == .cancelling || self.completionCount > 0
+  }
 }
 
 extension SnapshotSink {

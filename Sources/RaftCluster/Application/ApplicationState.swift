@@ -26,46 +26,6 @@ package struct Stamp: Hashable, Comparable, Sendable {
   }
 }
 
-/// How an attempt to perform a side effect has ended.
-package struct EffectReport: Hashable, Sendable {
-  static let interruption = "its server has crashed or lost the leadership during the attempt"
-  /// Takes back an interruption: the former leader has given up its place in good order.
-  static let handover = "its server has handed over the leadership"
-
-  /// What release 0.5.0 cannot say about a failure.
-  package struct Verdict: Hashable, Sendable {
-    /// Stands for no attempt: an operator gives the effect up.
-    static let removal = Verdict(attempt: .max, pause: 0, givesUp: true)
-
-    /// The number of the attempt, so that a repeated or late report counts no second failure.
-    package let attempt: UInt32
-    /// In nanoseconds; 0 for the pause of the effect's policy.
-    package let pause: UInt64
-    package let givesUp: Bool
-
-    package init(attempt: UInt32, pause: UInt64, givesUp: Bool) {
-      (self.attempt, self.pause, self.givesUp) = (attempt, pause, givesUp)
-    }
-  }
-
-  package let effect: Stamp
-  /// `nil` if the effect is done, or shall be removed.
-  package let failure: String?
-  package let verdict: Verdict?
-
-  package init(_ effect: Stamp, failure: String?, verdict: Verdict? = nil) {
-    (self.effect, self.failure, self.verdict) = (effect, failure, verdict)
-  }
-
-  var envelope: WriteEnvelope {
-    if let verdict {
-      return WriteEnvelope(.application(.failure(self.effect, self.failure ?? "", verdict)))
-    }
-    return WriteEnvelope(
-      self.failure == Self.interruption ? .application(.interruption(self.effect)) : .report(self))
-  }
-}
-
 /// The timers, side effects and recent events that are replicated beside the machine.
 ///
 /// Only entries of the log change it. So it is equal on all replicas, but for the number of old
@@ -82,7 +42,7 @@ package struct ApplicationState: Sendable {
 
     indirect enum Role {
       case recurring(interval: UInt64)
-      /// Its command completes this side effect, which is removed with it.
+      /// Its command completes this side effect, which is removed with it unless it is kept.
       case completing(Stamp, EffectOutcome)
     }
 
@@ -93,6 +53,9 @@ package struct ApplicationState: Sendable {
     var interval: UInt64? { if case .recurring(let interval) = self.role { interval } else { nil } }
     var outcome: EffectOutcome? {
       if case .completing(_, let outcome) = self.role { outcome } else { nil }
+    }
+    var completedEffect: Stamp? {
+      if case .completing(let effect, _) = self.role { effect } else { nil }
     }
   }
 
@@ -146,7 +109,7 @@ package struct ApplicationState: Sendable {
   var attempts: SortedMap<Stamp, Stamp> { self.pending.attempts }
 
   /// How much of the backlog the pending side effects take.
-  var effectLoad: Int { (self.pending.load + self.unconfirmed.effectLoad) / Self.loadUnit }
+  var effectLoad: Int { (self.pending.backlog.total + self.unconfirmed.effectLoad) / Self.loadUnit }
 
   /// How much the pending timers count towards their limit.
   ///
@@ -159,17 +122,17 @@ package struct ApplicationState: Sendable {
   }
 
   /// An effect in a queue holds up no others, so the backlog takes so many times more of those.
-  private static let loadUnit = 25
+  static let loadUnit = 25
 
   static func load(of effect: [UInt8], _ options: EffectOptions?) -> Int {
-    let count = effect.count + (options?.completion?.count ?? 0)
+    let count = effect.count + (options?.byteCount ?? 0)
     return (options?.queue == nil ? Self.loadUnit : 1) + Self.loadUnit * (count >> 14)
       + (options?.queue == nil ? 0 : (count & 0x3FFF) >> 10)
   }
 
   mutating func apply(_ cause: Cause) {
     // After a restore a timer fires again, at another position and time.
-    let source = cause.timer ?? Stamp(time: cause.time, number: cause.index.rawValue)
+    let source: Stamp = cause.source
     var counts: [[UInt8]: UInt64] = [:]
     // It may then find another state, so the content counts, and not the position among the actions.
     func identity(of bytes: [UInt8], _ tag: UInt8) -> Stamp {
@@ -210,15 +173,12 @@ package struct ApplicationState: Sendable {
       case .request(let bytes, let options):
         self.lastNumber += 1
         if let name = options.name { self.cancelEffect(named: name) }
-        let (stamp, effect) = (
-          identity(of: bytes, 1), SideEffect(bytes: bytes, order: self.lastNumber, options: options)
-        )
-        if let queue = options.queue, self.pending.queues[Text(queue)] ?? 0 >= options.capacity {
-          self.end(effect, as: stamp, failure: "its queue is full", at: cause.time)
-        } else {
-          self.pending[stamp] = effect
-        }
+        let effect = SideEffect(bytes: bytes, order: self.lastNumber, options: options)
+        self.request(effect, as: identity(of: bytes, 1), at: cause.time)
       case .cancelEffect(let name): self.cancelEffect(named: name)
+      case .cancelKeepingCompletion(let name):
+        self.cancelKeepingCompletion(named: name, at: cause.time)
+      case .completing: break
       }
     }
   }
@@ -286,14 +246,18 @@ package struct ApplicationState: Sendable {
     if let id = timer.id { self.timersByID[Text(id)] = nil }
     if timer.id == self.overtaken?.id { self.overtaken = nil }
     if timer.failure != nil { self.failingTimers[due] = nil }
-    if case .completing(let effect, _) = timer.role { self.pending[effect] = nil }
+    if let effect = timer.completedEffect { self.pending.finishCompletion(of: effect) }
     return timer
   }
 
-  /// Returns whether a timer with this time and ``Timer/origin`` was pending.
-  mutating func finishTimer(origin: Stamp, at time: Timestamp) -> Bool {
-    let due = self.timers.elements(from: Stamp(time: origin.time, number: 0)).lazy
-      .prefix { $0.key.time == origin.time }.first { $0.value.origin == origin.number }?.key
+  /// Returns whether the timer of a ``Cause`` was pending.
+  mutating func finishTimer(source: Stamp, at time: Timestamp) -> Bool {
+    let due = self.timers.elements(from: Stamp(time: source.time, number: 0)).lazy
+      .prefix { $0.key.time <= max(time, source.time) }
+      .first { due, timer in
+        timer.origin == source.number
+          && (due.time == source.time || timer.completedEffect?.time == source.time)
+      }?.key
     return due.flatMap { self.finishTimer($0, at: time) } != nil
   }
 

@@ -19,7 +19,8 @@ struct Attempts: Sendable {
 
   /// How an attempt has ended.
   enum Result: Equatable, Sendable {
-    case success, timeout, cancelled
+    case success(value: [UInt8]?)
+    case timeout, cancelled
     case failure(EffectFailure)
   }
 
@@ -29,6 +30,7 @@ struct Attempts: Sendable {
     let key: Key
     /// Whether it may use only the room that is not kept.
     let isExtra: Bool
+    let start: Timestamp
     let result = Promise<Result>()
 
     fileprivate var isOrdered: Bool { self.effect.options?.concurrency == 1 }
@@ -60,6 +62,10 @@ struct Attempts: Sendable {
   private(set) var begun: [Stamp: Attempt] = [:]
   var reports: [EffectReport] = []
   var isReporting = false
+  /// The effects that seem to need a ``ApplicationState/dismissal(of:)``, which only a confirmed leader may report.
+  private var doomed: [Stamp] = []
+  /// Those effects, until the state has their outcome.
+  private var dismissed: Set<Stamp> = []
   private(set) var queues: [Key: Queue] = [:]
   /// The effects that are not begun: their queues, and their keys in ``pausing``.
   private var waiting: [Stamp: (key: Key, due: Stamp)] = [:]
@@ -68,6 +74,10 @@ struct Attempts: Sendable {
   private var members = SortedMap<Stamp, Stamp>()
   /// The queues that may have an effect to begin, and those of them that wait for more room or for a suspect.
   private var (turns, extraTurns, suspended) = (Deque<Key>(), Deque<Key>(), [Key]())
+  /// The queues that have lost their turn to a ``Drain``.
+  private var held: [Key] = []
+  /// The time of the last update.
+  private var now: Timestamp = .epoch
   /// The effects whose attempts have ended since the state was last read.
   private var finished: [Stamp] = []
   private var running = (all: 0, extras: 0, suspects: 0)
@@ -90,6 +100,7 @@ struct Attempts: Sendable {
 
   /// Takes note of these effects, and of the next slice of the unread ones; after `nil`, all count as unread.
   mutating func update(_ changed: [Stamp]?, in state: ApplicationState, at now: Timestamp) {
+    self.now = now
     if changed == nil { self.unread = (order: 0, due: now) }
     if !state.pending.queues.isEmpty { self.hasSeenQueue = true }
     let known: [Stamp] = changed ?? Array(self.waiting.keys) + self.begun.keys
@@ -120,6 +131,12 @@ struct Attempts: Sendable {
     defer { if let former { self.settle(former) } }
     if let attempt = self.begun[stamp] {
       if effect == nil, attempt.effect.options?.name != nil { attempt.result.fulfill(.cancelled) }
+      return
+    }
+    guard !self.dismissed.contains(stamp) else { return }
+    guard state.dismissal(of: stamp) == nil else {
+      self.dismissed.insert(stamp)
+      self.doomed.append(stamp)
       return
     }
     guard let effect, effect.phase == .tried else { return }
@@ -154,7 +171,10 @@ struct Attempts: Sendable {
   // MARK: Beginning and ending
 
   /// Begins as many attempts as there is room for; call it after an update with the same state.
-  mutating func begin(in state: ApplicationState) -> [Attempt] {
+  ///
+  /// - Parameter closed: The queues that begin none.
+  mutating func begin(in state: ApplicationState, except closed: Set<Key> = []) -> [Attempt] {
+    for key in exchange(&self.held, with: []) { self.settle(key) }
     var attempts: [Attempt] = []
     let kept = self.concurrency / 4
     // While reports cannot enter the log, few further effects begin.
@@ -166,6 +186,10 @@ struct Attempts: Sendable {
       let isEmpty = queue.effectCount + queue.holdCount == 0
       self.queues[key] = isEmpty && !queue.hasTurn && !queue.hasExtraTurn ? nil : queue
       guard let (stamp, effect) = self.head(of: key, queue, in: state) else { continue }
+      guard !closed.contains(key) else {
+        self.held.append(key)
+        continue
+      }
       let isExtra =
         (queue.isSlow ?? (effect.failures > 0))
         || queue.holdCount > 0 && (key != .first || self.hasSeenQueue)
@@ -174,7 +198,8 @@ struct Attempts: Sendable {
         self.queues[key]?.hasExtraTurn = true
         continue
       }
-      let attempt = Attempt(stamp: stamp, effect: effect, key: key, isExtra: isExtra)
+      let attempt = Attempt(
+        stamp: stamp, effect: effect, key: key, isExtra: isExtra, start: self.now)
       self.remove(stamp)
       self.begun[stamp] = attempt
       self.count(attempt, 1)
@@ -219,8 +244,8 @@ struct Attempts: Sendable {
   mutating func end(_ attempt: Attempt, after duration: Duration = .zero) {
     self.count(attempt, -1)
     if case .named = attempt.key, let result = attempt.result.current, result != .cancelled {
-      self.queues[attempt.key]?.isSlow =
-        result == .timeout || result != .success && duration > .seconds(1)
+      let hasFailed: Bool = if case .failure = result { true } else { false }
+      self.queues[attempt.key]?.isSlow = result == .timeout || hasFailed && duration > .seconds(1)
     }
     if attempt.isSuspect { for key in exchange(&self.suspended, with: []) { self.settle(key) } }
   }
@@ -233,10 +258,44 @@ struct Attempts: Sendable {
 
   /// Notes that the state has the outcome of the effect's attempt, or needs none.
   mutating func finish(_ stamp: Stamp) {
+    if self.dismissed.remove(stamp) != nil { self.finished.append(stamp) }
     guard let attempt = self.begun.removeValue(forKey: stamp) else { return }
     self.finished.append(stamp)
     self.queues[attempt.key]?.effectCount -= 1
     if attempt.isOrdered { self.release(attempt) } else { self.settle(attempt.key) }
+  }
+
+  // MARK: Reporting
+
+  /// Whether some effects wait for ``dismiss(in:)``.
+  var hasDoomed: Bool { !self.doomed.isEmpty }
+
+  /// Reports the effects that end without an attempt; call it with a state that has all entries of earlier leaders.
+  mutating func dismiss(in state: ApplicationState) -> [EffectReport] {
+    var reports: [EffectReport] = []
+    for stamp in exchange(&self.doomed, with: []) {
+      if let report = state.dismissal(of: stamp) {
+        reports.append(report)
+      } else {
+        self.finish(stamp)
+      }
+    }
+    self.reports += reports
+    return reports
+  }
+
+  /// Takes the next reports, unless others are on their way; each KiB of a value counts as a further report.
+  mutating func takeReports(atMost countMax: Int) -> [EffectReport] {
+    guard !self.isReporting else { return [] }
+    var weight: Int = 0
+    let fitting: Int = self.reports.prefix { report in
+      weight += 1 + (report.value?.count ?? 0) / 1024
+      return weight <= countMax
+    }.count
+    let reports: [EffectReport] = Array(self.reports.prefix(max(fitting, 1)))
+    self.reports.removeFirst(reports.count)
+    self.isReporting = !reports.isEmpty
+    return reports
   }
 
   /// What the next leader should know of this one's attempts.

@@ -6,7 +6,7 @@ import RaftSessions
 package struct Cause: Hashable, Sendable {
   package let index: LogIndex
   package let time: Timestamp
-  /// The time and the ``ApplicationState/Timer/origin`` of the timer whose command it is.
+  /// The time and the ``ApplicationState/Timer/origin`` of the timer whose command it is; see ``FiredTimer/source``.
   package var timer: Stamp?
   /// `nil` if a confirmation for release 0.5.0 has no room for them, and has their hash instead.
   package var actions: [Action]?
@@ -25,13 +25,23 @@ package struct Cause: Hashable, Sendable {
         count + 56 + bytes.count + (options.completion?.count ?? 0)
           + (options.name?.utf8.count ?? 0)
           + (options.queue?.utf8.count ?? 0)
-      case .cancel(let id), .cancelEffect(let id): count + 8 + id.utf8.count
+      case .cancel(let id), .cancelEffect(let id), .cancelKeepingCompletion(let id):
+        count + 8 + id.utf8.count
+      case .completing: count + 16
       case .publish(let bytes), .perform(let bytes): count + 8 + bytes.count
       }
     }
   }
 
-  var needsOptions: Bool { self.actions?.contains(where: \.needsOptions) == true }
+  /// What a replica needs in order to read it.
+  var feature: PeerVersions.Feature { self.actions?.lazy.map(\.feature).max() ?? .actions }
+
+  /// What the IDs of its timers and side effects are derived from; it is the same after a restore.
+  var source: Stamp {
+    guard let timer else { return Stamp(time: self.time, number: self.index.rawValue) }
+    guard case .completing(let time) = self.actions?.first else { return timer }
+    return Stamp(time: time, number: timer.number)
+  }
 
   /// The earliest time at which a timer that it sets is due.
   ///
@@ -130,13 +140,17 @@ package indirect enum ApplicationEntry: Hashable, Sendable {
   case retry(Stamp)
   /// An attempt of this side effect has failed; release 0.5.0 cannot read it.
   case failure(Stamp, String, EffectReport.Verdict)
+  /// An attempt of this side effect has succeeded with this encoded value; release 0.6.0 cannot read it.
+  case success(Stamp, [UInt8])
+  /// This timer completes a cancelled side effect that had no attempt; release 0.6.0 cannot read it.
+  case unattempted(Stamp)
 
   /// Whether it puts the actions of commands into effect.
   var confirmsActions: Bool {
     switch self {
     case .confirmation(let confirmation): confirmation.causes.contains { $0.actions != [] }
     case .part(let part): part.isLast
-    case .attempt, .interruption, .removal, .retry, .failure: false
+    case .attempt, .interruption, .removal, .retry, .failure, .success, .unattempted: false
     }
   }
 }
@@ -191,7 +205,7 @@ extension ApplicationState {
       // The timer has fired at the leader, so it must not fire again if this replica leads.
       let wasPassedOver =
         run?.timer == nil && !self.hasGuessed
-        && cause.timer.map { self.finishTimer(origin: $0, at: cause.time) } == true
+        && cause.timer.map { self.finishTimer(source: $0, at: cause.time) } == true
       if cause.actions != actions || wasPassedOver { differing.append(cause.index) }
       self.apply(cause)
     }

@@ -4,11 +4,13 @@ import Raft
 ///
 /// Queues take turns, so one that is slow holds up no other. They need not be created, and an empty one costs nothing.
 public struct EffectQueue: Hashable, Sendable, ExpressibleByStringInterpolation {
-  /// Its name, of 1 to 256 bytes.
+  /// Its name, which can be any text.
   public var name: String
   /// How many of its attempts may run at once; with 1, its effects run in the order in which they were asked for.
   public var concurrency: Int
   /// With so many of its effects pending, further ones are given up at once; `nil` for no limit.
+  ///
+  /// They are also given up while a queue with a capacity holds more of the backlog than is still free.
   public var capacity: Int?
 
   /// Describes a queue; give all its effects the same limits.
@@ -28,11 +30,24 @@ public struct EffectRetries: Hashable, Sendable {
   public var pause: Duration
   /// The longest pause; each gets up to a quarter more, so that retries spread out.
   public var pauseMax: Duration
+  /// Whether the effect stays for an operator to retry or remove when it is given up, even if it has a completion.
+  ///
+  /// The completion is applied when the effect is given up, and again each time that a retry has ended.
+  public var keepsGivenUp: Bool = false
 
   /// Creates a policy; the longest pause is by default five minutes, or the first pause if that is longer.
   public init(attempts: Int? = nil, pause: Duration = .seconds(1), pauseMax: Duration? = nil) {
     (self.attempts, self.pause) = (attempts, pause)
     self.pauseMax = pauseMax ?? max(pause, .seconds(300))
+  }
+
+  /// Creates a policy that says whether an effect is kept when it is given up.
+  public init(
+    attempts: Int? = nil, pause: Duration = .seconds(1), pauseMax: Duration? = nil,
+    keepsGivenUp: Bool
+  ) {
+    self.init(attempts: attempts, pause: pause, pauseMax: pauseMax)
+    self.keepsGivenUp = keepsGivenUp
   }
 }
 
@@ -78,14 +93,6 @@ public struct EffectFailure: Error, Hashable, Sendable, CustomStringConvertible 
   }
 }
 
-/// How a side effect has ended.
-public struct EffectOutcome: Hashable, Sendable {
-  /// How many attempts were made.
-  public let attemptCount: Int
-  /// Why it was given up; `nil` if it has succeeded.
-  public let failure: String?
-}
-
 extension Duration {
   /// The nanoseconds of a pause or an interval; `nil` unless it is from a millisecond to a hundred years.
   var asInterval: UInt64? {
@@ -96,84 +103,40 @@ extension Duration {
 }
 
 extension EffectOptions {
-  /// Throws the reason if the policy is not valid.
-  init(_ name: String?, _ queue: EffectQueue?, _ retries: EffectRetries) throws(ClusterError) {
-    func require(_ isValid: Bool, _ rule: String) throws(ClusterError) {
-      guard isValid else { throw ClusterError(.invalid, rule) }
-    }
-    for text in [name, queue?.name] {
-      try require(1...256 ~= text?.utf8.count ?? 1, "a name has 1 to 256 bytes")
-    }
-    for (count, subject) in [
+  /// The rule that a policy breaks; `nil` if it is valid.
+  static func violation(by queue: EffectQueue?, _ retries: EffectRetries) -> String? {
+    let counts: [(count: Int?, subject: String)] = [
       (queue?.concurrency, "concurrency"), (queue?.capacity, "capacity"),
       (retries.attempts, "attempts"),
-    ] {
-      try require(count ?? 1 >= 1, "\(subject) must be at least 1")
+    ]
+    if let subject = counts.first(where: { $0.count ?? 1 < 1 })?.subject {
+      return "\(subject) must be at least 1"
     }
-    guard let pause = retries.pause.asInterval, let pauseMax = retries.pauseMax.asInterval,
-      pause <= pauseMax
-    else {
-      throw ClusterError(.invalid, "pauses last from 1 ms to 100 years, and at most pauseMax")
+    guard retries.pause.asInterval != nil, retries.pauseMax.asInterval != nil,
+      retries.pause <= retries.pauseMax
+    else { return "pauses last from 1 ms to 100 years, and at most pauseMax" }
+    return nil
+  }
+
+  /// Creates the options of a policy, with the nearest valid value for each that is not valid.
+  init(_ name: String?, _ queue: EffectQueue?, _ retries: EffectRetries) {
+    func count(_ count: Int?) -> UInt32 { UInt32(clamping: max(count ?? .max, 1)) }
+    func interval(_ pause: Duration) -> UInt64 {
+      UInt64(min(max(pause, .milliseconds(1)), .intervalMax).nanoseconds)
     }
     self.init()
-    (self.name, self.queue, self.pause, self.pauseMax) = (name, queue?.name, pause, pauseMax)
-    self.concurrency = UInt32(clamping: queue?.concurrency ?? .max)
-    self.capacity = UInt32(clamping: queue?.capacity ?? .max)
-    self.attemptsMax = UInt32(clamping: retries.attempts ?? .max)
-  }
-}
-
-extension Action {
-  /// Whether release 0.5.0 cannot read it.
-  var needsOptions: Bool {
-    switch self {
-    case .schedule, .cancel, .publish, .perform: false
-    case .recur, .request, .cancelEffect: true
-    }
+    self.name = name
+    self.queue = queue?.name
+    self.concurrency = count(queue?.concurrency)
+    self.capacity = count(queue?.capacity)
+    self.attemptsMax = count(retries.attempts)
+    self.pauseMax = interval(retries.pauseMax)
+    self.pause = min(interval(retries.pause), self.pauseMax)
+    self.keepsGivenUp = retries.keepsGivenUp
   }
 
-  /// The ID of the timer that it sets or removes; the completion of a side effect with a name is such a timer.
-  var timerID: String? {
-    switch self {
-    case .schedule(_, _, let id): id
-    case .cancel(let id): id
-    case .request(_, let options): options.name.map(Self.timerID(ofEffect:))
-    case .cancelEffect(let name): Self.timerID(ofEffect: name)
-    case .publish, .perform, .recur: nil
-    }
-  }
-
-  /// The recurring timer that it sets, unless a pending one already has that rhythm.
-  var recurrence: Recurrence? {
-    guard case .recur(_, let first, let interval, let inPhase, let id) = self else { return nil }
-    return Recurrence(
-      id: id, interval: interval, phase: inPhase ? first.nanoseconds % interval : nil)
-  }
-
-  static func timerID(ofEffect name: String) -> String { "\0" + name }
-
-  /// How much of the backlog it takes.
-  var effectLoad: Int {
-    switch self {
-    case .perform(let bytes): ApplicationState.load(of: bytes, nil)
-    case .request(let bytes, let options): ApplicationState.load(of: bytes, options)
-    case .schedule, .cancel, .publish, .recur, .cancelEffect: 0
-    }
-  }
-}
-
-/// The rhythm that an action asks of the recurring timer with an ID.
-struct Recurrence: Hashable, Sendable {
-  let id: String
-  let interval: UInt64
-  /// `nil` if any will do.
-  let phase: UInt64?
-
-  /// Whether a pending timer with this ID loses its time.
-  ///
-  /// Otherwise it may fire meanwhile, since an application that sets it with each write would starve it.
-  func replaces(_ timer: ApplicationState.Timer, at due: Stamp) -> Bool {
-    timer.interval != self.interval
-      || self.phase.map { $0 != due.time.nanoseconds % self.interval } == true
+  /// The size of its texts and its completion.
+  var byteCount: Int {
+    (self.name?.utf8.count ?? 0) + (self.queue?.utf8.count ?? 0) + (self.completion?.count ?? 0)
   }
 }

@@ -8,8 +8,15 @@ struct FiredTimer {
   let due: Stamp
 
   var name: String { self.timer.name ?? self.due.text }
-  /// See ``Cause/timer``.
+  /// The time at which it was due, and its ``ApplicationState/Timer/origin``.
   var origin: Stamp { Stamp(time: self.due.time, number: self.timer.origin) }
+  /// The same with the time of the side effect that it completes, if any.
+  ///
+  /// After a restore an effect ends at another time, so that time must not enter the IDs of further effects. A
+  /// ``Confirmation`` has the source. In a ``ChangeEntry`` it follows from ``origin`` and ``Action/completing(effectOf:)``.
+  var source: Stamp {
+    Stamp(time: self.timer.completedEffect?.time ?? self.due.time, number: self.timer.origin)
+  }
 }
 
 // Applies what commands and the leader do to timers, events and side effects.
@@ -32,7 +39,7 @@ extension EnvelopeApplier {
       // A durable machine does not apply the command again after a restart.
       if !actions.isEmpty { self.journal?.add(actions.bytes, of: .actions, at: index) }
       application.add(
-        Cause(index: index, time: context.timestamp, timer: timer?.origin, actions: actions))
+        Cause(index: index, time: context.timestamp, timer: timer?.source, actions: actions))
     }
     application.lastCommand.store(index.rawValue, ordering: .releasing)
     // The leader also records that commands ask for nothing, so that no later build adds to them.
@@ -46,7 +53,7 @@ extension EnvelopeApplier {
     guard let bytes = self.journal?.take(of: .actions, at: index) else { return }
     try self.requireApplication().add(
       Cause(
-        index: index, time: context.timestamp, timer: timer?.origin,
+        index: index, time: context.timestamp, timer: timer?.source,
         actions: [Action](decoding: bytes)))
   }
 

@@ -90,7 +90,9 @@ public struct Step<Application: RaftApplication> {
 
   func add(_ action: Action) {
     guard let buffer else { return }
-    if action.needsOptions, buffer.isEvaluating, let reason = buffer.obstacle.current() {
+    if action.feature >= .effectOptions, buffer.isEvaluating,
+      let reason = buffer.obstacle.current(action)
+    {
       return self.reject("an option of a timer or an effect", reason)
     }
     buffer.add(action)

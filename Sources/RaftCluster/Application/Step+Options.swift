@@ -55,7 +55,8 @@ extension Step {
   ///
   /// - Parameters:
   ///   - effect: The effect.
-  ///   - name: Lets ``cancelEffect(_:)`` find it. A pending effect with this name is cancelled.
+  ///   - name: Lets ``cancelEffect(_:keepingCompletion:)`` find it. A pending effect with this name is cancelled,
+  ///     and loses its completion.
   ///   - queue: Its queue.
   ///   - retries: How often it is tried, and after which pauses.
   public func perform(
@@ -68,7 +69,7 @@ extension Step {
   /// Asks for such a side effect, and applies the operation exactly once when it has succeeded or is given up.
   ///
   /// The operation finds the result in ``effectOutcome``, and its entry removes the effect. It is retried as that of
-  /// a timer is.
+  /// a timer is. With ``EffectRetries/keepsGivenUp``, it is applied again after each retry by an operator.
   public func perform<Operation: WriteOperation<Application>>(
     _ effect: Application.Effect, name: String? = nil, queue: EffectQueue? = nil,
     retries: EffectRetries = EffectRetries(), then operation: Operation
@@ -87,16 +88,33 @@ extension Step {
   /// Cancels the pending side effect with this name, if there is one; its completion is then never applied.
   ///
   /// No further attempt begins. The task of one that is running is cancelled, but may still reach the receiver.
+  /// To learn whether it has, use ``cancelEffect(_:keepingCompletion:)``.
   public func cancelEffect(_ name: String) { self.add(.cancelEffect(name: name)) }
+
+  /// Cancels the pending side effect with this name, if there is one, and tells its completion how it has ended.
+  ///
+  /// No further attempt begins. One that is running goes on to its end, and the completion waits for that. So the
+  /// ``EffectOutcome/status`` can have any value. The name is free at once.
+  ///
+  /// - Parameters:
+  ///   - name: The name of the effect.
+  ///   - keepingCompletion: With `false`, or for an effect without a completion, this is ``cancelEffect(_:)``.
+  public func cancelEffect(_ name: String, keepingCompletion: Bool) {
+    self.add(keepingCompletion ? .cancelKeepingCompletion(name: name) : .cancelEffect(name: name))
+  }
 
   package func request(
     _ effect: Application.Effect, _ name: String?, _ queue: EffectQueue?, _ retries: EffectRetries,
     completion: (any Sendable)?
   ) {
-    var options: EffectOptions
-    do { options = try EffectOptions(name, queue, retries) } catch {
-      return self.reject("an effect", error.message)
+    if let violation = EffectOptions.violation(by: queue, retries) {
+      // A timer in memory has no writer who would learn of the loss, and cannot be rolled back.
+      guard let buffer = self.context.actions, buffer.timer != nil, !buffer.isEvaluating else {
+        return self.reject("an effect", violation)
+      }
+      buffer.note(mistake: "an effect got the nearest valid policy: \(violation)")
     }
+    var options = EffectOptions(name, queue, retries)
     if let completion {
       guard let bytes = self.encode(command: completion, of: "an effect") else { return }
       options.completion = bytes

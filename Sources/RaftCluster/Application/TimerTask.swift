@@ -156,6 +156,7 @@ struct TimerTask<Machine: StateMachine> {
       }
     }
     guard let time = due.first?.key.time else { return true }
+    if await self.runner.clarifyOutcomes(of: due.map(\.key), as: leadership) { return true }
     // Unless their order is checked, only timers of one instant go together, since each can set another.
     self.lag = due[due.count - 1].key.time > time ? self.lag + 1 : 0
     if self.lag > 0, self.runner.forwarding.runsCommandsOnEveryReplica,

@@ -57,7 +57,9 @@ extension Formation {
   /// As a leader that is not preferred, hands over to a preferred voter, until the task is cancelled.
   ///
   /// Followers count the turns of preferred servers too, since any of them may lead next.
-  package func returnLeadership() async {
+  ///
+  /// - Parameter isPrepared: Is asked before each transfer whether that would cut no work short.
+  package func returnLeadership(when isPrepared: () -> Bool) async {
     let (node, timeout) = (self.node, self.node.configuration.electionTimeoutMax)
     var preference = LeaderPreference(electionTimeout: timeout)
     var former: NodeID?
@@ -85,7 +87,7 @@ extension Formation {
       guard !membership.isJoint, !node.runsLongCommand,
         let id = metrics.replication.first(where: {
           due.contains($0.id) && MoveStep.isCurrent($0, in: metrics)
-        })?.id
+        })?.id, isPrepared()
       else { continue }
       if await self.handOver(to: id, reaching: current, in: membership) {
         former = id

@@ -246,8 +246,12 @@ final class WriteEvaluator {
     _ envelope: WriteEnvelope
   ) -> [UInt8] {
     guard let application = self.applier.application else { return [] }
-    let actions = application.takeActions(at: context, of: timer?.name ?? envelope.timer?.text)
+    var actions = application.takeActions(at: context, of: timer?.name ?? envelope.timer?.text)
     guard !actions.isEmpty else { return [] }
+    if let effect = timer?.completedEffect, actions.contains(where: \.getsID) {
+      let source: Action = .completing(effectOf: effect.time)
+      if application.buffer.obstacle.current(source) == nil { actions.insert(source, at: 0) }
+    }
     func name() -> String? { try? application.buffer.name(of: command) }
     application.noteEffects(in: actions, of: name)
     if envelope.timer == nil { application.noteTimers(in: actions, of: name) }

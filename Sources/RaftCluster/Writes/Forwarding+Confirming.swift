@@ -49,14 +49,13 @@ extension Forwarding {
     self.node.submit(batch.entries)
   }
 
-  /// Why a command that only this leader runs must not use the actions that release 0.5.0 cannot read.
-  func obstacleToOptions() -> String? {
-    guard self.versions.isKnownToLack(.effectOptions) else {
-      return nil
-    }
+  /// Why a command that only this leader runs must not use an action, which an older member cannot read.
+  func obstacle(to action: Action) -> String? {
+    let feature: PeerVersions.Feature = action.feature
+    guard self.versions.isKnownToLack(feature) else { return nil }
     // The member may have been upgraded meanwhile.
     Task.detached(executorPreference: self.node.clock.taskExecutor) {
-      _ = await self.versions.members(lacking: .effectOptions)
+      _ = await self.versions.members(lacking: feature)
     }
     return "it needs this release of the library on all members: finish the upgrade"
   }

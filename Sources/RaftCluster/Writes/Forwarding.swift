@@ -95,7 +95,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }
     if self.application != nil { self.outbox.requireState() }
     if self.pipeline != nil {
-      self.application?.buffer.obstacle.replace { [weak self] in self?.obstacleToOptions() }
+      self.application?.buffer.obstacle.replace { [weak self] in self?.obstacle(to: $0) }
     }
     node.handleEnvelopes(with: self.applier, from: sender)
     if isStateInMemory { self.outbox.allowState() }

@@ -17,7 +17,7 @@ package struct ServiceState: Sendable {
   typealias Version = PeerVersions.Feature
 
   /// The newest version of the state in snapshots.
-  package static let version: UInt8 = Version.effectOptions.rawValue
+  package static let version: UInt8 = Version.effectOutcomes.rawValue
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws
@@ -28,7 +28,8 @@ package struct ServiceState: Sendable {
     let reader = PiecewiseReader(content)
     // Commands without an envelope can set timers too.
     guard let head = try await reader.peek(9), PayloadReader(head).isEnvelope,
-      hasEnvelopes || [.actions, .effectOptions].contains(Version(rawValue: head[8]))
+      hasEnvelopes
+        || [.actions, .effectOptions, .effectOutcomes].contains(Version(rawValue: head[8]))
     else { return (state, reader) }
     let unknown = ApplyPause(
       at: snapshot.lastLogID.index, reason: "the snapshot has locks and keys in an unknown form")

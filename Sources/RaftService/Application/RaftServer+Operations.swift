@@ -93,7 +93,7 @@ extension RaftServer where Machine: RaftApplication {
   ///   - concurrency: How many effects are performed at once.
   ///   - timeout: After how long the handler is cancelled, which counts as a failure. Time in which
   ///     it waits for a thread does not count. It is also cancelled when the leadership ends. At a
-  ///     shutdown it can go on for most of ``ServerOptions/drainTimeout``.
+  ///     shutdown or a manual transfer it can go on for most of ``ServerOptions/drainTimeout``.
   ///   - handler: Performs an effect, or throws.
   /// - Throws: `ClusterError` if another call runs on this server.
   public func performEffects(
@@ -115,9 +115,40 @@ extension RaftServer where Machine: RaftApplication {
       @escaping @Sendable (Machine.Effect, _ id: String, _ attempt: Int) async throws -> Void
   ) async throws(ClusterError) {
     try await self.replica.application.performEffects(
-      concurrency: concurrency, timeout: timeout,
-      // The rest of the time is for the reports.
-      grace: { self.isStopping ? self.options.drainTimeout * 0.9 : .zero }, handler)
+      concurrency: concurrency, timeout: timeout, returnsValues: false,
+      isStopping: { self.isStopping }
+    ) { (effect: Machine.Effect, id, attempt) in
+      try await handler(effect, id, attempt)
+      return nil
+    }
+  }
+
+  /// Performs side effects in that way, with a handler that returns a value to the effect's completion.
+  ///
+  /// The completion gets it from `EffectOutcome.value(as:)`. For effects with different results, return an enumeration.
+  /// A value of over 64 KiB is dropped with an error in the log, and its effect still succeeds.
+  public func performEffects<Value: Codable & Sendable>(
+    returning type: Value.Type, concurrency: Int = 16, timeout: Duration = .seconds(60),
+    _ handler: @escaping @Sendable (Machine.Effect, _ id: String) async throws -> Value?
+  ) async throws(ClusterError) {
+    try await self.performEffects(returning: type, concurrency: concurrency, timeout: timeout) {
+      effect, id, _ in try await handler(effect, id)
+    }
+  }
+
+  /// Performs side effects with a handler that gets the number of the attempt, and returns a value.
+  public func performEffects<Value: Codable & Sendable>(
+    returning type: Value.Type, concurrency: Int = 16, timeout: Duration = .seconds(60),
+    _ handler:
+      @escaping @Sendable (Machine.Effect, _ id: String, _ attempt: Int) async throws -> Value?
+  ) async throws(ClusterError) {
+    try await self.replica.application.performEffects(
+      concurrency: concurrency, timeout: timeout, returnsValues: true,
+      isStopping: { self.isStopping }
+    ) { (effect: Machine.Effect, id, attempt) in
+      guard let value: Value = try await handler(effect, id, attempt) else { return nil }
+      return value
+    }
   }
 
   private var isStopping: Bool {
@@ -141,7 +172,7 @@ extension RaftServer where Machine: RaftApplication {
   /// Ends the pause after a side effect's failure, and returns whether it was pending; call it on any server.
   ///
   /// An attempt that has begun is not repeated, and the count of failures stays. An effect that was given up
-  /// gets another attempt.
+  /// gets another attempt, at whose end its completion is applied again.
   @discardableResult
   public func retryEffect(_ id: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> Bool
@@ -151,7 +182,7 @@ extension RaftServer where Machine: RaftApplication {
 
   /// Gives a side effect up, and returns whether it was pending; call it on any server.
   ///
-  /// Its completion is applied as after a failure. An attempt that has begun may go on.
+  /// Its completion is applied as after a failure, unless it was given up before. An attempt that has begun may go on.
   @discardableResult
   public func removeEffect(_ id: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> Bool

@@ -58,7 +58,9 @@ extension RaftHost {
       case .done, .rebuilt: change = nil
       case .change(let next): change = next
       case .replaceVoters(let ids):
-        guard Redundancy(of: ids, where: present.contains).works() else { continue }
+        guard Redundancy(of: ids, where: present.contains).works(),
+          ids.contains(metrics.id) || self.prepareHandover(of: group.number)
+        else { continue }
         change = .replaceVoters(ids)
       case .addLearners(let members):
         guard moves < Self.movesMax else { continue }
@@ -84,6 +86,31 @@ extension RaftHost {
         }
       }
     }
+  }
+
+  /// Whether the leadership of a group may move now, without cutting an attempt of a side effect short.
+  private func prepareHandover(of group: UInt64) -> Bool {
+    self.replicas[group]?.replica?.server?.replica.prepareHandover() ?? true
+  }
+
+  /// The groups that this server leads, in the order in which it gives them away.
+  ///
+  /// Silent groups come first, since writes wait during a transfer. Those with running attempts of side effects come
+  /// last, since the transfer waits for these.
+  private func ledGroups() -> [UInt64] {
+    var silent: [UInt64] = []
+    var active: [UInt64] = []
+    var attempting: [UInt64] = []
+    for hosted in self.nodes.nodes where hosted.isLeader {
+      if self.replicas[hosted.group]?.replica?.server?.replica.isWithoutAttempts == false {
+        attempting.append(hosted.group)
+      } else if hosted.isQuiescent {
+        silent.append(hosted.group)
+      } else {
+        active.append(hosted.group)
+      }
+    }
+    return silent + active + attempting
   }
 
   /// Whether most of these members store a new entry; what a silent leader knows of them is old.
@@ -146,24 +173,26 @@ extension RaftHost {
           ?? true
       else { continue }
       var transfers: [(UInt64, RaftNode<Machine>, NodeID)] = []
-      // Silent groups first, since writes wait during a transfer.
-      let leaders = self.nodes.nodes.filter(\.isLeader).map { ($0, $0.isQuiescent) }
-      let (led, now) = (Set(leaders.map(\.0.group)), self.clock.now())
+      let groups: [UInt64] = self.ledGroups()
+      let (led, now) = (Set(groups), self.clock.now())
       let pauses = declined.withLock { declined in
         declined = declined.filter { led.contains($0.key) }
         return declined
       }
-      for (hosted, _) in leaders.filter(\.1) + leaders.filter({ !$0.1 }) {
+      for group in groups {
         guard transfers.count < Self.transfersMax, !balance.isSettled || broken > 0 else { break }
-        let paused = (pauses[hosted.group] ?? [:]).filter { now < $1.until }.map(\.key)
-        guard let node = self.replicas[hosted.group]?.node, !node.runsLongCommand,
+        let paused = (pauses[group] ?? [:]).filter { now < $1.until }.map(\.key)
+        guard let node = self.replicas[group]?.node, !node.runsLongCommand,
           let successor = balance.successor(in: node.metrics, over: links, except: paused)
         else { continue }
-        transfers.append((hosted.group, node, successor))
+        transfers.append((group, node, successor))
       }
       fruitless = transfers.isEmpty ? (counts, broken, self.clock.now() + .seconds(5)) : nil
       await transfers.forEach(atOnce: Self.transfersMax) { group, node, successor in
-        guard (try? await node.transferLeadership(to: successor)) == nil else { return }
+        // A group that is not prepared keeps its place in the counts, and is asked again in the next round.
+        guard self.prepareHandover(of: group),
+          (try? await node.transferLeadership(to: successor)) == nil
+        else { return }
         let count = pauses[group]?[successor]?.count ?? 0
         declined.withLock {
           $0[group, default: [:]][successor] = (count + 1, self.clock.now() + backoff[count])

@@ -107,8 +107,11 @@ extension NodeWorld {
   {
     let (concurrency, timeout) = (self.pick([1, 3, 16]) ?? 1, Duration.milliseconds(300))
     do {
-      try await server.performEffects(concurrency: concurrency, timeout: timeout) {
-        (effect: UInt64, id, _) in try await self.perform(effect, id: id, in: process)
+      try await server.performEffects(
+        concurrency: concurrency, timeout: timeout, returnsValues: false, isStopping: { false }
+      ) { (effect: UInt64, id, _) in
+        try await self.perform(effect, id: id, in: process)
+        return nil
       }
     } catch {
       self.fail(.soundCommands, "node \(process.host.id) performs no side effects: \(error)")

@@ -1,0 +1,78 @@
+import Raft
+import RaftConcurrency
+
+/// Lets the running attempts of side effects end before their server gives up its leadership on purpose.
+///
+/// A change of the leader cancels attempts, and the next leader repeats them. So whoever wants a change asks here
+/// again and again, until it may go ahead. Each request closes the gate for a few seconds, in which the leader begins
+/// fewer attempts or none; see ``Drain``. The gate opens by itself, so a caller that fails or loses interest has
+/// nothing to undo.
+///
+/// The invariant: while the gate is closed, no attempt begins once none is running.
+final class AttemptGate: Sendable {
+  /// Why the gate is closed.
+  enum Wish {
+    /// The leadership should move when that cuts no attempt short.
+    case housekeeping
+    /// The leadership is about to move.
+    case urgent
+  }
+
+  private struct State {
+    var isIdle: Bool = true
+    var urgentUntil: Instant?
+    var housekeepingUntil: Instant?
+    /// Until then housekeeping does not close the gate, since it has had its chance.
+    var restUntil: Instant?
+  }
+
+  private let clock: any NodeClock
+  /// How long a request closes the gate: until the next one, or until the leadership has begun to move.
+  private let lease: Duration
+  private let state = Guarded(State())
+
+  init(clock: any NodeClock, electionTimeout: Duration) {
+    self.clock = clock
+    self.lease = .seconds(2) + electionTimeout * 2
+  }
+
+  /// Whether no attempt is running or waits for its report.
+  var isIdle: Bool { self.state.withLock { $0.isIdle } }
+
+  /// Keeps all attempts from beginning, and returns whether none is running.
+  func close() -> Bool {
+    let now: Instant = self.clock.now()
+    return self.state.withLock { state in
+      state.urgentUntil = now + self.lease
+      return state.isIdle
+    }
+  }
+
+  /// Works towards a moment without attempts, and returns whether that has come.
+  ///
+  /// A change that keeps failing would keep the gate closed for ever, so it stays open for a while after each chance.
+  func closeForHousekeeping() -> Bool {
+    let now: Instant = self.clock.now()
+    return self.state.withLock { state in
+      if let restUntil = state.restUntil, now < restUntil { return state.isIdle }
+      state.housekeepingUntil = now + self.lease
+      if state.isIdle { state.restUntil = now + self.lease * 10 }
+      return state.isIdle
+    }
+  }
+
+  /// Lets the leader begin attempts.
+  ///
+  /// - Parameter body: Gets the reason if the gate is closed, and returns whether no attempt is running afterwards.
+  func pass(_ body: (Wish?) -> Bool) {
+    let now: Instant = self.clock.now()
+    self.state.withLock { state in
+      let isUrgent: Bool = state.urgentUntil.map { now < $0 } ?? false
+      let isWanted: Bool = state.housekeepingUntil.map { now < $0 } ?? false
+      state.isIdle = body(isUrgent ? .urgent : isWanted ? .housekeeping : nil)
+    }
+  }
+
+  /// Forgets a leadership that has ended.
+  func reset() { self.state.withLock { $0 = State() } }
+}

@@ -1,0 +1,98 @@
+import Raft
+import RaftConcurrency
+
+/// The application's handler of side effects.
+struct EffectHandler: Sendable {
+  /// Gets an encoded effect, and returns the value for its completion.
+  typealias Call =
+    @Sendable ([UInt8], _ id: String, _ attempt: Int) async throws -> (any Encodable & Sendable)?
+
+  /// The limit of an encoded value, unless a quarter of an entry is less.
+  static let valueBytesMax: Int = 64 << 10
+
+  let timeout: Duration
+  /// `nil` if handlers run on the executor of the clock.
+  let threads: HandlerThreads?
+  /// Whether it may return values, whose reports release 0.6.0 cannot read.
+  let returnsValues: Bool
+  let call: Call
+}
+
+extension ApplicationRunner {
+  /// Runs an attempt, and returns its report.
+  ///
+  /// - Parameter onReturn: Is called when the handler has returned, for which this does not wait after a timeout or
+  ///   a cancellation; with a further report if it has then succeeded.
+  func run(
+    _ attempt: Attempts.Attempt, of application: ApplicationService, _ handler: EffectHandler,
+    onReturn: @escaping @Sendable (EffectReport?) -> Void
+  ) async -> EffectReport {
+    let (result, number) = (attempt.result, attempt.effect.failures + 1)
+    let executor: AttemptExecutor? = handler.threads.map(AttemptExecutor.init)
+    let task = Task(executorPreference: executor ?? self.node.clock.taskExecutor) {
+      // The effect may have been cancelled, or the leadership lost, while the task waited for a thread.
+      guard result.current == nil else { return onReturn(nil) }
+      executor?.begin()
+      let value: (any Encodable & Sendable)?
+      do {
+        value = try await handler.call(
+          attempt.effect.bytes, application.id(of: attempt.stamp), Int(number))
+      } catch {
+        let failure = error as? EffectFailure
+        result.fulfill(
+          .failure(failure ?? EffectFailure(description: "\(error)", sequel: .usualPause)))
+        return onReturn(nil)
+      }
+      let bytes: [UInt8]? = self.encode(value, of: attempt, in: application)
+      result.fulfill(.success(value: bytes))
+      onReturn(result.current == .timeout ? EffectReport(attempt.stamp, value: bytes) : nil)
+    }
+    var rest: Duration = handler.timeout
+    while await result.value(within: rest, on: self.node.clock) == nil {
+      guard !Task.isCancelled, let used = executor?.usedTime, used < handler.timeout else {
+        result.fulfill(.timeout)
+        break
+      }
+      // The time may stand still just before its end, which must not keep this loop busy.
+      rest = max(handler.timeout - used, Outbox.tick)
+    }
+    var failure = EffectFailure(
+      description: "the handler took more than \(handler.timeout)", sequel: .usualPause)
+    switch result.current {
+    case .success(let value): return EffectReport(attempt.stamp, value: value)
+    case .failure(let thrown): failure = thrown
+    case .timeout, .cancelled, nil: task.cancel()
+    }
+    let chosen: Duration? = failure.pause(insteadOf: attempt.effect.pause(isInterruption: false))
+    let givesUp: Bool = failure.sequel == .givingUp
+    var hasVerdict = attempt.effect.options != nil
+    // Beside release 0.5.0 it is an ordinary failure.
+    if !hasVerdict, chosen != nil || givesUp {
+      hasVerdict = await self.forwarding.versions.members(preventing: .effectOptions).isEmpty
+    }
+    let pause = chosen.flatMap { min(max($0, .milliseconds(10)), .intervalMax).asInterval }
+    return EffectReport(
+      attempt.stamp, failure: String(failure.description.unicodeScalars.prefix(200)),
+      verdict: hasVerdict
+        ? .init(attempt: number, pause: pause ?? 0, givesUp: givesUp) : nil)
+  }
+
+  /// Encodes the value of a handler, if a completion can use it.
+  ///
+  /// The effect has succeeded even if that fails, and must not be repeated. So only the value is lost.
+  private func encode(
+    _ value: (any Encodable & Sendable)?, of attempt: Attempts.Attempt,
+    in application: ApplicationService
+  ) -> [UInt8]? {
+    guard let value, attempt.effect.options?.completion != nil else { return nil }
+    var writer = PayloadWriter()
+    writer.encode(value)
+    let bytesMax: Int = min(EffectHandler.valueBytesMax, self.node.entryBytesMax / 4)
+    let excess: String? = writer.bytes.count > bytesMax ? "it has over \(bytesMax) bytes" : nil
+    guard let reason = writer.rejection ?? excess else { return writer.bytes }
+    let id: String = application.id(of: attempt.stamp)
+    application.log(.error, "value of an effect dropped", ["id": id, "reason": reason], item: id)
+    application.mistakes.note("the value of the effect \(id) was dropped: \(reason)")
+    return nil
+  }
+}
