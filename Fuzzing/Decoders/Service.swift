@@ -61,7 +61,7 @@ extension Decoder {
       Decoder("service-calls", oneOf: serviceCalls),
       // Only a node writes the state, so the bytes stay as they are.
       Decoder(
-        "service-states", [nil, 3].map(serviceState) + [4, 5, 6, 7].map(applicationState),
+        "service-states", [nil, 3].map(serviceState) + [4, 5, 6, 7, 8].map(applicationState),
         write: { $0 },
         read: Self.checked(serviceState:)),
       Decoder("actions", [[], actions], write: { $0.bytes }, read: { try [Action](decoding: $0) }),
@@ -160,6 +160,8 @@ extension Decoder {
         .application(
           .failure(Stamp(time: .epoch, number: 8), "no", .init(attempt: 1, pause: 2, givesUp: true))
         )),
+      WriteEnvelope(.application(.success(Stamp(time: .epoch, number: 8), [1, 2]))),
+      WriteEnvelope(.application(.unattempted(Stamp(time: .epoch, number: 8)))),
       WriteEnvelope(.application(.attempt(Stamp(time: .epoch, number: 8)))),
       WriteEnvelope(
         .application(
@@ -177,7 +179,10 @@ extension Decoder {
   }
 
   private static var actions: [Action] {
-    [
+    var kept: EffectOptions = Self.effectOptions
+    kept.keepsGivenUp = true
+    return [
+      .completing(effectOf: .epoch), .cancelKeepingCompletion(name: "e"), .request([6], kept),
       .schedule([1], at: .epoch, id: "a"), .schedule([], at: .epoch, id: nil), .cancel(id: "b"),
       .publish([2]), .perform([3]), .cancelEffect(name: "c"), .request([4], Self.effectOptions),
       .recur([5], first: .epoch, interval: 1 << 30, inPhase: true, id: "d"),
@@ -211,8 +216,11 @@ extension Decoder {
     }
     if version >= 6 { state.write(bytes) }
     let options = Array([Action.request([], Self.effectOptions)].bytes.dropFirst(5))
-    for parts in [[stamp, [1], stamp, [2, 0, 0, 0, 1], bytes], [stamp, [2, 1], options]]
-    where version >= 7 {
+    var lists: [[[UInt8]]] = [
+      [stamp, [1], stamp, [2, 0, 0, 0, 1], bytes], [stamp, [2, 1], options],
+    ]
+    if version >= 8 { lists += [[stamp, [1, 1, 1], bytes], [stamp, [1, 2, 0, 0, 0]]] }
+    for parts in lists where version >= 7 {
       state.write(UInt32(parts.joined().count))
       state.write(parts.joined())
       state.write(UInt32(0))

@@ -121,15 +121,18 @@ package struct Administration<Machine: StateMachine>: Sendable {
     async -> ClusterError?
   {
     guard self.node.isLeader else { return ClusterError(.unavailable, "the leader is changing") }
-    if self.endsLeadership(request), waitsForAttempts,
-      self.application?.attemptGate.close() == false
-    {
+    // It comes after the other checks, so that a request which cannot succeed holds up no attempt.
+    func runningAttempts() -> ClusterError? {
+      guard waitsForAttempts, self.endsLeadership(request),
+        self.application?.attemptGate.close() == false
+      else { return nil }
       return ClusterError(.unavailable, "attempts of effects are still running")
     }
     switch request {
     case .remove(let id), .demote(let id):
       let judged = self.node.metrics.effectiveMembership
       guard await self.hasQuorum(without: id) else { return .tooFewResponses(without: id) }
+      if let error = runningAttempts() { return error }
       do throws(MembershipChangeError) {
         try await self.release(
           id, keepingAsLearner: request == .demote(id), from: judged, within: limit)
@@ -137,6 +140,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
         return ClusterError(error)
       }
     case .makeLearner(let id), .promote(let id):
+      if let error = runningAttempts() { return error }
       return await self.changeRole(of: id, toVoter: request == .promote(id), within: limit)
     case .describe(let member, let expected):
       do { try await self.node.changeMembership(.updateMembers([member]), if: expected) } catch {
@@ -150,6 +154,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
       if let target, await !self.keepsUp(target, within: limit / 2) {
         return ClusterError(.unavailable, "node \(target) does not respond, or lags behind")
       }
+      if let error = runningAttempts() { return error }
       do {
         try await self.node.transferLeadership(
           to: target, within: max(limit / 2, deadline.remaining))

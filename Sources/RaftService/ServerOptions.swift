@@ -101,6 +101,8 @@ public struct ServerOptions: Sendable {
   /// load balancers notice.
   public var shutdownDelay: Duration = .zero
   /// How long a shutdown waits for the application's work, and again for locks and writes in flight.
+  ///
+  /// A transfer of the leadership waits about as long for running attempts of side effects.
   public var drainTimeout: Duration = .seconds(10)
   /// What clients and operators need to know of the server, such as an address for clients.
   ///

@@ -107,8 +107,14 @@ extension ApplicationRunner {
             }
           }
         }
+        let wasHolding: Bool = drain?.holdsAttempts == true
         let plan: Plan = attempts.withLock {
           self.plan(&$0, &drain, of: application, at: now, isStopping: draining.current != nil)
+        }
+        if drain?.holdsAttempts == true, !wasHolding {
+          application.log(
+            .notice, "effects wait",
+            ["reason": "the leadership is to move, and long attempts have left no gap for that"])
         }
         let due: [Attempts.Attempt] = plan.due
         if draining.current != nil, application.attemptGate.isIdle { break }
@@ -125,14 +131,21 @@ extension ApplicationRunner {
         }
         if isConfirmed, plan.hasDoomed { self.dismiss(in: attempts, of: application) }
         guard !due.isEmpty else { continue }
-        let admitted = isConfirmed ? await self.admit(due, of: application, as: leadership) : []
+        let (admitted, withdrawn): (Set<Stamp>, Set<Stamp>) =
+          isConfirmed ? await self.admit(due, of: application, as: leadership) : ([], [])
         for attempt in due {
           guard admitted.contains(attempt.stamp), !attempt.effect.isBegun else {
             attempts.withLock { state in
               state.end(attempt)
               state.release(attempt)
-              guard admitted.contains(attempt.stamp) else { return state.finish(attempt.stamp) }
-              state.reports.append(EffectReport(attempt.stamp, failure: EffectReport.interruption))
+              if admitted.contains(attempt.stamp) {
+                state.reports.append(
+                  EffectReport(attempt.stamp, failure: EffectReport.interruption))
+              } else if withdrawn.contains(attempt.stamp) {
+                state.reports.append(EffectReport(attempt.stamp, failure: EffectReport.handover))
+              } else {
+                state.finish(attempt.stamp)
+              }
             }
             continue
           }
@@ -170,14 +183,14 @@ extension ApplicationRunner {
     var plan = Plan()
     application.followEffects { changed, state in
       attempts.update(changed, in: state, at: now)
-      application.attemptGate.pass { wish in
-        drain = wish == .housekeeping ? drain ?? Drain(at: now) : nil
+      application.attemptGate.pass { demand in
+        drain = demand == .housekeeping ? drain ?? Drain(at: now) : nil
         let closed: Set<Attempts.Key>? =
-          wish == nil ? [] : drain?.closedQueues(beside: attempts.begun.values, at: now)
+          demand == nil ? [] : drain?.closedQueues(beside: attempts.begun.values, at: now)
         if let closed, !isStopping { plan.due = attempts.begin(in: state, except: closed) }
         // Nothing signals that the gate opens, or that an attempt has become long.
-        if wish != nil { plan.next = now + .milliseconds(250) }
-        return attempts.begun.isEmpty
+        if demand != nil { plan.next = now + .milliseconds(250) }
+        return attempts.activity
       }
     }
     plan.next.lower(to: attempts.next)
@@ -233,10 +246,11 @@ extension ApplicationRunner {
   /// Logs the beginning of the attempts, so that the next leader counts them as failures if one ends this
   /// server.
   ///
-  /// Returns the effects for which that has worked, and that are as they were planned.
+  /// - Returns: The effects for which that has worked, and that are as they were planned; and those whose beginning
+  ///   must be taken back, since a cancellation has come in between.
   private func admit(
     _ due: [Attempts.Attempt], of application: ApplicationService, as leadership: LeaderID
-  ) async -> Set<Stamp> {
+  ) async -> (admitted: Set<Stamp>, withdrawn: Set<Stamp>) {
     func unchanged(isBegun: Bool) -> [Attempts.Attempt] {
       application.read { state in
         due.filter { attempt in
@@ -250,6 +264,7 @@ extension ApplicationRunner {
     }
     // A new leader has planned before it had applied all of its log.
     var admitted = Set(unchanged(isBegun: false).map(\.stamp))
+    var withdrawn: Set<Stamp> = []
     if application.isConfirming.load(ordering: .relaxed) {
       let new = due.filter { admitted.contains($0.stamp) && !$0.effect.isBegun }
       for start in stride(from: 0, to: new.count, by: self.batchCountMax) {
@@ -259,9 +274,12 @@ extension ApplicationRunner {
         _ = await self.append(entries, as: leadership)
       }
       admitted.formIntersection(unchanged(isBegun: true).map(\.stamp))
+      let rejected: Set<Stamp> = Set(new.map(\.stamp)).subtracting(admitted)
+      withdrawn = application.read { state in rejected.filter { state.effects[$0]?.isBegun == true }
+      }
     }
     if admitted.isEmpty { await self.node.clock.sleep(for: Outbox.tick) }
-    return admitted
+    return (admitted, withdrawn)
   }
 
   /// Whether a majority confirms the leadership, and this node has applied all earlier entries.

@@ -224,6 +224,7 @@ package final class ApplicationService: Sendable {
   /// - Parameter isLogged: Whether they come from the log, and so need no confirmation.
   func add(_ cause: Cause, isLogged: Bool = false) {
     self.changeReplicated(settingTimer: isLogged ? cause.earliestTimer : nil) { state in
+      state.witnessedSince = state.witnessedSince ?? cause.time
       if state.confirmed == nil || isLogged && state.unconfirmed.causes.isEmpty {
         state.apply(cause)
       } else {

@@ -17,11 +17,11 @@ extension ApplicationState {
       self.pending.queues[Text(queue)] ?? 0 >= options.capacity
     {
       self.end(effect, as: stamp, .givingUp(EffectReport.fullQueue), at: time)
-    } else if self.confirmed == nil {
-      // Before the first confirmation, the log does not have the beginnings of attempts.
-      self.pending[stamp] = effect
     } else {
-      self.pending.add(unattempted: effect, as: stamp)
+      // Before the first confirmation, the log does not have the beginnings of attempts.
+      let isWitnessed: Bool =
+        self.confirmed != nil && self.witnessedSince.map { $0 <= stamp.time } == true
+      self.pending.add(effect, as: stamp, isUnattempted: isWitnessed)
     }
   }
 
@@ -56,7 +56,7 @@ extension ApplicationState {
     guard case .completing(let stamp, let outcome) = self.timers[due]?.role,
       outcome.status == .cancelledWithUnknownResult, let effect = self.effects[stamp]
     else { return false }
-    return effect.standing != .perhapsAttempted
+    return effect.standing.contains(.unattempted)
   }
 
   /// Tells the completion with this stamp that its cancelled effect had no attempt; returns whether it was pending.
@@ -74,11 +74,13 @@ extension ApplicationState {
     if effect.phase == .cancelling {
       return EffectReport(stamp, failure: EffectReport.interruption)
     }
-    guard effect.phase == .tried, effect.standing == .excess,
+    guard effect.phase == .tried, effect.standing.contains(.excess),
       self.pending.isOverShare(queueOf: effect)
     else { return nil }
     // Those that are given up have only a limit by count, and would take the memory that the queue is denied.
-    if effect.options?.completion == nil, self.pending.givenUpByteCount > 64 << 20 {
+    if effect.options?.completion == nil, self.pending.givenUpByteCount > 64 << 20,
+      !self.pending.wouldKeep(effect)
+    {
       return EffectReport(stamp, failure: nil)
     }
     let verdict = EffectReport.Verdict(attempt: 0, pause: 0, givesUp: true)
@@ -91,7 +93,7 @@ extension ApplicationState {
     else { return false }
     effect.nextAttempt = min(effect.nextAttempt, time)
     effect.phase = .tried
-    if effect.standing == .excess { effect.standing = .unattempted }
+    effect.standing.remove(.excess)
     self.pending[stamp] = effect
     return true
   }
@@ -155,7 +157,7 @@ extension ApplicationState {
     case .givingUp(let failure):
       effect.lastFailure = failure
       outcome = EffectOutcome(attemptCount: Int(effect.failures), failure: failure)
-      outcome.isKept = effect.options?.keepsGivenUp == true && self.pending.hasRoom(toKeep: effect)
+      outcome.isKept = self.pending.wouldKeep(effect)
       let former: PendingEffects.Losses? = self.pending.losses
       self.pending.losses = (stamp, failure, (former?.count ?? 0) + 1, former?.droppedCount ?? 0)
       if effect.options?.keepsGivenUp == true, !outcome.isKept, effect.options?.completion != nil {
@@ -185,10 +187,12 @@ extension ApplicationState {
     var effect: SideEffect = effect
     effect.phase = .completing
     self.pending[stamp] = effect
-    // What a repeated completion asks for is new, and so must get new IDs.
+    // What a repeated completion asks for is new, and so must get new IDs. The last completion has the same ones
+    // however many came before it, since that number can differ after a restore.
+    let round: UInt64 = outcome.isKept ? UInt64(effect.completionCount) + 1 : 0
     let timer = Timer(
       id: effect.options?.name.map(Action.timerID(ofEffect:)), command: command,
-      origin: stamp.number &+ UInt64(effect.completionCount), role: .completing(stamp, outcome))
+      origin: stamp.number &+ round, role: .completing(stamp, outcome))
     // A new number would contradict a confirmation that is on its way.
     self.add(timer, at: Stamp(time: time, number: effect.order))
   }

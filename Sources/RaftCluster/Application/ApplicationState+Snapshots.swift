@@ -98,6 +98,7 @@ extension ApplicationState {
 
   private init(base reader: PiecewiseReader, version: ServiceState.Version) async throws {
     self.init()
+    self.witnessedSince = nil
     let isConfirming = version >= .confirmations
     var head = PayloadReader(try await reader.read(24))
     self.lastNumber = try head.read()

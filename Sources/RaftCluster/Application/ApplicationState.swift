@@ -83,6 +83,11 @@ package struct ApplicationState: Sendable {
   var foreseen = ForeseenActions()
   /// `nil` until the log has had a part.
   var parts: ConfirmationParts?
+  /// The time of the first entry that this replica has applied after its snapshot; `nil` until there is one.
+  ///
+  /// The snapshot may be a backup. A timer that was due before this time may then have fired in the lost history,
+  /// and its side effects may have been performed there.
+  var witnessedSince: Timestamp? = .epoch
   /// Whether this replica has used its own actions in place of those that a hash stands for.
   var hasGuessed = false
   /// One timer that commands have replaced by a due one while it was due, and the first and last of those.
@@ -252,8 +257,10 @@ package struct ApplicationState: Sendable {
 
   /// Returns whether the timer of a ``Cause`` was pending.
   mutating func finishTimer(source: Stamp, at time: Timestamp) -> Bool {
+    // A completion is due at some time after its effect was asked for.
+    let latest: Timestamp = self.effects[source]?.phase == .completing ? time : source.time
     let due = self.timers.elements(from: Stamp(time: source.time, number: 0)).lazy
-      .prefix { $0.key.time <= max(time, source.time) }
+      .prefix { $0.key.time <= latest }
       .first { due, timer in
         timer.origin == source.number
           && (due.time == source.time || timer.completedEffect?.time == source.time)

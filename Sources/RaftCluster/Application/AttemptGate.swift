@@ -11,15 +11,24 @@ import RaftConcurrency
 /// The invariant: while the gate is closed, no attempt begins once none is running.
 final class AttemptGate: Sendable {
   /// Why the gate is closed.
-  enum Wish {
+  enum Demand {
     /// The leadership should move when that cuts no attempt short.
     case housekeeping
     /// The leadership is about to move.
     case urgent
   }
 
+  /// What the attempts of the leader are doing.
+  enum Activity {
+    case none, running
+    /// All have ended, but the log lacks some of their outcomes.
+    case reporting
+  }
+
   private struct State {
-    var isIdle: Bool = true
+    var activity: Activity = .none
+    /// When the activity last changed; `nil` before the first attempt.
+    var changedAt: Instant?
     var urgentUntil: Instant?
     var housekeepingUntil: Instant?
     /// Until then housekeeping does not close the gate, since it has had its chance.
@@ -37,14 +46,22 @@ final class AttemptGate: Sendable {
   }
 
   /// Whether no attempt is running or waits for its report.
-  var isIdle: Bool { self.state.withLock { $0.isIdle } }
+  var isIdle: Bool { self.state.withLock { $0.activity == .none } }
+
+  /// Reports that the log does not take, as on full disks, must not keep the leader; they go to its successor.
+  private func allowsChange(_ state: State, at now: Instant) -> Bool {
+    guard state.activity == .reporting, let changedAt = state.changedAt else {
+      return state.activity == .none
+    }
+    return changedAt + self.lease <= now
+  }
 
   /// Keeps all attempts from beginning, and returns whether none is running.
   func close() -> Bool {
     let now: Instant = self.clock.now()
     return self.state.withLock { state in
       state.urgentUntil = now + self.lease
-      return state.isIdle
+      return self.allowsChange(state, at: now)
     }
   }
 
@@ -54,22 +71,26 @@ final class AttemptGate: Sendable {
   func closeForHousekeeping() -> Bool {
     let now: Instant = self.clock.now()
     return self.state.withLock { state in
-      if let restUntil = state.restUntil, now < restUntil { return state.isIdle }
+      // A leader that has never made an attempt need not wait for that.
+      if let restUntil = state.restUntil, now < restUntil { return state.changedAt == nil }
       state.housekeepingUntil = now + self.lease
-      if state.isIdle { state.restUntil = now + self.lease * 10 }
-      return state.isIdle
+      guard self.allowsChange(state, at: now) else { return false }
+      state.restUntil = now + self.lease * 4
+      return true
     }
   }
 
   /// Lets the leader begin attempts.
   ///
-  /// - Parameter body: Gets the reason if the gate is closed, and returns whether no attempt is running afterwards.
-  func pass(_ body: (Wish?) -> Bool) {
+  /// - Parameter body: Gets the reason if the gate is closed, and returns what the attempts do afterwards.
+  func pass(_ body: (Demand?) -> Activity) {
     let now: Instant = self.clock.now()
     self.state.withLock { state in
       let isUrgent: Bool = state.urgentUntil.map { now < $0 } ?? false
       let isWanted: Bool = state.housekeepingUntil.map { now < $0 } ?? false
-      state.isIdle = body(isUrgent ? .urgent : isWanted ? .housekeeping : nil)
+      let activity: Activity = body(isUrgent ? .urgent : isWanted ? .housekeeping : nil)
+      if activity != state.activity { state.changedAt = now }
+      state.activity = activity
     }
   }
 

@@ -96,6 +96,10 @@ struct Attempts: Sendable {
     return next
   }
 
+  var activity: AttemptGate.Activity {
+    self.begun.isEmpty ? .none : self.running.all > 0 ? .running : .reporting
+  }
+
   // MARK: Following the state
 
   /// Takes note of these effects, and of the next slice of the unread ones; after `nil`, all count as unread.

@@ -21,6 +21,9 @@ struct Drain {
   private var stageStart: Timestamp
   private var slowQueues: Set<Attempts.Key> = []
 
+  /// Whether attempts wait for one that is long.
+  var holdsAttempts: Bool { self.stage != .waitingForGap }
+
   init(at now: Timestamp) { self.stageStart = now }
 
   /// The queues that must begin no attempt; `nil` for all.

@@ -53,14 +53,15 @@ struct PendingEffects: Sendable {
   mutating func begin(_ stamp: Stamp) {
     guard self.effects[stamp]?.phase == .tried else { return }
     self.effects[stamp]?.isBegun = true
-    self.effects[stamp]?.standing = .perhapsAttempted
+    self.effects[stamp]?.standing = []
   }
 
-  /// Adds an effect of which no attempt can have begun.
-  mutating func add(unattempted effect: SideEffect, as stamp: Stamp) {
+  /// Adds a new effect, and notes its ``SideEffect/Standing``.
+  mutating func add(_ effect: SideEffect, as stamp: Stamp, isUnattempted: Bool) {
     self[stamp] = effect
-    let isExcess: Bool = self.isOverShare(queueOf: effect)
-    self.effects[stamp]?.standing = isExcess ? .excess : .unattempted
+    var standing: SideEffect.Standing = isUnattempted ? .unattempted : []
+    if self.isOverShare(queueOf: effect) { standing.insert(.excess) }
+    self.effects[stamp]?.standing = standing
   }
 
   /// Whether the effect's queue has a capacity and further effects, and holds too much of the backlog.
@@ -71,8 +72,9 @@ struct PendingEffects: Sendable {
       && self.backlog.exceedsShare(queue, of: self.backlogMax)
   }
 
-  /// Whether an effect that is given up fits among those that are kept.
-  func hasRoom(toKeep effect: SideEffect) -> Bool {
+  /// Whether the policy of an effect keeps it when it is given up, and it fits among those that are kept.
+  func wouldKeep(_ effect: SideEffect) -> Bool {
+    guard effect.options?.keepsGivenUp == true else { return false }
     var loads: QueueLoads = self.kept
     loads.add(effect.keptLoad, to: effect.options?.queue)
     return loads.total <= Self.keptLoadMax

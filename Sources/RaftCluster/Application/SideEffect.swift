@@ -16,12 +16,13 @@ struct SideEffect: Sendable {
   ///
   /// Snapshots do not have it, and could not prove it: a backup is silent about the attempts that followed it. So it
   /// decides only what the leader logs, and never what an entry does.
-  enum Standing {
-    case perhapsAttempted
-    /// The replica has applied every entry since the effect was asked for, and none has begun an attempt.
-    case unattempted
-    /// In addition, its queue has a capacity, and exceeded its share of the backlog with this effect.
-    case excess
+  struct Standing: OptionSet {
+    /// The replica has applied every entry since the effect's source, and none has begun an attempt.
+    static let unattempted = Standing(rawValue: 1)
+    /// Its queue exceeded its share of the backlog with this effect, of which no attempt has begun since.
+    static let excess = Standing(rawValue: 2)
+
+    let rawValue: UInt8
   }
 
   let bytes: [UInt8]
@@ -38,7 +39,7 @@ struct SideEffect: Sendable {
   var phase = Phase.tried
   /// How often its completion has been applied; only an effect that is kept outlasts that.
   var completionCount: UInt32 = 0
-  var standing: Standing = .perhapsAttempted
+  var standing: Standing = []
 
   /// Whether it has ended, and stays for an operator by its policy.
   var isKept: Bool { self.phase != .tried && self.options?.keepsGivenUp == true }

@@ -107,4 +107,29 @@ struct BacklogTests {
     #expect(state.pending.oldestFirst.map(\.effect.order) == [1, 3, 4, 6])
     #expect(state.pending.byOrder.count == state.effects.count)
   }
+
+  @Test(
+    "A dead receiver with a capacity fills the backlog neither by count nor by bytes",
+    arguments: [0, 100 << 10])
+  func backlogShare(padding: Int) async throws {
+    try await Checkout.run {
+      $1.effectCountMax = padding == 0 ? 8 : 160
+    } _: { cluster, provider in
+      let count: Int = padding == 0 ? 300 : 60
+      for number in 0..<count {
+        try await cluster.charge(
+          Checkout.Charge(
+            name: "dead \(number)", failureCount: 99,
+            padding: String(repeating: "p", count: padding),
+            queue: "dead", capacity: 1_000_000))
+        try await cluster.advance(by: .milliseconds(10))
+      }
+      try await cluster.charge(Checkout.Charge(name: "other", queue: "other", capacity: 10))
+      let ends: [String] = try await cluster.ends(after: 1)
+      let pending: [String?] = try await cluster[1].pendingEffects(limit: count).map(\.name)
+      #expect(pending == (0..<(padding == 0 ? 100 : 12)).map { "dead \($0)" })
+      #expect(ends.count { $0.hasSuffix(" givenUp 0") } == count - pending.count)
+      #expect(ends.last == "other succeeded 1" && Set(provider.calls).count == pending.count + 1)
+    }
+  }
 }

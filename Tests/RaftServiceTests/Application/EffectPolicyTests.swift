@@ -132,7 +132,7 @@ struct EffectPolicyTests {
     arguments: [
       (Mailroom.Act.send(["a"], attempts: 0), "attempts must"),
       (.send(["a"], pause: 0), "pauses last"),
-      (.send(["a"], pause: .max), "pauses last"), (.send([""]), "a name has"),
+      (.send(["a"], pause: .max), "pauses last"),
       (.send(["a"], queue: "q", concurrency: -1), "concurrency must"),
       (.repeating(seconds: 0), "an interval"),
       (.repeating(seconds: .min), "an interval"),

@@ -45,8 +45,12 @@ struct Finish: SQLiteOperation {
 
   func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws {
     guard let outcome = step.effectOutcome else { return }
+    // A message that was cancelled has that status, unless its running attempt has come to a result.
+    guard outcome.status == .succeeded || outcome.status == .givenUp else { return }
     let result = outcome.failure.map { "failed (\($0))" } ?? "delivered"
-    try database.end(self.id, as: "\(result) in attempt \(outcome.attemptCount)")
+    let status = "\(result) in attempt \(outcome.attemptCount)"
+    try database.execute(
+      "UPDATE messages SET status = \(status), ended = datetime('now') WHERE id = \(self.id)")
   }
 }
 
@@ -55,8 +59,10 @@ struct Cancel: SQLiteOperation {
   var id: Int64
 
   func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws -> Bool {
-    step.cancelEffect("\(self.id)")
-    return try database.end(self.id, as: "cancelled")
+    step.cancelEffect("\(self.id)", keepingCompletion: true)
+    return try database.execute(
+      "UPDATE messages SET status = 'cancelled', ended = datetime('now') WHERE id = \(self.id) AND ended IS NULL"
+    ).changes == 1
   }
 }
 
@@ -82,15 +88,5 @@ struct Status: SQLiteQuery {
 
   func run(on database: SQLiteDatabase) throws -> String? {
     try database.queryFirst("SELECT status FROM messages WHERE id = \(self.id)")
-  }
-}
-
-extension SQLiteDatabase {
-  /// Returns whether the message was pending.
-  @discardableResult
-  fileprivate func end(_ id: Int64, as status: String) throws -> Bool {
-    try self.execute(
-      "UPDATE messages SET status = \(status), ended = datetime('now') WHERE id = \(id) AND ended IS NULL"
-    ).changes == 1
   }
 }
