@@ -22,6 +22,8 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   package let releasing = Promise<Void>()
   /// Set when the node takes no more requests.
   package let stopped = Promise<Void>()
+  /// Slow observers of a state in memory evaluate one at a time, so that writes and reads pass in between.
+  package let observerTurns = Permits(1)
   /// The number of calls that hold a lock, or wait for one.
   private let lockHolders = Guarded(0)
 

@@ -20,6 +20,8 @@ struct EvaluationPace: Sendable {
   private var debt: Duration = .zero
   /// The turn of the last installment.
   private var turn: SharedTime.Turn?
+  /// Whether the last evaluation has taken longer than its overhead, so that it is better run alone.
+  private(set) var isSlow: Bool = false
 
   /// Creates the pace of an observer that has not run yet.
   ///
@@ -37,6 +39,7 @@ struct EvaluationPace: Sendable {
   mutating func spend(_ cost: Duration, at now: Instant) {
     self.own.spend(cost + self.overhead, at: now)
     self.debt = cost + self.dispatch
+    self.isSlow = self.shared != nil && cost > self.overhead
   }
 
   /// When to ask again; `nil` if the next evaluation may begin.

@@ -1,6 +1,6 @@
 package import Raft
 import RaftCluster
-import RaftConcurrency
+package import RaftConcurrency
 import RaftPlatform
 
 extension RaftServer {
@@ -17,8 +17,10 @@ extension RaftServer {
   public func observe<Value: Equatable & Sendable>(
     within limit: Duration = .seconds(10), _ body: @escaping @Sendable (Machine) throws -> Value
   ) -> ObservedValues<Value> {
-    ObservedValues(at: self, overhead: .microseconds(250), dispatch: .microseconds(50)) {
-      consistency, meter in
+    ObservedValues(
+      at: self, overhead: .microseconds(250), dispatch: .microseconds(50),
+      turns: self.replica.observerTurns
+    ) { consistency, meter in
       try await self.read(consistency, within: limit) { machine in
         try meter.measure { try body(machine) }
       }
@@ -43,18 +45,22 @@ public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendab
   private let wait: @Sendable (LogID?, inout EvaluationPace) async throws -> Void
   /// The pace with which each iteration begins.
   private let pace: EvaluationPace
+  private let turns: Permits?
 
   /// Creates the sequence of what a function returns.
   ///
   /// - Parameters:
   ///   - overhead: What an evaluation costs the writers; evaluations at the same time cost that once.
   ///   - dispatch: The processor time that each evaluation takes besides what it measures itself.
+  ///   - turns: What a slow evaluation waits for, if it keeps the machine from applying commands.
   package init<Machine>(
     at server: RaftServer<Machine>, overhead: Duration, dispatch: Duration = .zero,
+    turns: Permits? = nil,
     _ evaluate: @escaping @Sendable (ReadConsistency, EvaluationMeter) async throws -> Value
   ) {
     let replica = server.replica
     self.evaluate = evaluate
+    self.turns = turns
     self.pace = EvaluationPace(
       overhead: overhead, dispatch: dispatch, sharing: server.shared.observerShare)
     self.applied = { replica.node.metrics.applied }
@@ -90,6 +96,8 @@ public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendab
       while true {
         if let last { try await self.values.wait(last.applied, &self.pace) }
         try Task.checkCancellation()
+        let turn: Permits? = self.pace.isSlow ? try await self.values.turns?.acquire() : nil
+        defer { turn?.release() }
         // The position is taken first, so a change during the evaluation leads to another one.
         let (applied, meter) = (self.values.applied(), EvaluationMeter())
         let value = try await self.values.evaluate(self.last == nil ? .linearizable : .local, meter)

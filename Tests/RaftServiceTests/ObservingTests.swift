@@ -1,4 +1,5 @@
 import RaftConcurrency
+import RaftPlatform
 import TestPace
 import TestServers
 import Testing
@@ -66,6 +67,31 @@ struct ObservingTests {
         return sum
       }.makeAsyncIterator()
       #expect(try await [values.next(), values.next()] == [0, 1])
+    }
+  }
+
+  @Test("A write passes the slow observers that an earlier one has woken")
+  func slowObservers() async throws {
+    try await LoopbackSite.with { site in
+      let server: RaftServer<Tally> = try await site.cluster(Tally(), in: "tally", of: 1)[0]
+      // How many evaluations have seen each sum.
+      let counts = Guarded<[Int: Int]>([:])
+      let values: ObservedValues<Int> = server.observe(within: .generous) { tally in
+        counts.withLock { $0[tally.sum, default: 0] += 1 }
+        let end: Duration = threadProcessorTime() + .microseconds(500)
+        while threadProcessorTime() < end {}
+        if tally.sum == 1 { _ = Monitor(()).wait(atMost: 30_000_000) { _ in Bool?.none } }
+        return tally.sum
+      }
+      try await withThrowingDiscardingTaskGroup { group in
+        for _ in 0..<60 { group.addTask { _ = try await values.first { $0 == 2 } } }
+        try await LoopbackSite.until { counts.withLock { $0[0, default: 0] } >= 60 }
+        try await server.write(1, within: .generous)
+        try await LoopbackSite.until { counts.withLock { $0[1, default: 0] } >= 12 }
+        let before: Int = counts.withLock { $0[1, default: 0] }
+        try await server.write(1, within: .generous)
+        #expect(counts.withLock { $0[1, default: 0] } - before <= 20)
+      }
     }
   }
 
