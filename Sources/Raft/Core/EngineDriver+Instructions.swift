@@ -156,17 +156,27 @@ extension EngineDriver {
     }
   }
 
+  /// Whether the next entries have a timer that would run on the event loop of a host.
+  ///
+  /// The timers of many groups are often due together. Each group learns only for itself that its machine is slow,
+  /// so the calls and heartbeats of all groups would wait for one slow timer of each.
+  private func hasHostedTimer(through last: LogIndex) -> Bool {
+    guard self.core.hosting != nil, self.core.worker.applying.inline != nil else { return false }
+    return self.core.worker.machine.hasTimer(
+      in: self.tail.find(from: self.tail.unapplied, through: last, bytesMax: .max))
+  }
+
   /// Applies entries in this turn if the machine is synchronous.
   ///
-  /// It returns `false` if there are too many entries, if the machine was slow lately, or if the
-  /// worker is busy. Otherwise its report to the engine includes what the worker has applied but
-  /// not yet reported, and the worker's own late report is ignored.
+  /// It returns `false` if there are too many entries, if the machine was slow lately, if the
+  /// worker is busy, or for timers on a host. Otherwise its report to the engine includes what the
+  /// worker has applied but not yet reported, and the worker's own late report is ignored.
   private mutating func applyInline(through last: LogIndex) -> Bool {
     let core = self.core
     let worker = core.worker
     guard self.now >= self.inlineApplyFrom,
       self.tail.unapplied.distance(to: last) < core.configuration.inlineApplyEntriesMax,
-      worker.enter(received: self.installsHandled)
+      !self.hasHostedTimer(through: last), worker.enter(received: self.installsHandled)
     else { return false }
     // A leader's own run is what it records.
     if self.tail.unapplied < last, self.engine.leadership == nil {

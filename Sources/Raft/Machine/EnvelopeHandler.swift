@@ -22,6 +22,8 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func writtenCommand(in envelope: PayloadReader) -> PayloadReader?
   /// Whether the room for this envelope was checked before it was proposed; for any thread.
   func isAdmitted(_ envelope: PayloadReader) -> Bool
+  /// Whether this envelope fires a timer; for any thread.
+  func isTimer(_ envelope: PayloadReader) -> Bool
   /// About how many bytes the handler's state takes in a snapshot; for any thread.
   var stateSize: Int { get }
   /// Through which index it knows enough of the later entries; `nil` if it never needs them.
@@ -90,6 +92,18 @@ extension MachineBox {
         let payload = PayloadReader(slice.chunk.bytes, slice.chunk.payloadRange(at: offset))
         if payload.isEnvelope { self.envelopes?.preview(payload) }
       }
+    }
+  }
+
+  @usableFromInline
+  func hasTimer(in slices: @autoclosure () -> [EntrySlice]) -> Bool {
+    guard self.actions != nil, let envelopes else { return false }
+    return slices().contains { slice in
+      slice.chunk.run.kind == .command
+        && slice.offsets.contains { offset in
+          let payload = PayloadReader(slice.chunk.bytes, slice.chunk.payloadRange(at: offset))
+          return payload.isEnvelope && envelopes.isTimer(payload)
+        }
     }
   }
 

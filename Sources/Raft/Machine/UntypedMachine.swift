@@ -25,6 +25,8 @@ protocol UntypedMachine: AnyObject, Sendable {
   var previewedThrough: LogIndex? { get }
   /// Shows it entries some time before it applies them.
   func preview(_ slices: @autoclosure () -> [EntrySlice])
+  /// Whether one of these entries fires a timer; for any thread.
+  func hasTimer(in slices: @autoclosure () -> [EntrySlice]) -> Bool
   /// Opens what the machine kept; returns the last entry that it contains.
   func recover() async throws -> LogID?
   /// Notes the writers of a batch whose first entry has this index; ``EntryApplying`` responds to

@@ -21,6 +21,7 @@ final class WitnessMachine: UntypedMachine {
   func skip(_ slice: EntrySlice) {}
   var previewedThrough: LogIndex? { nil }
   func preview(_ slices: @autoclosure () -> [EntrySlice]) {}
+  func hasTimer(in slices: @autoclosure () -> [EntrySlice]) -> Bool { false }
   func markEntries(in marker: ApplyMarker) {}
   func recover() -> LogID? { nil }
   func expect(_ writers: [Writer], from first: LogIndex) {

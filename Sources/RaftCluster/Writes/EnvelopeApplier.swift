@@ -226,6 +226,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
 
   func isAdmitted(_ envelope: PayloadReader) -> Bool { ChangeEntry.isNext(in: envelope) }
 
+  func isTimer(_ envelope: PayloadReader) -> Bool { WriteEnvelope.Form.timer.isNext(in: envelope) }
+
   var stateSize: Int {
     self.gauge.byteCount.load(ordering: .relaxed)
       + (self.application?.byteCount.load(ordering: .relaxed) ?? 0)
