@@ -25,7 +25,8 @@ package final class TaskThreads: TaskExecutor {
   private static let extraThreadsMax = 64
 
   private let name: String
-  private let width: Int
+  /// How many threads it starts without a stall.
+  package let width: Int
   private let state = Monitor(State())
 
   package init(named name: String, width: Int = sysconf(Int32(_SC_NPROCESSORS_ONLN))) {

@@ -19,10 +19,11 @@ struct SlowTimerTests {
     var count: Int
     /// The interval of a further timer with the number 0.
     var interval: Duration?
+    var time: Timestamp?
 
     func apply(to database: SQLiteDatabase, in step: Step<Reports>) {
       if let interval { step.schedule(Run(number: 0), every: interval, id: "recurring") }
-      for number in 1...self.count { step.schedule(Run(number: number), after: .zero) }
+      for number in 1...self.count { step.schedule(Run(number: number), at: self.time ?? step.now) }
     }
   }
 
@@ -97,6 +98,44 @@ struct SlowTimerTests {
       }
       #expect(runs.filter { $0 != 0 } == Array(1...count))
       #expect(runs.last != 0)
+    }
+  }
+
+  @Test("A write passes the timers of the many groups of a host")
+  func manyGroups() async throws {
+    // How many timers have begun, and how many had when the write ran.
+    let counts = Guarded<(begun: Int, atWrite: Int?)>((0, nil))
+    let slowly = SQLFunction("slowly") { arguments in
+      let isSlow: Bool = counts.withLock { counts in
+        if case .integer(0) = arguments[0] { counts.atWrite = counts.begun }
+        counts.begun += 1
+        return counts.atWrite == nil
+      }
+      if isSlow { for _ in 0..<4 { Self.work() } }
+      return arguments[0]
+    }
+    try await LoopbackCluster<RaftHost<Reports.Machine>>.run(addresses: 1) { site in
+      let host: RaftHost<Reports.Machine> = try await site.startHosts {
+        Reports.Machine(in: $0.directory, functions: [slowly])
+      } configure: {
+        $0.openDatabasesMax = 16
+      }[0]
+      var groups: [RaftServer<Reports.Machine>] = []
+      for number in 0...64 {
+        try await host.createGroup("g\(number)", within: .generous)
+        groups.append(try await host.group("g\(number)", within: .generous))
+        try await groups[number].write(
+          Plan(count: 1, time: SystemClock().timestamp() + .seconds(3600)), within: .generous)
+      }
+      let time: Timestamp = SystemClock().timestamp() + .seconds(2)
+      for group in groups.dropFirst() {
+        try await group.write(Plan(count: 1, time: time), within: .generous)
+      }
+      try await LoopbackSite.until { counts.withLock { $0.begun } >= 10 }
+      let before: Int = counts.withLock { $0.begun }
+      try await groups[0].write(Run(number: 0), within: .generous)
+      #expect(counts.withLock { $0.atWrite ?? .max } - before <= 35)
+      try await LoopbackSite.until { counts.withLock { $0.begun } > 64 }
     }
   }
 }

@@ -49,6 +49,7 @@ package final class ApplicationService: Sendable {
   let recordSchedule = RecordSchedule()
   let writeGate = WriteGate()
   let attemptGate: AttemptGate
+  let timerStopwatch = TimerStopwatch()
   /// Whether actions wait for a ``Confirmation``.
   let isConfirming = Atomic(false)
   /// Whether a task is logging the parts of a ``Confirmation``.

@@ -26,6 +26,7 @@ extension EnvelopeApplier {
   func finishActions(in context: ApplyContext, name: () -> String) {
     guard let application else { return }
     let (timer, index) = (self.firedTimer.take(), context.logID.index)
+    if let timer { application.timerStopwatch.endLap(of: timer.due) }
     // Where every replica runs the SQL, a timer that has failed sets itself again.
     if let timer = timer?.timer, timer.interval == nil, application.buffer.hasUndeclaredFailure,
       application.isConfirming.load(ordering: .relaxed)
@@ -64,6 +65,7 @@ extension EnvelopeApplier {
     try application.checkNumber(of: due)
     self.firedTimer = application.fire(due, at: time).map { FiredTimer(timer: $0, due: due) }
     if let timer = self.firedTimer?.timer { application.buffer.timer = (due.time, timer.outcome) }
+    application.timerStopwatch.beginLap()
     return self.firedTimer.map { PayloadReader($0.timer.command) }
   }
 

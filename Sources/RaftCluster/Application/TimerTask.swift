@@ -6,7 +6,8 @@ import Synchronization
 /// Logs each ``Confirmation`` and fires the timers, while its node leads and has such work.
 ///
 /// It fires timers by entries that name them. Every replica then checks that the timer is pending and
-/// due, so an entry that is repeated, late or early does nothing.
+/// due, so an entry that is repeated, late or early does nothing. Callers wait for the timers that are in the
+/// log, so ``TimerPace`` limits the length of a batch, and ``TimerTurns`` the number of batches on a host.
 struct TimerTask<Machine: StateMachine> {
   private typealias Timers = [(key: Stamp, value: ApplicationState.Timer)]
 
@@ -19,8 +20,12 @@ struct TimerTask<Machine: StateMachine> {
   private let application: ApplicationService
   private let clock: any NodeClock
   private var held = HeldTimers()
-  /// When held timers were last released; `nil` after a round in which no timer could fire.
-  private var releasedAt: Timestamp?
+  private var pace = TimerPace()
+  /// On a host: the turn that it has or waits for, and how long the commands in it have taken.
+  private var turn: (number: UInt64, time: Duration?)?
+  /// The time and the newest number of a timer when held timers were last released; `nil` after a round in which
+  /// no timer could fire.
+  private var lastRelease: (time: Timestamp, number: UInt64)?
   /// The timers through this one wait for room in the backlog of effects, and since when.
   private var waiting: (last: Stamp, since: Instant)?
   /// All commands from before this time are applied.
@@ -44,6 +49,7 @@ struct TimerTask<Machine: StateMachine> {
   }
 
   mutating func run() async {
+    defer { self.endTurn() }
     while case let signal = self.application.signal(for: .timerTask),
       let leadership = self.application.nextRound()
     {
@@ -69,23 +75,43 @@ struct TimerTask<Machine: StateMachine> {
       var isMoving = true
       if needsRecord { isMoving = await self.record(at: now, isBarrier: isBarrier, as: leadership) }
       if isMoving, due != nil {
+        guard self.takeTurn() else {
+          // It goes on confirming meanwhile, since events and effects wait for that.
+          if !needsRecord { await self.runner.wait(for: signal, until: nil) }
+          continue
+        }
         isMoving = await self.fireDueTimers(as: leadership)
         if await self.noteOvertaking(as: leadership) { isMoving = true }
       }
+      self.endTurn()
       self.held.endRound(at: self.clock.now())
       guard isMoving else {
-        self.releasedAt = nil
+        self.lastRelease = nil
         await self.clock.sleep(for: self.backoff.next())
         continue
       }
       self.backoff.reset()
       guard !needsRecord, due == nil else { continue }
+      self.pace.pause()
       let pauses = [self.held.next, nextRecord].compactMap { $0.map { $0 - instant } }
       var time: Timestamp? =
         now + (pauses + [.seconds(room > 0 ? 60 : 1)]).reduce(.seconds(60), min)
       time.lower(to: first)
       await self.runner.wait(for: signal, until: time)
     }
+  }
+
+  /// Asks the host for a turn unless it has done so, and returns whether timers may fire.
+  private mutating func takeTurn() -> Bool {
+    guard let turns = self.runner.forwarding.shared?.timerTurns else { return true }
+    let number: UInt64 = self.turn?.number ?? turns.request(for: self.application)
+    self.turn = (number, nil)
+    return turns.hasBegun(number)
+  }
+
+  private mutating func endTurn() {
+    guard let turn = self.turn.take() else { return }
+    self.runner.forwarding.shared?.timerTurns?.end(turn.number, after: turn.time)
   }
 
   private mutating func endPauses(at now: Instant) {
@@ -98,14 +124,24 @@ struct TimerTask<Machine: StateMachine> {
   /// Releases further held timers, once all timers that were due at the last release have had their turn.
   ///
   /// Held timers are older than the others, and so come first. A batch can end after one slow timer, so
-  /// with a release in each round the others would never fire.
+  /// with a release in each round the others would never fire. Timers that were set since then do not count,
+  /// even if their times are in the past, since there may be no end of them.
   private mutating func releaseHeldTimers(at now: Instant, time: Timestamp, room: Int) {
     guard self.held.next != nil else { return }
-    let first: Timestamp? = self.application.read {
-      self.candidates(in: $0, room: room).first { _ in true }?.key.time
+    // The clock may have been set back.
+    self.lastRelease = self.lastRelease.map { (min($0.time, time), $0.number) }
+    let next: (first: Stamp?, lastNumber: UInt64) = self.application.read {
+      (self.candidates(in: $0, room: room).first { _ in true }?.key, $0.lastNumber)
     }
-    if let first, let releasedAt, first <= min(releasedAt, time) { return }
-    if self.held.release(at: now, atMost: self.runner.batchCountMax) { self.releasedAt = time }
+    if let first = next.first, let lastRelease, first.time <= lastRelease.time,
+      first.number <= lastRelease.number
+    {
+      return
+    }
+    guard self.held.release(at: now, atMost: self.runner.batchCountMax) else { return }
+    self.lastRelease = (time, next.lastNumber)
+    // The released timers would otherwise pile up among those that wait for room, and all come first later.
+    self.waiting = nil
   }
 
   /// The timers that may fire, in their order.
@@ -158,6 +194,7 @@ struct TimerTask<Machine: StateMachine> {
     guard let time = due.first?.key.time else { return true }
     if await self.runner.clarifyOutcomes(of: due.map(\.key), as: leadership) { return true }
     // Unless their order is checked, only timers of one instant go together, since each can set another.
+    let formerLag: Int = self.lag
     self.lag = due[due.count - 1].key.time > time ? self.lag + 1 : 0
     if self.lag > 0, self.runner.forwarding.runsCommandsOnEveryReplica,
       !self.application.read(\.checksOrder)
@@ -173,6 +210,8 @@ struct TimerTask<Machine: StateMachine> {
       return true
     }
     let tried = await self.fire(due, as: leadership)
+    // A batch that ends within one instant would be no longer if the order were checked.
+    if tried < due.count { self.lag = min(self.lag, formerLag) }
     // After the rejection of one timer, the next confirmation shows whether to pause.
     return self.noteOutcomes(of: due.prefix(tried)) || self.settled == .epoch
   }
@@ -266,14 +305,21 @@ struct TimerTask<Machine: StateMachine> {
     return fatal
   }
 
-  /// Appends an entry for each of the first timers that need one version; returns how many it has tried.
+  /// Appends an entry for each of the first timers that need one version and fit the ``TimerPace``.
+  ///
+  /// - Returns: How many it has tried.
   private mutating func fire(_ timers: Timers, as leadership: LeaderID) async -> Int {
     let (inForce, fatal) = (self.runner.node.metrics.machineVersion, self.fatalTimers())
     var (batch, version, count) = ([Stamp](), 1, 0)
+    // Where only the leader runs the commands, the `WriteEvaluator` ends the batch while it runs.
+    let isPaced: Bool = self.runner.forwarding.runsCommandsOnEveryReplica
+    var paced = TimerPace.Batch()
     for (due, timer) in timers {
       do {
-        let needed = try self.version(of: timer, fatal: fatal)
+        let command: Machine.Command = try self.command(of: timer, fatal: fatal)
+        let needed: Int = Machine.version(of: command)
         guard batch.isEmpty || max(needed, inForce) == max(version, inForce) else { break }
+        if isPaced, !self.pace.add(due, named: commandName(of: command), to: &paced) { break }
         version = needed > inForce ? needed : 1
         batch.append(due)
       } catch {
@@ -282,9 +328,14 @@ struct TimerTask<Machine: StateMachine> {
       count += 1
     }
     let envelopes = batch.map { WriteEnvelope(.timer($0)) }
-    guard !batch.isEmpty,
-      let error = await self.runner.append(envelopes, version: version, as: leadership)
-    else { return count }
+    guard !batch.isEmpty else { return count }
+    let stopwatch: TimerStopwatch = self.application.timerStopwatch
+    stopwatch.start(on: self.clock)
+    let error: ClusterError? = await self.runner.append(envelopes, version: version, as: leadership)
+    let laps: [TimerStopwatch.Lap] = stopwatch.stop()
+    self.pace.note(laps, of: paced)
+    if !laps.isEmpty { self.turn?.time = laps.reduce(.zero) { $0 + $1.time } }
+    guard let error else { return count }
     if error.kind == .unsupported || error.kind == .storageFull && self.isTooLarge(batch) {
       for due in batch { self.application.noteFailure(of: due, error.message) }
     }
@@ -304,9 +355,9 @@ struct TimerTask<Machine: StateMachine> {
     return self.rejections.count >= 3 || self.application.read { $0.timers[due]?.failure != nil }
   }
 
-  /// The version that the command of a timer needs; throws if it must not enter the log.
-  private func version(of timer: ApplicationState.Timer, fatal: [String: Stamp])
-    throws(ClusterError) -> Int
+  /// The command of a timer; throws if it must not enter the log.
+  private func command(of timer: ApplicationState.Timer, fatal: [String: Stamp])
+    throws(ClusterError) -> Machine.Command
   {
     let command: Machine.Command
     do {
@@ -317,7 +368,7 @@ struct TimerTask<Machine: StateMachine> {
       throw ClusterError(.unsupported, "its command cannot be decoded: \("\(error)".prefix(300))")
     }
     guard !fatal.isEmpty, case let name = commandName(of: command), let first = fatal[name] else {
-      return Machine.version(of: command)
+      return command
     }
     throw ClusterError(
       .invalid,

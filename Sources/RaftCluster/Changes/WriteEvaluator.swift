@@ -201,7 +201,9 @@ final class WriteEvaluator {
         buffer?.room.withLock { $0.forDeletion += 2 * (128 + timer.command.count) }
       }
       var cause: CommandFailure.Cause?
+      if timer != nil { self.applier.application?.timerStopwatch.beginLap() }
       let (kind, response) = try self.run(reader, in: envelope, context, failure: &cause)
+      if let due = envelope.timer { self.applier.application?.timerStopwatch.endLap(of: due) }
       // The writers try again, and find the successor that this leader is looking for.
       if cause == .migration { batch.rejection = .notLeader(nil) }
       if let due = envelope.timer, cause == .migration || cause == .space && self.isFull {

@@ -28,6 +28,8 @@ package final class SharedForwarding: Sendable {
   private static let replyDelayMax = Duration.milliseconds(10)
 
   let migrations = MigrationTurns()
+  /// `nil` under a virtual clock, where commands take no time.
+  let timerTurns: TimerTurns?
   private let caller: any ServiceCaller
   private let clock: any NodeClock
   private let executor: (any TaskExecutor)?
@@ -39,6 +41,7 @@ package final class SharedForwarding: Sendable {
     timeout: Duration
   ) {
     (self.caller, self.clock, self.executor, self.timeout) = (caller, clock, executor, timeout)
+    self.timerTurns = clock is SystemClock ? TimerTurns() : nil
   }
 
   // MARK: Sending
