@@ -168,7 +168,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   /// Whether no attempt of a side effect is running.
   package var isWithoutAttempts: Bool { self.forwarding.application?.attemptGate.isIdle ?? true }
 
-  /// Whether housekeeping may move the leadership now; ask again soon if not. See ``AttemptGate``.
+  /// Whether housekeeping may move the leadership now; ask again soon if not, as ``AttemptGate`` explains.
   package func prepareHandover() -> Bool {
     self.forwarding.application?.attemptGate.closeForHousekeeping() ?? true
   }

@@ -43,6 +43,10 @@ struct SQLiteOutcomeTests {
     }
   }
 
+  private static func machine(in directory: String) -> Orders.Machine {
+    Orders.Machine(in: directory)
+  }
+
   private static func serve(_ server: RaftServer<Orders.Machine>) async throws {
     try await server.performEffects(returning: Int.self) { _, _ in
       await server.node.clock.sleep(for: .seconds(5))
@@ -58,7 +62,7 @@ struct SQLiteOutcomeTests {
   @Test(
     "A cancellation loses no outcome, also not one whose completion has to wait through a crash")
   func cancellation() async throws {
-    try await TestCluster.run(machine: { Orders.Machine(in: $0) }, alongside: Self.serve) {
+    try await TestCluster.run(machine: Self.machine, alongside: Self.serve) {
       cluster in
       _ = try await cluster[1].write(contentsOf: [
         Act.execute("ALTER TABLE log RENAME TO away"), .ask(["ended"]), .ask(["running"]),
@@ -81,14 +85,14 @@ struct SQLiteOutcomeTests {
     let directory = try TemporaryDirectory(prefix: "raft-chain-")
     defer { directory.remove() }
     let path: String = directory.path + "/backup"
-    try await TestCluster.run(machine: { Orders.Machine(in: $0) }) { cluster in
+    try await TestCluster.run(machine: Self.machine) { cluster in
       try await cluster[1].write(Act.ask(["charge", "ship", "ship"]))
       try await cluster[1].backUp(to: path)
     }
     let ids = Guarded([String]())
     for delay in [100, 200] {
       try await TestCluster.run(
-        machine: { Orders.Machine(in: $0) }, servers: 1, configure: { $1.restore = path },
+        machine: Self.machine, servers: 1, configure: { $1.restore = path },
         alongside: { server in
           await server.node.clock.sleep(for: .seconds(delay))
           try await server.performEffects { _, id in ids.withLock { $0.append(id) } }
@@ -103,7 +107,7 @@ struct SQLiteOutcomeTests {
   func olderRelease() async throws {
     let ids = Guarded([String]())
     try await TestCluster.run(
-      machine: { Orders.Machine(in: $0) },
+      machine: Self.machine,
       alongside: { server in
         try await server.performEffects { _, id in
           ids.withLock { $0.append(id) }

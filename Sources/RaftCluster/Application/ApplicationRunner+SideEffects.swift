@@ -18,9 +18,9 @@ extension ApplicationRunner {
   ///
   /// - Parameters:
   ///   - returnsValues: Whether the handler may return anything but `nil`.
-  ///   - isStopping: Whether running attempts may go on for a while after the cancellation.
+  ///   - isStopping: Is evaluated at the cancellation, and lets running attempts go on for a while.
   package func performEffects<Effect: Decodable & Sendable>(
-    concurrency: Int, timeout: Duration, returnsValues: Bool, isStopping: () -> Bool,
+    concurrency: Int, timeout: Duration, returnsValues: Bool, isStopping: @autoclosure () -> Bool,
     _ handler:
       @escaping @Sendable (Effect, _ id: String, _ attempt: Int) async throws ->
       (any Encodable & Sendable)?

@@ -116,7 +116,7 @@ extension RaftServer where Machine: RaftApplication {
   ) async throws(ClusterError) {
     try await self.replica.application.performEffects(
       concurrency: concurrency, timeout: timeout, returnsValues: false,
-      isStopping: { self.isStopping }
+      isStopping: self.isStopping
     ) { (effect: Machine.Effect, id, attempt) in
       try await handler(effect, id, attempt)
       return nil
@@ -144,7 +144,7 @@ extension RaftServer where Machine: RaftApplication {
   ) async throws(ClusterError) {
     try await self.replica.application.performEffects(
       concurrency: concurrency, timeout: timeout, returnsValues: true,
-      isStopping: { self.isStopping }
+      isStopping: self.isStopping
     ) { (effect: Machine.Effect, id, attempt) in
       guard let value: Value = try await handler(effect, id, attempt) else { return nil }
       return value

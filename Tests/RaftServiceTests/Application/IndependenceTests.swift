@@ -171,8 +171,8 @@ struct IndependenceTests {
       for name in ["a", "b", "c"] { try await cluster[1].write(Store.Order(name: name)) }
       for _ in 1...4 {
         try await cluster.advance(by: .seconds(2))
-        let next = try await cluster.follower
-        try await next.transferLeadership(to: next.node.id)
+        // The server would wait for the attempts.
+        try await cluster.leader.node.transferLeadership(to: cluster.follower.node.id)
       }
       try await cluster.advance(by: .seconds(8))
       #expect(try await cluster.leader.pendingEffects().isEmpty && receiver.effects.count == 15)

@@ -108,7 +108,7 @@ extension NodeWorld {
     let (concurrency, timeout) = (self.pick([1, 3, 16]) ?? 1, Duration.milliseconds(300))
     do {
       try await server.performEffects(
-        concurrency: concurrency, timeout: timeout, returnsValues: false, isStopping: { false }
+        concurrency: concurrency, timeout: timeout, returnsValues: false, isStopping: false
       ) { (effect: UInt64, id, _) in
         try await self.perform(effect, id: id, in: process)
         return nil
