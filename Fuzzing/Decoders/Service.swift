@@ -369,6 +369,7 @@ extension Decoder {
       body([OperatorCall.Change(node: 1, milliseconds: 2), .init(node: nil, milliseconds: 0)]),
       body([OperatorCall.Outcome.transferred(to: 1), .removed, .notMember, .failed(error)]),
       body([ApplicationCall(group: "a", text: "SELECT 1", count: 2, isLocal: true)]),
+      body([GivenUpPass.Slice(rest: GivenUpPass(.retry, queue: "a", name: nil))]),
       body([Fitness(cluster: ClusterID(high: 5, low: 6), problem: "the disk is full")]),
       body([ServerStatus(metrics, at: "a:1", readiness: ProbeResult(failure: nil))]),
     ]

@@ -7,9 +7,9 @@ package enum ServiceRoute {
   private static let prefix = "/service/"
   package static let clientPath = Self.prefix + ServiceRequest.clientCall
 
-  /// The longest body of an operator's request; SQL and the pieces of a restore have up to 256 KiB.
+  /// The longest body of an operator's request; SQL, names of effects and the pieces of a restore have up to 256 KiB.
   static func operatorBytesMax(of request: HTTPRequest) -> Int {
-    let paths = ["host-backup", "query", "migrate"].map {
+    let paths = ["host-backup", "query", "migrate", "select-effects", "change-given-up"].map {
       Self.prefix + ServiceRequest.operatorPrefix + $0
     }
     return paths.contains { $0 == request.path } ? 257 << 10 : 1024

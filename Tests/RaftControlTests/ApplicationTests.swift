@@ -255,7 +255,9 @@ struct ApplicationTests {
       try await servers[0].write(Notes.Plan(), within: Self.limit)
       let effects = try await raftctl.json("effects")
       #expect(
-        effects["queues"] == [["name": .string(noisy), "count": 1, "running": 0, "failing": 0]])
+        effects["queues"] == [
+          ["name": .string(noisy), "count": 1, "running": 0, "failing": 0, "given_up": 0]
+        ])
       #expect(
         effects["effects"]?[0]?["attempts_max"] == 3 && effects["effects"]?[0]?["name"] == "first")
       let table = try await raftctl("effects").output

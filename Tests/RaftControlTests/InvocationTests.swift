@@ -71,6 +71,11 @@ struct InvocationTests {
       (["timers", "cancel", "127.0.0.1:1"], "ADDR is missing"),
       (["effects", "127.0.0.1:1", "--limit", "1001"], "--limit must be"),
       (["effects", "retry", "1-1", "127.0.0.1:1", "--local"], "unknown option --local"),
+      (["effects", "remove", "a:1"], "ADDR is missing"),
+      (["effects", "remove", "1-1", "a:1", "--queue", "q"], "one word too many"),
+      (["effects", "remove", "a:1", "--all-groups"], "with --all, --queue or --name"),
+      (["effects", "retry", "a:1", "--all", "--all-groups", "--group", "a"], "exclude each other"),
+      (["effects", "a:1", "--all-groups", "--local"], "exclude each other"),
     ])
   func explains(_ words: [String], _ expected: String) {
     let error = #expect(throws: UsageError.self) { try Invocation(words) }

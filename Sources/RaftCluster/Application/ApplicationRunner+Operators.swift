@@ -58,7 +58,8 @@ package struct TimerList: Hashable, Sendable, Codable {
         id: applications.count > 1 ? application.id(of: due) : due.text,
         name: timer.name.map { String($0.unicodeScalars.prefix(256)) }, due: due.time,
         // A command for SQLite begins with the version of that library.
-        command: text(of: timer.command) ?? text(of: Array(timer.command.dropFirst(4)))
+        command: beginning(ofValue: timer.command)
+          ?? beginning(ofValue: Array(timer.command.dropFirst(4)))
           ?? (try? application.buffer.name(of: PayloadReader(timer.command)))
           .map { String($0.unicodeScalars.prefix(200)) } ?? "\(timer.command.count) bytes",
         failureCount: timer.failure?.count, lastFailure: timer.failure?.reason,
@@ -67,89 +68,24 @@ package struct TimerList: Hashable, Sendable, Codable {
   }
 }
 
-/// Pending side effects, for operators: those with the most failures, and then the oldest.
-package struct EffectList: Hashable, Sendable, Codable {
-  package struct Effect: Hashable, Sendable, Codable {
-    package let id: String
-    /// The beginning of the effect, as text.
-    package let content: String
-    package let failureCount: Int
-    package let lastFailure: String?
-    /// `nil` before the first failure.
-    package let nextAttempt: Timestamp?
-    /// Whether the log has the beginning of an attempt, but not its end.
-    package let isRunning: Bool
-    // Release 0.5.0 lacks the following.
-    package var name: String?
-    package var queue: String?
-    package var attemptsMax: Int?
-    package var isGivenUp: Bool?
-  }
-
-  package struct Queue: Hashable, Sendable, Codable {
-    /// On a host, it follows the name of its group and a slash.
-    package let name: String
-    package var count = 0
-    package var failingCount = 0
-    package var runningCount = 0
-  }
-
-  /// The longest ones; `nil` from release 0.5.0.
-  package var queues: [Queue]?
-  package var effects: [Effect] = []
-  /// How many are pending, listed or not.
-  package var count = 0
-  package var failingCount = 0
-
-  package init(of applications: [ApplicationService], limit: Int) {
-    var first: [(source: Int, stamp: Stamp, effect: SideEffect)] = []
-    var queues: [String: Queue] = [:]
-    func trim() {
-      first.sort {
-        ($1.effect.failures, $0.stamp.time.nanoseconds, $0.effect.order, $0.source)
-          < ($0.effect.failures, $1.stamp.time.nanoseconds, $1.effect.order, $1.source)
-      }
-      first.removeLast(max(0, first.count - limit))
-    }
-    for (source, application) in applications.enumerated() {
-      for (stamp, effect) in application.read(\.effects) {
-        self.count += 1
-        let isFailing = effect.phase == .givenUp || effect.failures > 0 && effect.phase == .tried
-        if isFailing { self.failingCount += 1 }
-        if effect.phase == .tried, let queue = effect.options?.queue {
-          let name = (application.name.map { "\($0)/" } ?? "") + queue
-          var counts = queues[name] ?? Queue(name: name)
-          counts.count += 1
-          if isFailing { counts.failingCount += 1 }
-          if effect.isBegun { counts.runningCount += 1 }
-          queues[name] = counts
-        }
-        first.append((source, stamp, effect))
-        if first.count > 2 * limit { trim() }
-      }
-    }
-    trim()
-    self.queues = Array(
-      queues.values.sorted { ($1.count, $0.name) < ($0.count, $1.name) }.prefix(min(limit, 20)))
-    self.effects = first.map { source, stamp, effect in
-      Effect(
-        id: applications[source].id(of: stamp),
-        content: text(of: effect.bytes) ?? "\(effect.bytes.count) bytes",
-        failureCount: Int(effect.failures),
-        lastFailure: effect.shownFailure, nextAttempt: effect.shownNextAttempt,
-        isRunning: effect.isBegun,
-        name: effect.options?.name, queue: effect.options?.queue,
-        attemptsMax: effect.options.flatMap { $0.attemptsMax < .max ? Int($0.attemptsMax) : nil },
-        isGivenUp: effect.phase == .givenUp)
-    }
-  }
-}
-
 /// The beginning of a `Codable` value, whether this build can decode it or not; `nil` for other bytes.
-private func text(of bytes: [UInt8]) -> String? {
+func beginning(ofValue bytes: [UInt8]) -> String? {
   var reader = PayloadReader(bytes)
   let text = try? reader.describeValue(byteLimit: 200)
   return reader.isAtEnd ? text : nil
+}
+
+extension EffectReport {
+  /// The report with which an operator removes an effect, in whichever phase that is when the report is applied.
+  ///
+  /// A report without a failure drops an effect in every release, but a completion would take it for a success.
+  init(removing effect: SideEffect, as stamp: Stamp) {
+    if effect.options?.completion == nil {
+      self.init(stamp, failure: nil)
+    } else {
+      self.init(stamp, failure: "an operator has removed it", verdict: .removal)
+    }
+  }
 }
 
 // What operators do to timers and side effects; each change returns whether its subject was pending.
@@ -170,14 +106,10 @@ extension ApplicationRunner {
     guard let stamp = try self.requireApplication().stamp(ofEffect: id) else { return false }
     if let error = await self.forwarding.olderReleaseError() { throw error }
     let deadline = self.node.clock.deadline(in: limit)
-    // A completion must not take the removal for a success.
     guard let effect = try await self.current(within: limit).read({ $0.effects[stamp] }) else {
       return false
     }
-    let report =
-      effect.options?.completion == nil
-      ? EffectReport(stamp, failure: nil)
-      : EffectReport(stamp, failure: "an operator has removed it", verdict: .removal)
+    let report = EffectReport(removing: effect, as: stamp)
     return try await self.forwarding.write(report.envelope, within: max(.zero, deadline.remaining))
   }
 
@@ -227,15 +159,20 @@ extension ApplicationRunner {
     return try await self.cancelTimer(stamp.text, within: limit)
   }
 
-  private func write(
-    _ entry: ApplicationEntry, of application: ApplicationService, until deadline: Deadline
-  ) async throws(ClusterError) -> Bool {
+  /// Throws unless all members can apply an ``ApplicationEntry``.
+  func requireApplicationEntries(in application: ApplicationService) throws(ClusterError) {
     guard
       application.isConfirming.load(ordering: .relaxed)
         || self.forwarding.versions.isSupportedByAll(.confirmations)
     else {
       throw ClusterError(.unsupported, "this needs this release of the library on all members")
     }
+  }
+
+  private func write(
+    _ entry: ApplicationEntry, of application: ApplicationService, until deadline: Deadline
+  ) async throws(ClusterError) -> Bool {
+    try self.requireApplicationEntries(in: application)
     let rest = max(.zero, deadline.remaining)
     return try await self.forwarding.write(WriteEnvelope(.application(entry)), within: rest)
   }

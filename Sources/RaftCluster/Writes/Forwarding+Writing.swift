@@ -82,6 +82,24 @@ extension Forwarding {
     return try ResponseCoder().response(in: await self.outbox.submit(call, within: limit))
   }
 
+  /// Writes one or more commands of the library in one call, so that they enter the log in this order.
+  func write<Response>(envelopes: [WriteEnvelope], within limit: Duration)
+    async throws(ClusterError) -> [Response]
+  {
+    let entries: EncodedEntries
+    do {
+      entries = try self.node.encodeEntries(envelopes.count) { writer, index in
+        var envelope: WriteEnvelope = envelopes[index]
+        envelope.origin = self.outbox.origin
+        envelope.write(to: &writer)
+      }
+    } catch {
+      throw ClusterError(error)
+    }
+    let call = EncodedCall(entries: entries, needsState: envelopes.contains { $0.form != .plain })
+    return try ResponseCoder().responses(in: await self.outbox.submit(call, within: limit))
+  }
+
   /// Checks a command, and returns the version of the machine that it needs.
   private func admit(_ command: Machine.Command) throws(ClusterError) -> Int {
     do { try Machine.validate(command) } catch {

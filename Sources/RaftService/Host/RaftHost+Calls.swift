@@ -96,6 +96,7 @@ extension RaftHost: GroupHost {
       in: &table, at: self.registry,
       find: { name, limit throws(ClusterError) in try await self.operated(name, within: limit) },
       all: { self.replicas.running.sorted { $0.name < $1.name }.map(\.server) },
+      groupNames: { limit throws(ClusterError) in try await self.groupNames(within: limit) },
       supervisor: self.replicas)
     // The registry seldom writes, and so may not notice what is wrong with the disk.
     table.handle(Calls.fitness) { id, _ in

@@ -173,7 +173,8 @@ extension Result<Void, any Error> {
 
 extension Array where Element: Sendable {
   /// Runs the body for all elements, for so many at a time.
-  func forEach(atOnce count: Int, _ body: @escaping @Sendable (Element) async -> Void) async {
+  package func forEach(atOnce count: Int, _ body: @escaping @Sendable (Element) async -> Void) async
+  {
     await withTaskGroup(of: Void.self) { group in
       for (index, element) in self.enumerated() {
         if index >= count { await group.next() }

@@ -9,12 +9,16 @@ struct ApplicationCall: Hashable, Codable {
   }
 
   var group: String?
-  /// The ID of a timer or an effect, or SQL.
+  /// The ID of a timer or an effect, SQL, or the name of the group after which a list continues.
   var text = ""
-  /// How many timers, effects or rows are wanted.
+  /// How many timers, effects, rows or names are wanted.
   var count = 0
   var isLocal = false
   var milliseconds: UInt32 = 0
+  /// Only for `selectEffects`.
+  var selection: EffectSelection?
+  /// Only for `changeGivenUp`.
+  var pass: GivenUpPass?
 
   var limit: Duration { .milliseconds(min(self.milliseconds, OperatorCall.Change.millisecondsMax)) }
 }
@@ -50,10 +54,34 @@ extension OperatorClient {
   }
 
   /// Without a group, a host lists the local effects of all its replicas; that wakes none of them.
-  package func effects(in group: String?, limit: Int, isLocal: Bool = false)
-    async throws(ClusterError) -> EffectList
+  ///
+  /// A selection has a call of its own, which an older server rejects; in the other call it would ignore it.
+  package func effects(
+    in group: String?, limit: Int, isLocal: Bool = false,
+    selection: EffectSelection = EffectSelection()
+  ) async throws(ClusterError) -> EffectList {
+    var request = ApplicationCall(group: group, count: limit, isLocal: isLocal)
+    guard selection != EffectSelection() else { return try await self.ask(.effects, request) }
+    request.selection = selection
+    return try await self.ask(.selectEffects, request)
+  }
+
+  /// Lets the server carry out the next slice of a pass over the effects that are given up.
+  package func advance(_ pass: GivenUpPass, in group: String?) async throws(ClusterError)
+    -> GivenUpPass.Slice
   {
-    try await self.ask(.effects, ApplicationCall(group: group, count: limit, isLocal: isLocal))
+    try await self.ask(.changeGivenUp, ApplicationCall(group: group, pass: pass))
+  }
+
+  /// The sorted names of all groups of a host's cluster, wherever their replicas are.
+  package func groupNames() async throws(ClusterError) -> [String] {
+    var names: [String] = []
+    while true {
+      let page: [String] = try await self.ask(
+        .groupNames, ApplicationCall(text: names.last ?? "", count: Self.listedMax))
+      names += page
+      guard page.count == Self.listedMax else { return names }
+    }
   }
 
   /// Runs a statement that only reads.

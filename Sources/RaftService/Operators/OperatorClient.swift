@@ -12,11 +12,14 @@ enum OperatorCall: String {
   case cancelTimer = "cancel-timer"
   case retryEffect = "retry-effect"
   case removeEffect = "remove-effect"
+  case selectEffects = "select-effects"
+  case changeGivenUp = "change-given-up"
+  case groupNames = "group-names"
 
   var name: String { ServiceRequest.operatorPrefix + self.rawValue }
   var changesState: Bool {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
-      || [.cancelTimer, .retryEffect, .removeEffect, .migrate].contains(self)
+      || [.cancelTimer, .retryEffect, .removeEffect, .changeGivenUp, .migrate].contains(self)
       || [.drain, .resume, .removeGroup].contains(self)
   }
 
@@ -268,6 +271,11 @@ package struct OperatorClient: Sendable {
         return try await self.send(call.name, body, limit)
       } catch .connectionLost where retries > 0 {
         retries -= 1
+      } catch .unsupported where [.selectEffects, .changeGivenUp, .groupNames].contains(call) {
+        throw ClusterError(
+          .unsupported,
+          "\(self.address) is too old to select effects, or is not the raft port of a RaftServer: "
+            + "upgrade it, or retry and remove effects by their IDs")
       } catch .unsupported {
         throw ClusterError(
           .unsupported,

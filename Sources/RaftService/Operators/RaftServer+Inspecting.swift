@@ -18,11 +18,13 @@ extension RaftServer {
   ///   - port: The server that takes the calls.
   ///   - find: Returns the replica of a group, or the server itself.
   ///   - all: Returns the replicas of a host.
+  ///   - groupNames: Returns the names of all groups of a host's cluster.
   ///   - supervisor: That of a host.
   static func registerApplicationCalls(
     in table: inout ServiceTable, at port: RaftServer<some StateMachine>,
     find: @escaping @Sendable (String?, Duration) async throws(ClusterError) -> RaftServer,
     all: (@Sendable () -> [RaftServer])? = nil,
+    groupNames: (@Sendable (Duration) async throws(ClusterError) -> [String])? = nil,
     supervisor: ReplicaSupervisor<Machine>? = nil
   ) {
     let (clock, logger) = (port.node.clock, port.logger)
@@ -88,6 +90,29 @@ extension RaftServer {
     }
     handle(.timers) { try await TimerList(of: applications($0, $1), limit: $0.count) }
     handle(.effects) { try await EffectList(of: applications($0, $1), limit: $0.count) }
+    handle(.selectEffects) { request, deadline in
+      guard let selection = request.selection else {
+        throw ClusterError(.invalid, "the request selects no effects")
+      }
+      return try await EffectList(
+        of: applications(request, deadline), limit: request.count, selection: selection)
+    }
+    handle(.changeGivenUp) { request, deadline in
+      guard let pass = request.pass else {
+        throw ClusterError(.invalid, "the request selects no effects")
+      }
+      let slice: GivenUpPass.Slice = try await find(request.group, request.limit).replica
+        .application.advance(pass, within: deadline.rest)
+      if slice.count > 0 || slice.failure?.mayHaveTakenEffect == true {
+        logger.log(.notice, "operator request", pass.logFields(for: slice, in: request.group))
+      }
+      return slice
+    }
+    handle(.groupNames) { request, deadline in
+      guard let groupNames else { throw ClusterError(.invalid, "the server has no groups") }
+      let names: [String] = try await groupNames(deadline.rest).filter { $0 > request.text }
+      return Array(names.sorted().prefix(request.count))
+    }
     handle(.migrate) { request, deadline in
       let server = try await find(request.group, request.limit)
       // The command itself rejects SQL unless declared migrations are pending.
@@ -136,6 +161,19 @@ extension RaftServer {
       of: request.text, rowsMax: request.count,
       bytesMax: min(4 << 20, self.options.transport.messageBytesMax / 2), within: deadline.rest,
       workLimit: self.options.clientWorkLimit)
+  }
+}
+
+extension GivenUpPass {
+  /// What the log output says about a slice of this pass.
+  fileprivate func logFields(for slice: Slice, in group: String?) -> [String: Any] {
+    var fields: [String: Any] = [
+      "request": self.change == .retry ? "retry-given-up" : "remove-given-up",
+      "group": group ?? "none", "count": slice.count,
+    ]
+    fields["queue"] = self.selection.queue.map { String($0.unicodeScalars.prefix(200)) }
+    fields["name"] = self.selection.name.map { String($0.unicodeScalars.prefix(200)) }
+    return fields
   }
 }
 

@@ -29,7 +29,7 @@ package struct Arguments {
     self.known = help.options
     self.allowsRepeats = allowsRepeats
     guard try self.take(words) else { return nil }
-    let names = help.operands
+    let names: [String] = Array(help.operands.dropFirst(self.isFirstOperandReplaced ? 1 : 0))
     if let lastOperand, self.operands.count == names.count - 1 {
       self.operands.append(lastOperand)
       self.isLastOperandImplied = true
@@ -40,6 +40,11 @@ package struct Arguments {
     guard self.operands.count <= names.count || names.last?.hasSuffix("…]") == true else {
       throw self.error("'\(self.operands[names.count])' is one word too many")
     }
+  }
+
+  /// Whether an option stands in for the first operand, which ``operands`` then lacks.
+  package var isFirstOperandReplaced: Bool {
+    self.known.contains { $0.replacesFirstOperand && self.has($0.name) }
   }
 
   /// Sets the options that the words did not set from their environment variables.

@@ -12,6 +12,8 @@ package struct Help: Sendable {
     package private(set) var group: String?
     /// Whether an environment variable can set it.
     private(set) var hasVariable = true
+    /// Whether a command line that has it leaves out the first operand.
+    private(set) var replacesFirstOperand: Bool = false
 
     /// Creates an option.
     package init(_ name: String, _ value: String?, _ text: String, group: String? = nil) {
@@ -34,6 +36,13 @@ package struct Help: Sendable {
     package var commandLineOnly: Option {
       var option = self
       option.hasVariable = false
+      return option
+    }
+
+    /// The option as one that is given instead of the first operand, and so only on the command line.
+    package var insteadOfFirstOperand: Option {
+      var option: Option = self.commandLineOnly
+      option.replacesFirstOperand = true
       return option
     }
   }

@@ -82,7 +82,7 @@ extension ClusterPicture {
       ]
     }
     var names: Set<String> = []
-    let queues = lists.flatMap { $0.queues ?? [] }.sorted {
+    let queues = lists.flatMap { $0.queues ?? [] }.filter { $0.count > 0 }.sorted {
       ($1.count, $0.name) < ($0.count, $1.name)
     }
     .filter { names.insert($0.name).inserted }.prefix(20).map { queue -> JSONFields in

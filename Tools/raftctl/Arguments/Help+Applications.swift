@@ -11,6 +11,26 @@ extension Help {
     ] + changing
   }
 
+  private static let selecting: [Option] = [
+    Option("queue", "NAME", "Only the effects of this queue; leave out the name of the group."),
+    Option("name", "NAME", "Only the effects that the application has given this name."),
+    Option("all-groups", nil, "All groups of a cluster of hosts, wherever their replicas are."),
+  ]
+
+  private static let changingEffects: [Option] =
+    ([
+      Option("all", nil, "All effects that are given up."),
+      Option("given-up", nil, "Only effects that are given up, as always without an ID."),
+    ] + selecting).map(\.insteadOfFirstOperand) + changing
+
+  private static let withoutID: String = """
+    With --all, --queue or --name, leave out the ID. The command then takes only effects that are
+    given up, the oldest first, and prints their count; none is no failure. The timeout is for each
+    step. With --all-groups, it names the groups that fail, does the others, and exits with 1, or
+    with 4 if an outcome is unknown. JSON has "count", and with --all-groups also "groups", each
+    with "name", "count" and "error".
+    """
+
   static let timers = Help(
     summary: "Lists the pending timers of an application, the next one first.",
     operands: ["ADDR"], options: listing("How many are listed; at most 1000. Default: 100."),
@@ -40,40 +60,63 @@ extension Help {
 
   static let effects = Help(
     summary: "Lists the pending effects of an application, those that fail first.",
-    operands: ["ADDR"], options: listing("How many are listed; at most 1000. Default: 100."),
+    operands: ["ADDR"],
+    options: ([Option("given-up", nil, "Only the effects that are given up.")] + selecting)
+      .map(\.commandLineOnly) + listing("How many are listed; at most 1000. Default: 100."),
     text: """
       Any member takes the request. With --local and no group, a host lists the effects of all its
-      replicas, and wakes none. Times are in UTC, and in JSON nanoseconds since 1970. Of a long effect,
-      the beginning is shown. The twenty longest queues come first. An effect that was given up
-      without a completion stays listed until you retry or remove it.
+      replicas, and wakes none. --all-groups wakes every group, names those that fail, and then exits
+      with 1; in JSON, "groups" has the "name", "count" and "error" of each.
+
+      The twenty longest queues come first. All counts are those of the selected effects. Times are
+      in UTC, and in JSON nanoseconds since 1970. Of a long effect, the beginning is shown, and of a
+      name 256 bytes and an ellipsis; --queue and --name compare all bytes. An effect that was given
+      up stays listed until you retry or remove it, if it has no completion or has keepsGivenUp.
 
       \(access)
       """,
     examples: [
       "raftctl effects 10.0.0.1:7000", "raftctl effects a:7000 --group acme --format json",
+      "raftctl effects a:7000 --given-up --queue mail --all-groups",
     ])
 
   static let retryEffect = Help(
-    summary: "Ends the pause before the next attempt of an effect that has failed.",
-    operands: ["ID", "ADDR"], options: changing,
+    summary: "Retries an effect that has failed now, or those that are given up.",
+    operands: ["ID", "ADDR"], options: changingEffects,
     text: """
       The command does not wait for the attempt; 'effects' shows how it has ended. The exit status is
-      3 if no such effect is pending.
+      3 if no pending effect has the ID.
+
+      \(withoutID)
+
+      Each effect is retried once, even if it is given up again meanwhile. The command waits while
+      the backlog or the effect's queue is three quarters full, so that new effects find room.
 
       \(access)
       """,
-    examples: ["raftctl effects retry 1767225600000000000-42 10.0.0.1:7000"])
+    examples: [
+      "raftctl effects retry 1767225600000000000-42 10.0.0.1:7000",
+      "raftctl effects retry --queue mail 10.0.0.1:7000",
+      "raftctl effects retry --all --all-groups a:7000",
+    ])
 
   static let removeEffect = Help(
-    summary: "Gives an effect up, so that it is not tried again.",
-    operands: ["ID", "ADDR"], options: changing,
+    summary: "Removes an effect, or those that are given up, so that no attempt follows.",
+    operands: ["ID", "ADDR"], options: changingEffects,
     text: """
-      Its completion is applied as after a failure. An attempt that has begun may go on. The exit
-      status is 3 if no such effect is pending.
+      The completion of an effect is applied as after a failure, unless the effect was given up
+      before. An attempt that has begun may go on. The exit status is 3 if no pending effect has the
+      ID.
+
+      \(withoutID)
 
       \(access)
       """,
-    examples: ["raftctl effects remove acme/1767225600000000000-42 10.0.0.1:7000 --group acme"])
+    examples: [
+      "raftctl effects remove acme/1767225600000000000-42 10.0.0.1:7000 --group acme",
+      "raftctl effects remove --name 'receipt 17' 10.0.0.1:7000",
+      "raftctl effects remove --queue mail --all-groups a:7000",
+    ])
 
   static let query = Help(
     summary: "Runs a SQL statement that only reads, on a state in SQLite.",

@@ -14,6 +14,8 @@ enum Invocation: Command, Equatable {
   case groups(GroupsSubcommand)
   case state(StateSubcommand)
   case application(ApplicationSubcommand)
+  case effects(EffectsSubcommand)
+  case changeGivenUp(GivenUpSubcommand)
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
   case changeRole(NodeID, toVoter: Bool, OperatorOptions)
@@ -48,9 +50,15 @@ enum Invocation: Command, Equatable {
     .init("state", .state) { try .state(StateSubcommand($0)) },
     .init("timers cancel", .cancelTimer) { try .application(.init(.cancelTimer, $0)) },
     .init("timers", .timers) { try .application(.init(.timers, $0)) },
-    .init("effects retry", .retryEffect) { try .application(.init(.retryEffect, $0)) },
-    .init("effects remove", .removeEffect) { try .application(.init(.removeEffect, $0)) },
-    .init("effects", .effects) { try .application(.init(.effects, $0)) },
+    .init("effects retry", .retryEffect) {
+      try GivenUpSubcommand(.retry, $0).map(Self.changeGivenUp)
+        ?? .application(.init(.retryEffect, $0))
+    },
+    .init("effects remove", .removeEffect) {
+      try GivenUpSubcommand(.removal, $0).map(Self.changeGivenUp)
+        ?? .application(.init(.removeEffect, $0))
+    },
+    .init("effects", .effects) { try .effects(EffectsSubcommand($0)) },
     .init("query", .query) { try .application(.init(.query, $0)) },
     .init("migrate", .migrate) { try .application(.init(.migrate, $0)) },
     .init("transfer", .transfer) {
@@ -140,6 +148,8 @@ enum Invocation: Command, Equatable {
     case .groups(let subcommand): try await subcommand.show()
     case .state(let subcommand): try await subcommand.show(until: stop)
     case .application(let subcommand): try await subcommand.perform()
+    case .effects(let subcommand): try await subcommand.list()
+    case .changeGivenUp(let subcommand): try await subcommand.perform()
     case .transfer(let id, let options):
       try await MemberSubcommands(options: options).transfer(to: id)
     case .remove(let id, let options): try await MemberSubcommands(options: options).remove(id)

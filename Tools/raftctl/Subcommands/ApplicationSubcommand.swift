@@ -4,14 +4,11 @@ import RaftPlatform
 import RaftService
 import RaftServing
 
-/// The subcommands that show and change the timers and effects of an application, and query and migrate its tables.
+/// The subcommands that show the timers of an application, change one timer or effect, and query and migrate tables.
 struct ApplicationSubcommand: Equatable, Sendable {
   enum Action: Equatable, Sendable {
-    case timers, cancelTimer, effects, retryEffect, removeEffect, query, migrate
+    case timers, cancelTimer, retryEffect, removeEffect, query, migrate
   }
-
-  /// How many characters of a value a table shows.
-  private static let cellMax = 300
 
   private let action: Action
   /// The ID, or the SQL.
@@ -29,7 +26,7 @@ struct ApplicationSubcommand: Equatable, Sendable {
       try OperatorOptions(arguments, timeout: action == .migrate ? 240 : 10),
       arguments.value("group")
     )
-    guard [.timers, .effects, .query].contains(action) else { return }
+    guard [.timers, .query].contains(action) else { return }
     let most = action == .query ? OperatorClient.rowsMax : OperatorClient.listedMax
     self.limit = try arguments.magnitude("limit", in: 0...most) ?? self.limit
     self.isLocal = arguments.has("local")
@@ -46,9 +43,7 @@ struct ApplicationSubcommand: Equatable, Sendable {
           return try await self.perform(at: client(server.address))
         }
       } catch {
-        let message = Self.escaped(error.message.unicodeScalars)
-        guard error.kind == .notFound else { throw ClusterError(error.kind, message) }
-        throw Failure(.noMatch, message)
+        throw ApplicationText.failure(error)
       }
     }
   }
@@ -58,8 +53,6 @@ struct ApplicationSubcommand: Equatable, Sendable {
     switch self.action {
     case .timers:
       return self.report(try await client.timers(in: group, limit: limit, isLocal: isLocal))
-    case .effects:
-      return self.report(try await client.effects(in: group, limit: limit, isLocal: isLocal))
     case .query:
       return self.report(
         try await client.query(self.operand, in: group, limit: limit, isLocal: isLocal))
@@ -84,7 +77,7 @@ struct ApplicationSubcommand: Equatable, Sendable {
     Report(
       output: self.options.format == .json
         ? JSONWriter.line { $0.member(state, self.operand) }
-        : "the \(subject) \(Self.escaped(self.operand.unicodeScalars)) is \(state)\n")
+        : "the \(subject) \(ApplicationText.escaped(self.operand.unicodeScalars)) is \(state)\n")
   }
 
   private func report(_ list: TimerList) -> Report {
@@ -96,11 +89,12 @@ struct ApplicationSubcommand: Equatable, Sendable {
           + (recurs ? [timer.interval.map { Duration.nanoseconds($0).forPeople } ?? "-"] : [])
           + (failing == 0 ? [] : ["\(timer.failureCount ?? 0)", timer.lastFailure ?? "-"])
       }
-      return Self.table(
+      let table: String = ApplicationText.table(
         ["ID", "DUE", "NAME", "COMMAND"] + (recurs ? ["EVERY"] : [])
           + (failing == 0 ? [] : ["FAILURES", "LAST FAILURE"]), rows,
         counted(list.count, "timer") + (failing == 0 ? "" : ", \(failing) failing"),
         isTruncated: list.count > rows.count)
+      return Report(output: table)
     }
     let json = JSONWriter.line { writer in
       writer.member("count", list.count)
@@ -122,75 +116,14 @@ struct ApplicationSubcommand: Equatable, Sendable {
     return Report(output: json)
   }
 
-  private func report(_ list: EffectList) -> Report {
-    guard self.options.format == .json else {
-      let hasOptions = list.effects.contains { $0.name ?? $0.queue != nil }
-      let rows = list.effects.map { effect -> [String] in
-        let next =
-          effect.isGivenUp == true
-          ? "given up" : effect.isRunning ? "running" : effect.nextAttempt?.dateText ?? "now"
-        let failures = "\(effect.failureCount)" + (effect.attemptsMax.map { " of \($0)" } ?? "")
-        return [effect.id, failures, next]
-          + (hasOptions ? [effect.queue ?? "-", effect.name ?? "-"] : [])
-          + [effect.content, effect.lastFailure ?? "-"]
-      }
-      let effects = Self.table(
-        ["ID", "FAILURES", "NEXT ATTEMPT"] + (hasOptions ? ["QUEUE", "NAME"] : []) + [
-          "EFFECT", "LAST FAILURE",
-        ], rows,
-        "\(counted(list.count, "effect")), \(list.failingCount) failing",
-        isTruncated: list.count > rows.count)
-      guard let queues = list.queues, !queues.isEmpty else { return effects }
-      let cells = queues.map {
-        [
-          Self.escaped($0.name.unicodeScalars), "\($0.count)", "\($0.runningCount)",
-          "\($0.failingCount)",
-        ]
-      }
-      return Report(
-        output: TextTable.aligned([["QUEUE", "PENDING", "RUNNING", "FAILING"]] + cells, left: 1)
-          + "\n" + effects.output)
-    }
-    let json = JSONWriter.line { writer in
-      writer.member("count", list.count)
-      writer.member("failing", list.failingCount)
-      writer.member("effects") { writer in
-        writer.array(list.effects) { writer, effect in
-          writer.object { writer in
-            writer.member("id", effect.id)
-            writer.member("effect", effect.content)
-            writer.member("failures", effect.failureCount)
-            writer.member("last_failure", effect.lastFailure)
-            writer.member("next_attempt", effect.nextAttempt?.nanoseconds)
-            writer.member("running", effect.isRunning)
-            writer.member("name", effect.name)
-            writer.member("queue", effect.queue)
-            writer.member("attempts_max", effect.attemptsMax)
-            writer.member("given_up", effect.isGivenUp == true)
-          }
-        }
-      }
-      writer.member("queues") { writer in
-        writer.array(list.queues ?? []) { writer, queue in
-          writer.object { writer in
-            writer.member("name", queue.name)
-            writer.member("count", queue.count)
-            writer.member("running", queue.runningCount)
-            writer.member("failing", queue.failingCount)
-          }
-        }
-      }
-    }
-    return Report(output: json)
-  }
-
   private func report(_ result: QueryRows) -> Report {
     guard self.options.format == .json else {
       let count = result.rows.count
-      return Self.table(
+      let table: String = ApplicationText.table(
         result.columns, result.rows.map { $0.map(Self.text) },
         result.isTruncated ? "more than \(counted(count, "row"))" : counted(count, "row"),
         isTruncated: result.isTruncated, isAtLimit: count == self.limit)
+      return Report(output: table)
     }
     let json = JSONWriter.line { writer in
       writer.member("columns", result.columns)
@@ -213,35 +146,13 @@ struct ApplicationSubcommand: Equatable, Sendable {
     }
   }
 
-  private static func table(
-    _ heading: [String], _ rows: [[String]], _ summary: String, isTruncated: Bool,
-    isAtLimit: Bool = true
-  ) -> Report {
-    let cells = ([heading] + rows).map { row in
-      row.map { cell in
-        let scalars = cell.unicodeScalars
-        return Self.escaped(scalars.prefix(Self.cellMax))
-          + (scalars.dropFirst(Self.cellMax).isEmpty ? "" : "…")
-      }
-    }
-    let hint = isAtLimit ? "see --limit" : "the rest does not fit into a response"
-    return Report(
-      output: TextTable.aligned(cells, left: heading.count) + summary
-        + (isTruncated ? ", \(rows.count) shown; \(hint)\n" : "\n"))
-  }
-
-  /// What users have written must neither control the terminal nor begin a line.
-  private static func escaped(_ scalars: some Sequence<Unicode.Scalar>) -> String {
-    scalars.map { EntryLine.isPrintable($0) ? String($0) : $0.escaped(asASCII: true) }.joined()
-  }
-
   private static func text(of value: QueryRows.Value) -> String {
     switch value {
     case .null: "NULL"
     case .integer(let number): "\(number)"
     case .real(let number): "\(number)"
     case .text(let text): text
-    case .blob(let bytes): "x'\(EntryLine.hexadecimal(bytes.prefix(Self.cellMax)))'"
+    case .blob(let bytes): "x'\(EntryLine.hexadecimal(bytes.prefix(ApplicationText.cellMax)))'"
     }
   }
 }

@@ -1,0 +1,188 @@
+import Raft
+import RaftCollections
+import RaftConcurrency
+import RaftCoordination
+
+/// One pass over the side effects that are given up, which retries or removes the selected ones.
+///
+/// The pass takes the effects in the order in which they were asked for, and a retry does not change that order. So it
+/// meets each effect once, even one that is given up again at once, and an ordered queue gets its oldest effect back
+/// first. It leaves out the effects that are asked for after its beginning, so it always ends.
+///
+/// A pass is carried out in slices. This value is all that lasts from one slice to the next, so no server remembers a
+/// pass, and any replica can continue it.
+package struct GivenUpPass: Hashable, Sendable, Codable {
+  package enum Change: Hashable, Sendable, Codable {
+    case retry, removal
+  }
+
+  package let change: Change
+  package let selection: EffectSelection
+  /// The order of the first effect that it has not looked at.
+  fileprivate var next: UInt64 = 0
+  /// The order of the last effect that it will look at; `nil` before the first slice.
+  fileprivate var last: UInt64?
+
+  package init(_ change: Change, queue: String?, name: String?) {
+    self.change = change
+    self.selection = EffectSelection(queue: queue, name: name, isOnlyGivenUp: true)
+  }
+
+  /// What a slice has done.
+  package struct Slice: Hashable, Sendable, Codable {
+    /// How many effects it has changed; after an unknown outcome there may be more.
+    package var count: Int = 0
+    /// `nil` if the pass is complete, or has failed.
+    package var rest: GivenUpPass?
+    package var failure: ClusterError?
+
+    package init(rest: GivenUpPass) { self.rest = rest }
+  }
+
+  /// The next writes of a pass.
+  fileprivate struct Batch {
+    var envelopes: [WriteEnvelope] = []
+    /// The pass after these writes; `nil` if they are its last.
+    var rest: GivenUpPass?
+    /// Why the next effect cannot be retried yet.
+    var obstacle: String?
+  }
+
+  /// Chooses at most so many effects, from a copy of the state.
+  fileprivate func nextBatch(of countMax: Int, in state: ApplicationState, backlogMax: Int) -> Batch
+  {
+    var batch = Batch()
+    let last: UInt64 = self.last ?? state.lastNumber
+    var retried: ApplicationState = state
+    for (order, stamp) in state.pending.byOrder.elements(from: self.next) {
+      guard order <= last else { break }
+      guard let effect = state.effects[stamp], effect.phase == .givenUp,
+        self.selection.includes(effect)
+      else { continue }
+      if self.change == .retry {
+        batch.obstacle = Self.obstacle(toRetrying: effect, in: retried, backlogMax: backlogMax)
+      }
+      guard batch.obstacle == nil, batch.envelopes.count < countMax else {
+        batch.rest = self
+        batch.rest?.next = order
+        batch.rest?.last = last
+        break
+      }
+      switch self.change {
+      case .retry:
+        _ = retried.retry(stamp, at: .epoch)
+        batch.envelopes.append(WriteEnvelope(.application(.retry(stamp))))
+      case .removal:
+        batch.envelopes.append(EffectReport(removing: effect, as: stamp).envelope)
+      }
+    }
+    return batch
+  }
+
+  /// Retries leave a quarter of the backlog and of each queue's capacity to new effects.
+  ///
+  /// Otherwise operations would be rejected, or their effects given up, until the retried ones are done.
+  private static func obstacle(
+    toRetrying effect: SideEffect, in state: ApplicationState, backlogMax: Int
+  ) -> String? {
+    func isNearlyFull(_ count: Int, of limit: Int) -> Bool { count >= max(limit / 4 * 3, 1) }
+    if isNearlyFull(state.effectLoad, of: backlogMax) { return "the backlog of effects" }
+    guard let options = effect.options, let queue = options.queue,
+      isNearlyFull(state.pending.queues[Text(queue)] ?? 0, of: Int(options.capacity))
+    else { return nil }
+    return "the queue '\(String(queue.unicodeScalars.prefix(100)))'"
+  }
+}
+
+/// The size of the batches of a pass, which keeps the wait of the writers behind a batch short.
+private struct BatchSize {
+  private static let countMin: Int = 32
+  /// How much longer than the quickest batch another may take; the quickest one stands for the network and the disk.
+  private static let delayMax: Duration = .milliseconds(50)
+
+  private let countMax: Int
+  private(set) var count: Int
+  private var quickest: Duration?
+
+  init(upTo countMax: Int) {
+    self.countMax = countMax
+    self.count = min(Self.countMin, countMax)
+  }
+
+  mutating func adapt(to duration: Duration) {
+    let quickest: Duration = min(self.quickest ?? duration, duration)
+    let count: Int = duration - quickest > Self.delayMax ? self.count / 2 : self.count * 2
+    self.quickest = quickest
+    self.count = min(max(count, Self.countMin), self.countMax)
+  }
+}
+
+extension ApplicationRunner {
+  /// Carries out a whole pass, and returns how many effects it has changed; the limit holds for each slice.
+  package func complete(_ pass: GivenUpPass, within limit: Duration) async throws(ClusterError)
+    -> Int
+  {
+    var count: Int = 0
+    var rest: GivenUpPass? = pass
+    while let pass = rest {
+      let slice: GivenUpPass.Slice = await self.advance(pass, within: limit)
+      count += slice.count
+      rest = slice.rest
+      guard let failure = slice.failure else { continue }
+      guard count > 0 else { throw failure }
+      let done: String = pass.change == .retry ? "retried" : "removed"
+      throw ClusterError(.outcomeUnknown, "\(failure.message); effects \(done) so far: \(count)")
+    }
+    return count
+  }
+
+  /// Continues a pass for about a second, one batch at a time; it fails if it makes no progress within the limit.
+  package func advance(_ pass: GivenUpPass, within limit: Duration) async -> GivenUpPass.Slice {
+    let clock: any NodeClock = self.node.clock
+    let deadline: Deadline = clock.deadline(in: limit)
+    let end: Deadline = clock.deadline(in: min(limit / 2, .seconds(1)))
+    var slice = GivenUpPass.Slice(rest: pass)
+    var size = BatchSize(upTo: self.batchCountMax)
+    var hasWritten: Bool = false
+    do throws(ClusterError) {
+      let application: ApplicationService = try await self.current(within: limit)
+      while let pass = slice.rest, !hasWritten || !end.isOver {
+        let batch: GivenUpPass.Batch = pass.nextBatch(
+          of: size.count, in: application.read { $0 },
+          backlogMax: application.limits.effectCountMax)
+        slice.rest = batch.rest
+        if !batch.envelopes.isEmpty {
+          let start: Instant = clock.now()
+          slice.count += try await self.write(
+            batch, of: pass.change, to: application, until: deadline.allowing(.seconds(1)))
+          size.adapt(to: clock.now() - start)
+          hasWritten = true
+        }
+        guard let obstacle = batch.obstacle else { continue }
+        if await !deadline.pause(for: Outbox.tick), !hasWritten || Task.isCancelled {
+          throw ClusterError(
+            .overloaded,
+            Task.isCancelled
+              ? "the task was cancelled"
+              : "\(obstacle) stays nearly full: retry the rest when pending effects are done")
+        }
+      }
+    } catch {
+      slice.rest = nil
+      slice.failure = error
+    }
+    return slice
+  }
+
+  /// Returns how many of the batch's effects were still there when it was applied.
+  private func write(
+    _ batch: GivenUpPass.Batch, of change: GivenUpPass.Change, to application: ApplicationService,
+    until deadline: Deadline
+  ) async throws(ClusterError) -> Int {
+    if let error = await self.forwarding.olderReleaseError() { throw error }
+    if change == .retry { try self.requireApplicationEntries(in: application) }
+    let results: [Bool] = try await self.forwarding.write(
+      envelopes: batch.envelopes, within: deadline.remaining)
+    return results.count { $0 }
+  }
+}

@@ -1,0 +1,79 @@
+import RaftCommandLine
+import RaftConcurrency
+import RaftJSON
+import RaftService
+
+/// The subcommand that lists the pending effects of a server, of a group, or of all groups.
+struct EffectsSubcommand: Equatable, Sendable {
+  private let options: OperatorOptions
+  private let groups: GroupChoice
+  private let selection: EffectSelection
+  private let limit: Int
+  private let isLocal: Bool
+
+  init(_ arguments: Arguments) throws(UsageError) {
+    self.options = try OperatorOptions(arguments)
+    self.groups = try GroupChoice(arguments)
+    self.selection = EffectSelection(
+      queue: arguments.value("queue"), name: arguments.value("name"),
+      isOnlyGivenUp: arguments.has("given-up"))
+    self.limit = try arguments.magnitude("limit", in: 0...OperatorClient.listedMax) ?? 100
+    self.isLocal = arguments.has("local")
+  }
+
+  func list() async throws(Failure) -> Report {
+    try await self.options.connect { connect in
+      let address: String = await self.options.chooseServer(connect)
+      do throws(ClusterError) {
+        guard case .one(let group) = self.groups else {
+          return try await self.listAll(at: address, connect)
+        }
+        let list: EffectList = try await self.list(of: group, at: address, connect)
+        return Report(
+          output: self.options.format == .json
+            ? JSONWriter.line { list.writeMembers(to: &$0) }
+            : list.tables(isOnlyGivenUp: self.selection.isOnlyGivenUp))
+      } catch {
+        throw ApplicationText.failure(error)
+      }
+    }
+  }
+
+  private func list(of group: String?, at address: String, _ connect: GroupChoice.Connect)
+    async throws(ClusterError) -> EffectList
+  {
+    func request(_ client: OperatorClient) async throws(ClusterError) -> EffectList {
+      try await client.effects(
+        in: group, limit: self.limit, isLocal: self.isLocal, selection: self.selection)
+    }
+    guard !self.isLocal else { return try await request(connect(address)) }
+    return try await GroupChoice.ask(at: address, connect, request).value
+  }
+
+  private func listAll(at address: String, _ connect: @escaping GroupChoice.Connect)
+    async throws(ClusterError) -> Report
+  {
+    let merged = Guarded(EffectList(of: [], limit: self.limit))
+    let groups: [GroupCounts.Group] = try await GroupChoice.mapAll(at: connect(address)) { name in
+      do throws(ClusterError) {
+        let list: EffectList = try await self.list(of: name, at: address, connect)
+        merged.withLock { $0.merge(list, limit: self.limit) }
+        return GroupCounts.Group(name: name, count: list.count)
+      } catch {
+        return error.kind == .notFound ? nil : GroupCounts.Group(name: name, error: error)
+      }
+    }
+    let counts = GroupCounts(groups: groups)
+    let list: EffectList = merged.withLock { $0 }
+    guard self.options.format == .json else {
+      return counts.report(
+        counts.table(counting: "EFFECTS") + list.tables(isOnlyGivenUp: self.selection.isOnlyGivenUp)
+      )
+    }
+    let json: String = JSONWriter.line { writer in
+      list.writeMembers(to: &writer)
+      counts.writeMember(to: &writer)
+    }
+    return counts.report(json)
+  }
+}
