@@ -79,7 +79,7 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
     return batch
   }
 
-  /// Retries leave a quarter of the backlog and of each queue's capacity to new effects.
+  /// Retries leave a quarter of the backlog to new effects, and of the capacity and share of a queue that has one.
   ///
   /// Otherwise operations would be rejected, or their effects given up, until the retried ones are done.
   private static func obstacle(
@@ -87,8 +87,9 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
   ) -> String? {
     func isNearlyFull(_ count: Int, of limit: Int) -> Bool { count >= max(limit / 4 * 3, 1) }
     if isNearlyFull(state.effectLoad, of: backlogMax) { return "the backlog of effects" }
-    guard let options = effect.options, let queue = options.queue,
+    guard let options = effect.options, let queue = options.queue, options.capacity < .max,
       isNearlyFull(state.pending.queues[Text(queue)] ?? 0, of: Int(options.capacity))
+        || state.pending.backlog.exceedsShare(queue, of: state.pending.backlogMax / 4 * 3)
     else { return nil }
     return "the queue '\(String(queue.unicodeScalars.prefix(100)))'"
   }
