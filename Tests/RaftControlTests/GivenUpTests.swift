@@ -80,7 +80,7 @@ struct GivenUpTests {
   }
 
   /// Runs the body while these replicas give every effect up; it gets the count of their attempts.
-  private static func whileFailing<Machine: RaftApplication>(
+  private static func whileFailing<Machine: RaftApplication & StateMachine>(
     _ servers: [RaftServer<Machine>], _ body: (Guarded<Int>) async throws -> Void
   ) async throws {
     let attemptCount = Guarded<Int>(0)
@@ -98,7 +98,7 @@ struct GivenUpTests {
     }
   }
 
-  private static func operate<Machine: RaftApplication, Send: Sending>(
+  private static func operate<Machine: RaftApplication & StateMachine, Send: Sending>(
     _: Send.Type, _ machine: (String) -> Machine
   ) async throws where Machine.Command == AnyOperation<Send.State> {
     try await LoopbackCluster<RaftServer<Machine>>.run(addresses: 2) { cluster in

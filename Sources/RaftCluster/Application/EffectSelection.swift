@@ -1,3 +1,4 @@
+import Raft
 import RaftCoordination
 
 /// The side effects that an operator means: those that meet all of its conditions.

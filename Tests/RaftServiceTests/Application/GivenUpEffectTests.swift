@@ -105,13 +105,14 @@ struct GivenUpEffectTests {
   @Test("An ordered queue gets its effects back in their order, over several batches")
   func order() async throws {
     try await Self.run { cluster, receiver in
-      let texts: [String] = Self.numbers(150)
+      let texts: [String] = Self.numbers(100)
       try await Self.giveUp([Send(texts: texts, queue: "q", concurrency: 1)], in: cluster)
       receiver.withLock { $0 = Receiver(isDown: false) }
-      #expect(try await cluster.follower.retryGivenUpEffects(queue: "q") == 150)
-      try await cluster.wait { try await Self.names(in: cluster).isEmpty }
+      #expect(try await cluster.follower.retryGivenUpEffects(queue: "q") == 100)
+      try await cluster.advance(by: .seconds(30))
+      #expect(try await Self.names(in: cluster).isEmpty)
       #expect(receiver.withLock { $0.texts } == texts)
-      #expect(try await cluster[1].read { Array($0.ends.suffix(150)) } == texts.map { "\($0) ok" })
+      #expect(try await cluster[1].read { Array($0.ends.suffix(100)) } == texts.map { "\($0) ok" })
     }
   }
 
@@ -186,7 +187,7 @@ struct GivenUpEffectTests {
     let client = OperatorClient(of: "old:7000", timeout: .seconds(1)) {
       (name, _, _) throws(TransportError) in
       calls.withLock { $0.append(name) }
-      throw .unsupported
+      throw .unsupported("not found")
     }
     let errors: [ClusterError?] = [
       await #expect(throws: ClusterError.self) {

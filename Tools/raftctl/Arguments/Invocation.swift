@@ -1,6 +1,7 @@
 import Raft
 import RaftCommandLine
 import RaftConcurrency
+import RaftService
 import RaftServing
 
 /// A parsed command line.

@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftJSON
 import RaftService
+import RaftServing
 
 /// The subcommand that lists the pending effects of a server, of a group, or of all groups.
 struct EffectsSubcommand: Equatable, Sendable {

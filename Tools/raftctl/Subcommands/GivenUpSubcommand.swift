@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftJSON
 import RaftService
+import RaftServing
 
 /// The subcommands that retry or remove the effects which are given up, by queue, by name or all at once.
 struct GivenUpSubcommand: Equatable, Sendable {
