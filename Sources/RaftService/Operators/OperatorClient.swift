@@ -17,6 +17,8 @@ enum OperatorCall: String {
   case groupNames = "group-names"
 
   var name: String { ServiceRequest.operatorPrefix + self.rawValue }
+  /// Whether it is one of the calls for selections of effects, which release 0.6.0 lacks.
+  var selectsEffects: Bool { [.selectEffects, .changeGivenUp, .groupNames].contains(self) }
   var changesState: Bool {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
       || [.cancelTimer, .retryEffect, .removeEffect, .changeGivenUp, .migrate].contains(self)
@@ -271,7 +273,10 @@ package struct OperatorClient: Sendable {
         return try await self.send(call.name, body, limit)
       } catch .connectionLost where retries > 0 {
         retries -= 1
-      } catch .unsupported where [.selectEffects, .changeGivenUp, .groupNames].contains(call) {
+      } catch .unsupported where call.selectsEffects,
+        // An older server rejects a long name before it looks at the call.
+        .tooLarge where call.selectsEffects && body.count <= 256 << 10
+      {
         throw ClusterError(
           .unsupported,
           "\(self.address) is too old to select effects, or is not the raft port of a RaftServer: "

@@ -185,16 +185,17 @@ struct GivenUpEffectTests {
   func olderServer() async {
     let calls = Guarded<[String]>([])
     let client = OperatorClient(of: "old:7000", timeout: .seconds(1)) {
-      (name, _, _) throws(TransportError) in
+      (name, body, _) throws(TransportError) in
       calls.withLock { $0.append(name) }
-      throw .unsupported("not found")
+      throw body.count > 1024 ? .tooLarge("413") : .unsupported("404")
     }
+    let long = String(repeating: "x", count: 2000)
     let errors: [ClusterError?] = [
       await #expect(throws: ClusterError.self) {
         try await client.advance(GivenUpPass(.removal, queue: "q", name: nil), in: nil)
       },
       await #expect(throws: ClusterError.self) {
-        try await client.effects(in: nil, limit: 1, selection: EffectSelection(name: ""))
+        try await client.effects(in: nil, limit: 1, selection: EffectSelection(name: long))
       },
       await #expect(throws: ClusterError.self) { try await client.groupNames() },
     ]
