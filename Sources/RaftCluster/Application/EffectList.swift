@@ -60,7 +60,7 @@ package struct EffectList: Hashable, Sendable, Codable {
   /// `nil` from release 0.6.0.
   package var givenUpCount: Int?
 
-  /// Lists and counts the selected effects. It walks copies of the states, and so holds up no writer.
+  /// Lists and counts the selected effects; it walks copies of the states, and so holds up no writer.
   package init(
     of applications: [ApplicationService], limit: Int,
     selection: EffectSelection = EffectSelection()
@@ -112,7 +112,7 @@ package struct EffectList: Hashable, Sendable, Codable {
     }
   }
 
-  /// Adds the list of another group. Effects with equally many failures are then sorted by their IDs.
+  /// Adds the list of another group; effects with equally many failures are then sorted by their IDs.
   package mutating func merge(_ other: EffectList, limit: Int) {
     self.count += other.count
     self.failingCount += other.failingCount
