@@ -185,8 +185,9 @@ extension ApplicationRunner {
       attempts.update(changed, in: state, at: now)
       application.attemptGate.pass { demand in
         drain = demand == .housekeeping ? drain ?? Drain(at: now) : nil
+        let running = attempts.begun.values.lazy.filter { $0.result.current == nil }
         let closed: Set<Attempts.Key>? =
-          demand == nil ? [] : drain?.closedQueues(beside: attempts.begun.values, at: now)
+          demand == nil ? [] : drain?.closedQueues(beside: running, at: now)
         if let closed, !isStopping { plan.due = attempts.begin(in: state, except: closed) }
         // Nothing signals that the gate opens, or that an attempt has become long.
         if demand != nil { plan.next = now + .milliseconds(250) }
@@ -274,9 +275,11 @@ extension ApplicationRunner {
         _ = await self.append(entries, as: leadership)
       }
       admitted.formIntersection(unchanged(isBegun: true).map(\.stamp))
-      let rejected: Set<Stamp> = Set(new.map(\.stamp)).subtracting(admitted)
-      withdrawn = application.read { state in rejected.filter { state.effects[$0]?.isBegun == true }
+      let begun: [Stamp] = application.read { state in
+        new.map(\.stamp).filter { !admitted.contains($0) && state.effects[$0]?.isBegun == true }
       }
+      // Otherwise they may be those of a successor.
+      if self.node.metrics.leadership == leadership { withdrawn = Set(begun) }
     }
     if admitted.isEmpty { await self.node.clock.sleep(for: Outbox.tick) }
     return (admitted, withdrawn)

@@ -83,7 +83,7 @@ package struct ApplicationState: Sendable {
   var foreseen = ForeseenActions()
   /// `nil` until the log has had a part.
   var parts: ConfirmationParts?
-  /// The time of the first entry that this replica has applied after its snapshot; `nil` until there is one.
+  /// The time of the first command with actions that this replica has applied after its snapshot; `nil` before that.
   ///
   /// The snapshot may be a backup. A timer that was due before this time may then have fired in the lost history,
   /// and its side effects may have been performed there.

@@ -75,7 +75,7 @@ struct TimerTask<Machine: StateMachine> {
       var isMoving = true
       if needsRecord { isMoving = await self.record(at: now, isBarrier: isBarrier, as: leadership) }
       if isMoving, due != nil {
-        guard self.takeTurn() else {
+        guard self.takeTurn(room: room) else {
           // It goes on confirming meanwhile, since events and effects wait for that.
           if !needsRecord { await self.runner.wait(for: signal, until: nil) }
           continue
@@ -102,11 +102,20 @@ struct TimerTask<Machine: StateMachine> {
   }
 
   /// Asks the host for a turn unless it has done so, and returns whether timers may fire.
-  private mutating func takeTurn() -> Bool {
+  private mutating func takeTurn(room: Int) -> Bool {
     guard let turns = self.runner.forwarding.shared?.timerTurns else { return true }
-    let number: UInt64 = self.turn?.number ?? turns.request(for: self.application)
+    let number: UInt64 =
+      self.turn?.number ?? turns.request(for: self.application, named: self.firstName(room: room))
     self.turn = (number, nil)
     return turns.hasBegun(number)
+  }
+
+  /// The name of the command of the next timer; empty if there is none.
+  private func firstName(room: Int) -> String {
+    let command: [UInt8]? = self.application.read {
+      self.candidates(in: $0, room: room).first { _ in true }?.value.command
+    }
+    return command.flatMap { try? self.application.buffer.name(of: PayloadReader($0)) } ?? ""
   }
 
   private mutating func endTurn() {

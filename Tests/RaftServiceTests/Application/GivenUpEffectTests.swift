@@ -6,7 +6,7 @@ import Testing
 @testable import RaftService
 
 /// An application whose effects have one attempt, and are kept when that fails.
-private struct Shop: ReplicatedState {
+private struct Courier: ReplicatedState {
   typealias Effect = String
 
   struct Send: ReplicatedOperation {
@@ -16,7 +16,7 @@ private struct Shop: ReplicatedState {
     var capacity: Int?
     var isCompleted: Bool = true
 
-    func apply(to shop: inout Shop, in step: Step<Shop>) {
+    func apply(to courier: inout Courier, in step: Step<Courier>) {
       let queue: EffectQueue? = self.queue.map {
         EffectQueue($0, concurrency: self.concurrency, capacity: self.capacity)
       }
@@ -34,19 +34,19 @@ private struct Shop: ReplicatedState {
   struct Record: ReplicatedOperation {
     var text: String
 
-    func apply(to shop: inout Shop, in step: Step<Shop>) {
-      shop.ends.append("\(self.text) \(step.effectOutcome?.failure ?? "ok")")
+    func apply(to courier: inout Courier, in step: Step<Courier>) {
+      courier.ends.append("\(self.text) \(step.effectOutcome?.failure ?? "ok")")
     }
   }
 
-  static let operations: Operations<Shop> = ["send": Send.self, "record": Record.self]
+  static let operations: Operations<Courier> = ["send": Send.self, "record": Record.self]
   var ends: [String] = []
 }
 
 @Suite("Effects that are given up are retried or removed together")
 struct GivenUpEffectTests {
-  private typealias Cluster = TestCluster<RaftServer<Shop>>
-  private typealias Send = Shop.Send
+  private typealias Cluster = TestCluster<RaftServer<Courier>>
+  private typealias Send = Courier.Send
 
   private struct Receiver {
     /// The effects whose attempts have begun.
@@ -60,7 +60,7 @@ struct GivenUpEffectTests {
   ) async throws {
     let receiver = Guarded(Receiver())
     let configure: @Sendable (NodeID, inout ServerOptions) -> Void = { $1.effectCountMax = backlog }
-    try await TestCluster.run(Shop(), servers: 3, configure: configure) { server in
+    try await TestCluster.run(Courier(), servers: 3, configure: configure) { server in
       try await server.performEffects(timeout: .seconds(3600)) { text, _ in
         let state: Receiver = receiver.withLock { state in
           state.texts.append(text)
@@ -126,7 +126,7 @@ struct GivenUpEffectTests {
         ], in: cluster)
       receiver.withLock { $0.delay = .seconds(1000) }
       try await cluster[1].write(Send(texts: ["running"], queue: "\u{E9}"))
-      let server: RaftServer<Shop> = try await cluster.follower
+      let server: RaftServer<Courier> = try await cluster.follower
       #expect(try await server.removeGivenUpEffects(queue: "\u{E9}", name: "c") == 0)
       #expect(try await server.removeGivenUpEffects(queue: "\u{E9}") == 2)
       #expect(try await Self.names(in: cluster) == ["c", "d", "e", "", "running"])
@@ -147,7 +147,7 @@ struct GivenUpEffectTests {
     try await Self.run { cluster, receiver in
       try await Self.giveUp([Send(texts: ["a"])], in: cluster)
       receiver.withLock { $0.delay = .seconds(1000) }
-      let runner: ApplicationRunner<Shop> = try cluster[1].replica.application
+      let runner: ApplicationRunner<Courier> = try cluster[1].replica.application
       let (stamp, effect) = try #require(runner.requireApplication().read { $0.effects.first })
       let removal = EffectReport(removing: effect, as: stamp)
       let results: [Bool] = try await runner.forwarding.write(

@@ -4,6 +4,8 @@ import TestPace
 import TestServers
 import Testing
 
+@testable import RaftCluster
+
 /// What the operations of one test share with it, outside of the replicated state.
 private struct Probe {
   /// How many slow timers have begun.
@@ -229,13 +231,14 @@ struct TimerPaceTests {
   @Test("Timers that hang stop neither the writes nor the timers of other groups")
   func hangingGroups() async throws {
     let probe: String = "hanging"
-    try await Self.withGroups(18) { groups in
+    let count: Int = TurnSchedule(coreCount: TaskThreads.work.width).freeCount * 2
+    try await Self.withGroups(count + 1) { groups in
       defer { Probe.with(probe) { $0.isSlow = false } }
       let time: Timestamp = SystemClock().timestamp() + .seconds(1)
       for group in groups.dropFirst() {
         try await group.write(Reports.Hang(probe: probe, time: time), within: .generous)
       }
-      try await LoopbackSite.until { Probe.with(probe) { $0.slowCount } == 17 }
+      try await LoopbackSite.until { Probe.with(probe) { $0.slowCount } == count }
       try await groups[0].write(Reports.Plan(probe: probe, quickCount: 1), within: .generous)
       #expect(try await Self.runs(1, at: groups[0]) == [0])
     }
