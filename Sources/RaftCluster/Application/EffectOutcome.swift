@@ -18,7 +18,7 @@ public struct EffectOutcome: Hashable, Sendable {
 
   /// The way in which it has ended.
   public internal(set) var status: Status
-  /// How many attempts were made.
+  /// How many attempts were made, without those that a planned change of the leader or a removal has cut short.
   public let attemptCount: Int
   /// Why it has not succeeded; `nil` if it has.
   public let failure: String?
