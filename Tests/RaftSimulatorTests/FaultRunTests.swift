@@ -1,3 +1,4 @@
+import Raft
 import RaftConcurrency
 import TestPace
 import Testing
@@ -14,11 +15,12 @@ struct FaultRunTests {
   @discardableResult
   private static func run(
     _ steps: [FaultStep], with features: Features, checkingEachStep: Bool = false,
-    filling: FaultRun.Filling = .oneDisk
+    filling: FaultRun.Filling = .oneDisk, episodes: [Episode] = []
   ) async -> String {
     var run = FaultRun(seed: 1)
     (run.serverCount, run.steps, run.features) = (3, steps, features)
     (run.checksEachStep, run.fillings) = (checkingEachStep, [filling])
+    run.episodes = episodes
     let lines = Guarded("\(run)\n")
     do { try await run.run { line in lines.withLock { $0 += line + "\n" } } } catch {
       Issue.record(error, "\(lines.withLock { $0 })")
@@ -89,15 +91,36 @@ struct FaultRunTests {
     ].sampled(oneIn: 8))
   func emergencies(step: FaultStep) async { await Self.run([step], with: [.growth, .timers]) }
 
-  @Test("A seed fixes its plan, and fifty seeds take every step and feature")
+  @Test(
+    "Jobs outlast a handover, end as their completions say, and keep their IDs in a restored group",
+    arguments: [true, false].sampled(oneIn: 2))
+  func episodes(sqlite: Bool) async {
+    let report: String = await Self.run(
+      [], with: [.hosts, .effects] + (sqlite ? [.sqlite] : []),
+      episodes: [.handover, .outcomes, .tenant])
+    #expect(report.contains("the tenant is restored"))
+  }
+
+  @Test("A seed fixes its plan, and fifty seeds take every step, feature and episode")
   func plans() {
     let runs = (1...50).map { FaultRun(seed: $0) }
     #expect(Set(runs.flatMap(\.steps)) == Set(FaultStep.allCases))
     #expect(
       Set(runs.flatMap(\.features) + [.sqlite, .failingTimers]) == Set(FaultRun.Feature.allCases))
+    #expect(Set(runs.flatMap(\.episodes)) == Set(Episode.allCases))
     for run in runs {
       let shorter = FaultRun(seed: run.seed, stepCount: 4)
       #expect("\(shorter)" == "\(run)" && run.steps.starts(with: shorter.steps))
     }
+  }
+}
+
+@Suite("The episodes of a fault run on the real clock", .realTime, .timeLimit(.minutes(5)))
+struct SoloEpisodeTests {
+  @Test(
+    "Slow timers, blocked handlers and a dead receiver hold up nothing else",
+    arguments: Episode.allCases.filter(\.isSolo))
+  func episodes(episode: Episode) async throws {
+    try await SoloServer<Journal>.run(episode, of: FaultRun(seed: 1), logger: NodeLogger { _ in })
   }
 }

@@ -23,7 +23,7 @@ extension Deployment {
   func restoreRandomPoints(_ random: inout SeededGenerator) async throws {
     let archives = try await self.archives()
     guard !archives.isEmpty, case let archive = random.pick(archives),
-      case let ranges = archive.ranges.filter({ $0.group != nil || !archive.isOfHost }),
+      case let ranges = archive.ranges.filter({ Server.groups.contains($0.group ?? "") }),
       !ranges.isEmpty
     else { return }
     for range in [random.pick(ranges), ranges[ranges.count - 1], ranges[0]] {

@@ -23,6 +23,8 @@ final class Deployment<Server: DeployedServer> {
   let version: Guarded<Int>
   let backup = Guarded<Backup?>(nil)
   let audit: ArchiveAudit
+  /// Gets the jobs of the group of ``Episode/tenant``.
+  let tenantReceiver: JobReceiver
   let report: @Sendable (String) -> Void
   var images: [Int: Machines<Server>.Image] = [:]
   /// That of server 1 before the cluster has grown.
@@ -34,16 +36,17 @@ final class Deployment<Server: DeployedServer> {
   var commands: [Task<Void, any Error>] = []
   private(set) var accesses: [Load.Access] = []
   var requests: [Task<Void, any Error>] = []
-  private var subscribers: [Task<Void, any Error>] = []
+  private(set) var subscribers: [Task<Void, any Error>] = []
 
   var cluster: TestCluster<Server> { self.machines.cluster }
 
   private init(
     _ plan: FaultRun, _ machines: Machines<Server>, _ loads: [Load], _ version: Guarded<Int>,
-    _ audit: ArchiveAudit, report: @escaping @Sendable (String) -> Void
+    _ audit: ArchiveAudit, tenantReceiver: JobReceiver, report: @escaping @Sendable (String) -> Void
   ) {
     (self.plan, self.machines, self.loads, self.version) = (plan, machines, loads, version)
     (self.audit, self.report, self.lastNumber) = (audit, report, plan.serverCount)
+    self.tenantReceiver = tenantReceiver
   }
 
   static func run(
@@ -53,6 +56,7 @@ final class Deployment<Server: DeployedServer> {
   {
     let loads = zip(Server.groups, 1...).map { Load(plan, group: $0, seed: plan.seed << 8 + $1) }
     let (version, audit) = (Guarded(1), ArchiveAudit())
+    let tenantReceiver = JobReceiver(seed: plan.seed)
     @Sendable func configure(_ configuration: inout Configuration) {
       configuration.machineVersionMax = version.withLock { $0 }
       (configuration.snapshotAfter, configuration.entriesKept) = (plan.snapshotAfter, 10)
@@ -65,6 +69,7 @@ final class Deployment<Server: DeployedServer> {
         // A drill has no receiver of its effects, and a witness no machine.
         let number = Int(server.member.address.dropLast(2).drop { !$0.isNumber }) ?? 0
         guard number < Machines<Server>.firstCopy, number != plan.witness else { return }
+        if group == Self.tenant { return try await tenantReceiver.serve(server) }
         await withDiscardingTaskGroup { tasks in
           if plan.uses(.archive) { tasks.addTask { await audit.observe(server) } }
           await loads.first { $0.group == group }?.work(at: server)
@@ -81,7 +86,9 @@ final class Deployment<Server: DeployedServer> {
           report("  \(record.message)" + record.fields.map { " \($0)=\($1)" }.sorted().joined())
         }
         let machines = Machines(cluster, plan, logger: logger, configure: configure)
-        try await Deployment(plan, machines, loads, version, audit, report: report).run()
+        try await Deployment(
+          plan, machines, loads, version, audit, tenantReceiver: tenantReceiver, report: report
+        ).run()
       })
   }
 
@@ -117,8 +124,9 @@ final class Deployment<Server: DeployedServer> {
         self.subscribers.append(self.cluster.task { await load.subscribe(as: number, access) })
       }
     }
-    for (step, number) in zip(self.plan.steps, UInt64(16)...) {
-      var random = SeededGenerator(seed: self.plan.seed << 8 &+ number)
+    for (index, step) in self.plan.steps.enumerated() {
+      try await self.runEpisodes(afterSteps: index)
+      var random = SeededGenerator(seed: self.plan.seed << 8 &+ UInt64(16 + index))
       if step.needsHealth { try await self.awaitHealth() }
       await self.beginRequests(for: random.time(upTo: 40))
       if self.plan.uses(.archive), random.happens(oneIn: 4) {
@@ -139,6 +147,7 @@ final class Deployment<Server: DeployedServer> {
       self.report("the faults end")
       try await self.machines.endFaults()
     }
+    try await self.runEpisodes(afterSteps: self.plan.steps.count)
     try await self.awaitHealth()
     try await self.requireLockAndBackup()
     try await self.requireService()
@@ -174,7 +183,7 @@ final class Deployment<Server: DeployedServer> {
     }
   }
 
-  private func form() async throws {
+  func form() async throws {
     let first = Array(1...self.plan.serverCount)
     for number in first where !self.machines.running.contains(number) {
       try await self.machines.start(number, peers: first)
@@ -302,12 +311,12 @@ final class Deployment<Server: DeployedServer> {
     }
   }
 
-  private func journal(by access: Load.Access) async throws -> [JournalEntry] {
+  func journal(by access: Load.Access) async throws -> [JournalEntry] {
     try await Server.Machine.entries(1...Int.max, by: access.client, .linearizable)
   }
 
   /// Waits until no timer, effect or event is outstanding, and compares with what the application saw.
-  private func finalJournals() async throws -> [[JournalEntry]] {
+  func finalJournals() async throws -> [[JournalEntry]] {
     self.report("checking the journals")
     var journals = self.loads.map { _ in [JournalEntry]() }
     for (index, load) in self.loads.enumerated() {
@@ -332,59 +341,11 @@ final class Deployment<Server: DeployedServer> {
         ? nil : "timer lost: the recurring one does not run"
     }
     try await client.write(Server.Machine.command(JobRecord(kind: .stop)))
+    var records: [JobRecord] = []
     try await self.wait(within: .seconds(180)) {
-      let records = try await Server.Machine.records(by: client)
-      return load.jobs.withLock { $0 }.violation(in: records)
+      records = try await Server.Machine.records(by: client)
+      return load.receiver.history.withLock { $0 }.violation(in: records)
     }
-  }
-
-  /// Replaces the cluster by one from the backup, which must continue the journals as they were.
-  private func restore(_ backup: Backup, of originals: [[JournalEntry]]) async throws {
-    try await self.cluster.check()
-    let path = try await self.replayedCopy(of: backup.path) ?? backup.path
-    self.report("restoring \(path)")
-    for task in self.subscribers { task.cancel() }
-    for number in self.machines.all {
-      try await self.machines.cutPower(of: number)
-      try self.machines.erase(number)
-      self.cluster.forget(number)
-    }
-    let histories = self.loads.map {
-      $0.history.withLock { exchange(&$0, with: FaultRun.emptyHistory) }
-    }
-    for load in self.loads { load.jobs.withLock { $0 = JobHistory(isPartial: true) } }
-    (self.machines.backupToRestore, self.lostIncarnations) = (path, [:])
-    try await self.form()
-    var laterEffects: [[Substring]] = []
-    for (index, load) in self.loads.enumerated() {
-      let (access, before) = (self.accesses[index], backup.before[index])
-      let kept = try await zip(self.journal(by: access), originals[index]).prefix { $0 == $1 }.map(
-        \.0)
-      guard kept.count >= before.seen else {
-        throw Violation("wrong backup: it has \(kept.count) of \(before.seen) entries")
-      }
-      let names = Set(kept.map { " \($0)"[...] })
-      let (effects, count) = (histories[index].effects, backup.effectCounts[index])
-      func isKept(_ line: Substring) -> Bool { names.contains(line.drop { $0 != " " }) }
-      laterEffects.append(effects[count...].filter(isKept))
-      load.history.withLock { history in
-        for entry in kept where entry.kind != .fire {
-          history.writes[entry.write] = .acknowledged(number: entry.number)
-        }
-        history.effects += effects[..<count].filter(isKept)
-        history.lastOptionalEffect = histories[index].lastOptionalEffect
-      }
-      guard let (entry, _) = before.keyed else { continue }
-      let number = await load.write(entry) {
-        try await access.client.write($0, key: "\(entry.write)")
-      }
-      if number == nil { throw Violation("wrong backup: a retry with its key fails") }
-    }
-    _ = try await self.finalJournals()
-    // Both clusters must have performed these under the same IDs.
-    for (load, effects) in zip(self.loads, laterEffects) {
-      load.history.withLock { $0.effects += effects }
-    }
-    _ = try await self.finalJournals()
+    self.report("the jobs have ended: \(records.summary)")
   }
 }

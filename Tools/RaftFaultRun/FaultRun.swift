@@ -51,6 +51,7 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   let snapshotAfter: Int
   var steps: [FaultStep]
   var features: [Feature]
+  var episodes: [Episode]
   /// Whether the availability is checked after each step, and not after half of them.
   var checksEachStep = false
   /// What a step with a full disk may do.
@@ -71,6 +72,11 @@ package struct FaultRun: Sendable, CustomStringConvertible {
       random.pick([3, 3, 4, 5]), random.pick([20, 100, 5000])
     )
     self.steps = (0..<stepCount).map { _ in random.pick(FaultStep.allCases) }
+    // The episodes must not depend on the number of steps.
+    random = SeededGenerator(seed: seed << 8 &+ 127)
+    self.episodes = Episode.allCases.filter {
+      random.happens(oneIn: $0.isSolo ? 3 : 2) && $0.requiredFeature.map(features.contains) != false
+    }
   }
 
   /// Replaces the last step by one that fills the disks of a majority.
@@ -96,7 +102,7 @@ package struct FaultRun: Sendable, CustomStringConvertible {
 
   package var description: String {
     "seed \(self.seed): \(self.serverCount) servers, a snapshot each \(self.snapshotAfter) entries"
-      + self.features.map { ", \($0)" }.joined()
+      + self.features.map { ", \($0)" }.joined() + self.episodes.map { ", \($0)" }.joined()
   }
 
   /// Runs it, and throws the first broken promise.
@@ -108,6 +114,11 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     async throws
   {
     func run<Machine: JournalMachine>(_: Machine.Type) async throws {
+      for episode in self.episodes where episode.isSolo {
+        report("episode \(episode), on the real clock")
+        let logger = NodeLogger { if showsLogs { report("  \($0)") } }
+        try await SoloServer<Machine>.run(episode, of: self, logger: logger)
+      }
       if self.uses(.hosts) {
         try await Deployment<RaftHost<Machine>>.run(self, showsLogs, report)
       } else {

@@ -29,6 +29,10 @@ enum FaultStep: CaseIterable {
     [.powerCut, .powerCutInWrite, .powerCutOfAll, .addServer, .newDisk, .oldDisk].contains(self)
   }
 
+  /// Whether its fault can remain when the cluster is healthy again: a clock stays wrong, and a server may find
+  /// a corrupt block much later.
+  var leavesFault: Bool { [.wrongClock, .removedFile, .badFile, .badBlocks].contains(self) }
+
   /// Whether its server loses data.
   var losesData: Bool {
     [.newDisk, .oldDisk, .oldDiskAlone, .oldDiskInElection, .removedFile, .badFile].contains(self)
@@ -81,6 +85,7 @@ extension Deployment {
       self.report("the clock is off: \(machines.wrongClock.withLock { $0 })")
     case .transfer: self.transfer(at: number, &random)
     case .backup:
+      await self.loads[0].requestChain(self.accesses[0])
       if random.happens(oneIn: 2) {
         self.report("server \(number) is isolated, and falls behind")
         machines.isolate(number)

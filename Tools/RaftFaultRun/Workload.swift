@@ -15,6 +15,8 @@ final class Workload<Machine: JournalMachine>: Sendable {
     var random: SeededGenerator
     var writeCount = 0
     var jobCount = 0
+    /// The last two jobs of the ordinary load, which it may cancel.
+    var recentJobs: [Job] = []
     /// The version of the machine that further writes need.
     var version = 1
     var isWriting = false
@@ -29,7 +31,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
 
   let group: String
   let history = Guarded(FaultRun.emptyHistory)
-  let jobs = Guarded(JobHistory())
+  let receiver: JobReceiver
   let state: Guarded<State>
   private let plan: FaultRun
   /// An idle group must have the time to become quiescent.
@@ -37,6 +39,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
 
   init(_ plan: FaultRun, group: String, seed: UInt64) {
     (self.plan, self.group, self.state) = (plan, group, Guarded(State(random: .init(seed: seed))))
+    self.receiver = JobReceiver(seed: ~seed)
     if !plan.uses(.effects) { self.history.withLock { $0.lastOptionalEffect = .max } }
   }
 
@@ -64,16 +67,31 @@ final class Workload<Machine: JournalMachine>: Sendable {
   /// The effects of the journal's entries are then beside others with queues, policies and completions.
   var hasJobs: Bool { self.plan.uses(.effects) && !self.isIdle }
 
+  func nextJobNumber() -> Int {
+    self.state.withLock { state in
+      state.jobCount += 1
+      return state.jobCount
+    }
+  }
+
   /// Asks for a job, cancels a recent one, or sets the recurring timer again; the records show what took effect.
   private func requestJob(_ access: Access) async {
+    let number: Int = self.nextJobNumber()
+    let spellings: [Job.Spelling] = Job.Spelling.allCases
+    let orderedSpelling: Job.Spelling = spellings[Int(self.plan.seed / 6 % UInt64(spellings.count))]
     let record = self.state.withLock { state -> JobRecord? in
       switch state.random.draw(0...9) {
-      case 0:
-        return JobRecord(kind: .cancel, job: Job(number: state.jobCount - state.random.draw(0...1)))
-      case 1: return JobRecord(kind: state.random.happens(oneIn: 8) ? .stop : .start)
-      case 2...5:
-        state.jobCount += 1
-        return JobRecord(kind: .ask, job: Job(number: state.jobCount))
+      case 0...1:
+        guard !state.recentJobs.isEmpty else { return nil }
+        var job: Job = state.random.pick(state.recentJobs)
+        job.stage = state.random.draw(1...job.stageCount)
+        let keepsCompletion: Bool = !state.random.happens(oneIn: 3)
+        return JobRecord(kind: keepsCompletion ? .cancelKeepingCompletion : .cancel, job: job)
+      case 2: return JobRecord(kind: state.random.happens(oneIn: 8) ? .stop : .start)
+      case 3...4:
+        let job = Job(number: number, orderedSpelling: orderedSpelling, &state.random)
+        state.recentJobs = state.recentJobs.suffix(1) + [job]
+        return JobRecord(kind: state.random.happens(oneIn: 3) ? .plan : .ask, job: job)
       default: return nil
       }
     }
@@ -81,15 +99,12 @@ final class Workload<Machine: JournalMachine>: Sendable {
     _ = try? await access.replica().write(Machine.command(record), within: .seconds(5))
   }
 
-  private func receive(_ job: Job, as id: String, attempt: Int, on clock: any NodeClock)
-    async throws
-  {
-    var seen = JobHistory.Attempt(job: job, id: id, number: attempt)
-    self.jobs.withLock { [seen] in $0.attempts.append(seen) }
-    await clock.sleep(for: self.draw { $0.time(upTo: $0.happens(oneIn: 20) ? 3000 : 200) })
-    if let error = job.failure(in: attempt) { throw error }
-    seen.hasSucceeded = true
-    self.jobs.withLock { [seen] in $0.attempts.append(seen) }
+  /// Asks for a chain of jobs that outlasts a backup, so that a restored cluster applies its completions again.
+  func requestChain(_ access: Access) async {
+    guard self.hasJobs else { return }
+    let job = Job(number: self.nextJobNumber(), receiver: .slow, stageCount: 3)
+    _ = try? await access.replica().write(
+      Machine.command(JobRecord(kind: .ask, job: job)), within: .milliseconds(300))
   }
 
   /// Writes, and then reads, perhaps at another server.
@@ -279,12 +294,13 @@ final class Workload<Machine: JournalMachine>: Sendable {
   func work(at server: RaftServer<Machine>) async {
     async let _: Void = self.holdLock(at: server)
     if self.plan.uses(.effects) {
-      try? await server.performEffects(timeout: .seconds(2)) { entry, id, attempt in
-        guard entry.write >= 0 else {
-          return try await self.receive(
-            Job(number: -entry.write), as: id, attempt: attempt, on: server.node.clock)
+      try? await server.performEffects(returning: Receipt.self, timeout: JobReceiver.timeout) {
+        entry, id, attempt in
+        if let job = entry.job {
+          return try await self.receiver.receive(
+            job, as: id, attempt: attempt, on: server.node.clock)
         }
-        guard entry.number > 0 else { return }
+        guard entry.number > 0 else { return nil }
         let mayFail = entry.timer > 0
         if mayFail, self.plan.uses(.hangingHandlers), self.draw({ $0.happens(oneIn: 30) }) {
           let clock = server.node.clock
@@ -296,6 +312,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
         await server.node.clock.sleep(for: self.draw { $0.time(upTo: 200) })
         if mayFail, self.draw({ $0.happens(oneIn: 30) }) { throw CancellationError() }
         self.history.withLock { $0.effects.append("\(id) \(entry)") }
+        return nil
       }
     }
     _ = await Promise<Void>().value()

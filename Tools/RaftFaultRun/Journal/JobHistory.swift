@@ -1,72 +1,103 @@
+import RaftService
+
 /// What the receiver of jobs has seen, to be compared with their records.
 struct JobHistory: Sendable {
-  struct Attempt {
+  /// The beginning or the end of a call of the handler; a failure has no event.
+  struct Event {
+    enum Kind { case called, aborted, succeeded }
+
+    let kind: Kind
     let job: Job
     let id: String
-    let number: Int
-    var hasSucceeded = false
+    let attempt: Int
+    let time: Timestamp
   }
 
-  /// In the order in which they began or, for those that have succeeded, ended.
-  var attempts: [Attempt] = []
-  /// Whether the receiver may have missed attempts, as after a restore.
-  var isPartial = false
+  var events: [Event] = []
+  /// The IDs that the jobs had before a restore; `nil` without one.
+  ///
+  /// After a restore, the ``events`` lack the attempts that the backup has counted.
+  private(set) var formerIDs: [Job: String]?
+
+  /// Begins the history of a cluster or group that is restored from a backup of this one.
+  mutating func noteRestore() {
+    self.formerIDs = Dictionary(self.events.map { ($0.job, $0.id) }) { first, _ in first }
+    self.events = []
+  }
 
   /// The first violation, for records of which nothing is pending any more.
   func violation(in records: [JobRecord]) -> String? {
-    self.jobViolation(in: records) ?? Self.runViolation(in: records)
+    self.idViolation ?? self.jobViolation(in: records) ?? Self.runViolation(in: records)
+  }
+
+  /// Each job has one ID, which no other job has and which a restore keeps.
+  var idViolation: String? {
+    var ids: [Job: String] = [:]
+    var jobs: [String: Job] = [:]
+    for event in self.events {
+      if let former = self.formerIDs?[event.job], former != event.id {
+        return "ID changed: \(event.job) was \(former) before the restore, and is \(event.id)"
+      }
+      guard ids.updateValue(event.id, forKey: event.job) ?? event.id == event.id,
+        jobs.updateValue(event.job, forKey: event.id) ?? event.job == event.job
+      else { return "effect without an ID of its own: \(event.job)" }
+    }
+    return nil
   }
 
   private func jobViolation(in records: [JobRecord]) -> String? {
-    var (pending, ordered) = (Set<Job>(), [Job]())
-    var lastSuccess: Int?
+    var model = JobModel()
+    var ended: Set<Job> = []
+    // For each ordered queue, the position of the event with which its last job has succeeded.
+    var lastSuccesses: [Job.Queue: Int] = [:]
     for record in records {
-      let job = record.job
-      switch record.kind {
-      case .ask:
-        pending.insert(job)
-        if job.isOrdered { ordered.append(job) }
-      case .cancel: pending.remove(job)
-      case .end:
-        guard pending.remove(job) != nil else {
-          return "completion doubled: \(job) had ended or was cancelled"
-        }
-        if let violation = self.violation(of: record) { return violation }
-        guard job.isOrdered else { continue }
-        if let earlier = ordered.prefix(while: { $0 != job }).first(where: pending.contains) {
-          return "queue out of order: \(job) has ended before \(earlier)"
-        }
-        if let first = self.attempts.firstIndex(where: { $0.job == job }), first < lastSuccess ?? 0
-        {
-          return "queue out of order: \(job) has begun before the former job had succeeded"
-        }
-        guard record.failure == nil, !self.isPartial else { continue }
-        lastSuccess = self.attempts.firstIndex { $0.job == job && $0.hasSucceeded }
-      case .start, .run, .stop: break
+      let job: Job = record.job
+      if let violation = model.apply(record) { return violation }
+      guard let outcome = record.outcome else { continue }
+      if let violation = self.violation(of: outcome, for: job) { return violation }
+      guard job.isOrdered, let queue = job.queue, !model.wasCancelled(job),
+        ended.insert(job).inserted
+      else { continue }
+      if let first = self.events.firstIndex(where: { $0.job == job }),
+        first < lastSuccesses[queue] ?? 0
+      {
+        return "queue out of order: \(job) has begun before the former job had succeeded"
       }
+      guard outcome.status == .succeeded, self.formerIDs == nil else { continue }
+      lastSuccesses[queue] = self.events.firstIndex { $0.job == job && $0.kind == .succeeded }
     }
-    let asked = Set(records.lazy.filter { $0.kind == .ask }.map(\.job))
-    if let stray = self.attempts.first(where: { !asked.contains($0.job) }) {
+    if let stray = self.events.first(where: { !model.asked.contains($0.job) }) {
       return "effect without a commit: \(stray.job)"
     }
-    return pending.min { $0.number < $1.number }.map { "completion lost: \($0) never ended" }
+    return model.unfinished
   }
 
-  private func violation(of end: JobRecord) -> String? {
-    let attempts = self.attempts.filter { $0.job == end.job }
-    guard Set(attempts.map(\.id)).count <= 1 else {
-      return "effect without an ID of its own: \(end.job)"
+  /// Compares what a completion has learned with what the receiver has seen.
+  private func violation(of outcome: JobRecord.Outcome, for job: Job) -> String? {
+    let events: [Event] = self.events.filter { $0.job == job }
+    let end: String = "\(job) has \(outcome) after the attempts \(events.map(\.attempt))"
+    guard (outcome.failure == nil) == (outcome.status == .succeeded) else {
+      return "false outcome: \(end)"
+    }
+    if outcome.status == .cancelledBeforeAttempt || outcome.hasFoundQueueFull {
+      return events.isEmpty && outcome.attemptCount == 0 ? nil : "false outcome: \(end)"
     }
     // A handover takes the count of an interruption back.
-    guard end.attemptCount >= max(1, (attempts.map(\.number).max() ?? 0) - 1) else {
-      return "attempts forgotten: \(end) after \(attempts.map(\.number))"
+    let countMin: Int = max(
+      outcome.status == .cancelledWithUnknownResult ? 0 : 1, (events.map(\.attempt).max() ?? 0) - 1)
+    guard outcome.attemptCount >= countMin else { return "attempts forgotten: \(end)" }
+    switch outcome.status {
+    case .succeeded:
+      guard let receipt = outcome.receipt, receipt.label == job.label else {
+        return "value lost: \(end)"
+      }
+      let isSeen: Bool = events.contains { $0.kind == .succeeded && $0.attempt == receipt.attempt }
+      return isSeen || self.formerIDs != nil ? nil : "false success: \(end)"
+    case .givenUp:
+      let isDue: Bool = outcome.attemptCount >= job.attemptsMax ?? .max || outcome.failure == "gone"
+      return isDue ? nil : "given up early: \(end)"
+    case .cancelledBeforeAttempt, .cancelledWithUnknownResult: return nil
     }
-    guard end.failure != nil else {
-      return self.isPartial || attempts.contains(where: \.hasSucceeded)
-        ? nil : "false success: \(end)"
-    }
-    let isDue = end.attemptCount >= Job.attemptsMax || end.failure == "gone"
-    return isDue ? nil : "given up early: \(end)"
   }
 
   /// Each run is due at the first time of its phase after the one before has run.
@@ -86,7 +117,7 @@ struct JobHistory: Sendable {
         }
         next =
           record.due + ((record.time - record.due) / JobRecord.interval + 1) * JobRecord.interval
-      case .ask, .cancel, .end: break
+      case .plan, .ask, .cancel, .cancelKeepingCompletion, .end, .burst, .work: break
       }
     }
     return nil

@@ -34,6 +34,8 @@ package struct JournalEntry: Codable, Hashable, Sendable, CustomStringConvertibl
   var padding: String?
   /// The ID of a ``Hazard`` that the operation meets; the entry does not keep it.
   var hazard: UInt64?
+  /// The job whose effect it is; it is then no part of the journal.
+  var job: Job?
 
   package init(kind: Kind, write: Int, timer: Int, delay: Int = 0) {
     (self.kind, self.write, self.timer, self.delay) = (kind, write, timer, delay)
@@ -87,6 +89,7 @@ where Event == JournalEntry, Effect == JournalEntry {
   static func obstacle(isPresent: Bool) -> Command?
   static func command(_ record: JobRecord) -> Command
   static func records(by client: RaftClient<Self>) async throws -> [JobRecord]
+  static func records(at server: RaftServer<Self>) async throws -> [JobRecord]
   static func number(in response: Response) throws -> Int
   static func entries(_ numbers: ClosedRange<Int>, at server: RaftServer<Self>) async throws
     -> [JournalEntry]
@@ -176,6 +179,10 @@ package struct Journal: ReplicatedState, JournalMachine {
 
   package static func records(by client: RaftClient<Self>) async throws -> [JobRecord] {
     try await client.read(Records())
+  }
+
+  package static func records(at server: RaftServer<Self>) async throws -> [JobRecord] {
+    try await server.read(Records(), within: .seconds(60))
   }
 
   package static func number(in response: OperationResult) throws -> Int {

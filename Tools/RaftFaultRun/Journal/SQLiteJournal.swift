@@ -154,6 +154,12 @@ extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
     try await client.read(SQLiteJournal.Records())
   }
 
+  package static func records(at server: RaftServer<SQLiteJournal.Machine>) async throws
+    -> [JobRecord]
+  {
+    try await server.read(SQLiteJournal.Records(), within: .seconds(60))
+  }
+
   package static func number(in response: SQLiteResponse<OperationResult>) throws -> Int {
     try OperationResult.get(SQLiteJournal.Append.self, from: response)
   }
