@@ -32,7 +32,8 @@ public struct EffectRetries: Hashable, Sendable {
   public var pauseMax: Duration
   /// Whether the effect stays for an operator to retry or remove when it is given up, even if it has a completion.
   ///
-  /// The completion is applied when the effect is given up, and again each time that a retry has ended.
+  /// The completion is applied when the effect is given up, and again each time that a retry has ended. It is also
+  /// applied again if the last handler succeeds after its timeout.
   public var keepsGivenUp: Bool = false
 
   /// Creates a policy; the longest pause is by default five minutes, or the first pause if that is longer.
