@@ -126,7 +126,9 @@ package struct EffectList: Hashable, Sendable, Codable {
   }
 
   private static func longest(_ queues: [Queue], limit: Int) -> [Queue] {
-    let sorted: [Queue] = queues.sorted { ($1.length, $0.name) < ($0.length, $1.name) }
+    let sorted: [Queue] = queues.sorted {
+      ($1.count, $1.length, $0.name) < ($0.count, $0.length, $1.name)
+    }
     return Array(sorted.prefix(min(limit, Self.queuesMax)))
   }
 

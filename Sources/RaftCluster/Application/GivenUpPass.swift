@@ -2,6 +2,7 @@ import Raft
 import RaftCollections
 import RaftConcurrency
 import RaftCoordination
+import RaftSessions
 
 /// One pass over the side effects that are given up, which retries or removes the selected ones.
 ///
@@ -22,6 +23,10 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
   fileprivate var next: UInt64 = 0
   /// The order of the last effect that it will look at; `nil` before the first slice.
   fileprivate var last: UInt64?
+  /// The hashes of the queues that have stayed nearly full; it leaves out their effects, so that others get their turn.
+  fileprivate var skippedQueues: Set<UInt64> = []
+  /// Why it has left out the first of these queues; the pass ends with this error.
+  fileprivate var shortfall: ClusterError?
 
   package init(_ change: Change, queue: String?, name: String?) {
     self.change = change
@@ -45,7 +50,34 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
     /// The pass after these writes; `nil` if they are its last.
     var rest: GivenUpPass?
     /// Why the next effect cannot be retried yet.
-    var obstacle: String?
+    var obstacle: Obstacle?
+  }
+
+  /// What is nearly full.
+  fileprivate enum Obstacle {
+    case backlog
+    case queue(String)
+
+    var error: ClusterError {
+      let subject: String =
+        switch self {
+        case .backlog: "the backlog of effects"
+        case .queue(let name): "the queue '\(String(name.unicodeScalars.prefix(100)))'"
+        }
+      return ClusterError(
+        .overloaded, "\(subject) stays nearly full: retry the rest when pending effects are done")
+    }
+  }
+
+  private static func hash(ofQueue name: String) -> UInt64 {
+    Array(name.utf8).withUnsafeBytes(Fingerprint.of)
+  }
+
+  /// Leaves out the further effects of a queue that stays nearly full; a full backlog ends the pass.
+  fileprivate mutating func avoid(_ obstacle: Obstacle) throws(ClusterError) {
+    guard case .queue(let name) = obstacle else { throw obstacle.error }
+    self.skippedQueues.insert(Self.hash(ofQueue: name))
+    self.shortfall = self.shortfall ?? obstacle.error
   }
 
   /// Chooses at most so many effects, from a copy of the state.
@@ -60,6 +92,10 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
         self.selection.includes(effect)
       else { continue }
       if self.change == .retry {
+        if let queue = effect.options?.queue, self.skippedQueues.contains(Self.hash(ofQueue: queue))
+        {
+          continue
+        }
         batch.obstacle = Self.obstacle(toRetrying: effect, in: retried, backlogMax: backlogMax)
       }
       guard batch.obstacle == nil, batch.envelopes.count < countMax else {
@@ -84,14 +120,14 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
   /// Otherwise operations would be rejected, or their effects given up, until the retried ones are done.
   private static func obstacle(
     toRetrying effect: SideEffect, in state: ApplicationState, backlogMax: Int
-  ) -> String? {
+  ) -> Obstacle? {
     func isNearlyFull(_ count: Int, of limit: Int) -> Bool { count >= max(limit / 4 * 3, 1) }
-    if isNearlyFull(state.effectLoad, of: backlogMax) { return "the backlog of effects" }
+    if isNearlyFull(state.effectLoad, of: backlogMax) { return .backlog }
     guard let options = effect.options, let queue = options.queue, options.capacity < .max,
       isNearlyFull(state.pending.queues[Text(queue)] ?? 0, of: Int(options.capacity))
         || state.pending.backlog.exceedsShare(queue, of: state.pending.backlogMax / 4 * 3)
     else { return nil }
-    return "the queue '\(String(queue.unicodeScalars.prefix(100)))'"
+    return .queue(queue)
   }
 }
 
@@ -160,14 +196,12 @@ extension ApplicationRunner {
           hasWritten = true
         }
         guard let obstacle = batch.obstacle else { continue }
-        if await !deadline.pause(for: Outbox.tick), !hasWritten || Task.isCancelled {
-          throw ClusterError(
-            .overloaded,
-            Task.isCancelled
-              ? "the task was cancelled"
-              : "\(obstacle) stays nearly full: retry the rest when pending effects are done")
-        }
+        guard await !deadline.pause(for: Outbox.tick) else { continue }
+        guard !Task.isCancelled else { throw ClusterError(.overloaded, "the task was cancelled") }
+        if !hasWritten { try slice.rest?.avoid(obstacle) }
+        break
       }
+      if slice.rest == nil { slice.failure = pass.shortfall }
     } catch {
       slice.rest = nil
       slice.failure = error

@@ -36,7 +36,7 @@ struct TurnSchedule: Sendable {
 
   init(coreCount: Int) {
     self.freeCount = min(max(coreCount, 4), 16)
-    self.budget = TimerPace.timeMax * coreCount
+    self.budget = TimerPace.timeMax * min(coreCount, self.freeCount)
   }
 
   func hasBegun(_ turn: UInt64) -> Bool { self.waiting[turn] == nil }

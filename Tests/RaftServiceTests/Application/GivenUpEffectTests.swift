@@ -181,6 +181,25 @@ struct GivenUpEffectTests {
     }
   }
 
+  @Test("A queue that stays full does not keep the effects of other queues from their retry")
+  func fullQueue() async throws {
+    try await Self.run { cluster, receiver in
+      try await Self.giveUp(
+        [
+          Send(texts: Self.numbers(8), queue: "slow", capacity: 4),
+          Send(texts: ["other"], queue: "other"),
+        ],
+        in: cluster)
+      receiver.withLock { $0 = Receiver(isDown: false, delay: .seconds(100)) }
+      let error: ClusterError? = await #expect(throws: ClusterError.self) {
+        try await cluster[1].retryGivenUpEffects()
+      }
+      #expect(error?.message.hasPrefix("the queue 'slow'") == true)
+      #expect(error?.message.hasSuffix("retried so far: 4") == true)
+      try await cluster.wait { receiver.withLock { $0.texts.contains("other") } }
+    }
+  }
+
   @Test("An older server gets no request whose selection it could ignore")
   func olderServer() async {
     let calls = Guarded<[String]>([])
