@@ -19,6 +19,15 @@ struct TextTests {
     }
   }
 
+  @Test("Text of users neither controls a terminal nor breaks a table")
+  func escapes() {
+    let text: String = "é\n\u{1B}[2J\u{9B}\u{202E}\t\r"
+    #expect(text.withoutTerminalControls == "é\n\\u001b[2J\\u009b\\u202e\t\\u000d")
+    #expect(text.printable == #"é\n\u{1B}[2J\u{009B}\u{202E}\t\r"#)
+    #expect(text.printable.printable == text.printable)
+    #expect(TextTable.aligned([["a\n", "b"], ["c", "d"]], left: 2) == "a\\n  b\nc    d\n")
+  }
+
   @Test(
     "Figures are rounded for people",
     arguments: [

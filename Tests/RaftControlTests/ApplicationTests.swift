@@ -122,7 +122,7 @@ struct ApplicationTests {
 
   private static func expectInert(_ table: String, lines: Int) {
     #expect(table.contains(#"a\u{1B}[2J\nb\u{009B}\u{202E}é"#), "\(table)")
-    #expect(table.unicodeScalars.filter { !EntryLine.isPrintable($0) }.count == lines, "\(table)")
+    #expect(table.unicodeScalars.filter { !$0.isPrintable }.count == lines, "\(table)")
   }
 
   /// Tries all commands for timers and effects; `servers` are all replicas.

@@ -1,3 +1,5 @@
+import RaftCommandLine
+import RaftServing
 import Testing
 
 @testable import RaftService
@@ -11,6 +13,24 @@ struct GroupReportTests {
     return HostStatus(
       id: id, readiness: ProbeResult(failure: nil), isDraining: false, present: [id], groupCount: 1,
       replicaCount: 1, leaderCount: 0, awakeCount: 0, problemCount: 1, groups: [group])
+  }
+
+  @Test("Problems and errors are printed with escapes")
+  func escapes() async {
+    let text: String = "a\nnode 9: forged\u{1B}[2J"
+    let host: HostStatus = Self.host(1, leader: 1, problem: text)
+    let rows: [StatusSubcommand.Row] = await StatusSubcommand.Row.discover(from: ["a:1"], id: \.id)
+    { _ in
+      []
+    } fetch: { _ in
+      throw Failure(.failed, text)
+    }
+    for output in [
+      GroupsSubcommand.tables([host], host.groups, [text]), StatusSubcommand.table(rows, nil),
+    ] {
+      #expect(output.contains(#"a\nnode 9: forged\u{1B}[2J"#), "\(output)")
+      #expect(!output.contains("\u{1B}") && !output.contains("\nnode 9"), "\(output)")
+    }
   }
 
   @Test("Only a group's leader overrules a host that is cut off", arguments: [NodeID(1), 2])

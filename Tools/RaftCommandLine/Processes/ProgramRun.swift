@@ -36,9 +36,9 @@ package struct ProgramRun: Sendable {
     }
   }
 
-  /// Writes a line to standard error, after the program's name.
+  /// Writes a line to standard error, after the program's name, with control characters as escapes.
   package func printError(_ line: String) {
-    Output.writeError("\(self.program): \(line)\n")
+    Output.writeError("\(self.program): \(line.withoutTerminalControls)\n")
   }
 
   /// Ends the process because of an invalid command line.

@@ -4,6 +4,7 @@ import Synchronization
 /// Writes to standard output, standard error and files.
 package enum Output {
   private static let hasEnded = Atomic(false)
+  private static let writesToTerminal: Bool = isatty(STDOUT_FILENO) == 1
 
   /// Whether standard output can no longer be written: the disk is full, or the reader has ended.
   ///
@@ -14,7 +15,10 @@ package enum Output {
   ///
   /// If that fails, the process reports it and exits with ``ExitCode/failed``, whatever the result
   /// of its work. It is no failure if the reader has ended, such as `head`.
+  ///
+  /// A terminal gets control characters as escapes; a pipe or a file gets the text unchanged.
   package static func write(_ text: String) {
+    let text: String = Self.writesToTerminal ? text.withoutTerminalControls : text
     guard let reason = Self.write(text, to: STDOUT_FILENO) else { return }
     self.end(because: reason)
   }

@@ -2,10 +2,13 @@
 package enum TextTable {
   /// The rows with each column as wide as its widest cell, two spaces apart.
   ///
+  /// Characters that are not printable are escaped.
+  ///
   /// - Parameters:
   ///   - rows: The cells; later rows may be shorter than the first one.
   ///   - left: How many columns are aligned to the left; the others, such as numbers, to the right.
   package static func aligned(_ rows: [[String]], left: Int) -> String {
+    let rows: [[String]] = rows.map { $0.map(\.printable) }
     let widths = (rows.first ?? []).indices.map { column in
       rows.map { $0.count > column ? $0[column].count : 0 }.max() ?? 0
     }

@@ -83,7 +83,8 @@ struct OperatorOptions: Equatable, Sendable {
         }
       } catch let error as ClusterError {
         throw error.mayHaveTakenEffect
-          ? Failure(.outcomeUnknown, error.description) : Failure(.failed, error.message)
+          ? Failure(.outcomeUnknown, error.description.printable)
+          : Failure(.failed, error.message.printable)
       }
     }
   }

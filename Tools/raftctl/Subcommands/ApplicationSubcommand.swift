@@ -77,7 +77,7 @@ struct ApplicationSubcommand: Equatable, Sendable {
     Report(
       output: self.options.format == .json
         ? JSONWriter.line { $0.member(state, self.operand) }
-        : "the \(subject) \(ApplicationText.escaped(self.operand.unicodeScalars)) is \(state)\n")
+        : "the \(subject) \(self.operand.printable) is \(state)\n")
   }
 
   private func report(_ list: TimerList) -> Report {

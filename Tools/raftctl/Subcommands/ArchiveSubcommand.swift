@@ -39,7 +39,7 @@ struct ArchiveSubcommand: Equatable, Sendable {
               BackupSubcommand.show($0, after: shown)
             })
         } catch let error as ClusterError {
-          throw Failure(.failed, error.message)
+          throw Failure(.failed, error.message.printable)
         } catch let error as StorageError {
           throw BackupSubcommand.failure(error)
         }
@@ -95,7 +95,7 @@ struct ArchiveSubcommand: Equatable, Sendable {
     }
     return
       "\(archive.directory): \(ranges.isEmpty ? "nothing can be restored" : "what can be restored")\n"
-      + (ranges + archive.faults.map { "fault: \($0)" }).map { "  \($0)\n" }.joined()
+      + (ranges + archive.faults.map { "fault: \($0)" }).map { "  \($0.printable)\n" }.joined()
   }
 
   private static func json(_ archive: LogArchive) -> String {

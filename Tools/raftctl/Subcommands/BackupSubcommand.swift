@@ -51,7 +51,8 @@ struct BackupSubcommand: Equatable, Sendable {
           } catch let error as ClusterError {
             let isMajorityNeeded = self.consistency != .local && error.cause == .noLeader
             throw Failure(
-              .failed, error.message + (isMajorityNeeded ? "; --local needs no majority" : ""))
+              .failed,
+              error.message.printable + (isMajorityNeeded ? "; --local needs no majority" : ""))
           }
         }
       }
@@ -151,7 +152,9 @@ struct BackupSubcommand: Equatable, Sendable {
 
   private func report(_ info: HostBackupInfo, listingGroups: Bool) -> Report {
     guard self.format == .json else {
-      let lines = info.groups.map { "\($0.file): \($0.backup.byteCount) bytes of '\($0.name)'\n" }
+      let lines = info.groups.map {
+        "\($0.file): \($0.backup.byteCount) bytes of '\($0.name.printable)'\n"
+      }
       return Report(output: "\(self.path): \(info)\n" + (listingGroups ? lines.joined() : ""))
     }
     let line = JSONWriter.line { writer in

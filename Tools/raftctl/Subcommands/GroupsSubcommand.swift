@@ -56,7 +56,7 @@ struct GroupsSubcommand: Equatable, Sendable {
     .map(\.group).filter { seen.insert($0.name).inserted }
   }
 
-  private static func tables(
+  static func tables(
     _ hosts: [HostStatus], _ groups: [HostStatus.Group], _ errors: [String]
   ) -> String {
     let rows = groups.map { group in
@@ -84,7 +84,7 @@ struct GroupsSubcommand: Equatable, Sendable {
       [["GROUP", "STATE", "SERVERS", "LEADER", "APPLIED", "PROBLEM"]] + rows, left: 6) + "\n"
       + TextTable.aligned(
         [["NODE", "STATE", "REPLICAS", "LEADERS", "ACTIVE", "PROBLEMS"]] + servers, left: 2)
-      + notes.map { "\($0)\n" }.joined()
+      + notes.map { "\($0.printable)\n" }.joined()
   }
 
   private static func json(_ hosts: [HostStatus], _ groups: [HostStatus.Group], _ errors: [String])

@@ -79,7 +79,9 @@ struct MemberSubcommands {
   func canStop(_ id: NodeID) async throws(Failure) -> Report {
     try await self.options.connectToAny { client in
       let result = try await Self.finding { try await client.canStop(id) }
-      guard result.passes else { throw Failure(.failed, "do not stop server \(id): \(result)") }
+      guard result.passes else {
+        throw Failure(.failed, "do not stop server \(id): \(result)".printable)
+      }
       return self.report("server \(id) can be stopped", json: "{\"can_stop\":\(id)}")
     }
   }
@@ -88,11 +90,11 @@ struct MemberSubcommands {
   private static func finding<Value>(_ request: () async throws -> Value) async throws -> Value {
     do { return try await request() } catch let error as ClusterError where error.kind == .notFound
     {
-      throw Failure(.noMatch, error.message)
+      throw Failure(.noMatch, error.message.printable)
     }
   }
 
   private func report(_ text: String, json: String) -> Report {
-    Report(output: (self.options.format == .json ? json : text) + "\n")
+    Report(output: (self.options.format == .json ? json : text.printable) + "\n")
   }
 }

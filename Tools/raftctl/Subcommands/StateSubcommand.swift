@@ -69,16 +69,17 @@ struct StateSubcommand: Equatable, Sendable {
   private func failure(_ error: any Error) -> Failure {
     if let failure = error as? Failure { return failure }
     if let error = error as? StorageError {
-      return Failure([.corrupted, .io].contains(error.kind) ? .failed : .unusable, error.message)
+      return Failure(
+        [.corrupted, .io].contains(error.kind) ? .failed : .unusable, error.message.printable)
     }
-    guard let error = error as? ClusterError else { return Failure(.failed, "\(error)") }
+    guard let error = error as? ClusterError else { return Failure(.failed, "\(error)".printable) }
     switch error.kind {
-    case .notFound: return Failure(.noMatch, error.message)
-    case .invalid, .unsupported: return Failure(.unusable, error.message)
+    case .notFound: return Failure(.noMatch, error.message.printable)
+    case .invalid, .unsupported: return Failure(.unusable, error.message.printable)
     default:
       let isMajorityNeeded = self.group == nil && error.cause == .noLeader
       return Failure(
-        .failed, error.message + (isMajorityNeeded ? "; --local needs no majority" : ""))
+        .failed, error.message.printable + (isMajorityNeeded ? "; --local needs no majority" : ""))
     }
   }
 }

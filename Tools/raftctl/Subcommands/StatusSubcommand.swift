@@ -99,7 +99,8 @@ struct StatusSubcommand {
         peer.trouble.map { "node \(peer.member.id) is not up to date: \($0)" }
       }
     }
-    return TextTable.aligned(cells, left: 4) + ([summary] + notes).map { "\($0)\n" }.joined()
+    return TextTable.aligned(cells, left: 4)
+      + ([summary] + notes).map { "\($0.printable)\n" }.joined()
   }
 
   /// The version in force; for hosts the lowest among all groups, unless a host cannot say.

@@ -20,18 +20,13 @@ enum ApplicationText {
   /// The escaped beginning of a text.
   static func cell(_ text: String) -> String {
     let scalars: String.UnicodeScalarView = text.unicodeScalars
-    return Self.escaped(scalars.prefix(Self.cellMax))
+    return String(scalars.prefix(Self.cellMax)).printable
       + (scalars.dropFirst(Self.cellMax).isEmpty ? "" : "…")
-  }
-
-  /// What users have written must neither control the terminal nor begin a line.
-  static func escaped(_ scalars: some Sequence<Unicode.Scalar>) -> String {
-    scalars.map { EntryLine.isPrintable($0) ? String($0) : $0.escaped(asASCII: true) }.joined()
   }
 
   /// The exit status and the escaped message for an error of a request.
   static func failure(_ error: ClusterError) -> Failure {
-    let message: String = Self.escaped(error.message.unicodeScalars)
+    let message: String = error.message.printable
     guard !error.mayHaveTakenEffect else {
       return Failure(.outcomeUnknown, ClusterError(error.kind, message).description)
     }

@@ -11,7 +11,7 @@ extension EffectList {
     guard let queues = self.queues, !queues.isEmpty else { return self.effectTable }
     let rows: [[String]] = queues.map { queue in
       let tried: [Int] = isOnlyGivenUp ? [] : [queue.count, queue.runningCount, queue.failingCount]
-      let name: String = ApplicationText.escaped(Self.shown(queue.name).unicodeScalars)
+      let name: String = Self.shown(queue.name).printable
       return [name] + tried.map { "\($0)" } + [queue.givenUpCount.map { "\($0)" } ?? "-"]
     }
     let heading: [String] =

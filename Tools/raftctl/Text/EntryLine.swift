@@ -1,4 +1,5 @@
 import Raft
+import RaftCommandLine
 import RaftHTTPTransport
 import RaftJSON
 import RaftServing
@@ -63,20 +64,11 @@ struct EntryLine {
     for cut in 0..<min(4, max(1, shown.count)) {
       guard cut == 0 || !dots.isEmpty,
         let text = String(validating: shown.dropLast(cut), as: UTF8.self),
-        text.unicodeScalars.allSatisfy(Self.isPrintable)
+        text.unicodeScalars.allSatisfy(\.isPrintable)
       else { continue }
       return "\"\(text)\"\(dots)"
     }
     return Self.hexadecimal(shown) + dots
-  }
-
-  static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
-    switch scalar.properties.generalCategory {
-    case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator,
-      .paragraphSeparator:
-      false
-    default: true
-    }
   }
 
   static func hexadecimal(_ bytes: some Sequence<UInt8>) -> String {
