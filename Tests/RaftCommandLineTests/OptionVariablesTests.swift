@@ -62,6 +62,21 @@ struct OptionVariablesTests {
     #expect(throws: UsageError(problem, subcommand: "it")) { try Self.options(entries, line) }
   }
 
+  @Test("A directory in quotes is rejected, and other values in quotes cause a warning")
+  func quotes() throws {
+    let shed: Help.Option = Help.Option("shed", "DIR", "")
+    for quote in ["\"", "'"] {
+      let value: String = "\(quote)/data\(quote)"
+      let problem: String =
+        "WALL_PAINT_SHED must be a path without quotes around it, not '\(value)'"
+      #expect(throws: UsageError(problem)) { try Self.variables("SHED=\(value)").value(of: shed) }
+      #expect(try Self.options("COATS=\(value)") == "coats=\(value)")
+      #expect(
+        Self.variables("COATS=\(value) SHED=/o'clock").warnings(for: Paint.known + [shed])
+          == ["the quotes in WALL_PAINT_COATS are part of its value"])
+    }
+  }
+
   @Test("A value that is not UTF-8 is rejected, but does not prevent help or the version")
   func invalidBytes() {
     let variables = OptionVariables(of: Paint.program, in: ["WALL_PAINT_COATS=".utf8 + [0xFF]])

@@ -51,11 +51,23 @@ struct ServerEnvironmentTests {
     #expect(names.withLock { $0 } == ["RAFT_TSL"])
   }
 
+  @Test("A name keeps its quotes, since a cluster may have stored it, and causes a warning")
+  func quotes() throws {
+    let names: Guarded<[String?]> = Guarded([])
+    var options: ServerOptions = ServerOptions(address: "a:1")
+    options.logger = NodeLogger { record in names.withLock { $0.append(record.fields["name"]) } }
+    try Self.read(["RAFT_ZONE": "\"a\"", "RAFT_CLUSTER_NAME": "o'clock"]).configure(&options)
+    #expect(options.zone == "\"a\"" && names.withLock { $0 } == ["RAFT_ZONE"])
+  }
+
   @Test(
     "A wrong variable is named",
     arguments: [
       ("RAFT_TLS", "", "RAFT_TLS is empty"), ("RAFT_TLS", "/nowhere", "RAFT_TLS "),
       ("RAFT_TLS_MEMBERS", "a", "RAFT_TLS is not set"), ("RAFT_TLS_MODE", "on", "allow or prefer"),
+      ("RAFT_DIRECTORY", "\"/data\"", "RAFT_DIRECTORY must be a path without quotes"),
+      ("RAFT_BACKUP_DIRECTORY", "'/b'", "RAFT_BACKUP_DIRECTORY must be a path without quotes"),
+      ("RAFT_PEERS", "\"a:1,b:1\"", "RAFT_PEERS must be"),
       ("RAFT_PEERS", "a:1,b", "RAFT_PEERS must be"),
       ("RAFT_ADDRESS", "7200", "RAFT_ADDRESS must be"),
       ("RAFT_SHUTDOWN_DELAY", "5000", "such as 30s"),

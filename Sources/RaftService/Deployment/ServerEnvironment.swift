@@ -36,6 +36,9 @@ public struct ServerEnvironment: Sendable {
   /// An empty variable is an error, so that a mistake in a template starts no server without its
   /// certificates. An unknown one with the prefix causes a warning in the server's log.
   ///
+  /// Quotes around a value are part of it, and cause a warning. A directory in quotes is an error,
+  /// unless it exists under that name and so may hold the server's data.
+  ///
   /// - Parameters:
   ///   - prefix: The beginning of all names.
   ///   - variables: The values by their names; by default those of the process.
@@ -43,7 +46,7 @@ public struct ServerEnvironment: Sendable {
   public init(prefix: String = "RAFT_", variables: [String: String]? = nil) throws(ClusterError) {
     var reader = VariableReader(prefix, variables)
     self.address = try reader.required("ADDRESS", VariableReader.address)
-    self.directory = try reader.required("DIRECTORY", VariableReader.text)
+    self.directory = try reader.required("DIRECTORY", VariableReader.directory)
     self.peers = try reader.required("PEERS", VariableReader.addresses)
     self.id = try reader.value("ID", VariableReader.number).map { NodeID($0) }
     self.probeAddress = try reader.value("PROBE_ADDRESS", VariableReader.address)
@@ -57,7 +60,7 @@ public struct ServerEnvironment: Sendable {
     let delay = try reader.value("SHUTDOWN_DELAY", VariableReader.duration)
     let level: NodeLogger.Level? = try reader.choice("LOG_LEVEL")
     let format: NodeLogger.Format? = try reader.choice("LOG_FORMAT")
-    self.change = { [unknown = reader.unknownNames] options in
+    self.change = { [unknown = reader.unknownNames, quoted = reader.quotedNames] options in
       options.advertisedAddress = advertised ?? options.advertisedAddress
       options.clusterName = name ?? options.clusterName
       options.zone = zone ?? options.zone
@@ -70,6 +73,9 @@ public struct ServerEnvironment: Sendable {
       options.logger.level = level ?? options.logger.level
       if let format { options.logger = .standardError(level: options.logger.level, format: format) }
       for name in unknown { options.logger.log(.warning, "variable is unknown", ["name": name]) }
+      for name in quoted {
+        options.logger.log(.warning, "quotes are part of a variable's value", ["name": name])
+      }
     }
   }
 
@@ -84,7 +90,7 @@ public struct ServerEnvironment: Sendable {
     let interval = try reader.value("BACKUP_INTERVAL", VariableReader.duration)
     let logInterval = try reader.value("BACKUP_LOG_INTERVAL", VariableReader.duration)
     let count = try reader.value("BACKUPS_KEPT", VariableReader.number)
-    guard let directory = try reader.value("BACKUP_DIRECTORY", VariableReader.text) else {
+    guard let directory = try reader.value("BACKUP_DIRECTORY", VariableReader.directory) else {
       guard interval == nil, logInterval == nil, count == nil else {
         throw reader.error("BACKUP_DIRECTORY", "is not set, but other variables for backups are")
       }
@@ -127,6 +133,10 @@ private struct VariableReader {
   typealias Syntax<Value> = (name: String, read: @Sendable (String) -> Value?)
 
   static let text: Syntax<String> = ("text", { $0 })
+  /// With quotes, an absolute path would be created below the working directory, and not on its volume.
+  static let directory: Syntax<String> = (
+    "a path without quotes around it", { Self.isQuoted($0) && access($0, F_OK) != 0 ? nil : $0 }
+  )
   static let number: Syntax<UInt64> = ("a number", { UInt64($0) })
   static let duration: Syntax<Duration> = ("a time such as 30s or 2h", { Duration(spelled: $0) })
   static let flag: Syntax<Bool> = (
@@ -149,10 +159,17 @@ private struct VariableReader {
 
   private let prefix: String
   private var unread: [String: String] = [:]
+  /// The variables that were accepted with quotes around their value.
+  private(set) var quotedNames: [String] = []
 
   init(_ prefix: String, _ variables: [String: String]?) {
     self.prefix = prefix
     self.unread = (variables ?? Self.processVariables).filter { $0.key.hasPrefix(prefix) }
+  }
+
+  /// Whether a value has the quotes that a shell would have removed, and that `docker run --env-file` keeps.
+  private static func isQuoted(_ text: String) -> Bool {
+    text.count > 1 && text.first == text.last && (text.first == "\"" || text.first == "'")
   }
 
   private static var processVariables: [String: String] {
@@ -189,6 +206,7 @@ private struct VariableReader {
     guard let value = syntax.read(String(text)) else {
       throw self.error(name, "must be \(syntax.name), not '\(text.prefix(200))'")
     }
+    if Self.isQuoted(String(text)) { self.quotedNames.append(self.prefix + name) }
     return value
   }
 

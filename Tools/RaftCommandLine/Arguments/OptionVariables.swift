@@ -45,12 +45,16 @@ package struct OptionVariables: Sendable {
   /// The value that the option's variable gives it; `nil` if that leaves the option unset.
   ///
   /// An empty variable is an empty value, not a missing one: a mistake in a template must not start
-  /// a server without its directory or its certificates.
-  func value(of option: Help.Option) throws(UsageError) -> String? {
+  /// a server without its directory or its certificates. A directory in quotes would be created below
+  /// the working directory, so it is rejected unless it exists under that name.
+  package func value(of option: Help.Option) throws(UsageError) -> String? {
     let name = self.name(for: option.name)
     guard option.hasVariable, let bytes = self.values[name] else { return nil }
     guard let text = String(validating: bytes, as: UTF8.self) else {
       throw UsageError("\(name) is not valid UTF-8")
+    }
+    if option.value == "DIR", Self.isQuoted(bytes), access(text, F_OK) != 0 {
+      throw UsageError("\(name) must be a path without quotes around it, not '\(text)'")
     }
     guard option.value == nil else { return text }
     switch text.lowercased() {
@@ -60,12 +64,15 @@ package struct OptionVariables: Sendable {
     }
   }
 
-  /// A warning for each variable that sets none of these options.
+  /// A warning for each variable that sets none of these options, or has quotes around its value.
   package func warnings(for options: [Help.Option]) -> [String] {
     let known = options.filter(\.hasVariable).map { Self.spelled($0.name) }
     return self.values.keys.sorted().compactMap { name in
       let word = String(name.dropFirst(self.prefix.count))
-      guard !known.contains(word) else { return nil }
+      guard !known.contains(word) else {
+        return Self.isQuoted(self.values[name] ?? [])
+          ? "the quotes in \(name) are part of its value" : nil
+      }
       if let option = options.first(where: { Self.spelled($0.name) == word }) {
         return "\(name) is ignored: --\(option.name) works only on the command line"
       }
@@ -75,6 +82,11 @@ package struct OptionVariables: Sendable {
   }
 
   static func prefix(of program: String) -> String { self.spelled(program) + "_" }
+
+  /// Whether a value has the quotes that a shell would have removed, and that `docker run --env-file` keeps.
+  private static func isQuoted(_ bytes: [UInt8]) -> Bool {
+    bytes.count > 1 && bytes.first == bytes.last && "\"'".utf8.contains(bytes[0])
+  }
 
   private static func spelled(_ name: String) -> String {
     String(name.uppercased().map { $0 == "-" ? "_" : $0 })
