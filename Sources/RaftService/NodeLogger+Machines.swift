@@ -5,5 +5,11 @@ extension NodeLogger {
   package static let ofTest = TaskLocal<NodeLogger?>(wrappedValue: nil)
 
   /// The default logger of a state machine: standard error, or the records of a `TestCluster`.
-  public static var forMachines: NodeLogger { Self.ofTest.get() ?? .standardError() }
+  ///
+  /// A SQLite machine replaces it by the logger of its server.
+  public static var forMachines: NodeLogger {
+    var logger: NodeLogger = Self.ofTest.get() ?? .standardError()
+    logger.isProvisional = true
+    return logger
+  }
 }

@@ -50,6 +50,8 @@ public struct NodeLogger: Sendable {
   public var level: Level
   /// The fields that are added to every record.
   public var fields: [String: String] = [:]
+  /// Whether a state machine uses this logger only until its node has one.
+  package var isProvisional: Bool = false
   private let handler: @Sendable (Record) -> Void
 
   /// Creates a logger that passes its records to a function.

@@ -57,6 +57,12 @@ extension DurableStore {
   public func close() {}
 }
 
+/// A store that logs messages for operators.
+package protocol LoggingStore: DurableStore {
+  /// Takes the logger of the store's node; for any thread.
+  func adopt(_ logger: NodeLogger)
+}
+
 /// A store that takes over from a state in memory at some entry; until then, snapshots are whole.
 package protocol DeferredStore: DurableStore {
   /// Whether it has taken over; for any thread.

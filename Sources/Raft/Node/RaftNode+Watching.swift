@@ -86,9 +86,12 @@ extension RaftNode {
   /// paused applying, that its state cannot be encoded, that a clock is wrong, or at which entry
   /// the previous process ended.
   ///
+  /// A SQLite machine without a logger of its own uses this one too.
+  ///
   /// Call it before ``run()``. `logEvents(to:)` of `RaftService` does this, and logs all events
   /// too.
   public func reportWarnings(to logger: NodeLogger) {
     self.core.setup.withLock { $0.warnings = logger }
+    (self.durableStore as? any LoggingStore)?.adopt(logger.of(self.id))
   }
 }

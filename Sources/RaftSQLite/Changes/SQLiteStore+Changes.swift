@@ -175,7 +175,7 @@ extension SQLiteStore {
     let wasShared = self.writer?.pages != nil
     try self.guarded { try self.installNext() }
     try self.connect(isReplacement: wasShared || !self.changes.status.withLock { $0.isNew })
-    if !wasShared { self.logger.log(.info, "SQL commands now run only on the leader", [:]) }
+    if !wasShared { self.logger.log(.notice, "SQL commands now run only on the leader", [:]) }
   }
 
   /// Returns `false` unless the part is a whole change that the ``PageBuffer`` takes.

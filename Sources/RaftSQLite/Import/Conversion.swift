@@ -94,7 +94,7 @@ extension SQLiteStore: DeferredStore {
     }
     let state = PageState(pageCount: page[header: .pageCount], statePage: statePage, checksum: 0)
     let evaluator = Evaluator(on: applied, in: state, at: self.path, self.extensions)
-    self.logger.log(.info, "converting the state to SQLite", [:])
+    self.logger.log(.notice, "converting the state to SQLite", [:])
     do {
       try evaluator.run(seal, workLimit: .max, within: self.changes.room, conversion.write).get()
       let (pages, statePage) = try evaluator.pendingPages()
@@ -123,7 +123,7 @@ extension SQLiteStore: DeferredStore {
       try self.installNext()
       (self.conversion, self.changes.formerNotes) = (nil, conversion.notes.flatMap(\.bytes))
       try self.connect()
-      self.logger.log(.info, "the state is in SQLite now", [:])
+      self.logger.log(.notice, "the state is in SQLite now", [:])
     }
   }
 

@@ -39,7 +39,7 @@ where Former.Command: SQLiteCommand, Former.Response == Former.Command.Output {
   ///   - directory: The server's directory, so that the database moves with its log.
   ///   - functions: Functions of the application, for its SQL.
   ///   - collations: Collations of the application, for its SQL.
-  ///   - logger: Receives the progress of the conversion, and warnings.
+  ///   - logger: Receives the progress of the conversion, and warnings; by default the server's logger does.
   ///   - convert: Writes the state into an empty database, as one transaction without a work limit.
   ///     It runs on the leader, and need not be deterministic. If it throws, the former machine goes
   ///     on, and the leader tries again at a write after a minute or more.

@@ -116,7 +116,8 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   ///
   /// - Parameters:
   ///   - directory: The server's directory, so that the database moves with its log.
-  ///   - logger: Receives warnings, such as those about the version of SQLite.
+  ///   - logger: Receives warnings, such as those about the version of SQLite. By default the
+  ///     machine uses the logger of its server.
   public init(in directory: String, logger: NodeLogger = .forMachines) {
     self.init(in: directory, functions: [], collations: [], logger: logger)
   }

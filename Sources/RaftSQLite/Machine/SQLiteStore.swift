@@ -24,7 +24,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   let layer: ChecksumVFS
   let readers: Readers
   let extensions: SQLExtensions
-  let logger: NodeLogger
+  let currentLogger: Guarded<NodeLogger>
   let changes = ChangeState()
   let longWork = LongWork()
   private let health = Guarded(Health())
@@ -46,7 +46,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   }
 
   init(in directory: String, _ extensions: SQLExtensions, logger: NodeLogger) {
-    (self.extensions, self.logger) = (extensions, logger)
+    self.extensions = extensions
+    self.currentLogger = Guarded(logger)
     // SQLite would take a relative path that begins with "file:" for a URI.
     let path = FilePath.joining(directory, Self.fileName)
     self.path = path.hasPrefix("file:") ? "./" + path : path
