@@ -73,6 +73,15 @@ extension RaftNode {
         }
       }
       guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
+      // Waiting for a transfer that cannot end in time would keep the caller from trying another server.
+      if !self.isLeader, let snapshot = self.incomingSnapshot,
+        deadline.isOver || snapshot.outlasts(deadline.remaining)
+      {
+        throw ClusterError(
+          .unavailable,
+          "this server is receiving a snapshot, and has \(snapshot.byteCount) of its "
+            + "\(snapshot.totalByteCount) bytes: read at another server")
+      }
       guard !deadline.isOver else {
         let reason =
           isWaiting

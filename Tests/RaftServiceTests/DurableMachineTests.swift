@@ -241,6 +241,39 @@ struct DurableMachineTests {
     return isOne
   }
 
+  @Test("A read fails early at a member whose snapshot cannot arrive in time")
+  func readDuringTransfer() async throws {
+    try await LoopbackSite.with { site in
+      let slow: (inout ServerOptions) -> Void = {
+        $0.configuration.entriesKeptForPeers = 1
+        // The 240,000 bytes take two minutes.
+        $0.transport.snapshotBytesPerSecondMax = 2000
+        $0.transport.messageBytesMax = 4096
+        $0.configuration.appendBytesMax = 1024
+      }
+      let leader: Server = try await Self.start(Disk(), at: site, slow).server
+      _ = try await Self.write(.plain(0), key: "key", to: leader)
+      for part in 0..<600 {
+        _ = try await leader.node.write(contentsOf: (0..<50).map { .plain(part * $0) })
+      }
+      try await Self.mark(leader)
+      let member: Server = try await Self.start(Disk(), at: site, index: 1, slow)
+        .server
+      try await LoopbackSite.until {
+        _ = try await Self.write(.plain(-1), to: leader)
+        try await Self.mark(leader)
+        return member.node.incomingSnapshot != nil
+      }
+      let start: ContinuousClock.Instant = .now
+      let error: ClusterError? = await #expect(throws: ClusterError.self) {
+        try await member.read(within: .seconds(30)) { _ in }
+      }
+      #expect(
+        error?.message.contains("is receiving a snapshot") == true, "\(String(describing: error))")
+      #expect(error?.kind == .unavailable && .now - start < .seconds(25))
+    }
+  }
+
   @Test("A backup has the database, from which a new cluster starts")
   func backup() async throws {
     try await LoopbackSite.with { site in

@@ -58,6 +58,8 @@ final class RaftCore: Sendable {
   let instruments = Instruments()
   /// The flight recording; `nil` before the stores are read, or if nothing is recorded.
   let flight = Guarded<FlightMapping?>(nil)
+  /// The snapshot that is arriving, if any.
+  let reception: Guarded<SnapshotReception?> = Guarded(nil)
   let setup = Guarded(Setup())
   /// The next time at which an input `.elapsed` is due, in nanoseconds of the node's clock.
   let deadline = Atomic<Int64>(0)

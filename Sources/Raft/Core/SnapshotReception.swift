@@ -1,3 +1,4 @@
+import RaftConcurrency
 import Synchronization
 
 /// Receives one offered snapshot into the store, in a task of its own.
@@ -10,6 +11,7 @@ final class SnapshotReception: Sendable {
   private let start: Instant
   /// When the last piece arrived.
   private let received: Atomic<Int64>
+  private let receivedBytes: Atomic<UInt64> = Atomic(0)
 
   init(of offer: SnapshotRequest, by core: RaftCore) {
     self.offer = offer
@@ -18,12 +20,23 @@ final class SnapshotReception: Sendable {
     self.received = Atomic(self.start.nanoseconds)
   }
 
+  /// How far the transfer has come.
+  var progress: SnapshotProgress {
+    SnapshotProgress(
+      byteCount: self.receivedBytes.load(ordering: .relaxed),
+      totalByteCount: self.offer.snapshot.byteCount,
+      elapsed: .nanoseconds(self.core.clock.now().nanoseconds - self.start.nanoseconds))
+  }
+
   /// Receives the snapshot, and calls `report` once with the result.
   func run(report: @Sendable (Result<any StoredSnapshot, StorageError>) -> Void) async {
+    self.core.reception.withLock { $0 = self }
     await withTaskGroup(of: Result<any StoredSnapshot, StorageError>.self) { group in
       group.addTask { await self.receive() }
       group.addTask { .failure(await self.stall()) }
-      if let first = await group.next() { report(first) }
+      let first: Result<any StoredSnapshot, StorageError>? = await group.next()
+      self.core.reception.withLock { if $0 === self { $0 = nil } }
+      if let first { report(first) }
       group.cancelAll()
     }
   }
@@ -78,6 +91,7 @@ final class SnapshotReception: Sendable {
       byteCount += UInt64(piece.count)
       guard byteCount <= announced else { break }
       try await writer.write(piece)
+      self.receivedBytes.store(byteCount, ordering: .relaxed)
     }
     guard !Task.isCancelled else { throw Self.ended }
     guard byteCount == announced else {
