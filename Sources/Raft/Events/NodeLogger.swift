@@ -47,10 +47,10 @@ public struct NodeLogger: Sendable {
   }
 
   /// The lowest level that is logged.
-  public var level: Level
+  public var level: Level { didSet { self.isProvisional = false } }
   /// The fields that are added to every record.
-  public var fields: [String: String] = [:]
-  /// Whether a state machine uses this logger only until its node has one.
+  public var fields: [String: String] = [:] { didSet { self.isProvisional = false } }
+  /// Whether a state machine uses this logger only until its node has one; any change makes it the application's.
   package var isProvisional: Bool = false
   private let handler: @Sendable (Record) -> Void
 

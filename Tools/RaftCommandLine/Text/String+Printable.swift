@@ -1,7 +1,9 @@
 extension Unicode.Scalar {
   /// Whether a terminal shows it as a character.
   package var isPrintable: Bool {
-    switch self.properties.generalCategory {
+    // The joiners are part of Persian words and of emoji.
+    guard self != "\u{200C}", self != "\u{200D}" else { return true }
+    return switch self.properties.generalCategory {
     case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator,
       .paragraphSeparator:
       false
