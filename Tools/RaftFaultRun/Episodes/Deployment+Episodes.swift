@@ -43,6 +43,10 @@ extension Deployment {
     } else if act == 2, let host, others.count >= 3 {
       self.report("the group leaves its leader \(id)")
       try await host.moveGroup(load.group, to: Array(others.suffix(3)))
+      // The move is complete a little before the former leader has stopped its replica.
+      try await self.wait {
+        host.metrics(of: load.group)?.state == .leader ? "not healthy: \(id) goes on leading" : nil
+      }
     } else {
       self.report("the leader \(id) transfers its leadership")
       try await leader.transferLeadership(within: .seconds(30))
