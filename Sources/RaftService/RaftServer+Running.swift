@@ -239,7 +239,7 @@ extension RaftServer {
       }
       // A host places the leader of its registry together with those of its groups.
       if !self.isRegistry {
-        group.addTask { await self.formation?.returnLeadership(when: self.replica.prepareHandover) }
+        group.addTask { await self.formation?.returnLeadership(of: self.replica) }
       }
       group.addTask { await self.backups?.run(on: self) }
       group.addTask { await self.backups?.archiver?.run(on: self) }

@@ -5,7 +5,7 @@ import RaftConcurrency
 ///
 /// A change of the leader cancels attempts, and the next leader repeats them. So whoever wants a change asks here
 /// again and again, until it may go ahead. Each request closes the gate for a few seconds, in which the leader begins
-/// fewer attempts or none; see ``Drain``. The gate opens by itself, so a caller that fails or loses interest has
+/// fewer attempts or none; see ``Drain``. The gate opens by itself, so a caller that loses interest has
 /// nothing to undo.
 ///
 /// The invariant: while the gate is closed, no attempt begins once none is running.
@@ -79,6 +79,9 @@ final class AttemptGate: Sendable {
       return true
     }
   }
+
+  /// Opens the gate early, after a change that housekeeping has tried in vain.
+  func reopen() { self.state.withLock { $0.housekeepingUntil = nil } }
 
   /// Lets the leader begin attempts.
   ///

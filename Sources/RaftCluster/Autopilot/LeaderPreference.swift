@@ -58,8 +58,8 @@ extension Formation {
   ///
   /// Followers count the turns of preferred servers too, since any of them may lead next.
   ///
-  /// - Parameter isPrepared: Is asked before each transfer whether that would cut no work short.
-  package func returnLeadership(when isPrepared: () -> Bool) async {
+  /// - Parameter replica: Is asked before each transfer whether that would cut no work short.
+  package func returnLeadership(of replica: ReplicaService<Machine>) async {
     let (node, timeout) = (self.node, self.node.configuration.electionTimeoutMax)
     var preference = LeaderPreference(electionTimeout: timeout)
     var former: NodeID?
@@ -87,12 +87,13 @@ extension Formation {
       guard !membership.isJoint, !node.runsLongCommand,
         let id = metrics.replication.first(where: {
           due.contains($0.id) && MoveStep.isCurrent($0, in: metrics)
-        })?.id, isPrepared()
+        })?.id, replica.prepareHandover()
       else { continue }
       if await self.handOver(to: id, reaching: current, in: membership) {
         former = id
         preference.noteLeading(id, at: node.clock.now())
       } else {
+        replica.abandonHandover()
         _ = preference.due(
           among: current.filter { isPreferred($0) && $0 != id }, at: node.clock.now())
       }

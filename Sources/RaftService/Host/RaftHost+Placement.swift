@@ -193,6 +193,7 @@ extension RaftHost {
         guard self.prepareHandover(of: group),
           (try? await node.transferLeadership(to: successor)) == nil
         else { return }
+        self.replicas[group]?.replica?.server?.replica.abandonHandover()
         let count = pauses[group]?[successor]?.count ?? 0
         declined.withLock {
           $0[group, default: [:]][successor] = (count + 1, self.clock.now() + backoff[count])

@@ -98,7 +98,9 @@ struct PlannedHandoverTests {
       try await cluster.advance(by: .seconds(5))
       #expect(!gate.closeForHousekeeping() && demand() == nil)
       try await cluster.advance(by: .seconds(20))
-      #expect(gate.closeForHousekeeping())
+      #expect(gate.closeForHousekeeping() && demand() == .housekeeping)
+      gate.reopen()
+      #expect(demand() == nil)
     }
   }
 
