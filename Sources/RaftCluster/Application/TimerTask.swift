@@ -219,7 +219,7 @@ struct TimerTask<Machine: StateMachine> {
       return true
     }
     let tried = await self.fire(due, as: leadership)
-    // A batch that ends within one instant would be no longer if the order were checked.
+    // Checking the order would not lengthen a batch that ends within one instant, so that is no lag.
     if tried < due.count { self.lag = min(self.lag, formerLag) }
     // After the rejection of one timer, the next confirmation shows whether to pause.
     return self.noteOutcomes(of: due.prefix(tried)) || self.settled == .epoch
