@@ -104,8 +104,20 @@ private struct Deployment {
     try #require(try self.site[index] as? Converting)
   }
 
+  /// Counts once, and repeats the write while its outcome is unknown.
+  ///
+  /// A follower that falls behind gets a snapshot in place of the write's entry, and so never sees that commit.
   @discardableResult
   func count(_ name: String, key: String, at index: Int) async throws -> Int {
+    let end: ContinuousClock.Instant = .now + Self.limit
+    while true {
+      do {
+        return try await self.write(name, key: key, at: index)
+      } catch let error as ClusterError where error.kind == .outcomeUnknown && .now < end {}
+    }
+  }
+
+  private func write(_ name: String, key: String, at index: Int) async throws -> Int {
     let (server, command) = (try self.site[index], Count(name: name))
     if let server = server as? RaftServer<Counters> {
       return try await server.write(command, key: key, within: Self.limit)
@@ -153,7 +165,7 @@ private struct Deployment {
           var (count, name) = (0, "\(name)\(index)")
           repeat {
             do {
-              let response = try await self.count(name, key: "\(name)-\(count)", at: index)
+              let response = try await self.write(name, key: "\(name)-\(count)", at: index)
               count += 1
               #expect(response == count)
             } catch let error as ClusterError where error.kind == .outcomeUnknown {}
