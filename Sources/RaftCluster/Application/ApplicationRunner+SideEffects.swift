@@ -184,14 +184,15 @@ extension ApplicationRunner {
     application.followEffects { changed, state in
       attempts.update(changed, in: state, at: now)
       application.attemptGate.pass { demand in
-        drain = demand == .housekeeping ? drain ?? Drain(at: now) : nil
-        let running = attempts.begun.values.lazy.filter { $0.result.current == nil }
+        drain =
+          demand == .housekeeping
+          ? drain ?? Drain(at: now, grace: application.limits.attemptGrace) : nil
         let closed: Set<Attempts.Key>? =
-          demand == nil ? [] : drain?.closedQueues(beside: running, at: now)
+          demand == nil ? [] : drain?.closedQueues(beside: attempts.begun.values, at: now)
         if let closed, !isStopping { plan.due = attempts.begin(in: state, except: closed) }
         // Nothing signals that the gate opens, or that an attempt has become long.
         if demand != nil { plan.next = now + .milliseconds(250) }
-        return attempts.activity
+        return drain?.isOverdue(for: attempts, at: now) == true ? .overdue : attempts.activity
       }
     }
     plan.next.lower(to: attempts.next)

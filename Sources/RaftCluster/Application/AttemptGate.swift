@@ -12,7 +12,7 @@ import RaftConcurrency
 final class AttemptGate: Sendable {
   /// Why the gate is closed.
   enum Demand {
-    /// The leadership should move when that cuts no attempt short.
+    /// The leadership should move when that harms no side effect.
     case housekeeping
     /// The leadership is about to move.
     case urgent
@@ -21,6 +21,8 @@ final class AttemptGate: Sendable {
   /// What the attempts of the leader are doing.
   enum Activity {
     case none, running
+    /// Some are running, but other side effects must wait for them no longer.
+    case overdue
     /// All have ended, but the log lacks some of their outcomes.
     case reporting
   }
@@ -50,13 +52,14 @@ final class AttemptGate: Sendable {
 
   /// Reports that the log does not take, as on full disks, must not keep the leader; they go to its successor.
   private func allowsChange(_ state: State, at now: Instant) -> Bool {
-    guard state.activity == .reporting, let changedAt = state.changedAt else {
-      return state.activity == .none
+    switch state.activity {
+    case .none, .overdue: true
+    case .running: false
+    case .reporting: state.changedAt.map { $0 + self.lease <= now } ?? false
     }
-    return changedAt + self.lease <= now
   }
 
-  /// Keeps all attempts from beginning, and returns whether none is running.
+  /// Keeps all attempts from beginning, and returns whether the leadership may move.
   func close() -> Bool {
     let now: Instant = self.clock.now()
     return self.state.withLock { state in
@@ -65,7 +68,7 @@ final class AttemptGate: Sendable {
     }
   }
 
-  /// Works towards a moment without attempts, and returns whether that has come.
+  /// Works towards a gap between attempts, and returns whether the leadership may move.
   ///
   /// A change that keeps failing would keep the gate closed for ever, so it stays open for a while after each chance.
   func closeForHousekeeping() -> Bool {

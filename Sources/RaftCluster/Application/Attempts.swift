@@ -100,6 +100,13 @@ struct Attempts: Sendable {
     self.begun.isEmpty ? .none : self.running.all > 0 ? .running : .reporting
   }
 
+  /// Whether a queue has an effect that is due, or that keeps its order.
+  func hasWaiting(in key: Key) -> Bool {
+    guard let queue = self.queues[key] else { return false }
+    let members = self.members.elements(from: Stamp(time: queue.number, number: 0))
+    return members.first?.key.time == queue.number
+  }
+
   // MARK: Following the state
 
   /// Takes note of these effects, and of the next slice of the unread ones; after `nil`, all count as unread.

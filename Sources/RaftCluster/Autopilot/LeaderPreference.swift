@@ -58,7 +58,7 @@ extension Formation {
   ///
   /// Followers count the turns of preferred servers too, since any of them may lead next.
   ///
-  /// - Parameter replica: Is asked before each transfer whether that would cut no work short.
+  /// - Parameter replica: Is asked before each transfer whether the attempts of its side effects allow that.
   package func returnLeadership(of replica: ReplicaService<Machine>) async {
     let (node, timeout) = (self.node, self.node.configuration.electionTimeoutMax)
     var preference = LeaderPreference(electionTimeout: timeout)

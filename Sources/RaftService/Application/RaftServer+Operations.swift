@@ -92,8 +92,8 @@ extension RaftServer where Machine: RaftApplication {
   /// - Parameters:
   ///   - concurrency: How many effects are performed at once.
   ///   - timeout: After how long the handler is cancelled, which counts as a failure. Time in which
-  ///     it waits for a thread does not count. It is also cancelled when the leadership ends. At a
-  ///     shutdown or a manual transfer it can go on for most of ``ServerOptions/drainTimeout``.
+  ///     it waits for a thread does not count. It is also cancelled when the leadership ends. If that
+  ///     is planned, as at a shutdown, it can first go on for most of ``ServerOptions/drainTimeout``.
   ///   - handler: Performs an effect, or throws.
   /// - Throws: `ClusterError` if another call runs on this server.
   public func performEffects(

@@ -88,7 +88,7 @@ extension RaftHost {
     }
   }
 
-  /// Whether the leadership of a group may move now, without cutting an attempt of a side effect short.
+  /// Whether the leadership of a group may move now, as far as the attempts of its side effects are concerned.
   private func prepareHandover(of group: UInt64) -> Bool {
     self.replicas[group]?.replica?.server?.replica.prepareHandover() ?? true
   }

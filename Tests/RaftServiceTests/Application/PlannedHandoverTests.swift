@@ -79,6 +79,51 @@ struct PlannedHandoverTests {
   }
 
   @Test(
+    "A queue with quick attempts does not wait for its long ones beyond the grace period",
+    arguments: ["payments", nil])
+  func mixedQueue(queue: String?) async throws {
+    try await Checkout.run {
+      $1.isPreferredLeader = $0 == 1
+    } _: { cluster, provider in
+      try await cluster.wait { try cluster[1].node.isLeader }
+      try await cluster.stop(1)
+      var second: Int = 0
+      // A long attempt begins before the last one ends, so there is never a gap.
+      while second < 300, try second <= 1 || !cluster[1].node.isLeader {
+        let name: String = "\(second)"
+        let charge = Charge(
+          name: name, seconds: second % 10 == 0 ? 50 : 0, queue: queue, concurrency: 16)
+        try await cluster.leader.write(Checkout.Act.charge([charge]), key: name)
+        if second == 1 { try await cluster.restart(1) }
+        try await cluster.advance(by: .seconds(1))
+        try #require(second < 12 || provider.calls.contains("\(second - 12)"))
+        second += 1
+      }
+      #expect(try cluster[1].node.isLeader)
+      let ends: [String] = try await cluster.ends(after: 120)
+      #expect(ends == (0..<second).map { "\($0) succeeded 1" }.sorted())
+    }
+  }
+
+  @Test("One short job among long ones does not get those cancelled")
+  func mostlySlowQueue() async throws {
+    try await Checkout.run {
+      $1.isPreferredLeader = $0 == 1
+    } _: { cluster, provider in
+      try await cluster.wait { try cluster[1].node.isLeader }
+      try await cluster.stop(1)
+      let times: [Double] = [25, 50, 1] + Array(repeating: 50, count: 40)
+      let charges: [Charge] = times.enumerated().map {
+        Charge(name: "\($0)", seconds: $1, queue: "q")
+      }
+      try await cluster.leader.write(Checkout.Act.charge(charges))
+      try await cluster.restart(1)
+      try await cluster.wait(within: .seconds(200)) { try cluster[1].node.isLeader }
+      #expect(provider.charged.contains("2") && provider.cut.isEmpty)
+    }
+  }
+
+  @Test(
     "Reports that the log does not take keep a leader only for a while, and a failed change opens the gate"
   )
   func gate() async throws {
