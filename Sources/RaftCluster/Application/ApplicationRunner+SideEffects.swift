@@ -205,14 +205,13 @@ extension ApplicationRunner {
       application.read { attempts.dismiss(in: $0) }
     }
     // The state takes the removal of an effect for a success, and logs nothing.
-    let removed: [EffectReport] = reports.filter { $0.failure == nil }
-    guard let last = removed.last else { return }
-    application.log(
-      .error, "effect given up",
-      [
-        "id": application.id(of: last.effect), "reason": EffectReport.fullQueue,
-        "count": removed.count, "dropped": removed.count,
-      ])
+    for report in reports where report.failure == nil {
+      let queue: String? = application.read { $0.effects[report.effect]?.options?.queue }
+      application.log(
+        EffectLosses(
+          last: report.effect, queue: queue, failure: EffectReport.fullQueue, count: 1,
+          droppedCount: 1))
+    }
   }
 
   /// The clock of a test would stop at each of the sleeps if they belonged to the application's task.
@@ -311,20 +310,28 @@ extension ApplicationRunner {
   private func report(
     _ reports: [EffectReport], to application: ApplicationService, as leadership: LeaderID
   ) async {
-    if let failed = reports.first(where: { $0.failure != nil && $0.verdict?.givesUp != true }),
-      !Task.isCancelled, application.read({ $0.effects[failed.effect]?.phase != .cancelling })
-    {
-      application.log(
-        .warning, "effect failed, and will be retried",
-        [
-          "id": application.id(of: failed.effect), "reason": failed.failure ?? "",
-          "failing": max(application.counts.failing, reports.count { $0.failure != nil }),
-        ])
-    }
     let envelopes = reports.map(\.envelope)
     var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
-    while !Task.isCancelled, await self.append(envelopes, as: leadership) != nil {
+    while !Task.isCancelled {
+      guard await self.append(envelopes, as: leadership) != nil else {
+        return self.logRetries(after: reports, of: application)
+      }
       await self.node.clock.sleep(for: backoff.next())
+    }
+  }
+
+  /// Logs the failures among applied reports; only the state knows which of them were the last.
+  private func logRetries(after reports: [EffectReport], of application: ApplicationService) {
+    for report in reports {
+      guard let failure = report.failure, failure != EffectReport.handover,
+        let effect = application.read({ $0.effects[report.effect] }), effect.phase == .tried
+      else { continue }
+      var fields: [String: Any] = [
+        "id": application.id(of: report.effect), "reason": failure,
+        "failing": application.counts.failing,
+      ]
+      fields["queue"] = effect.options?.queue
+      application.log(.warning, "effect failed, and will be retried", fields)
     }
   }
 }

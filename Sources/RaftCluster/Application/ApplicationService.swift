@@ -176,14 +176,8 @@ package final class ApplicationService: Sendable {
   private func changeReplicated(
     settingTimer due: Timestamp? = nil, _ body: (inout ApplicationState) -> Void
   ) {
-    var losses: PendingEffects.Losses?
-    defer {
-      if let (stamp, reason, count, dropped) = losses {
-        self.log(
-          .error, "effect given up",
-          ["id": self.id(of: stamp), "reason": reason, "count": count, "dropped": dropped])
-      }
-    }
+    var losses: EffectLosses?
+    defer { if let losses { self.log(losses) } }
     self.change { state in
       state.earliestNewTimer.lower(to: due)
       // Before the new events, so that a large one is not dropped at once.

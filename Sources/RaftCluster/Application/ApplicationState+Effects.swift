@@ -158,8 +158,10 @@ extension ApplicationState {
       effect.lastFailure = failure
       outcome = EffectOutcome(attemptCount: Int(effect.failures), failure: failure)
       outcome.isKept = self.pending.wouldKeep(effect)
-      let former: PendingEffects.Losses? = self.pending.losses
-      self.pending.losses = (stamp, failure, (former?.count ?? 0) + 1, former?.droppedCount ?? 0)
+      let former: EffectLosses? = self.pending.losses
+      self.pending.losses = EffectLosses(
+        last: stamp, queue: effect.options?.queue, failure: failure,
+        count: (former?.count ?? 0) + 1, droppedCount: former?.droppedCount ?? 0)
       if effect.options?.keepsGivenUp == true, !outcome.isKept, effect.options?.completion != nil {
         self.pending.losses?.droppedCount += 1
       }

@@ -4,8 +4,8 @@ import RaftConcurrency
 /// Limits the log lines about failures that repeat, for all replicas of a server or host.
 ///
 /// A receiver that is down fails each attempt of each effect, which would fill the disk with equal lines.
-/// So the first line with a message begins a minute, in which that message is written once for each group
-/// and reason, up to a limit for each group and one for all. The other lines are counted. When the minute is
+/// So the first line with a message begins a minute, in which that message is written once for each group,
+/// queue and reason, up to a limit for each group and one for all. The other lines are counted. When the minute is
 /// over, the last of them is written, with their number in the field `occurrences`. A line that is the only
 /// record of an item is written once for each item, up to a much higher limit.
 ///
@@ -18,6 +18,7 @@ package final class LogThrottle: Sendable {
   /// What tells lines with the same message apart.
   private struct Subject: Hashable {
     let group: String?
+    let queue: String?
     let reason: String?
     let item: String?
   }
@@ -72,14 +73,15 @@ package final class LogThrottle: Sendable {
 
   package init(clock: any NodeClock) { self.clock = clock }
 
-  /// Writes a line or counts it; its item, or else its field `reason`, says whether it repeats one of its group.
+  /// Writes a line or counts it; its item, or else its fields `queue` and `reason`, say whether it repeats one of its group.
   package func log(
     _ level: NodeLogger.Level, _ message: String, _ fields: [String: Any], of group: String?,
     item: String?, to destination: @escaping Destination
   ) {
     self.writeSummaries()
     let texts: [String: String] = fields.mapValues { "\($0)" }
-    let subject = Subject(group: group, reason: item == nil ? texts["reason"] : nil, item: item)
+    let subject = Subject(
+      group: group, queue: texts["queue"], reason: item == nil ? texts["reason"] : nil, item: item)
     let end: Instant = self.clock.now() + Self.windowDuration
     let isWritten: Bool = self.windows.withLock { windows in
       var window: Window = windows.removeValue(forKey: message) ?? Window(end: end)

@@ -4,9 +4,6 @@ import RaftCoordination
 
 /// The side effects of a state, with their indexes.
 struct PendingEffects: Sendable {
-  /// What has yet to be logged: the last effect that was given up, how many were, and how many of those were dropped.
-  typealias Losses = (stamp: Stamp, failure: String, count: Int, droppedCount: Int)
-
   /// Older ones of those that were given up are dropped, unless their policy keeps them.
   static let givenUpMax = 1000
   /// The limit of the effects that their policy keeps; it is a rule of the log, and equal on all replicas.
@@ -36,7 +33,7 @@ struct PendingEffects: Sendable {
   var backlogMax: Int = .max
   /// The effects that have changed since the leader's ``Attempts`` last looked; `nil` if none follow them.
   var changed: [Stamp]?
-  var losses: Losses?
+  var losses: EffectLosses?
 
   subscript(stamp: Stamp) -> SideEffect? {
     get { self.effects[stamp] }

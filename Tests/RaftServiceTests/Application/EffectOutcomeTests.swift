@@ -181,6 +181,24 @@ struct EffectOutcomeTests {
     }
   }
 
+  @Test("The log names the queue of a failure, and announces no retry after the last attempt")
+  func logLines() async throws {
+    try await Checkout.run(servers: 1) { cluster, _ in
+      try await cluster.charge(
+        Charge(name: "a", failureCount: 1, queue: "once", attempts: 1),
+        Charge(name: "b", failureCount: 1, queue: "twice", attempts: 2),
+        Charge(name: "c", failureCount: 1, queue: "always"))
+      #expect(
+        try await cluster.ends(after: 50) == ["a givenUp 1", "b succeeded 2", "c succeeded 2"])
+      func queues(of message: String) -> [String] {
+        cluster.logRecords.filter { $0.message == message }.map { $0.fields["queue"] ?? "" }
+          .sorted()
+      }
+      #expect(queues(of: "effect failed, and will be retried") == ["always", "twice"])
+      #expect(queues(of: "effect given up") == ["once"])
+    }
+  }
+
   @Test(
     "A timer in memory, which no writer waits for, loses no effect to a policy that is not valid")
   func invalidPolicy() async throws {
