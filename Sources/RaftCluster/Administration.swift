@@ -159,6 +159,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
         try await self.node.transferLeadership(
           to: target, within: max(limit / 2, deadline.remaining))
       } catch {
+        self.application?.attemptGate.reopen(after: .urgent)
         return ClusterError(error)
       }
     }

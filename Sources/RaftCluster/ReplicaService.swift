@@ -173,8 +173,10 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     self.forwarding.application?.attemptGate.closeForHousekeeping() ?? true
   }
 
-  /// Lets attempts of side effects begin again, since the leadership has stayed.
-  package func abandonHandover() { self.forwarding.application?.attemptGate.reopen() }
+  /// Lets attempts of side effects begin again, since the leadership stays.
+  package func abandonHandover() {
+    self.forwarding.application?.attemptGate.reopen(after: .housekeeping)
+  }
 
   /// Stops the node; a leader transfers its leadership first.
   package func stop() async {

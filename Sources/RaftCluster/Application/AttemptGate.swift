@@ -5,8 +5,8 @@ import RaftConcurrency
 ///
 /// A change of the leader cancels attempts, and the next leader repeats them. So whoever wants a change asks here
 /// again and again, until it may go ahead. Each request closes the gate for a few seconds, in which the leader begins
-/// fewer attempts or none; see ``Drain``. The gate opens by itself, so a caller that loses interest has
-/// nothing to undo.
+/// fewer attempts or none; see ``Drain``. That bridges the delays of a caller on a slow machine. A caller that
+/// loses interest opens the gate early.
 ///
 /// The invariant: while the gate is closed, no attempt begins once none is running.
 final class AttemptGate: Sendable {
@@ -33,7 +33,7 @@ final class AttemptGate: Sendable {
     var changedAt: Instant?
     var urgentUntil: Instant?
     var housekeepingUntil: Instant?
-    /// Until then housekeeping does not close the gate, since it has had its chance.
+    /// Until then housekeeping does not close the gate, since it has just been let through.
     var restUntil: Instant?
   }
 
@@ -70,7 +70,7 @@ final class AttemptGate: Sendable {
 
   /// Works towards a gap between attempts, and returns whether the leadership may move.
   ///
-  /// A change that keeps failing would keep the gate closed for ever, so it stays open for a while after each chance.
+  /// A change that keeps failing would keep the gate closed for ever, so it stays open for a while after each try.
   func closeForHousekeeping() -> Bool {
     let now: Instant = self.clock.now()
     return self.state.withLock { state in
@@ -83,8 +83,15 @@ final class AttemptGate: Sendable {
     }
   }
 
-  /// Opens the gate early, after a change that housekeeping has tried in vain.
-  func reopen() { self.state.withLock { $0.housekeepingUntil = nil } }
+  /// Opens the gate early, since the change has failed or is no longer wanted.
+  func reopen(after demand: Demand) {
+    self.state.withLock { state in
+      switch demand {
+      case .housekeeping: state.housekeepingUntil = nil
+      case .urgent: state.urgentUntil = nil
+      }
+    }
+  }
 
   /// Lets the leader begin attempts.
   ///

@@ -83,6 +83,7 @@ extension Formation {
       }
       let current = Redundancy(of: node)?.current ?? []
       let due = preference.due(among: current.filter(isPreferred), at: now)
+      if due.isEmpty { replica.abandonHandover() }
       // Writes wait during a transfer, so the successor must have nearly all entries.
       guard !membership.isJoint, !node.runsLongCommand,
         let id = metrics.replication.first(where: {

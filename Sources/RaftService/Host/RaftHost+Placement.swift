@@ -73,10 +73,7 @@ extension RaftHost {
         [change, expected = metrics.effectiveMembership.logID] in
         defer { busy.withLock { _ = $0.remove(group.number) } }
         if let change {
-          if case .replaceVoters(let ids) = change, await !Self.majorityWorks(of: ids, node) {
-            return
-          }
-          _ = try? await node.changeMembership(change, if: expected)
+          await self.change(group.number, at: node, by: change, if: expected)
         } else if (try? await node.linearizableRead()) != nil,
           (try? await node.withState(\.effectiveMembership.logID)) == expected
         {
@@ -86,6 +83,23 @@ extension RaftHost {
         }
       }
     }
+  }
+
+  /// Tries to change the membership of a group; if a leader that was to leave stays, its side effects go on.
+  private func change(
+    _ group: UInt64, at node: RaftNode<Machine>, by change: MembershipChange, if expected: LogID?
+  ) async {
+    guard case .replaceVoters(let ids) = change else {
+      _ = try? await node.changeMembership(change, if: expected)
+      return
+    }
+    let canChange: Bool = await Self.majorityWorks(of: ids, node)
+    if canChange, (try? await node.changeMembership(change, if: expected)) != nil { return }
+    if !ids.contains(node.id) { self.abandonHandover(of: group) }
+  }
+
+  private func abandonHandover(of group: UInt64) {
+    self.replicas[group]?.replica?.server?.replica.abandonHandover()
   }
 
   /// Whether the leadership of a group may move now, as far as the attempts of its side effects are concerned.
@@ -139,6 +153,11 @@ extension RaftHost {
       Backoff(from: .seconds(5), upTo: .seconds(300))
     )
     var fruitless: (counts: [NodeID: Int], broken: Int, until: Instant)?
+    // The groups that were asked to prepare for a transfer, and may hold back their side effects for it.
+    var asked: Set<UInt64> = []
+    func abandonHandovers() {
+      for group in exchange(&asked, with: []) { self.abandonHandover(of: group) }
+    }
     while !Task.isCancelled {
       // The counts of the others must show the last round.
       await self.clock.sleep(for: self.heartbeats.interval * 2)
@@ -171,7 +190,10 @@ extension RaftHost {
         fruitless.map({ ($0.counts, $0.broken) != (counts, broken) || $0.until <= self.clock.now() }
         )
           ?? true
-      else { continue }
+      else {
+        abandonHandovers()
+        continue
+      }
       var transfers: [(UInt64, RaftNode<Machine>, NodeID)] = []
       let groups: [UInt64] = self.ledGroups()
       let (led, now) = (Set(groups), self.clock.now())
@@ -188,12 +210,13 @@ extension RaftHost {
         transfers.append((group, node, successor))
       }
       fruitless = transfers.isEmpty ? (counts, broken, self.clock.now() + .seconds(5)) : nil
+      asked = asked.intersection(led).union(transfers.map(\.0))
       await transfers.forEach(atOnce: Self.transfersMax) { group, node, successor in
         // A group that is not prepared keeps its place in the counts, and is asked again in the next round.
         guard self.prepareHandover(of: group),
           (try? await node.transferLeadership(to: successor)) == nil
         else { return }
-        self.replicas[group]?.replica?.server?.replica.abandonHandover()
+        self.abandonHandover(of: group)
         let count = pauses[group]?[successor]?.count ?? 0
         declined.withLock {
           $0[group, default: [:]][successor] = (count + 1, self.clock.now() + backoff[count])

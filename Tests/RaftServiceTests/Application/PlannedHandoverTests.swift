@@ -144,7 +144,7 @@ struct PlannedHandoverTests {
       #expect(!gate.closeForHousekeeping() && demand() == nil)
       try await cluster.advance(by: .seconds(20))
       #expect(gate.closeForHousekeeping() && demand() == .housekeeping)
-      gate.reopen()
+      gate.reopen(after: .housekeeping)
       #expect(demand() == nil)
     }
   }
@@ -176,6 +176,28 @@ struct PlannedHandoverTests {
       try await cluster.restart(1)
       try await cluster.wait(within: .seconds(150)) { try cluster[1].nodes.leaderCount == 2 }
       #expect(provider.cut.isEmpty && provider.charged.count >= 2)
+    }
+  }
+
+  @Test("Effects go on at once if the host stops for which the balancing has held them back")
+  func abandonedBalancing() async throws {
+    try await Self.runHosts { cluster, provider in
+      let names: [String] = (1...6).map { "g\($0)" }
+      for name in names { try await cluster[1].createGroup(name) }
+      try await cluster.stop(1)
+      try await cluster.advance(by: .seconds(10))
+      for name in names {
+        let job = Charge(name: "long", seconds: 10)
+        try await cluster.leader(of: name).write(Checkout.Act.charge([job]))
+      }
+      try await cluster.restart(1)
+      await cluster.clock.sleep(for: .seconds(8))
+      try await cluster.stop(1)
+      try await cluster.wait { provider.charged.count == names.count }
+      for name in names {
+        try await cluster.leader(of: name).write(Checkout.Act.charge([Charge(name: "quick")]))
+      }
+      try await cluster.wait(within: .seconds(1)) { provider.charged.count == 2 * names.count }
     }
   }
 
