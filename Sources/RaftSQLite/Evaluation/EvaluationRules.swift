@@ -31,6 +31,8 @@ final class EvaluationRules: WritingRules, LocalLimits {
   /// Whether it has changed `auto_vacuum` in a way that takes effect only with a `VACUUM`.
   private var needsVacuum = false
   private var isMigrating = false
+  /// `nil` unless the running migration has turned foreign keys on.
+  private var skippedActions: SkippedActions?
   /// Those from before its migrations.
   private var formerOrphans: Orphans?
   private unowned let connection: Connection
@@ -75,7 +77,9 @@ final class EvaluationRules: WritingRules, LocalLimits {
     (self.isMigrating, self.needsKeyCheck, self.needsReload) = (true, true, true)
     // The migrations end with foreign keys enforced.
     defer { (self.isMigrating, self.ignoresForeignKeys, self.savepointsOfStep) = (false, false, 0) }
+    defer { self.skippedActions.take()?.stop() }
     try step()
+    try self.skippedActions?.check(under: self)
     guard self.script.hasChangedConnection else { return }
     // A step must do the same whether or not the one before it runs in the same command.
     try self.script.checkSettings { $0 == "foreign_keys" ? 1 : try self.connection.setting($0) }
@@ -126,6 +130,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     case SQLITE_CREATE_VTABLE: traits.needsTriggerCheck = true
     case SQLITE_CREATE_TRIGGER, SQLITE_CREATE_TEMP_TRIGGER, SQLITE_ALTER_TABLE:
       traits.needsTriggerCheck = true
+      if action.code == SQLITE_ALTER_TABLE { traits.altersTable = true }
       fallthrough
     case SQLITE_CREATE_INDEX:
       traits.changesSchema = true
@@ -196,6 +201,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     }
     if traits.deletes { self.hasDeleted = true }
     try self.vacuumIfDue()
+    try self.skippedActions?.willRun(traits)
     var control = traits.control
     if case .setting(let name, _) = control {
       guard name != "max_page_count" || !self.wantsVacuum || self.isMigrating else {
@@ -262,6 +268,12 @@ final class EvaluationRules: WritingRules, LocalLimits {
     where !self.isMigrating && !self.script.isInTransaction:
       self.ignoresForeignKeys = Connection.meaning(of: value, for: "foreign_keys") == 0
       self.connection.enforceForeignKeys(!self.ignoresForeignKeys)
+    case .setting("foreign_keys", let value) where self.isMigrating:
+      let isOn: Bool = Connection.meaning(of: value, for: "foreign_keys") == 1
+      if isOn, self.skippedActions == nil {
+        self.skippedActions = SkippedActions(in: self.connection)
+      }
+      self.skippedActions?.areRequested = isOn
     case .setting("auto_vacuum", let value):
       let wanted = Connection.meaning(of: value, for: "auto_vacuum")
       self.needsVacuum = wanted != (try? self.connection.setting("auto_vacuum"))
