@@ -29,6 +29,8 @@ package final class PeerVersions: Sendable {
     static let leaseExtensions = Feature.confirmations
     /// The command of a ``Migrator``, which only the leader reads.
     static let migrations = Feature.confirmationParts
+    /// A command of a ``Migrator`` that accepts another text for applied steps.
+    static let migrationRepairs = Feature.effectOutcomes
 
     static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
   }

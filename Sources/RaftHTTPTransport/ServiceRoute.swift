@@ -9,9 +9,10 @@ package enum ServiceRoute {
 
   /// The longest body of an operator's request; SQL, names of effects and the pieces of a restore have up to 256 KiB.
   static func operatorBytesMax(of request: HTTPRequest) -> Int {
-    let paths = ["host-backup", "query", "migrate", "select-effects", "change-given-up"].map {
-      Self.prefix + ServiceRequest.operatorPrefix + $0
-    }
+    let calls: [String] = [
+      "host-backup", "query", "migrate", "repair-migrations", "select-effects", "change-given-up",
+    ]
+    let paths: [String] = calls.map { Self.prefix + ServiceRequest.operatorPrefix + $0 }
     return paths.contains { $0 == request.path } ? 257 << 10 : 1024
   }
 

@@ -41,6 +41,10 @@ enum Users {
     static let migrations: SQLiteMigrations = ["CREATE TABLE users (mail, note)"]
   }
 
+  enum Commented: UsersBuild {
+    static let migrations: SQLiteMigrations = [Users.steps[0] + " -- in lower case\n"]
+  }
+
   struct Run<State: SQLiteApplication>: SQLiteOperation {
     let text: String
 

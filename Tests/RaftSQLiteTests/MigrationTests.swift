@@ -159,7 +159,10 @@ struct MigrationTests {
     try await Self.withFirst { cluster in
       let edited = try await cluster.upgrade(2, machine: { Users.Edited.Machine(in: $0) })
       let error = await #expect(throws: ClusterError.self) { try await edited[2].users("mail") }
-      #expect(error?.message.hasSuffix("migration 1 differs from the one that was applied") == true)
+      let cause: String =
+        "migration 1 differs from the one that was applied; "
+        + "run 'raftctl migrate repair' at a server with the build that is to stay"
+      #expect(error?.message.hasSuffix(cause) == true)
       try await cluster.upgrade(2, machine: { First.Machine(in: $0) })
     }
   }

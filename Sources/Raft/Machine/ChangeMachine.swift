@@ -56,7 +56,9 @@ package protocol ChangeStore: AnyObject, Sendable {
   func apply(_ part: PayloadReader, in context: ApplyContext) throws
 
   /// The machine's command that runs this SQL, and then this build's migrations; for any thread.
-  func migrationCommand(after correction: String?) -> (any Sendable)?
+  ///
+  /// With the digest of a comparison, the command first accepts this build's text for the steps that differ.
+  func migrationCommand(after correction: String?, accepting digest: String?) -> (any Sendable)?
 
   /// Looks again whether the state has this build's migrations.
   func checkMigrations()
@@ -71,7 +73,9 @@ package typealias WorkScheduler = @Sendable (Duration, @escaping @Sendable () ->
 extension ChangeStore {
   package var lastFailure: CommandFailure? { nil }
   package func limitChange(to room: DiskRoom) {}
-  package func migrationCommand(after correction: String?) -> (any Sendable)? { nil }
+  package func migrationCommand(after correction: String?, accepting digest: String?) -> (
+    any Sendable
+  )? { nil }
   package func checkMigrations() {}
   package func note(_ schema: ChangeStatus.Schema) {}
 }

@@ -128,11 +128,17 @@ package final class Migrator<Machine: StateMachine>: Sendable {
 
   /// Makes one attempt; the SQL of a correction takes effect only together with the migrations.
   ///
+  /// - Parameter digest: That of a comparison whose differences an operator has accepted.
   /// - Throws: An error of the kind `invalid` if the SQL or a migration has failed.
   package func migrate(
-    after correction: String?, within limit: Duration, willWrite: () -> Void = {}
+    after correction: String?, accepting digest: String? = nil, within limit: Duration,
+    willWrite: () -> Void = {}
   ) async throws(ClusterError) {
-    guard let command = self.store.migrationCommand(after: correction) as? Machine.Command else {
+    let isCorrection: Bool = correction != nil || digest != nil
+    guard
+      let command = self.store.migrationCommand(after: correction, accepting: digest)
+        as? Machine.Command
+    else {
       throw ClusterError(.unsupported, "\(Machine.self) is not the machine of a SQLiteApplication")
     }
     let (node, store, deadline) = (self.node, self.store, self.node.clock.deadline(in: limit))
@@ -140,25 +146,28 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     let (schema, isNew) = try await node.read(.linearizable, retryingFor: limit) { _ in
       (store.status.schema, store.status.isUnused)
     }
-    guard schema != .current || correction != nil else { return }
-    let turns = correction == nil && !isNew ? self.forwarding.shared?.migrations : nil
+    guard schema != .current || isCorrection else { return }
+    let turns = !isCorrection && !isNew ? self.forwarding.shared?.migrations : nil
     let isAwaited = self.state.withLock { $0.waitingCount > 0 }
     let turn = await turns?.begin(for: self, isUrgent: isAwaited, on: node.clock)
     defer { turn?.fulfill(()) }
-    guard self.schema != .current || correction != nil else { return }
+    guard self.schema != .current || isCorrection else { return }
     willWrite()
-    let response = try await self.write(command, until: deadline)
+    let response = try await self.write(
+      command, needing: digest == nil ? .migrations : .migrationRepairs, until: deadline)
     do { _ = try (response as? any OperationResponse)?.operationResult() } catch {
       throw ClusterError(.invalid, "\("\(error)".prefix(1000))")
     }
     _ = try? await node.read(.local, retryingFor: .seconds(10)) { _ in store.checkMigrations() }
   }
 
-  private func write(_ command: Machine.Command, until deadline: Deadline)
+  private func write(
+    _ command: Machine.Command, needing feature: PeerVersions.Feature, until deadline: Deadline
+  )
     async throws(ClusterError)
     -> Machine.Response
   {
-    let older = await self.forwarding.versions.members(lacking: .migrations)
+    let older = await self.forwarding.versions.members(lacking: feature)
     if let leader = self.node.metrics.leader, leader != self.node.id, !older.contains(leader) {
       do { return try await self.forwarding.write(command, within: deadline.remaining) } catch {
         // The leader may have returned to an older release since it was asked.
@@ -173,7 +182,7 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Release 0.5.0 does not know the command; writes wait for each attempt, so a failure counts as the migration's.
+  /// An older release does not know the command; writes wait for each attempt, so a failure counts as the migration's.
   private func takeOver(from leader: NodeID) async throws(ClusterError) {
     let (id, metrics) = (self.node.id, self.node.metrics)
     var reason = metrics.problems.filter { $0.kind != .migrationFailed }.withholding(.leading)?
@@ -189,7 +198,7 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     }
     throw ClusterError(
       .invalid,
-      "the leader runs release 0.5.0, and this server cannot take over (\(reason ?? "")): upgrade another voter"
+      "the leader runs an older release, and this server cannot take over (\(reason ?? "")): upgrade another voter"
     )
   }
 }

@@ -85,9 +85,9 @@ final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
 
   func discardPending() { self.store.discardPending() }
 
-  func migrationCommand(after correction: String?) -> (any Sendable)? {
+  func migrationCommand(after correction: String?, accepting digest: String?) -> (any Sendable)? {
     (Command.self as? any ApplicationCommand.Type)?
-      .init(self.store.changes.migrations ?? [], after: correction) as? Command
+      .init(self.store.changes.migrations ?? [], after: correction, accepting: digest) as? Command
   }
 
   func checkMigrations() {

@@ -1,21 +1,42 @@
 #if SQLite
 import Raft
 package import RaftCluster
+import RaftConcurrency
 package import RaftService
 
 extension SQLiteStore: QueriedStore {
   package func rows(
     of sql: String, rowsMax: Int, bytesMax: Int, within limit: Duration, workLimit: Int
   ) async throws(ClusterError) -> QueryRows {
+    let limit = min(max(limit, .seconds(1)), .seconds(EvaluationRules.seconds(for: workLimit)))
+    return try await self.readForOperator(within: limit) { try $0.rows(of: sql, rowsMax, bytesMax) }
+  }
+
+  package func compareMigrations(within limit: Duration) async throws(ClusterError)
+    -> MigrationComparison
+  {
+    let steps: [String] = self.changes.migrations?.steps ?? []
+    let limit: Duration = max(limit, .seconds(1))
+    // A host compares all its databases, and those that fit this build can stay asleep.
+    if await self.readers.awaitCommit(within: limit),
+      self.changes.status.withLock({ $0.schema.obstacle == nil })
+    {
+      return MigrationComparison(applied: [], declared: steps, at: [])
+    }
+    return try await self.readForOperator(within: limit) { try $0.compare(steps) }
+  }
+
+  private func readForOperator<Value: Sendable>(
+    within limit: Duration, _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
+  ) async throws(ClusterError) -> Value {
     guard self.holdsState else {
       throw ClusterError(.unsupported, "the state has not been converted to SQLite yet")
     }
-    let limit = min(max(limit, .seconds(1)), .seconds(EvaluationRules.seconds(for: workLimit)))
     guard await self.readers.awaitCommit(within: limit) else {
       throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
     }
     do {
-      return try await self.inspect(within: limit) { try $0.rows(of: sql, rowsMax, bytesMax) }
+      return try await self.inspect(within: limit, body)
     } catch let error as SQLiteError {
       throw ClusterError(error.isTimeout ? .unavailable : .invalid, "\(error)")
     } catch {

@@ -67,16 +67,19 @@ public struct SQLiteDatabase {
   ///
   /// Pass all migrations in their order, and only ever append. A shorter list does nothing. Foreign
   /// keys have no actions during migrations; the command fails if more rows of a table violate them afterwards.
+  /// It also fails if a step has `PRAGMA foreign_keys = ON`, and rows get another parent for lack of an action.
   /// Unless its `workLimit` is below the default, that grows by eight times the size of the database.
   ///
-  /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place.
+  /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place. White space makes
+  ///   no difference, nor do comments where only the leader runs the command.
   @discardableResult
   public func migrate(_ migrations: [String]) throws -> Int {
     guard let rules = self.rules as? any WritingRules else { throw SQLiteError.readOnly }
-    let done = try self.connection.appliedMigrations()
-    for (number, (old, new)) in zip(1..., zip(done, migrations)) where !old.isSameStep(as: new) {
-      throw SQLiteError(.rejected, "migration \(number) differs from the one that was applied")
-    }
+    let history = try MigrationHistory(of: self.connection)
+    let differing: [Int] = history.indices(
+      differingFrom: migrations, comparesComments: rules is CommandRules)
+    if let index = differing.first { throw SQLiteError.differentMigration(at: index) }
+    let done: [String] = history.steps
     guard migrations.count > done.count else { return 0 }
     // Dropping a table in order to rebuild it would delete the rows that refer to it.
     self.connection.enforceForeignKeys(false)
@@ -95,19 +98,9 @@ public struct SQLiteDatabase {
     return migrations.count - done.count
   }
 
-  func hasRun(_ migrations: [String]) throws -> Bool { try self.connection.hasRun(migrations) }
-}
-
-extension Connection {
-  fileprivate func appliedMigrations() throws(StorageError) -> [String] {
-    try self.runInternal("SELECT sql FROM _raft_migrations ORDER BY number").map {
-      $0[0].text ?? ""
-    }
-  }
-
-  /// Whether ``SQLiteDatabase/migrate(_:)`` would find all of these applied.
-  func hasRun(_ migrations: [String]) throws(StorageError) -> Bool {
-    try self.appliedMigrations().starts(with: migrations) { $0.isSameStep(as: $1) }
+  /// Whether ``migrate(_:)`` would find all of these applied.
+  func hasRun(_ migrations: [String]) throws -> Bool {
+    try MigrationHistory(of: self.connection).includes(migrations)
   }
 }
 
@@ -115,17 +108,13 @@ extension String {
   func hasSameBytes(as other: String) -> Bool {
     self.utf8.count == other.utf8.count && memcmp(self, other, self.utf8.count) == 0
   }
-
-  /// Indentation and line ends do not count.
-  fileprivate func isSameStep(as other: String) -> Bool {
-    func words(_ text: String) -> [[UInt8]] {
-      text.utf8.split { $0 <= UInt8(ascii: " ") }.map(Array.init)
-    }
-    return self.hasSameBytes(as: other) || words(self) == words(other)
-  }
 }
 
 extension SQLiteError {
   static let readOnly = SQLiteError(.rejected, "a query can only read: send changes as a command")
+
+  static func differentMigration(at index: Int, remedy: String = "") -> SQLiteError {
+    SQLiteError(.rejected, "migration \(index + 1) differs from the one that was applied" + remedy)
+  }
 }
 #endif

@@ -88,6 +88,12 @@ final class EvaluationRules: WritingRules, LocalLimits {
     }
   }
 
+  /// Notes that the command has changed the texts of applied migrations, which each replica must compare anew.
+  func noteChangedHistory() {
+    self.needsReload = true
+    self.connection.isMigrated = false
+  }
+
   /// Ends a command before its commit; throws if it must not take effect.
   func finish(isText: Bool) throws {
     try self.script.finish(isText: isText) { try self.connection.setting($0) }

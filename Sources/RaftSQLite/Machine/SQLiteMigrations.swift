@@ -59,19 +59,57 @@ struct Migration<State: SQLiteApplication>: SQLiteOperation {
   let steps: [String]
   let workLimit: Int
   let correction: String?
+  /// The digest of a comparison; the steps that differ in it count as applied, without being run.
+  let accepted: String?
 
   var command: AnyOperation<State> {
     AnyOperation(self, named: Named.CodingKeys.migration.rawValue)
   }
 
   func apply(to database: SQLiteDatabase, in step: Step<State>) throws {
-    if let correction {
-      guard try self.steps.isEmpty || !database.hasRun(self.steps) else {
-        throw SQLiteError(.rejected, "this server's build has no pending migration")
-      }
-      try database.execute(SQL(text: correction))
+    if let accepted {
+      try database.accept(self.steps, comparedAs: accepted)
+    } else if self.correction != nil, !self.steps.isEmpty, try database.hasRun(self.steps) {
+      throw SQLiteError(.rejected, "this server's build has no pending migration")
     }
-    try database.migrate(self.steps)
+    if let correction { try database.execute(SQL(text: correction)) }
+    try database.migrate(declared: self.steps)
+  }
+}
+
+extension SQLiteDatabase {
+  /// Runs a build's declared migrations, for which an operator can repair the history.
+  fileprivate func migrate(declared steps: [String]) throws {
+    if let index = try MigrationHistory(of: self.connection).indices(differingFrom: steps).first {
+      throw SQLiteError.differentMigration(
+        at: index,
+        remedy: "; run 'raftctl migrate repair' at a server with the build that is to stay")
+    }
+    try self.migrate(steps)
+  }
+
+  /// Replaces the texts in the history that differ from these steps, if the comparison still has this digest.
+  fileprivate func accept(_ steps: [String], comparedAs digest: String) throws {
+    guard let rules = self.rules as? EvaluationRules else { throw SQLiteError.readOnly }
+    let comparison: MigrationComparison = try self.compare(steps)
+    guard !comparison.differences.isEmpty, comparison.digest == digest else {
+      throw SQLiteError(
+        .rejected,
+        "the migrations have changed since they were compared: run 'raftctl migrate repair' again")
+    }
+    rules.noteChangedHistory()
+    for number in comparison.differences.map(\.step) {
+      let update: SQL =
+        "UPDATE main._raft_migrations SET sql = \(steps[number - 1]) WHERE number = \(number)"
+      _ = try self.connection.run(update, under: nil) { _, _ in }
+    }
+  }
+
+  /// How the applied migrations differ from these.
+  func compare(_ steps: [String]) throws(StorageError) -> MigrationComparison {
+    let history = try MigrationHistory(of: self.connection)
+    return MigrationComparison(
+      applied: history.steps, declared: steps, at: history.indices(differingFrom: steps))
   }
 }
 
@@ -81,7 +119,7 @@ protocol ApplicationCommand {
   var isMigration: Bool { get }
   var isCorrection: Bool { get }
 
-  init(_ migrations: SQLiteMigrations, after correction: String?)
+  init(_ migrations: SQLiteMigrations, after correction: String?, accepting digest: String?)
   /// Reads what no `Decodable` initializer accepts, since an application may pass it the input of its users.
   init(migration payload: inout PayloadReader) throws
 }
@@ -89,12 +127,16 @@ protocol ApplicationCommand {
 extension AnyOperation: ApplicationCommand where Application: SQLiteApplication {
   static var migrations: SQLiteMigrations { Application.migrations }
   var isMigration: Bool { self.operation is Migration<Application> }
-  var isCorrection: Bool { (self.operation as? Migration<Application>)?.correction != nil }
+  var isCorrection: Bool {
+    guard let migration = self.operation as? Migration<Application> else { return false }
+    return migration.correction != nil || migration.accepted != nil
+  }
 
-  init(_ migrations: SQLiteMigrations, after correction: String?) {
-    self =
-      Migration(steps: migrations.steps, workLimit: migrations.workLimit, correction: correction)
-      .command
+  init(_ migrations: SQLiteMigrations, after correction: String?, accepting digest: String? = nil) {
+    let migration = Migration<Application>(
+      steps: migrations.steps, workLimit: migrations.workLimit, correction: correction,
+      accepted: digest)
+    self = migration.command
   }
 
   init(migration payload: inout PayloadReader) throws {
@@ -104,9 +146,11 @@ extension AnyOperation: ApplicationCommand where Application: SQLiteApplication 
 }
 
 extension Connection {
-  /// Whether the database has these steps; it keeps them for as long as the connection lasts.
+  /// Whether the database has these steps; only a repair of its history can take them away.
   func has(_ migrations: SQLiteMigrations) throws(StorageError) -> Bool {
-    if !self.isMigrated { self.isMigrated = try self.hasRun(migrations.steps) }
+    if !self.isMigrated {
+      self.isMigrated = try MigrationHistory(of: self).includes(migrations.steps)
+    }
     return self.isMigrated
   }
 }
@@ -137,7 +181,7 @@ extension SQLiteStore {
       let loan = self.changes.loan
       let result = try evaluator.run(
         context, workLimit: migrations.workLimit, within: self.changes.room, under: loan
-      ) { try $0.migrate(migrations.steps) }
+      ) { try $0.migrate(declared: migrations.steps) }
       guard loan?.isCancelled != true, self.changes.evaluator === evaluator else {
         throw .discarded
       }

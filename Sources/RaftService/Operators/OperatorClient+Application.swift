@@ -19,6 +19,8 @@ struct ApplicationCall: Hashable, Codable {
   var selection: EffectSelection?
   /// Only for `changeGivenUp`.
   var pass: GivenUpPass?
+  /// Only for `repairMigrations`: that of the comparison which the operator has accepted.
+  var digest: String?
 
   var limit: Duration { .milliseconds(min(self.milliseconds, OperatorCall.Change.millisecondsMax)) }
 }
@@ -107,6 +109,25 @@ extension OperatorClient {
   /// Runs the migrations that the server's replica lacks, after the SQL if there is any.
   package func migrate(after sql: String?, in group: String?) async throws(ClusterError) {
     let _: Bool = try await self.ask(.migrate, ApplicationCall(group: group, text: sql ?? ""))
+  }
+
+  /// Compares the migrations that the database has run with those of the server's build.
+  package func compareMigrations(in group: String?) async throws(ClusterError)
+    -> MigrationComparison
+  {
+    try await self.ask(.compareMigrations, ApplicationCall(group: group))
+  }
+
+  /// Records the text of the server's build for the steps that differ, and runs the SQL and the pending migrations.
+  ///
+  /// It has no effect if one of these fails, or if a comparison would now have other differences.
+  package func repairMigrations(
+    _ comparison: MigrationComparison, after sql: String?, in group: String?
+  )
+    async throws(ClusterError)
+  {
+    let _: Bool = try await self.ask(
+      .repairMigrations, ApplicationCall(group: group, text: sql ?? "", digest: comparison.digest))
   }
 
   private func ask<Value: Codable & Sendable>(_ call: OperatorCall, _ request: ApplicationCall)

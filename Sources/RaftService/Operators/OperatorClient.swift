@@ -15,6 +15,8 @@ enum OperatorCall: String {
   case selectEffects = "select-effects"
   case changeGivenUp = "change-given-up"
   case groupNames = "group-names"
+  case compareMigrations = "compare-migrations"
+  case repairMigrations = "repair-migrations"
 
   var name: String { ServiceRequest.operatorPrefix + self.rawValue }
   /// Whether it is one of the calls for selections of effects, which release 0.6.0 lacks.
@@ -22,7 +24,7 @@ enum OperatorCall: String {
   var changesState: Bool {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
       || [.cancelTimer, .retryEffect, .removeEffect, .changeGivenUp, .migrate].contains(self)
-      || [.drain, .resume, .removeGroup].contains(self)
+      || [.drain, .resume, .removeGroup, .repairMigrations].contains(self)
   }
 
   /// The body of the calls that concern a member, and of `rebalance`, `skip` and `removeGroup`.

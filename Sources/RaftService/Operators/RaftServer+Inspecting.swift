@@ -9,6 +9,9 @@ package protocol QueriedStore {
   /// It ends the statement before the row that would exceed `rowsMax` or `bytesMax`.
   func rows(of sql: String, rowsMax: Int, bytesMax: Int, within limit: Duration, workLimit: Int)
     async throws(ClusterError) -> QueryRows
+
+  /// Compares the migrations that the applied state has run with those of this build.
+  func compareMigrations(within limit: Duration) async throws(ClusterError) -> MigrationComparison
 }
 
 extension RaftServer {
@@ -131,9 +134,37 @@ extension RaftServer {
       supervisor?.forgetPreparationError(of: server)
       return true
     }
+    handle(.compareMigrations) { request, deadline in
+      try await find(request.group, request.limit).compareMigrations(until: deadline)
+    }
+    handle(.repairMigrations) { request, deadline in
+      let server = try await find(request.group, request.limit)
+      guard let migrator = server.migrator else { throw ClusterError.noDeclaredMigrations }
+      guard let digest = request.digest else {
+        throw ClusterError(.invalid, "the request names no comparison")
+      }
+      logger.log(
+        .notice, "operator request",
+        ["request": "repair-migrations", "group": request.group ?? "none"])
+      try await migrator.migrate(
+        after: request.text.isEmpty ? nil : request.text, accepting: digest, within: deadline.rest)
+      return true
+    }
     handle(.query) { request, deadline in
       try await find(request.group, request.limit).rows(for: request, until: deadline)
     }
+  }
+
+  private func compareMigrations(until deadline: Deadline) async throws(ClusterError)
+    -> MigrationComparison
+  {
+    guard self.migrator != nil, let store = self.node.durableStore as? any QueriedStore else {
+      throw .noDeclaredMigrations
+    }
+    do { try await self.node.reach(.linearizable, retryingFor: deadline.rest) } catch {
+      throw self.replica.explained(error)
+    }
+    return try await store.compareMigrations(within: deadline.rest)
   }
 
   private func rows(for request: ApplicationCall, until deadline: Deadline)
@@ -162,6 +193,11 @@ extension RaftServer {
       bytesMax: min(4 << 20, self.options.transport.messageBytesMax / 2), within: deadline.rest,
       workLimit: self.options.clientWorkLimit)
   }
+}
+
+extension ClusterError {
+  fileprivate static let noDeclaredMigrations = ClusterError(
+    .invalid, "this server declares no migrations")
 }
 
 extension GivenUpPass {

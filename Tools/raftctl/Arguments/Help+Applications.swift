@@ -148,6 +148,8 @@ extension Help {
       pending. Servers also retry by themselves, so rows that an older build has corrected need no
       command. After a timeout, the migration goes on; 'status' shows how it ends.
 
+      If a step differs from the one that was applied, use 'migrate repair'.
+
       If a host migrates with prepareEachReplica instead, the SQL is accepted while that step fails,
       and takes effect by itself. The host repeats the step after its pause.
 
@@ -156,5 +158,37 @@ extension Help {
     examples: [
       "raftctl migrate --after 'DELETE FROM users WHERE id = 7' a:7000 --group acme",
       "raftctl migrate 10.0.0.1:7000",
+    ])
+
+  static let repairMigrations = Help(
+    summary: "Shows how applied migrations differ from a build's, and accepts its text.",
+    operands: ["ADDR"],
+    options: [
+      Option("after", "SQL", "Statements that give each such database the build's schema.")
+        .commandLineOnly,
+      Option("confirm", "CODE", "Accept the differences that were shown with this code.")
+        .commandLineOnly,
+      Option("group", "NAME", "Only this group. Default at a host: all groups of its cluster."),
+      Option("timeout", "TIME", "How long to wait for each database. Default: 4m."),
+    ] + connecting.filter { $0.name != "timeout" },
+    text: """
+      Name a server with the build that is to stay. Without --confirm, nothing is changed: the output
+      has the lines that differ, and the command that accepts them.
+
+      With --confirm, each database that differs records the build's text as applied, without running
+      it. If that text gives another schema, pass the SQL that makes up for it with --after. The SQL
+      and any pending migrations run in the same transaction, and if they fail, that database stays as
+      it was. Builds with the replaced text no longer serve it.
+
+      Groups that fail are named, and the others are done; the exit status is then 1, or 4 if an
+      outcome is unknown. JSON has "confirm", and "databases", each with "group", "address",
+      "differences", "repaired" and "error".
+
+      \(access)
+      """,
+    examples: [
+      "raftctl migrate repair 10.0.0.1:7000",
+      "raftctl migrate repair a:7000 --group acme --after 'ALTER TABLE users ADD note TEXT'",
+      "raftctl migrate repair 10.0.0.1:7000 --confirm 5d1c0a7e93b2f846",
     ])
 }

@@ -17,6 +17,7 @@ enum Invocation: Command, Equatable {
   case application(ApplicationSubcommand)
   case effects(EffectsSubcommand)
   case changeGivenUp(GivenUpSubcommand)
+  case repairMigrations(MigrationRepairSubcommand)
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
   case changeRole(NodeID, toVoter: Bool, OperatorOptions)
@@ -61,6 +62,9 @@ enum Invocation: Command, Equatable {
     },
     .init("effects", .effects) { try .effects(EffectsSubcommand($0)) },
     .init("query", .query) { try .application(.init(.query, $0)) },
+    .init("migrate repair", .repairMigrations) {
+      try .repairMigrations(MigrationRepairSubcommand($0))
+    },
     .init("migrate", .migrate) { try .application(.init(.migrate, $0)) },
     .init("transfer", .transfer) {
       try .transfer(to: $0.number("to", in: 0...UInt64.max).map { NodeID($0) }, OperatorOptions($0))
@@ -151,6 +155,7 @@ enum Invocation: Command, Equatable {
     case .application(let subcommand): try await subcommand.perform()
     case .effects(let subcommand): try await subcommand.list()
     case .changeGivenUp(let subcommand): try await subcommand.perform()
+    case .repairMigrations(let subcommand): try await subcommand.perform()
     case .transfer(let id, let options):
       try await MemberSubcommands(options: options).transfer(to: id)
     case .remove(let id, let options): try await MemberSubcommands(options: options).remove(id)

@@ -1,0 +1,75 @@
+import RaftCodec
+
+/// How the migrations that a database has run differ from those that a server's build declares.
+package struct MigrationComparison: Hashable, Sendable, Codable {
+  /// One step, without the first and the last lines that both texts share.
+  package struct Difference: Hashable, Sendable, Codable {
+    /// The number of the step, from 1.
+    package let step: Int
+    /// The number of the first line that differs, from 1.
+    package let line: Int
+    package let applied: [String]
+    package let declared: [String]
+    /// Whether the end of a text is missing, because the response would be too long.
+    package let isTruncated: Bool
+  }
+
+  /// About how many bytes of text a comparison has at most.
+  private static let bytesMax: Int = 256 << 10
+
+  /// The digest of all steps of the build.
+  package let build: String
+  /// The digest of the whole texts that differ, so that a repair replaces only what the operator has seen.
+  package let digest: String
+  package let differences: [Difference]
+
+  /// Compares the steps at these indices.
+  package init(applied: [String], declared: [String], at indices: [Int]) {
+    self.build = Self.digest(of: declared)
+    self.digest = Self.digest(of: indices.flatMap { ["\($0)", applied[$0], declared[$0]] })
+    self.differences = indices.map { index in
+      Difference(
+        step: index + 1, applied: applied[index], declared: declared[index],
+        bytesMax: Self.bytesMax / (2 * indices.count))
+    }
+  }
+
+  /// Hexadecimal digits that identify a list of texts.
+  package static func digest(of texts: [String]) -> String {
+    var hash = ContentHash()
+    for text in texts { hash.update(with: Array("\(text.utf8.count):\(text)".utf8)) }
+    return String(hash.value, radix: 16)
+  }
+}
+
+extension MigrationComparison.Difference {
+  /// Keeps at most `bytesMax` of each text.
+  fileprivate init(step: Int, applied: String, declared: String, bytesMax: Int) {
+    let lineEnd = UInt8(ascii: "\n")
+    func lines(_ bytes: [UInt8]) -> [[UInt8]] {
+      bytes.split(separator: lineEnd, omittingEmptySubsequences: false).map(Array.init)
+    }
+    var old: ArraySlice<[UInt8]> = lines(Array(applied.utf8))[...]
+    var new: ArraySlice<[UInt8]> = lines(Array(declared.utf8))[...]
+    while !old.isEmpty, old.first == new.first {
+      old.removeFirst()
+      new.removeFirst()
+    }
+    while !old.isEmpty, old.last == new.last {
+      old.removeLast()
+      new.removeLast()
+    }
+    var isTruncated: Bool = false
+    func shown(_ rest: ArraySlice<[UInt8]>) -> [String] {
+      guard !rest.isEmpty else { return [] }
+      let bytes: [UInt8] = Array(rest.joined(separator: [lineEnd]))
+      if bytes.count > bytesMax { isTruncated = true }
+      return lines(Array(bytes.prefix(bytesMax))).map { String(decoding: $0, as: UTF8.self) }
+    }
+    self.step = step
+    self.line = old.startIndex + 1
+    self.applied = shown(old)
+    self.declared = shown(new)
+    self.isTruncated = isTruncated
+  }
+}

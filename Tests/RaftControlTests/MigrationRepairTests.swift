@@ -1,0 +1,150 @@
+#if SQLite
+import RaftCommandLine
+import RaftJSON
+import RaftSQLite
+import RaftService
+import TestPace
+import TestServers
+import Testing
+
+@testable import raftctl
+
+private enum Coupons: SQLiteApplication {
+  struct Run: SQLiteOperation {
+    let text: String
+
+    func apply(to database: SQLiteDatabase, in step: Step<Coupons>) throws {
+      try database.execute(SQL(text: self.text))
+    }
+  }
+
+  static let operations: Operations<Coupons> = ["run": Run.self]
+
+  /// The machine of a build with this step.
+  static func machine(in directory: String, declaring step: String) -> Machine {
+    let machine = Machine(in: directory)
+    machine.store.declare([step])
+    return machine
+  }
+}
+
+@Suite("raftctl repairs edited migrations", .realTime, .serialized, .timeLimit(.minutes(5)))
+struct MigrationRepairTests {
+  private typealias Host = RaftHost<Coupons.Machine>
+  private typealias Server = RaftServer<Coupons.Machine>
+
+  private static let limit: Duration = LoopbackSite.limit
+  private static let former: String = "CREATE TABLE coupons (\n  code\n)"
+  private static let edited: String = "CREATE TABLE coupons (\n  code, cents\n)"
+  private static let correction: String = "ALTER TABLE coupons ADD cents"
+  private static let insertion = Coupons.Run(text: "INSERT INTO coupons (code) VALUES ('a')")
+  private static let update = Coupons.Run(text: "UPDATE coupons SET cents = 5")
+
+  /// The report of the command with these words, with a failure as its note.
+  private static func repair(_ words: String...) async throws -> Report {
+    try await Self.run(["migrate", "repair"] + words)
+  }
+
+  private static func run(_ words: [String]) async throws -> Report {
+    let invocation = try Invocation(words)
+    do { return try await invocation.perform() } catch {
+      return Report(note: error.message, code: error.code)
+    }
+  }
+
+  /// Runs the command that a report ends with, as a shell would split it.
+  private static func follow(_ report: Report) async throws -> Report {
+    let line: Substring = try #require(report.output.split(separator: "\n").last)
+    let words: [String] = line.split(separator: "'").enumerated().flatMap { index, part in
+      index.isMultiple(of: 2) ? part.split(separator: " ").map(String.init) : [String(part)]
+    }
+    try #require(words.first == "raftctl", "\(report)")
+    return try await Self.run(Array(words.dropFirst()))
+  }
+
+  @Test("A server shows the difference, and changes nothing without the code for it")
+  func server() async throws {
+    try await LoopbackCluster<Server>.run(addresses: 1) { cluster in
+      let address: String = cluster.addresses[0]
+      func start(_ step: String) async throws -> Server {
+        let machine: Coupons.Machine = Coupons.machine(in: cluster.directory, declaring: step)
+        let server = try await Server(machine, at: address, in: cluster.directory, peers: [address])
+        {
+          $0.allowsOperators = true
+          $0.logger = cluster.logger
+        }
+        cluster.launch(server, as: 0)
+        return server
+      }
+      try await start(Self.former).write(Self.insertion, within: Self.limit)
+      try await cluster.stop(0)
+      let server: Server = try await start(Self.edited)
+      try await LoopbackSite.until {
+        try await Self.run(["status", address]).output.contains("'raftctl migrate repair'")
+      }
+      let plain: Report = try await Self.repair(address)
+      #expect(plain.output.contains("migration 1, from line 2\n-   code\n+   code, cents\n\n"))
+      let code = String(try #require(plain.output.split(whereSeparator: \.isWhitespace).last))
+      let other: Report = try await Self.repair(address, "--after", "SELECT 1", "--confirm", code)
+      #expect(other.code == .failed && other.note?.contains("nothing was changed") == true)
+      let failed: Report = try await Self.follow(Self.repair(address, "--after", "DROP TABLE t"))
+      #expect(failed.code == .failed && failed.output.contains("no such table: t"))
+      #expect(try await Self.repair(address) == plain)
+
+      let shown: Report = try await Self.repair(address, "--after", Self.correction)
+      #expect(try await Self.follow(shown).output.hasSuffix("\n1 database repaired\n"))
+      try await server.write(Self.update, within: Self.limit)
+      try await server.waitUntilReady(within: Self.limit)
+      #expect(
+        try await Self.follow(shown)
+          == Report(output: "No applied migration differs in 1 database.\n"))
+    }
+  }
+
+  @Test("One group or all are repaired through any host, unless the hosts' builds differ")
+  func groups() async throws {
+    try await LoopbackCluster<Host>.run(addresses: 2) { cluster in
+      let address: String = cluster.addresses[0]
+      func start(_ steps: [String]) async throws -> [Host] {
+        await cluster.stopAll()
+        return try await cluster.startHosts { replica in
+          let isFirst: Bool = replica.directory.hasPrefix("\(cluster.directory)/0")
+          return Coupons.machine(in: replica.directory, declaring: steps[isFirst ? 0 : 1])
+        } configure: {
+          $0.server.allowsOperators = true
+        }
+      }
+      var hosts: [Host] = try await start([Self.former, Self.former])
+      let owners: [String: Int] = ["a": 0, "b": 1, "c": 1, "new": 0]
+      func write(_ operation: Coupons.Run, in name: String) async throws {
+        let host: Host = hosts[owners[name] ?? 0]
+        try await host.createGroup(name, on: [host.member.id], within: Self.limit)
+        try await host.group(name, within: Self.limit).write(operation, within: Self.limit)
+      }
+      for name in ["a", "b", "c"] { try await write(Self.insertion, in: name) }
+      hosts = try await start([Self.edited, Self.former])
+      try await write(Self.insertion, in: "new")
+      #expect(try await Self.repair(address).note?.contains("declare different migrations") == true)
+
+      hosts = try await start([Self.edited, Self.edited])
+      let all: Report = try await Self.repair(address, "--after", Self.correction)
+      #expect(all.output.hasPrefix("In 'a', 'b', 'c', applied (-)"), "\(all)")
+      let one: Report = try await Self.repair(address, "--group", "b", "--after", Self.correction)
+      #expect(try await Self.follow(one).output.hasSuffix("\n1 database repaired\n"))
+      #expect(try await Self.follow(all).code == .failed)
+      #expect(try await Self.repair(address, "--group", "none").code == .noMatch)
+      let json = try JSON(parsing: try await Self.repair(address, "--format", "json").output)
+      #expect(json["databases"]?[0]?["differences"]?[0]?["declared"] == ["  code, cents"])
+      #expect(json["databases"]?[1]?["differences"] == [])
+      let rest: Report = try await Self.repair(address, "--after", Self.correction)
+      #expect(try await Self.follow(rest).output.hasSuffix("\n2 databases repaired\n"))
+      for name in owners.keys { try await write(Self.update, in: name) }
+    }
+  }
+
+  @Test("The address is that of one server, since its build decides")
+  func oneAddress() {
+    #expect(throws: UsageError.self) { try Invocation(["migrate", "repair", "a:1,b:1"]) }
+  }
+}
+#endif
