@@ -412,6 +412,7 @@ LoseDisk(s, incarnation) == When(incarnation > s.incarnation, EmptyNode(s.id, in
    data, so there are only two cases: a heartbeat tells the node at once, or the copy has a single voter.
    The refill is left out: the properties are claimed only while no entries reach the node. *)
 
+(* The peers that a sole voter asks; one of several voters asks nobody. *)
 Unconfirmed(c) == Nodes \ Voters(c)
 
 (* The positions that a leader's heartbeats to this node can name. *)

@@ -87,20 +87,16 @@ struct OldCopyTests {
     }
   }
 
-  @Test("The groups on a host's copy elect no leader with a host that has missed the growth")
-  func groupsOfOldHost() async throws {
+  @Test("Two of three hosts serve their groups, although a listed fourth has never started")
+  func hostsBesideSpare() async throws {
     try await Hosts.with { hosts in
       hosts.isCheckedAtEnd = false
       try await hosts[1].createGroup("a")
       try await hosts.write(1, to: "a", at: 1)
-      try await hosts.stop(2)
-      let (copy, peers) = (try hosts.disk(1).copy(), (1...4).map(hosts.address))
-      try await hosts.start(4) { $0.peers = peers }
-      try await hosts.write(2, to: "a", at: 1)
       try await hosts.stopAll()
-      hosts.install(copy, at: 1)
+      let peers: [String] = (1...4).map(hosts.address)
       for number in 1...2 { try await hosts.start(number) { $0.peers = peers } }
-      try await Self.expectNoRead(of: "a", at: 1, in: hosts)
+      #expect(try await hosts.read("a", at: 1) == [1])
     }
   }
 
@@ -123,24 +119,62 @@ struct OldCopyTests {
     }
   }
 
-  @Test("A copy from the time of three voters elects nobody with a voter that missed the growth")
+  @Test("Two of three voters serve, although a listed fourth peer has never started")
+  func majorityBesideSpare() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      try await cluster[1].write(1)
+      try await cluster.crash(NodeID(3))
+      for number in 1...2 {
+        try await cluster.stop(number)
+        try await Self.start([number], of: 1...4, in: cluster)
+      }
+      #expect(try await cluster[1].write(2) == 2)
+      try await cluster.abandon()
+    }
+  }
+
+  @Test("A copy from the time of three voters elects nobody with a voter that knows of the growth")
   func grownToFive() async throws {
     try await TestCluster.run(Entries()) { cluster in
-      try await cluster.stop(2)
       let copy = try cluster.disk(1).copy()
       for number in 4...5 {
         try await Self.start([number], of: 1...number, in: cluster)
         try await cluster[number].waitUntilReady()
       }
-      try await cluster[4].write(1)
+      try await cluster[2].write(1)
       try await cluster.stopAll()
       cluster.install(copy, at: 1)
-      try await Self.start([1], of: 1...5, in: cluster)
-      try await cluster.start(2)
+      try await Self.start(1...2, of: 1...5, in: cluster)
       for number in 1...2 { try await Self.expectNoService(at: number, in: cluster) }
       try await Self.start(3...5, of: 1...5, in: cluster)
       try await cluster.waitUntilReady()
       #expect(try await cluster[1].read { $0.numbers } == [1])
+    }
+  }
+
+  @Test("A copy from the time of two voters that knows of its loss does not re-elect the other")
+  func grownFromTwo() async throws {
+    try await TestCluster.stage(Entries()) { cluster in
+      try await Self.start(1...2, of: 1...2, in: cluster)
+      try await cluster.waitUntilReady()
+      try await cluster[1].transferLeadership(to: 1)
+      try await cluster[2].write(1)
+      let copy = try cluster.disk(2).copy()
+      try await cluster.start(3).waitUntilReady()
+      try await cluster[2].write(2)
+      try await cluster.advance(by: .seconds(1))
+      try await cluster.isolate(NodeID(1))
+      try await cluster[2].write(3)
+      for id: NodeID in [2, 3] { try await cluster.crash(id) }
+      cluster.install(copy, at: 2)
+      try await cluster.heal()
+      try await cluster.start(2)
+      try await cluster.wait { try cluster[2].node.metrics.isRolledBack }
+      try await cluster.crash(NodeID(1))
+      try await cluster.start(1)
+      for number in 1...2 { try await Self.expectNoService(at: number, in: cluster) }
+      try await cluster.start(3)
+      #expect(try await cluster[3].read { $0.numbers } == [1, 2, 3])
     }
   }
 
@@ -238,28 +272,15 @@ struct OldCopyTests {
     }
   }
 
-  @Test("A voter that is down is not awaited under another name in the peers")
-  func otherNames() throws {
-    func member(_ id: UInt64) -> Member { Member(id: NodeID(id), address: "10.0.0.\(id):7000") }
-    func awaited(peers: [String], responding: [String: UInt64]) throws -> [String]? {
-      let logged = try LoggedMembership(
-        logID: LogID(term: 1, node: 1, index: 1),
-        membership: Membership(voters: (1...3).map(member)))
-      let identity = ServerIdentity(address: member(1).address, peers: peers)
-      let check = MembershipCheck(logged, identity, 1, nil)
-      var own = DiscoveryMessage(member: member(1), peers: peers)
-      (own.cluster, own.voters) = (ClusterID(high: 1, low: 1), [1, 2, 3])
-      let responses = check?.addresses.map { address -> FormationStep.Response in
-        guard let id = responding[address] else { return (address, .failure(.unreachable("down"))) }
-        var response = own
-        response.member = member(id)
-        return (address, .success(response))
-      }
-      return check?.awaitedPeers(of: own, responses ?? [])
-    }
-    #expect(try awaited(peers: ["a:1", "b:1", "c:1"], responding: ["a:1": 1, "b:1": 2]) == [])
-    let replaced = [1, 2, 4].map { member($0).address }
-    #expect(try awaited(peers: replaced, responding: [replaced[1]: 2]) == [replaced[2]])
+  @Test("Only a sole voter asks its listed peers", arguments: 1...3)
+  func soleVoter(voterCount: Int) throws {
+    let members: [Member] = (1...4).map { Member(id: NodeID($0), address: "10.0.0.\($0):7000") }
+    let logged = try LoggedMembership(
+      logID: LogID(term: 1, node: 1, index: 1),
+      membership: Membership(voters: Array(members.prefix(voterCount))))
+    let identity = ServerIdentity(address: members[0].address, peers: members.map(\.address))
+    let asked: [String]? = MembershipCheck(logged, identity, 1, nil)?.addresses
+    #expect(asked == (voterCount == 1 ? members.dropFirst().map(\.address) : nil))
   }
 
   @Test("Two voters wait after a rollback and a restart, and a recovery keeps all writes")

@@ -117,11 +117,11 @@ extension Deployment {
   private func isMajority(_ numbers: [Int], of group: String) -> Bool {
     let servers = numbers.compactMap { try? self.cluster[$0] }
     let replicas = servers.compactMap { $0.metrics(of: group) }
-    // After its start, a voter may wait for listed peers that are no voters.
-    let absent = Set(1...self.lastNumber).subtracting(numbers).map { NodeID(UInt64($0)) }
-    let mayWait = servers.map(\.metrics).contains { metrics in
-      metrics.isUnconfirmed
-        && absent.contains { metrics.effectiveMembership.membership?.isVoter($0) != true }
+    // After its start, a sole voter may wait for listed peers.
+    let hasAbsentPeers: Bool = !Set(1...self.lastNumber).isSubset(of: numbers)
+    let mayWait: Bool = servers.map(\.metrics).contains { metrics in
+      hasAbsentPeers && metrics.isUnconfirmed
+        && metrics.effectiveMembership.membership?.voters == [metrics.id]
     }
     return !replicas.isEmpty && !mayWait
       && (servers.map(\.metrics) + replicas).allSatisfy { metrics in

@@ -38,9 +38,9 @@ struct WaitReason: Hashable, Sendable {
   static func unconfirmed(by peers: [String]) -> WaitReason {
     WaitReason(
       .warning, "membership is not confirmed",
-      "the peers \(peers) are no voters in the stored membership, and may know a later one: start "
-        + "them, list voters by their own addresses, or remove them from the peers if you are sure that "
-        + "this server's data is current")
+      "this server is the only voter in its stored membership, and the peers \(peers) may know a later "
+        + "one: start them, or remove them from the peers if you are sure that this server's data is "
+        + "current")
   }
 
   static func leftBehind(by member: Member) -> WaitReason {

@@ -30,10 +30,9 @@ extension Engine {
   ///
   /// Any node may lag, but nothing is committed without a sole voter, so that one was rolled back.
   package mutating func note(laterMembership committed: LogID) {
-    guard committed.index >= self.membership.effective.logID.nextIndex else { return }
-    guard self.isAlone, self.isVoterIncarnation(self.membership.effective) else {
-      return self.confirm(through: committed)
-    }
+    guard committed.index >= self.membership.effective.logID.nextIndex, self.isAlone,
+      self.isVoterIncarnation(self.membership.effective)
+    else { return }
     var lost = committed
     // It has led since the rollback, so its own entries must never make up for the lost ones.
     if let last = self.log.last, last >= committed {

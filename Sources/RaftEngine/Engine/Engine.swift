@@ -80,7 +80,8 @@ package struct Engine: Hashable, Sendable {
   var isNeededAsCandidate = false
   /// The last position that this node is known to have had before its data was rolled back.
   package var lostThrough: LogID?
-  /// Whether this node stays out of elections until a leader or its server confirms its membership.
+  /// Whether this node, which started as the only voter, stays out of elections until a leader or its
+  /// server confirms its membership.
   package var isUnconfirmed = false
   /// A committed position that came with the confirmation; this node elects no log that lacks it.
   var electionFloor: LogID?
