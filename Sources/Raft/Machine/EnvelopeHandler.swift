@@ -18,6 +18,8 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func finishSkipped()
   /// The command that an envelope would apply, without any effect.
   func command(in envelope: PayloadReader) -> PayloadReader?
+  /// The pending timer that an envelope would fire, without any effect.
+  func timer(firedBy envelope: PayloadReader) -> EntryTimer?
   /// The command that follows an envelope, if there is one; for any thread.
   func writtenCommand(in envelope: PayloadReader) -> PayloadReader?
   /// Whether the room for this envelope was checked before it was proposed; for any thread.
@@ -49,6 +51,20 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   /// Replaces the handler's state, and returns the machine's part of the snapshot.
   func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async throws
     -> any SnapshotReader
+}
+
+/// The timer that an entry fires, for an operator who may skip that entry.
+@usableFromInline
+package struct EntryTimer: Sendable {
+  /// Names it in a sentence, as in "the recurring timer 17-4 'report'".
+  package let description: String
+  /// The envelope that removes it; `nil` unless it recurs, since its entry removes any other timer.
+  package let removal: [UInt8]?
+
+  package init(description: String, removal: [UInt8]?) {
+    self.description = description
+    self.removal = removal
+  }
 }
 
 /// What to do with the command in an envelope.

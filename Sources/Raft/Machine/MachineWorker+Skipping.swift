@@ -38,12 +38,19 @@ struct EntryStops: Sendable {
   var listed: [LogIndex: Bool] = [:]
   /// The entry before which the worker waits, and the last one that it has been given.
   var waiting: ClosedRange<LogIndex>?
+  /// The last entry that the worker has read in order to wait before it, and the timer that this fires.
+  var examined: (index: LogIndex, timer: EntryTimer?)?
   /// The first entry that this process has not taken from a snapshot, and those that it has skipped.
   var first: LogIndex = 0
   var skipped: Set<LogIndex> = []
 
   fileprivate var indexes: [LogIndex] {
     self.listed.keys + [self.crashed, self.trial].compactMap(\.self)
+  }
+
+  /// Whether the worker waits before this entry, and knows what that would do.
+  fileprivate func waits(before index: LogIndex) -> Bool {
+    self.waiting?.lowerBound == index && self.examined?.index == index
   }
 }
 
@@ -53,15 +60,35 @@ package struct SkipStanding: Codable, Sendable {
   /// Whether it waits before the entry, and whether it would do so after a restart.
   package let isWaiting: Bool
   package let isListed: Bool
+  /// Names the timer that the entry fires, if the replica waits before it; release 0.6.0 names none.
+  package var timer: String?
+  /// Whether that timer recurs.
+  package var timerRecurs: Bool?
 }
 
 extension RaftNode {
   package func standing(toSkip index: LogIndex) -> SkipStanding {
     let stops = self.core.worker.stops.withLock { $0 }
+    let timer: EntryTimer? = stops.waits(before: index) ? stops.examined?.timer : nil
     return SkipStanding(
       mayHaveApplied: self.metrics.applied.nextIndex > index
         || self.core.worker.marker?.mayHaveApplied(index) != false,
-      isWaiting: stops.waiting?.lowerBound == index, isListed: stops.listed[index] != nil)
+      isWaiting: stops.waits(before: index), isListed: stops.listed[index] != nil,
+      timer: timer?.description, timerRecurs: timer.map { $0.removal != nil })
+  }
+
+  /// Appends the removal of the timer that an entry fires, if that recurs and would so outlast a skip.
+  ///
+  /// A skipped entry still moves a recurring timer to its next time, as in every release. No replica
+  /// knows that time before the skip is decided, so an entry for it can only follow the removal, and does
+  /// nothing.
+  ///
+  /// - Returns: Whether the skip may be decided; `false` unless this node leads and waits before the entry.
+  package func removeTimer(ofEntry index: LogIndex) async -> Bool {
+    let stops = self.core.worker.stops.withLock { $0 }
+    guard stops.waits(before: index) else { return false }
+    guard let removal = stops.examined?.timer?.removal else { return true }
+    return await self.core.withDriver { $0.appendWhilePaused(removal) } == true
   }
 }
 
@@ -119,11 +146,12 @@ extension MachineWorker {
       do { slice = try found.get().first } catch { throw .storage(error) }
       guard let slice else { throw .storage(StorageError(.missing, "the log lacks entry \(stop)")) }
       guard isSkipped else { return self.reportWait(before: slice, report) }
+      let timer: String? = self.machine.timer(in: slice)?.description
       position.expect(slice)
       do { try self.machine.skip(slice) } catch { throw self.failure(applying: slice, error) }
       position.markApplied(slice)
       try self.commitAndReport(position, slice.byteCount, report)
-      report(.request(DriverRequest { $0.noteSkipped(stop) }, boundTo: nil))
+      report(.request(DriverRequest { $0.noteSkipped(stop, timer: timer) }, boundTo: nil))
     }
     self.endWait(before: position, report)
     guard position.applied.nextIndex <= last else { return }
@@ -159,6 +187,8 @@ extension MachineWorker {
 
   private func reportWait(before slice: EntrySlice, _ report: (Event) -> Void) {
     let (index, hasCrashed) = (slice.first, self.stops.withLock(\.crashed) == slice.first)
+    let timer: EntryTimer? = self.machine.timer(in: slice)
+    self.stops.withLock { $0.examined = (index, timer) }
     // Decoding may be what takes too much memory.
     let name =
       self.marker?.trapsInDecoding == false && self.marker?.delayed != index
@@ -180,7 +210,8 @@ extension MachineWorker {
     let problem = ReplicaProblem(
       .paused,
       "applying is paused at entry \(index)\(name.map { ", the operation '\($0)'" } ?? ""): \(cause) "
-        + "with 'raftctl skip \(index) ADDR\(self.hosting == nil ? "" : " --group GROUP")'")
+        + "with 'raftctl skip \(index) ADDR\(self.hosting == nil ? "" : " --group GROUP")'"
+        + (timer.map { ", which removes \($0.description)" } ?? ""))
     report(.request(DriverRequest { $0.set(.paused, to: problem) }, boundTo: nil))
   }
 
@@ -203,10 +234,26 @@ extension EngineDriver {
     self.core.worker.changeStops { $0.listed = listed }
   }
 
+  /// Appends an envelope although this leader, which is paused, rejects all writes; returns whether it has.
+  fileprivate mutating func appendWhilePaused(_ envelope: [UInt8]) -> Bool {
+    guard self.engine.isLeader, self.acceptsWrites() else { return false }
+    let timestamp: Timestamp = self.confirmedTime()
+    let end: LogID? = self.engine.log.last
+    let writes: Mailbox.WriteBatch = self.takeBatch()
+    defer { self.batch.writes = writes }
+    self.batch.writes.payloads.buffer = envelope
+    self.batch.writes.ends = [UInt32(envelope.count)]
+    self.step(.proposed(count: 1, byteCount: envelope.count, timestamp: timestamp))
+    self.execute()
+    return self.engine.log.last != end
+  }
+
   /// Purges the entry, since a new member would apply it before it gets the membership that skips it.
-  fileprivate mutating func noteSkipped(_ index: LogIndex) {
+  fileprivate mutating func noteSkipped(_ index: LogIndex, timer: String?) {
     let core = self.core
-    core.log(.warning, "entry is skipped", ["entry": index])
+    var fields: [String: Any] = ["entry": index]
+    if let timer { fields["timer"] = timer }
+    core.log(.warning, "entry is skipped", fields)
     self.spawn {
       while core.board.latest.snapshot.nextIndex <= index, !Task.isCancelled {
         core.post(.input(.snapshotRequested))
@@ -225,6 +272,13 @@ extension MachineBox {
     let command =
       self.hasEnvelopes && payload.isEnvelope ? self.envelopes?.command(in: payload) : payload
     return command.flatMap { try? commandName(of: Machine.decode($0)) }
+  }
+
+  @usableFromInline
+  func timer(in slice: EntrySlice) -> EntryTimer? {
+    guard slice.chunk.run.kind == .command, self.hasEnvelopes else { return nil }
+    let payload = PayloadReader(slice.chunk.bytes, slice.byteRange)
+    return payload.isEnvelope ? self.envelopes?.timer(firedBy: payload) : nil
   }
 
   @usableFromInline

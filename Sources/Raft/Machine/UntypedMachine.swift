@@ -15,6 +15,8 @@ protocol UntypedMachine: AnyObject, Sendable {
   func markEntries(in marker: ApplyMarker)
   /// The name of the command in this one entry; `nil` if it has none.
   func nameOfCommand(in slice: EntrySlice) -> String?
+  /// The pending timer that this one entry would fire next.
+  func timer(in slice: EntrySlice) -> EntryTimer?
   /// Whether a write may use a part of the reserve on a full disk; for any thread.
   func mayUseReserve(_ payload: PayloadReader) -> Bool
   /// See ``EnvelopeHandler/stateSize``.

@@ -16,6 +16,7 @@ final class WitnessMachine: UntypedMachine {
   func makeDurablePart() -> DurablePart? { nil }
   func adopt(_ terms: Membership.Terms) {}
   func nameOfCommand(in slice: EntrySlice) -> String? { nil }
+  func timer(in slice: EntrySlice) -> EntryTimer? { nil }
   func mayUseReserve(_ payload: PayloadReader) -> Bool { false }
   var envelopeStateSize: Int { 0 }
   func skip(_ slice: EntrySlice) {}

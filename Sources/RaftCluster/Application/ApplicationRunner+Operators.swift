@@ -75,6 +75,17 @@ func beginning(ofValue bytes: [UInt8]) -> String? {
   return reader.isAtEnd ? text : nil
 }
 
+extension ApplicationService {
+  /// Names a timer in a sentence for operators.
+  func description(of timer: ApplicationState.Timer, at due: Stamp) -> String {
+    let name: String = timer.name.map { " '\(String($0.unicodeScalars.prefix(100)))'" } ?? ""
+    if let effect = timer.completedEffect {
+      return "the completion of the effect \(self.id(of: effect))\(name)"
+    }
+    return "the \(timer.interval == nil ? "timer" : "recurring timer") \(due.text)\(name)"
+  }
+}
+
 extension EffectReport {
   /// The report with which an operator removes an effect, in whichever phase that is when the report is applied.
   ///
@@ -148,15 +159,29 @@ extension ApplicationRunner {
     return try await self.write(.removal(due), of: application, until: deadline)
   }
 
+  /// Removes the timer or the side effect with this ID; throws `notFound` unless one is pending.
+  ///
+  /// - Returns: The timer; `nil` for a side effect.
   package func removeTimerOrEffect(_ id: String, within limit: Duration) async throws(ClusterError)
-    -> Bool
+    -> SkippedTimer?
   {
+    let notFound = ClusterError(
+      .notFound, "no pending timer or effect has the ID '\(id.prefix(100))'")
     let application = try await self.current(within: limit)
-    guard let stamp = id.split(separator: "/").last.flatMap(Stamp.init(text:)) else { return false }
-    guard application.read({ $0.currentStamp(of: stamp) != nil }) else {
-      return try await self.removeEffect(application.id(of: stamp), within: limit)
+    guard let stamp = id.split(separator: "/").last.flatMap(Stamp.init(text:)) else {
+      throw notFound
     }
-    return try await self.cancelTimer(stamp.text, within: limit)
+    let timer: ApplicationState.Timer? = application.read { state in
+      state.currentStamp(of: stamp).flatMap { state.timers[$0] }
+    }
+    guard let timer else {
+      guard try await self.removeEffect(application.id(of: stamp), within: limit) else {
+        throw notFound
+      }
+      return nil
+    }
+    guard try await self.cancelTimer(stamp.text, within: limit) else { throw notFound }
+    return SkippedTimer(name: application.description(of: timer, at: stamp), isRemoved: true)
   }
 
   /// Throws unless all members can apply an ``ApplicationEntry``.

@@ -69,6 +69,18 @@ extension EnvelopeApplier {
     return self.firedTimer.map { PayloadReader($0.timer.command) }
   }
 
+  func timer(firedBy envelope: PayloadReader) -> EntryTimer? {
+    var reader: PayloadReader = envelope
+    guard let due = try? WriteEnvelope(from: &reader).timer, let application,
+      let timer = application.read({ $0.timers[due] })
+    else { return nil }
+    var removal = PayloadWriter()
+    WriteEnvelope(.application(.removal(due))).write(to: &removal)
+    return EntryTimer(
+      description: application.description(of: timer, at: due),
+      removal: timer.interval == nil ? nil : removal.bytes)
+  }
+
   /// A durable machine has decided before the start which timers fire, and has kept its actions.
   var previewedThrough: LogIndex? {
     self.journal == nil ? self.application?.read(\.foreseen.through) : nil

@@ -57,7 +57,8 @@ enum OperatorCall: String {
     case notMember
     case checked(ProbeResult)
     case changedRole
-    case skipped
+    /// Release 0.6.0 names no timer.
+    case skipped(timer: SkippedTimer?)
     case rebalanced(moves: Int, isDone: Bool)
     case failed(ClusterError)
   }
@@ -149,8 +150,13 @@ package struct OperatorClient: Sendable {
   }
 
   /// Skips the entry with this index, or removes the timer or the effect with this ID.
-  package func skip(_ item: String, in group: String?) async throws(ClusterError) {
-    _ = try await self.change(.skip, nil, item: item, group: group)
+  ///
+  /// - Returns: The timer whose operation is skipped, if there is one.
+  @discardableResult
+  package func skip(_ item: String, in group: String?) async throws(ClusterError) -> SkippedTimer? {
+    let outcome: OperatorCall.Outcome = try await self.change(.skip, nil, item: item, group: group)
+    guard case .skipped(let timer) = outcome else { throw self.malformed.afterChange }
+    return timer
   }
 
   /// Whether the cluster keeps its majorities without this member.

@@ -87,12 +87,17 @@ extension RaftServer {
 
   func skip(_ change: OperatorCall.Change) async throws(ClusterError) -> OperatorCall.Outcome {
     let item = change.item ?? ""
+    let timer: SkippedTimer?
     if let index = UInt64(item) {
-      try await self.replica.administration.skip(LogIndex(index), within: change.limit)
-    } else if try await !self.replica.application.removeTimerOrEffect(item, within: change.limit) {
-      throw ClusterError(.notFound, "no pending timer or effect has the ID '\(item.prefix(100))'")
+      timer = try await self.replica.administration.skip(LogIndex(index), within: change.limit)
+    } else {
+      timer = try await self.replica.application.removeTimerOrEffect(item, within: change.limit)
     }
-    return .skipped
+    if let timer {
+      let message: String = timer.isRemoved ? "timer is removed" : "timer may fire again"
+      self.logger.log(.warning, message, ["timer": timer.name, "skipped": item])
+    }
+    return .skipped(timer: timer)
   }
 
   private func transfer(_ change: OperatorCall.Change) async throws(ClusterError)

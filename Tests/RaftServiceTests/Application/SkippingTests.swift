@@ -17,7 +17,7 @@ struct SkippingTests {
   /// Leaves the marker of a process that has ended twice in this entry.
   ///
   /// - Parameter wasApplied: Whether an earlier process has applied the entry.
-  private static func crashTwice(
+  static func crashTwice(
     in index: LogIndex, at path: String, of group: UInt64 = 0, wasApplied: Bool = false
   ) throws {
     if !wasApplied { MarkerFile(path: path)?.remove(group) }

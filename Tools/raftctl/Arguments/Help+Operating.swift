@@ -138,6 +138,8 @@ extension Help {
       effect, as their logs give it. No server applies that entry's command, and they go on without a
       restart. This is rejected unless all servers run, and none may have applied the entry.
 
+      If the entry fires a timer, that is removed, also if it recurs. So is the completion of an effect.
+
       \(access)
       """,
     examples: ["raftctl skip 4711 10.0.0.1:7000"])

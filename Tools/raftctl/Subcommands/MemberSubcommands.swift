@@ -71,8 +71,12 @@ struct MemberSubcommands {
 
   func skip(_ item: String, in group: String?) async throws(Failure) -> Report {
     try await self.options.connectToAny { client in
-      try await Self.finding { try await client.skip(item, in: group) }
-      return self.report("\(item) is skipped", json: "{\"skipped\":true}")
+      guard let timer = try await Self.finding({ try await client.skip(item, in: group) }) else {
+        return self.report("\(item) is skipped", json: "{\"skipped\":true}")
+      }
+      return self.report(
+        "\(item) is skipped, and \(timer.fate)",
+        json: "{\"skipped\":true,\"timer_removed\":\(timer.isRemoved)}")
     }
   }
 
