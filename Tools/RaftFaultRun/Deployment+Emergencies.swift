@@ -11,13 +11,7 @@ extension Deployment {
   ///
   /// After kills they must go on by themselves. After traps in memory they must pause until it is skipped.
   func meet(_ kind: Hazard.Kind) async throws {
-    let hazard = Hazard(
-      kind,
-      servers: { [cluster] in
-        Machines<Server>.originals(in: cluster.running).map {
-          ($0, (try? Machines.markerPaths(of: $0, in: cluster)) ?? [])
-        }
-      }, cutOff: { [cluster] in try? cluster.cutOff($0) })
+    let hazard: Hazard = self.makeHazard(kind)
     defer { hazard.remove() }
     let (load, client, hasEnded) = (self.loads[0], self.accesses[0].client, Promise<Void>())
     self.requests.append(
@@ -33,7 +27,54 @@ extension Deployment {
         }
         hasEnded.fulfill(())
       })
-    if case .trap = kind, !self.plan.uses(.sqlite) { try await self.skipWhenPaused(by: hazard) }
+    if case .trap = kind, !self.plan.uses(.sqlite) { try await self.skipAsAdvised(after: hazard) }
+    try await self.outlast(hazard, untilWritten: hasEnded)
+  }
+
+  /// Lets a write trap, or else a timer of this form, which a single skip must then end.
+  func meetTrap(in drawn: HazardousTimer.Form?) async throws {
+    guard let drawn else { return try await self.meet(.trap) }
+    let form: HazardousTimer.Form =
+      drawn == .completion && !self.plan.uses(.effects) ? .once : drawn
+    self.report("the trap is in a timer: \(form)")
+    let hazard: Hazard = self.makeHazard(.trap)
+    defer { hazard.remove() }
+    let client: RaftClient<Server.Machine> = self.accesses[0].client
+    let hasEnded = Promise<Void>()
+    self.requests.append(
+      self.cluster.task {
+        let timer = HazardousTimer(hazard: hazard.id, form: form)
+        // The timer may pause the servers before the response arrives.
+        _ = try? await client.write(Server.Machine.command(timer), within: .seconds(30))
+        hasEnded.fulfill(())
+      })
+    let skipped: SkippedTimer? = try await self.skipAsAdvised(after: hazard)
+    guard let skipped, skipped.isRemoved, skipped.name.hasSuffix("'\(HazardousTimer.name)'") else {
+      throw Violation("timer not ended: the skip reports \(skipped?.fate ?? "no timer")")
+    }
+    try await self.outlast(hazard, untilWritten: hasEnded)
+    try await self.wait(within: .seconds(30)) {
+      let client: OperatorClient = self.operatorClient(of: self.replicaNumbers[0])
+      guard let list = try? await client.timers(in: self.operatedGroup, limit: 1000) else {
+        return "timer not ended: the timers cannot be listed after the skip"
+      }
+      return list.timers.contains { $0.name == HazardousTimer.name }
+        ? "timer not ended: it is pending after the skip" : nil
+    }
+  }
+
+  private func makeHazard(_ kind: Hazard.Kind) -> Hazard {
+    Hazard(
+      kind,
+      servers: { [cluster] in
+        Machines<Server>.originals(in: cluster.running).map {
+          ($0, (try? Machines.markerPaths(of: $0, in: cluster)) ?? [])
+        }
+      }, cutOff: { [cluster] in try? cluster.cutOff($0) })
+  }
+
+  /// Restarts the servers until the write has ended, and the operation ends no more of them.
+  private func outlast(_ hazard: Hazard, untilWritten hasEnded: Promise<Void>) async throws {
     // A replica may run it only when it has caught up again.
     var lastEnd = self.cluster.clock.now()
     try await self.wait(within: .seconds(180)) {
@@ -60,30 +101,58 @@ extension Deployment {
     return hasEnded
   }
 
-  private func skipWhenPaused(by hazard: Hazard) async throws {
-    let (group, transport) = (self.loads[0].group, self.machines.outsider())
+  /// Restarts the servers until they name something to skip, and skips that.
+  ///
+  /// In memory all replicas must pause. On SQLite the leader must hold the timer back.
+  @discardableResult
+  private func skipAsAdvised(after hazard: Hazard) async throws -> SkippedTimer? {
+    var skipped: SkippedTimer?
     try await self.wait {
       _ = try await self.restartServers(endedBy: hazard)
-      var pauses: [(address: String, text: String?)] = []
-      for number in self.machines.running where number != self.plan.witness {
-        guard let replica = try? await self.cluster[number].replica(of: group) else { continue }
-        pauses.append((replica.member.address, replica.node.problems[.paused]?.description))
+      var advice: [(number: Int, item: Substring?)] = []
+      for number in self.replicaNumbers {
+        guard let replica = try? await self.cluster[number].replica(of: self.loads[0].group) else {
+          continue
+        }
+        let text: String? =
+          self.plan.uses(.sqlite)
+          ? await self.failingTimers(at: number) : replica.node.problems[.paused]?.description
+        let words: [Substring] = text?.split(separator: " ") ?? []
+        advice.append((number, words.drop { $0 != "'raftctl" }.dropFirst(2).first))
       }
-      guard pauses.allSatisfy({ $0.text != nil }), case (let address, let text?)? = pauses.first,
-        let index = text.split(separator: " ").drop(while: { $0 != "skip" }).dropFirst().first(
-          where: {
-            $0.allSatisfy(\.isNumber)
-          })
-      else { return "no pause: the replicas say \(pauses.map(\.text))" }
-      self.report("skipping entry \(index)")
-      let client = OperatorClient(of: address, timeout: .seconds(5)) {
-        name, body, limit throws(TransportError) in
-        try await transport.call(name, body, at: address, member: nil, within: limit)
-      }
-      do { try await client.skip(String(index), in: group.isEmpty ? nil : group) } catch {
+      guard self.plan.uses(.sqlite) || advice.allSatisfy({ $0.item != nil }),
+        case (let number, let item?)? = advice.first(where: { $0.item != nil })
+      else { return "no pause: the replicas advise to skip \(advice.map(\.item))" }
+      self.report("skipping \(item)")
+      do {
+        skipped = try await self.operatorClient(of: number)
+          .skip(String(item), in: self.operatedGroup)
+      } catch {
         return "not healthy: a skip fails: \(error)"
       }
       return nil
+    }
+    return skipped
+  }
+
+  /// What the status of a server says about timers that fail.
+  private func failingTimers(at number: Int) async -> String? {
+    let status: ServerStatus? = try? await self.operatorClient(of: number).status()
+    return status?.health?.problems.first { $0.kind == "timers_failing" }?.description
+  }
+
+  /// The running servers but the witness.
+  private var replicaNumbers: [Int] { self.machines.running.filter { $0 != self.plan.witness } }
+
+  /// The group of the first journal, as an operator names it.
+  private var operatedGroup: String? { self.loads[0].group.isEmpty ? nil : self.loads[0].group }
+
+  private func operatorClient(of number: Int) -> OperatorClient {
+    let address: String = self.cluster.address(number)
+    let transport = self.machines.outsider()
+    return OperatorClient(of: address, timeout: .seconds(5)) {
+      name, body, limit throws(TransportError) in
+      try await transport.call(name, body, at: address, member: nil, within: limit)
     }
   }
 

@@ -88,6 +88,7 @@ where Event == JournalEntry, Effect == JournalEntry {
   /// Adds or deletes the row on which each further migration fails; only on SQLite.
   static func obstacle(isPresent: Bool) -> Command?
   static func command(_ record: JobRecord) -> Command
+  static func command(_ timer: HazardousTimer) -> Command
   static func records(by client: RaftClient<Self>) async throws -> [JobRecord]
   static func records(at server: RaftServer<Self>) async throws -> [JobRecord]
   static func number(in response: Response) throws -> Int
@@ -135,6 +136,14 @@ package struct Journal: ReplicatedState, JournalMachine {
     }
   }
 
+  struct Risk: ReplicatedOperation {
+    let timer: HazardousTimer
+
+    func apply(to journal: inout Journal, in step: Step<Journal>) {
+      self.timer.apply(in: step, operation: Self.init(timer:))
+    }
+  }
+
   struct Records: ReplicatedQuery {
     func run(on journal: Journal) -> [JobRecord] { journal.records }
   }
@@ -150,7 +159,7 @@ package struct Journal: ReplicatedState, JournalMachine {
   package static let version = 2
   package static let operations: Operations<Journal> = [
     "append": Append.self, "read": Read.self, "ballast": Ballast.self, "note": Note.self,
-    "records": Records.self,
+    "records": Records.self, "risk": Risk.self,
   ]
   var entries: [JournalEntry] = []
   var records: [JobRecord] = []
@@ -175,6 +184,10 @@ package struct Journal: ReplicatedState, JournalMachine {
 
   package static func command(_ record: JobRecord) -> AnyOperation<Self> {
     .init(Note(record: record))
+  }
+
+  package static func command(_ timer: HazardousTimer) -> AnyOperation<Self> {
+    .init(Risk(timer: timer))
   }
 
   package static func records(by client: RaftClient<Self>) async throws -> [JobRecord] {

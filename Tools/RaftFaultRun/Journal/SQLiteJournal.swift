@@ -69,6 +69,14 @@ package enum SQLiteJournal: SQLiteApplication {
     }
   }
 
+  struct Risk: SQLiteOperation {
+    let timer: HazardousTimer
+
+    func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) throws {
+      self.timer.apply(in: step, operation: Self.init(timer:))
+    }
+  }
+
   struct Records: SQLiteQuery {
     typealias State = SQLiteJournal
 
@@ -92,7 +100,7 @@ package enum SQLiteJournal: SQLiteApplication {
   package static let version = 2
   package static let operations: Operations<Self> = [
     "append": Append.self, "read": Read.self, "ballast": Ballast.self, "obstacle": Obstacle.self,
-    "note": Note.self, "records": Records.self,
+    "note": Note.self, "records": Records.self, "risk": Risk.self,
   ]
   private static let schema = [
     """
@@ -146,6 +154,10 @@ extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
 
   package static func command(_ record: JobRecord) -> AnyOperation<SQLiteJournal> {
     AnyOperation(SQLiteJournal.Note(record: record))
+  }
+
+  package static func command(_ timer: HazardousTimer) -> AnyOperation<SQLiteJournal> {
+    AnyOperation(SQLiteJournal.Risk(timer: timer))
   }
 
   package static func records(by client: RaftClient<SQLiteJournal.Machine>) async throws
