@@ -15,12 +15,14 @@ struct FaultRunTests {
   @discardableResult
   private static func run(
     _ steps: [FaultStep], with features: Features, checkingEachStep: Bool = false,
-    filling: FaultRun.Filling = .oneDisk, episodes: [Episode] = []
+    filling: FaultRun.Filling = .oneDisk, episodes: [Episode] = [],
+    trapTimer: HazardousTimer.Form? = nil
   ) async -> String {
     var run = FaultRun(seed: 1)
     (run.serverCount, run.steps, run.features) = (3, steps, features)
     (run.checksEachStep, run.fillings) = (checkingEachStep, [filling])
     run.episodes = episodes
+    run.trapTimers = [trapTimer]
     let lines = Guarded("\(run)\n")
     do { try await run.run { line in lines.withLock { $0 += line + "\n" } } } catch {
       Issue.record(error, "\(lines.withLock { $0 })")
@@ -90,6 +92,19 @@ struct FaultRunTests {
       .copiedDisks, .trap,
     ].sampled(oneIn: 8))
   func emergencies(step: FaultStep) async { await Self.run([step], with: [.growth, .timers]) }
+
+  @Test(
+    "One skip ends a timer that traps, on servers and hosts, in memory and on SQLite",
+    arguments: [(false, false), (true, true), (true, false), (false, true)].sampled(oneIn: 2),
+    TestDepth.cases(HazardousTimer.Form.allCases, sample: [.recurring]))
+  func trappingTimers(deployment: (hosts: Bool, sqlite: Bool), form: HazardousTimer.Form) async {
+    var features: Features = [.timers, .effects]
+    if deployment.hosts { features.append(.hosts) }
+    #if SQLite
+    if deployment.sqlite { features.append(.sqlite) }
+    #endif
+    await Self.run([.trap], with: features, trapTimer: form)
+  }
 
   @Test(
     "Jobs outlast a handover, end as their completions say, and keep their IDs in a restored group",

@@ -56,6 +56,8 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   var checksEachStep = false
   /// What a step with a full disk may do.
   var fillings: [Filling] = [.oneDisk, .oneDisk, .byOtherProgram, .byOwnWrites]
+  /// The timers in which a step with a trap may put that; `nil` stands for a write.
+  var trapTimers: [HazardousTimer.Form?] = [nil, nil, .once, .recurring, .recurring, .completion]
 
   package init(seed: UInt64, stepCount: Int = 10) {
     var random = SeededGenerator(seed: seed)

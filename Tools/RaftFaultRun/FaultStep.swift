@@ -101,7 +101,7 @@ extension Deployment {
     case .oldDiskAlone: try await self.startOldDiskAlone(at: number)
     case .oldDiskInElection: try await self.rollBackBeforeElection(at: number)
     case .kills: try await self.meet(.kills(random.draw(1...3)))
-    case .trap: try await self.meet(.trap)
+    case .trap: try await self.meetTrap(in: random.pick(self.plan.trapTimers))
     case .unsafeRecovery: try await self.recoverUnsafely()
     case .restoredCopy: try await self.runRestoredCopy(from: number)
     case .copiedDisks: try await self.runOnCopiedDisks()

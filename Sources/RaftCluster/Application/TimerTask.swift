@@ -379,9 +379,10 @@ struct TimerTask<Machine: StateMachine> {
     guard !fatal.isEmpty, case let name = commandName(of: command), let first = fatal[name] else {
       return command
     }
+    let group: String = self.application.name.map { " --group \($0)" } ?? ""
     throw ClusterError(
       .invalid,
       "the operation '\(name)' of a timer has ended this server repeatedly: restart it with a build that "
-        + "handles it, or run 'raftctl skip \(first.text) ADDR'")
+        + "handles it, or run 'raftctl skip \(first.text) ADDR\(group)', which removes that timer")
   }
 }
