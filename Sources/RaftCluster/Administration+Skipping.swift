@@ -17,7 +17,7 @@ package struct SkippedTimer: Hashable, Codable, Sendable {
   package var fate: String {
     guard !self.isRemoved else { return "\(self.name) is removed" }
     return "\(self.name) may fire again, since some servers run an older release: "
-      + "finish the upgrade, or remove it with 'raftctl timers cancel'"
+      + "finish the upgrade, and skip it again if the servers pause"
   }
 }
 
