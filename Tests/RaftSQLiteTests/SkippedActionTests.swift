@@ -101,6 +101,24 @@ struct SkippedActionTests {
       CREATE TABLE copy (item TEXT, customer); INSERT INTO copy SELECT item, 3 - customer FROM orders;
       \(Self.swap) DELETE FROM orders; INSERT INTO orders SELECT * FROM copy
       """,
+      """
+      CREATE TABLE cache (name); CREATE TRIGGER clear AFTER INSERT ON customers BEGIN DELETE FROM cache; END;
+      REPLACE INTO customers VALUES (1, 'North'); UPDATE customers SET name = lower(name)
+      """,
+      """
+      CREATE TABLE copy AS SELECT * FROM orders; DELETE FROM orders;
+      INSERT INTO orders SELECT item, 3 - customer FROM copy; \(Self.swap)
+      """,
+      """
+      CREATE TABLE copy (item TEXT, customer REFERENCES customers ON UPDATE CASCADE);
+      INSERT INTO copy SELECT item, 3 - customer FROM orders; DROP TABLE orders; ALTER TABLE copy RENAME TO orders;
+      \(Self.swap)
+      """,
+      """
+      \(Self.swapOrders) ALTER TABLE orders RENAME TO sales; CREATE INDEX buyers ON sales (customer);
+      \(Self.swap) ALTER TABLE sales RENAME TO orders
+      """,
+      Self.swapOrders + Self.rebuild + Self.swap,
       "SAVEPOINT a; \(Self.swap) ROLLBACK TO a; RELEASE a",
       "UPDATE tree SET id = id - 1, parent = parent - 1",
       """

@@ -17,8 +17,8 @@ extension Connection {
     var createsTable = false
     var altersTable = false
     var isPragma = false
-    /// Whether it deletes rows, or drops a table or an index.
-    var deletes = false
+    /// The tables, in lower case, from which it or a trigger deletes; dropping a table or an index counts too.
+    var deletedTables: Set<String> = []
     /// Whether it can bring a trigger and a shadow table together.
     var needsTriggerCheck = false
     var control: CommandScript.Control?

@@ -142,7 +142,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
       traits.changesSchema = true
       if action.second.hasPrefix(CommandRules.prefix) { objection = Sandbox.reserved }
     case SQLITE_READ, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE:
-      if action.code == SQLITE_DELETE { traits.deletes = true }
+      if action.code == SQLITE_DELETE { traits.deletedTables.insert(action.first) }
       if action.first.hasPrefix(CommandRules.prefix) {
         objection = "the library's tables are not allowed in a command"
       } else if action.first == "sqlite_master" || action.first == "sqlite_temp_master" {
@@ -205,7 +205,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     {
       self.needsNameCheck = true
     }
-    if traits.deletes { self.hasDeleted = true }
+    if !traits.deletedTables.isEmpty { self.hasDeleted = true }
     try self.vacuumIfDue()
     try self.skippedActions?.willRun(traits)
     var control = traits.control

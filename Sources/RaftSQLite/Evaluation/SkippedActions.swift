@@ -20,7 +20,10 @@ final class SkippedActions {
     var origins: [Int: Int] = [:]
     /// The content of the deleted parent rows, by their keys.
     var deleted: [Int: Int] = [:]
-    /// How many child rows have been inserted with each key since a parent row last lost it.
+    /// Whether the step has deleted child rows or dropped a child table, so that inserted rows may replace those.
+    var hasDeletedChildren: Bool = false
+    /// How many child rows have been inserted with each key; unless they may be replacements, only since a parent
+    /// row last lost it.
     var insertedCounts: [Int: Int] = [:]
     /// How many child rows have been updated to each key.
     var updatedCounts: [Int: Int] = [:]
@@ -60,7 +63,9 @@ final class SkippedActions {
       self.isOutdated = true
     }
     // Changes must be followed through each statement, but a series of definitions need not read the keys each time.
-    if !traits.changesSchema || self.hasVacatedKeys { try self.readKeys() }
+    // A renaming is only recognized right after its statement.
+    let followsAlteration: Bool = self.statement.altersTable && !self.watches.isEmpty
+    if !traits.changesSchema || self.hasVacatedKeys || followsAlteration { try self.readKeys() }
     if traits.changesSchema { self.isOutdated = true }
     self.statement = traits
   }
@@ -95,11 +100,19 @@ final class SkippedActions {
     guard exchange(&self.isOutdated, with: false) else { return }
     var former: [Watch] = self.watches
     self.watches = try WatchedKey.all(in: self.connection).map { key in
-      var index: Int? = former.firstIndex { $0.key.hasSameNames(as: key) }
+      // A table that is renamed can take the name of one that was dropped.
+      var index: Int? = former.firstIndex {
+        $0.key.hasSameNames(as: key) && $0.key.childPage == key.childPage
+      }
       if index == nil, self.statement.altersTable {
         index = former.firstIndex { $0.key.hasSameStorage(as: key) }
       }
+      if index == nil { index = former.firstIndex { $0.key.hasSameNames(as: key) } }
       return (key, index.map { former.remove(at: $0).changes } ?? Changes())
+    }
+    let parentsOfDropped: Set<String> = Set(former.map { $0.key.parent.lowercased() })
+    for (key, changes) in self.watches where parentsOfDropped.contains(key.parent.lowercased()) {
+      changes.hasDeletedChildren = true
     }
   }
 
@@ -127,7 +140,9 @@ final class SkippedActions {
       let old: Int = self.hash(before: key.parentColumns)
       let hasMoved: Bool = changes.origins.removeValue(forKey: old) != nil
       // A `REPLACE` deletes too, but as an update that keeps the key.
-      guard key.actsOnDelete, self.statement.deletes else { return }
+      guard key.actsOnDelete, self.statement.deletedTables.contains(key.parent.lowercased()) else {
+        return
+      }
       if !hasMoved, !changes.vacated.contains(old) {
         changes.deleted[old] = self.hash(before: key.contentColumns)
       }
@@ -144,11 +159,14 @@ final class SkippedActions {
   private func vacate(_ value: Int, in changes: Changes) {
     guard self.areRequested else { return }
     changes.vacated.insert(value)
-    changes.insertedCounts[value] = nil
+    if !changes.hasDeletedChildren { changes.insertedCounts[value] = nil }
   }
 
   private func noteChild(_ operation: Int32, _ watch: Watch) {
-    guard operation != SQLITE_DELETE else { return }
+    guard operation != SQLITE_DELETE else {
+      watch.changes.hasDeletedChildren = true
+      return
+    }
     let new: Int = self.hash(after: watch.key.childColumns)
     if operation == SQLITE_INSERT {
       watch.changes.insertedCounts[new, default: 0] += 1
