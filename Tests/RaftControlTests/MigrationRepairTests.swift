@@ -20,10 +20,10 @@ private enum Coupons: SQLiteApplication {
 
   static let operations: Operations<Coupons> = ["run": Run.self]
 
-  /// The machine of a build with this step.
-  static func machine(in directory: String, declaring step: String) -> Machine {
+  /// The machine of a build with these steps.
+  static func machine(in directory: String, declaring steps: [String]) -> Machine {
     let machine = Machine(in: directory)
-    machine.store.declare([step])
+    machine.store.declare(SQLiteMigrations(steps))
     return machine
   }
 }
@@ -62,26 +62,90 @@ struct MigrationRepairTests {
     return try await Self.run(Array(words.dropFirst()))
   }
 
+  /// Starts the only server of the cluster with a build that has these steps.
+  private static func start(_ steps: [String], in cluster: LoopbackCluster<Server>) async throws
+    -> Server
+  {
+    let address: String = cluster.addresses[0]
+    let machine: Coupons.Machine = Coupons.machine(in: cluster.directory, declaring: steps)
+    let server = try await Server(machine, at: address, in: cluster.directory, peers: [address]) {
+      $0.allowsOperators = true
+      $0.logger = cluster.logger
+    }
+    cluster.launch(server, as: 0)
+    return server
+  }
+
+  /// Restarts the server with steps that differ, and waits until its status advises the repair.
+  private static func replace(with steps: [String], in cluster: LoopbackCluster<Server>)
+    async throws -> Server
+  {
+    try await cluster.stop(0)
+    let server: Server = try await Self.start(steps, in: cluster)
+    try await LoopbackSite.until {
+      try await Self.run(["status", cluster.addresses[0]]).output.contains(
+        "'raftctl migrate repair'")
+    }
+    return server
+  }
+
+  @Test("The SQL of a repair runs as a migration, so it can rebuild a table but leave no orphans")
+  func rebuild() async throws {
+    try await LoopbackCluster<Server>.run(addresses: 1) { cluster in
+      let address: String = cluster.addresses[0]
+      let orders: String = "CREATE TABLE orders (code REFERENCES coupons ON DELETE CASCADE)"
+      let rows = Coupons.Run(
+        text: "INSERT INTO coupons VALUES ('a'); INSERT INTO orders VALUES ('a')")
+      try await Self.start(["CREATE TABLE coupons (code PRIMARY KEY)", orders], in: cluster)
+        .write(rows, within: Self.limit)
+      _ = try await Self.replace(
+        with: ["CREATE TABLE coupons (code TEXT PRIMARY KEY)", orders], in: cluster)
+      let failed: Report = try await Self.follow(
+        Self.repair(address, "--after", "DELETE FROM coupons"))
+      #expect(failed.code == .failed && failed.output.contains("foreign keys have no actions"))
+      let rebuild: String =
+        "CREATE TABLE copy (code TEXT PRIMARY KEY); INSERT INTO copy SELECT * FROM coupons; "
+        + "DROP TABLE coupons; ALTER TABLE copy RENAME TO coupons"
+      let done: Report = try await Self.follow(Self.repair(address, "--after", rebuild))
+      #expect(done.output.hasSuffix("\n1 database repaired\n"))
+      let found: Report = try await Self.run([
+        "query", "SELECT 'kept ' || code FROM orders", address,
+      ])
+      #expect(found.output.contains("kept a"), "\(found)")
+    }
+  }
+
+  @Test("Pending steps are shown, and a step that has run is never among them")
+  func pending() async throws {
+    try await LoopbackCluster<Server>.run(addresses: 1) { cluster in
+      let address: String = cluster.addresses[0]
+      let seed: String = "INSERT INTO coupons (code) VALUES ('first')"
+      try await Self.start([Self.former, seed], in: cluster).write(
+        Self.insertion, within: Self.limit)
+      _ = try await Self.replace(
+        with: [Self.former, Self.correction, seed + " -- moved"], in: cluster)
+      let refused: Report = try await Self.repair(address, "--after", Self.correction)
+      #expect(
+        refused.note?.contains("migration 2 is migration 3 of this build") == true, "\(refused)")
+      #expect(refused.note?.contains("move it back, and append the new one") == true)
+      let server: Server = try await Self.replace(
+        with: [Self.former.lowercased(), seed, Self.correction], in: cluster)
+      let shown: Report = try await Self.repair(address)
+      #expect(shown.output.contains("migration 3 is pending, and the repair runs it"), "\(shown)")
+      #expect(shown.output.contains("\n  \(Self.correction)\n"))
+      let json = try JSON(parsing: try await Self.repair(address, "--format", "json").output)
+      #expect(json["databases"]?[0]?["pending"]?[0]?["lines"] == ["ALTER TABLE coupons ADD cents"])
+      #expect(try await Self.follow(shown).output.hasSuffix("\n1 database repaired\n"))
+      try await server.write(Self.update, within: Self.limit)
+    }
+  }
+
   @Test("A server shows the difference, and changes nothing without the code for it")
   func server() async throws {
     try await LoopbackCluster<Server>.run(addresses: 1) { cluster in
       let address: String = cluster.addresses[0]
-      func start(_ step: String) async throws -> Server {
-        let machine: Coupons.Machine = Coupons.machine(in: cluster.directory, declaring: step)
-        let server = try await Server(machine, at: address, in: cluster.directory, peers: [address])
-        {
-          $0.allowsOperators = true
-          $0.logger = cluster.logger
-        }
-        cluster.launch(server, as: 0)
-        return server
-      }
-      try await start(Self.former).write(Self.insertion, within: Self.limit)
-      try await cluster.stop(0)
-      let server: Server = try await start(Self.edited)
-      try await LoopbackSite.until {
-        try await Self.run(["status", address]).output.contains("'raftctl migrate repair'")
-      }
+      try await Self.start([Self.former], in: cluster).write(Self.insertion, within: Self.limit)
+      let server: Server = try await Self.replace(with: [Self.edited], in: cluster)
       let plain: Report = try await Self.repair(address)
       #expect(plain.output.contains("migration 1, from line 2\n-   code\n+   code, cents\n\n"))
       let code = String(try #require(plain.output.split(whereSeparator: \.isWhitespace).last))
@@ -109,7 +173,7 @@ struct MigrationRepairTests {
         await cluster.stopAll()
         return try await cluster.startHosts { replica in
           let isFirst: Bool = replica.directory.hasPrefix("\(cluster.directory)/0")
-          return Coupons.machine(in: replica.directory, declaring: steps[isFirst ? 0 : 1])
+          return Coupons.machine(in: replica.directory, declaring: [steps[isFirst ? 0 : 1]])
         } configure: {
           $0.server.allowsOperators = true
         }
@@ -131,6 +195,9 @@ struct MigrationRepairTests {
       #expect(all.output.hasPrefix("In 'a', 'b', 'c', applied (-)"), "\(all)")
       let one: Report = try await Self.repair(address, "--group", "b", "--after", Self.correction)
       #expect(try await Self.follow(one).output.hasSuffix("\n1 database repaired\n"))
+      #expect(
+        try await Self.repair(address, "--group", "b").output
+          == "No applied migration in 'b' differs from those of \(cluster.addresses[1]).\n")
       #expect(try await Self.follow(all).code == .failed)
       #expect(try await Self.repair(address, "--group", "none").code == .noMatch)
       let json = try JSON(parsing: try await Self.repair(address, "--format", "json").output)

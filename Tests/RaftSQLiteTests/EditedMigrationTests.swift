@@ -48,6 +48,59 @@ struct EditedMigrationTests {
     #expect(response == (isSame ? .success([]) : .failure(.differentMigration(at: 0))))
   }
 
+  @Test(
+    "Texts are compared by SQLite's tokens",
+    arguments: [
+      ("cents>0", "cents > 0", true), ("a.b=-1*c||'x'", "a . b = - 1 * c || 'x'", true),
+      ("a->>'b'<=.5", "a ->> 'b' <= .5", true), ("0x1e-5", "0x1e - 5", true),
+      ("e-5+1e-5-2", "e - 5 + 1e-5 - 2", true), ("AS\"a\"", "AS \"a\"", true),
+      ("max'a'", "max 'a'", true), ("'a b'", "'a\n  b' -- c", true), ("'a b'", "'ab'", false),
+      ("1e-5", "1e - 5", false), ("1.5", "1 .5", false), ("x'ab'", "x 'ab'", false),
+      ("'a''b'", "'a' 'b'", false), ("a->>b", "a-> >b", false), ("größe", "grö ße", false),
+      (":a", ": a", false), ("1; -- x\nDELETE FROM t", "1; -- x DELETE FROM t", false),
+    ])
+  func tokens(first: String, second: String, isSame: Bool) {
+    #expect(MigrationHistory.isSame(first, second) == isSame)
+  }
+
+  @Test(
+    "An operator stays whole", arguments: ["<=", ">=", "<>", "!=", "==", "||", "<<", ">>", "->"])
+  func operators(text: String) {
+    #expect(MigrationHistory.isSame("a\(text)b", "a \(text) b"))
+    #expect(!MigrationHistory.isSame("a\(text)b", "a\(text.prefix(1)) \(text.suffix(1))b"))
+  }
+
+  @Test("A line end that ends a comment makes a difference")
+  func lineEnd() throws {
+    let log = try ChangeLog()
+    _ = try log.run(SQLCommand([], migrations: ["CREATE TABLE t (x); -- x\nDELETE FROM t"])).get()
+    let response: SQLiteResponse<[SQLResult]> = try log.run(
+      SQLCommand([], migrations: ["CREATE TABLE t (x); -- x DELETE FROM t"]))
+    #expect(response == .failure(.differentMigration(at: 0)))
+  }
+
+  @Test("The leader gets the recorded text of applied steps, since release 0.6.0 compares comments")
+  func olderLeader() async throws {
+    try await TestCluster.run(
+      machine: { First.Machine(in: $0) },
+      body: { cluster in
+        // The second step fails for these rows, and so stays pending.
+        try await cluster[1].apply(sql: "INSERT INTO users VALUES ('x'), ('x')")
+        try await cluster[1].transferLeadership(to: 1)
+        try cluster[1].forwarding.versions[1] = 7
+        let edited = try await cluster.upgrade(
+          2, machine: { Users.CommentedSecond.Machine(in: $0) })
+        try await cluster.advance(by: .seconds(5))
+        let command =
+          try edited[2].forwarding.changeStore?.migrationCommand(after: nil, accepting: nil)
+          as? AnyOperation<Users.CommentedSecond>
+        #expect((command?.operation as? Migration<Users.CommentedSecond>)?.steps == Users.steps)
+        try await edited[2].retryMigrations(after: "DELETE FROM users WHERE rowid = 2")
+        #expect(try await edited[2].users("note") == [nil])
+        #expect(try cluster[1].node.isLeader)
+      })
+  }
+
   @Test("A command that every replica runs still fails for a comment, as in earlier releases")
   func everyReplica() throws {
     let replica = try Replica()

@@ -45,6 +45,12 @@ enum Users {
     static let migrations: SQLiteMigrations = [Users.steps[0] + " -- in lower case\n"]
   }
 
+  enum CommentedSecond: UsersBuild {
+    static let migrations = SQLiteMigrations([
+      "-- in lower case\n" + Users.steps[0], Users.steps[1],
+    ])
+  }
+
   struct Run<State: SQLiteApplication>: SQLiteOperation {
     let text: String
 

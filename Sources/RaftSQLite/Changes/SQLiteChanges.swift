@@ -86,8 +86,12 @@ final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
   func discardPending() { self.store.discardPending() }
 
   func migrationCommand(after correction: String?, accepting digest: String?) -> (any Sendable)? {
-    (Command.self as? any ApplicationCommand.Type)?
-      .init(self.store.changes.migrations ?? [], after: correction, accepting: digest) as? Command
+    let respelled: SQLiteMigrations? = self.store.changes.respelledMigrations.withLock { $0 }
+    // A repair must have the texts that were compared.
+    let migrations: SQLiteMigrations? =
+      (digest == nil ? respelled : nil) ?? self.store.changes.migrations
+    return (Command.self as? any ApplicationCommand.Type)?
+      .init(migrations ?? [], after: correction, accepting: digest) as? Command
   }
 
   func checkMigrations() {

@@ -25,12 +25,16 @@ final class AppliedPages: PageSource {
 }
 
 extension SQLiteStore {
-  /// What a store needs for changes; but for the first three, only whoever has the machine uses it.
+  /// What a store needs for changes; but for the first four, only whoever has the machine uses it.
   final class ChangeState {
     let status = Guarded(ChangeStatus())
     let observers = Guarded<[@Sendable () -> Void]>([])
     /// `nil` if this build declares none; it is set before the node is created.
     var migrations: SQLiteMigrations?
+    /// While some are pending, the migrations with the texts that the database has recorded for the applied ones.
+    ///
+    /// These are sent to the leader, since one of release 0.6.0 rejects a step that differs by a comment.
+    let respelledMigrations = Guarded<SQLiteMigrations?>(nil)
     var evaluator: Evaluator?
     var loan: MachineLoan?
     var lastFailure: CommandFailure?

@@ -23,55 +23,107 @@ struct MigrationHistory {
     (0..<min(self.steps.count, migrations.count)).filter { index in
       let applied: String = self.steps[index]
       let declared: String = migrations[index]
-      if applied.hasSameBytes(as: declared) || Self.words(of: applied) == Self.words(of: declared) {
-        return false
-      }
-      return comparesComments || Self.tokens(of: applied) != Self.tokens(of: declared)
+      guard !applied.hasSameBytes(as: declared) else { return false }
+      guard comparesComments else { return !Self.isSame(applied, declared) }
+      return Self.words(of: Array(applied.utf8)[...]) != Self.words(of: Array(declared.utf8)[...])
     }
+  }
+
+  /// The migrations, with the recorded text in place of each one that counts as applied.
+  func respelling(_ migrations: [String]) -> [String] {
+    let differing: [Int] = self.indices(differingFrom: migrations)
+    return migrations.indices.map { index in
+      index < self.steps.count && !differing.contains(index) ? self.steps[index] : migrations[index]
+    }
+  }
+
+  /// Whether two texts differ only in comments and in the amount of white space, even within quotes.
+  static func isSame(_ first: String, _ second: String) -> Bool {
+    Self.tokens(of: first).lazy.map(Self.words).elementsEqual(
+      Self.tokens(of: second).lazy.map(Self.words))
   }
 
   /// The text without its indentation and line ends.
-  private static func words(of text: String) -> [[UInt8]] {
-    text.utf8.split { $0 <= UInt8(ascii: " ") }.map(Array.init)
+  private static func words(of text: ArraySlice<UInt8>) -> [ArraySlice<UInt8>] {
+    text.split { $0 <= UInt8(ascii: " ") }
   }
 
-  /// The text, split at white space, comments and punctuation; what is within quotes stays as it is.
+  // MARK: Tokens
+
+  /// The operators of several characters; one that begins with another comes first.
+  private static let operators: [String] = [
+    "->>", "->", "<=", ">=", "<>", "!=", "==", "||", "<<", ">>",
+  ]
+
+  /// The tokens as SQLite reads them, without white space and comments.
   private static func tokens(of text: String) -> [ArraySlice<UInt8>] {
     var rest: ArraySlice<UInt8> = Array(text.utf8)[...]
-    var tokens: [ArraySlice<UInt8>] = [[]]
+    var tokens: [ArraySlice<UInt8>] = []
     while let byte = rest.first {
-      let scalar = Unicode.Scalar(byte)
-      switch scalar {
-      case "-" where rest.starts(with: "--".utf8):
-        Self.remove(from: &rest, opening: 2, through: "\n")
-        tokens.append([])
-      case "/" where rest.starts(with: "/*".utf8):
-        Self.remove(from: &rest, opening: 2, through: "*/")
-        tokens.append([])
-      case "'", "\"", "`", "[":
-        let end: String = scalar == "[" ? "]" : String(scalar)
-        tokens[tokens.count - 1] += Self.remove(from: &rest, opening: 1, through: end)
-      case "(", ")", ",", ";":
-        tokens += [[rest.removeFirst()], []]
-      case " ", "\t", "\n", "\r", "\u{C}":
+      if byte <= UInt8(ascii: " ") {
         rest.removeFirst()
-        tokens.append([])
-      default: tokens[tokens.count - 1].append(rest.removeFirst())
+      } else if rest.starts(with: "--".utf8) {
+        Self.remove(from: &rest, opening: 2, through: "\n")
+      } else if rest.starts(with: "/*".utf8) {
+        Self.remove(from: &rest, opening: 2, through: "*/")
+      } else {
+        let start: ArraySlice<UInt8> = rest
+        Self.removeToken(from: &rest)
+        tokens.append(start.dropLast(rest.count))
       }
     }
-    return tokens.filter { !$0.isEmpty }
+    return tokens
   }
 
-  /// Removes and returns a comment or a quotation whose opening has so many bytes; without an end, the whole text.
-  @discardableResult
+  /// Removes the token with which the text begins.
+  private static func removeToken(from text: inout ArraySlice<UInt8>) {
+    let byte: UInt8 = text[text.startIndex]
+    let next = Unicode.Scalar(text.dropFirst().first ?? 0)
+    switch Unicode.Scalar(byte) {
+    case "'", "\"", "`":
+      // A doubled quote does not end the token.
+      while text.first == byte {
+        Self.remove(from: &text, opening: 1, through: String(Unicode.Scalar(byte)))
+      }
+    case "[": Self.remove(from: &text, opening: 1, through: "]")
+    case "x" where next == "'", "X" where next == "'":
+      Self.remove(from: &text, opening: 2, through: "'")
+    case "0" where next == "x" || next == "X": text = text.drop(while: Self.isInName)
+    case "0"..."9": Self.removeNumber(from: &text)
+    case "." where ("0"..."9").contains(next): Self.removeNumber(from: &text)
+    case "?", ":", "@", "#": text = text.dropFirst().drop(while: Self.isInName)
+    case _ where Self.isInName(byte): text = text.drop(while: Self.isInName)
+    default:
+      let length: Int? = Self.operators.first { text.starts(with: $0.utf8) }?.utf8.count
+      text.removeFirst(length ?? 1)
+    }
+  }
+
+  /// Removes a decimal number, whose exponent may have a sign.
+  private static func removeNumber(from text: inout ArraySlice<UInt8>) {
+    var followsExponent: Bool = false
+    while let byte = text.first,
+      Self.isInName(byte) || byte == UInt8(ascii: ".")
+        || followsExponent && "+-".utf8.contains(byte)
+    {
+      followsExponent = "eE".utf8.contains(byte)
+      text.removeFirst()
+    }
+  }
+
+  private static func isInName(_ byte: UInt8) -> Bool {
+    switch Unicode.Scalar(byte) {
+    case "a"..."z", "A"..."Z", "0"..."9", "_", "$": true
+    default: byte >= 0x80
+    }
+  }
+
+  /// Removes a comment or a quotation whose opening has so many bytes; without an end, the whole text.
   private static func remove(from text: inout ArraySlice<UInt8>, opening: Int, through end: String)
-    -> ArraySlice<UInt8>
   {
-    var rest: ArraySlice<UInt8> = text.dropFirst(opening)
-    while !rest.isEmpty, !rest.starts(with: end.utf8) { rest.removeFirst() }
-    rest = rest.dropFirst(end.utf8.count)
-    defer { text = rest }
-    return text.dropLast(rest.count)
+    text = text.dropFirst(opening)
+    while !text.isEmpty, !text.starts(with: end.utf8) { text.removeFirst() }
+    text = text.dropFirst(end.utf8.count)
   }
 }
 #endif

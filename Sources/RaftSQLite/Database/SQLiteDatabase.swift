@@ -70,8 +70,8 @@ public struct SQLiteDatabase {
   /// It also fails if a step has `PRAGMA foreign_keys = ON`, and rows get another parent for lack of an action.
   /// Unless its `workLimit` is below the default, that grows by eight times the size of the database.
   ///
-  /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place. White space makes
-  ///   no difference, nor do comments where only the leader runs the command.
+  /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place. The amount of white
+  ///   space makes no difference, even within quotes, nor do comments where only the leader runs the command.
   @discardableResult
   public func migrate(_ migrations: [String]) throws -> Int {
     guard let rules = self.rules as? any WritingRules else { throw SQLiteError.readOnly }

@@ -68,11 +68,13 @@ struct Migration<State: SQLiteApplication>: SQLiteOperation {
 
   func apply(to database: SQLiteDatabase, in step: Step<State>) throws {
     if let accepted {
-      try database.accept(self.steps, comparedAs: accepted)
-    } else if self.correction != nil, !self.steps.isEmpty, try database.hasRun(self.steps) {
-      throw SQLiteError(.rejected, "this server's build has no pending migration")
+      try database.accept(self.steps, comparedAs: accepted, after: self.correction)
+    } else if let correction {
+      guard try self.steps.isEmpty || !database.hasRun(self.steps) else {
+        throw SQLiteError(.rejected, "this server's build has no pending migration")
+      }
+      try database.execute(SQL(text: correction))
     }
-    if let correction { try database.execute(SQL(text: correction)) }
     try database.migrate(declared: self.steps)
   }
 }
@@ -89,7 +91,11 @@ extension SQLiteDatabase {
   }
 
   /// Replaces the texts in the history that differ from these steps, if the comparison still has this digest.
-  fileprivate func accept(_ steps: [String], comparedAs digest: String) throws {
+  ///
+  /// - Parameter correction: SQL that stands in for the new texts, and therefore runs as a migration does.
+  fileprivate func accept(_ steps: [String], comparedAs digest: String, after correction: String?)
+    throws
+  {
     guard let rules = self.rules as? EvaluationRules else { throw SQLiteError.readOnly }
     let comparison: MigrationComparison = try self.compare(steps)
     guard !comparison.differences.isEmpty, comparison.digest == digest else {
@@ -103,13 +109,28 @@ extension SQLiteDatabase {
         "UPDATE main._raft_migrations SET sql = \(steps[number - 1]) WHERE number = \(number)"
       _ = try self.connection.run(update, under: nil) { _, _ in }
     }
+    guard let correction else { return }
+    // Dropping a table in order to rebuild it would delete the rows that refer to it.
+    self.connection.enforceForeignKeys(false)
+    defer { self.connection.enforceForeignKeys(true) }
+    try rules.migrating { try self.execute(SQL(text: correction)) }
   }
 
-  /// How the applied migrations differ from these.
-  func compare(_ steps: [String]) throws(StorageError) -> MigrationComparison {
+  /// How the applied migrations differ from these; throws if a repair would run a step for the second time.
+  func compare(_ steps: [String]) throws -> MigrationComparison {
     let history = try MigrationHistory(of: self.connection)
-    return MigrationComparison(
-      applied: history.steps, declared: steps, at: history.indices(differingFrom: steps))
+    let differing: [Int] = history.indices(differingFrom: steps)
+    for index in differing {
+      let pending: ArraySlice<String> = steps.dropFirst(history.steps.count)
+      guard
+        let moved = pending.firstIndex(where: { MigrationHistory.isSame($0, history.steps[index]) })
+      else { continue }
+      throw SQLiteError(
+        .rejected,
+        "the applied migration \(index + 1) is migration \(moved + 1) of this build, and would run again: "
+          + "move it back, and append the new one")
+    }
+    return MigrationComparison(applied: history.steps, declared: steps, at: differing)
   }
 }
 
@@ -202,10 +223,15 @@ extension SQLiteStore {
     return schema
   }
 
-  /// Finds out whether the applied state has the migrations.
+  /// Finds out whether the applied state has the migrations, and which texts it has recorded for them.
   func schema(in connection: Connection) throws(StorageError) -> ChangeStatus.Schema {
     guard let migrations = self.changes.migrations, try !connection.has(migrations) else {
+      self.changes.respelledMigrations.withLock { $0 = nil }
       return .current
+    }
+    let steps: [String] = try MigrationHistory(of: connection).respelling(migrations.steps)
+    self.changes.respelledMigrations.withLock {
+      $0 = SQLiteMigrations(steps, workLimit: migrations.workLimit)
     }
     return try connection.hasTables() ? .outdated : .unused
   }

@@ -14,23 +14,44 @@ package struct MigrationComparison: Hashable, Sendable, Codable {
     package let isTruncated: Bool
   }
 
+  /// A step that the database has not run, and that a repair runs.
+  package struct PendingStep: Hashable, Sendable, Codable {
+    /// The number of the step, from 1.
+    package let step: Int
+    package let lines: [String]
+    /// Whether the end of the text is missing, because the response would be too long.
+    package let isTruncated: Bool
+  }
+
   /// About how many bytes of text a comparison has at most.
   private static let bytesMax: Int = 256 << 10
 
   /// The digest of all steps of the build.
   package let build: String
-  /// The digest of the whole texts that differ, so that a repair replaces only what the operator has seen.
+  /// The digest of the whole texts that differ or are pending, so that a repair does only what the operator has seen.
   package let digest: String
   package let differences: [Difference]
+  /// Empty if no step differs, since there is no repair then.
+  package let pending: [PendingStep]
 
   /// Compares the steps at these indices.
   package init(applied: [String], declared: [String], at indices: [Int]) {
     self.build = Self.digest(of: declared)
-    self.digest = Self.digest(of: indices.flatMap { ["\($0)", applied[$0], declared[$0]] })
+    let pending: [Int] = indices.isEmpty ? [] : Array(declared.indices.dropFirst(applied.count))
+    let differingTexts: [String] = indices.flatMap { ["\($0)", applied[$0], declared[$0]] }
+    let pendingTexts: [String] = pending.flatMap { ["pending \($0)", declared[$0]] }
+    self.digest = Self.digest(of: differingTexts + pendingTexts)
+    let bytesMax: Int = Self.bytesMax / max(1, 2 * indices.count + pending.count)
     self.differences = indices.map { index in
       Difference(
         step: index + 1, applied: applied[index], declared: declared[index],
-        bytesMax: Self.bytesMax / (2 * indices.count))
+        bytesMax: bytesMax)
+    }
+    self.pending = pending.map { index in
+      let bytes: [UInt8] = Array(declared[index].utf8)
+      let lines: [String] = bytes.prefix(bytesMax).split(separator: UInt8(ascii: "\n"))
+        .map { String(decoding: $0, as: UTF8.self) }
+      return PendingStep(step: index + 1, lines: lines, isTruncated: bytes.count > bytesMax)
     }
   }
 

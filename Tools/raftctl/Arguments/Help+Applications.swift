@@ -173,16 +173,17 @@ extension Help {
     ] + connecting.filter { $0.name != "timeout" },
     text: """
       Name a server with the build that is to stay. Without --confirm, nothing is changed: the output
-      has the lines that differ, and the command that accepts them.
+      has the lines that differ, the pending steps, and the command that accepts them.
 
       With --confirm, each database that differs records the build's text as applied, without running
       it. If that text gives another schema, pass the SQL that makes up for it with --after. The SQL
       and any pending migrations run in the same transaction, and if they fail, that database stays as
-      it was. Builds with the replaced text no longer serve it.
+      it was. Builds with the replaced text no longer serve it. The SQL runs as a migration does, so
+      foreign keys have no actions.
 
       Groups that fail are named, and the others are done; the exit status is then 1, or 4 if an
       outcome is unknown. JSON has "confirm", and "databases", each with "group", "address",
-      "differences", "repaired" and "error".
+      "differences", "pending", "repaired" and "error".
 
       \(access)
       """,

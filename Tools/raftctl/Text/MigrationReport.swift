@@ -15,6 +15,7 @@ struct MigrationReport {
     var error: ClusterError?
 
     var differences: [MigrationComparison.Difference] { self.comparison?.differences ?? [] }
+    var pending: [MigrationComparison.PendingStep] { self.comparison?.pending ?? [] }
     var name: String { self.group.map { "'\(ApplicationText.cell($0))'" } ?? "the database" }
   }
 
@@ -25,7 +26,7 @@ struct MigrationReport {
 
   private var differing: [Database] { self.databases.filter { !$0.differences.isEmpty } }
 
-  /// The code that confirms exactly these differences in these databases, and the SQL; `nil` if none differs.
+  /// The code that confirms exactly these differences and pending steps in these databases, and the SQL; `nil` if none differs.
   var code: String? {
     let texts: [String] = self.differing.flatMap { database in
       [database.group ?? "", database.comparison?.build ?? "", database.comparison?.digest ?? ""]
@@ -54,6 +55,13 @@ struct MigrationReport {
       text += "Failed in \(database.name): \(ApplicationText.failure(error).message)\n"
     }
     guard let code = self.code else {
+      // A host without a replica of the group leaves the comparison to another one.
+      if self.databases.count == 1, let only = self.databases.first, only.group != nil,
+        only.error == nil
+      {
+        return
+          "No applied migration in \(only.name) differs from those of \(only.address.printable).\n"
+      }
       let count: Int = self.databases.count { $0.comparison != nil }
       return text + "No applied migration differs in \(counted(count, "database")).\n"
     }
@@ -70,7 +78,7 @@ struct MigrationReport {
       """
   }
 
-  /// The names of databases that differ in the same way, and their differences.
+  /// The names of databases that differ in the same way, their differences, and their pending steps.
   private static func text(of databases: [Database]) -> String {
     var text: String =
       "In \(databases.map(\.name).joined(separator: ", ")), "
@@ -80,6 +88,12 @@ struct MigrationReport {
       for line in difference.applied { text += "- \(line.printable)\n" }
       for line in difference.declared { text += "+ \(line.printable)\n" }
       if difference.isTruncated { text += "(the rest is too long to show)\n" }
+    }
+    for pending in databases[0].pending {
+      text +=
+        "migration \(pending.step) is pending, and the repair runs it: leave it out of --after\n"
+      for line in pending.lines { text += "  \(line.printable)\n" }
+      if pending.isTruncated { text += "(the rest is too long to show)\n" }
     }
     return text + "\n"
   }
@@ -106,6 +120,15 @@ struct MigrationReport {
           writer.member("applied", difference.applied)
           writer.member("declared", difference.declared)
           writer.member("truncated", difference.isTruncated)
+        }
+      }
+    }
+    writer.member("pending") { writer in
+      writer.array(database.pending) { writer, pending in
+        writer.object { writer in
+          writer.member("step", pending.step)
+          writer.member("lines", pending.lines)
+          writer.member("truncated", pending.isTruncated)
         }
       }
     }
