@@ -74,6 +74,31 @@ extension FileSystem {
     }
   }
 
+  /// Finds out how many of so many bytes a file can take, which a quota can limit to less than is free.
+  ///
+  /// - Parameters:
+  ///   - step: How many bytes it allocates at once, and so how exact the result is.
+  ///   - path: That of a file that it creates, and removes at once.
+  /// - Throws: Any error but a lack of space.
+  package func tryAllocating(_ byteCount: Int, inStepsOf step: Int, at path: String)
+    throws(FileError) -> Int
+  {
+    var allocated: Int = 0
+    do throws(FileError) {
+      let file: any File = try self.open(path, .createIfMissing)
+      defer { file.close() }
+      try self.remove(path)
+      while allocated < byteCount {
+        let size: Int = min(allocated + step, byteCount)
+        try file.preallocate(to: size, .reserved)
+        allocated = size
+      }
+    } catch {
+      guard error.code == .noSpace else { throw error }
+    }
+    return allocated
+  }
+
   /// Whether the path is known not to exist.
   package func lacks(_ path: String) -> Bool {
     do { return try self.status(of: path) == nil } catch { return false }

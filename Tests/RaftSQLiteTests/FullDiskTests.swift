@@ -25,6 +25,22 @@ struct FullDiskTests {
     #expect(try store.use { try $0.checkpoint(isUrgent: false) } && store.byteCount > size)
   }
 
+  @Test("A checkpoint that a hidden quota would stop halfway is put off, and the node learns of it")
+  func checkpointUnderQuota() async throws {
+    let log = try ChangeLog()
+    let store: SQLiteStore = log.follower.machine.store
+    let ledger = DiskLedger(reserveSize: 64 << 10)
+    ledger.update { $0.reserved = 64 << 10 }
+    store.observeDisk(ledger) { _ in false }
+    try log.execute("CREATE TABLE t AS SELECT randomblob(200000) AS x")
+    let size: UInt64 = store.byteCount
+    store.layer.space.allocate.replace { min($0, 20_000) }
+    #expect(try !store.use { try $0.checkpoint(isUrgent: false) } && store.byteCount == size)
+    #expect(ledger.isLow)
+    ledger.update { $0.free = 400_000 }
+    #expect(try store.use { try $0.checkpoint(isUrgent: false) } && store.byteCount > size)
+  }
+
   /// Makes a server find so many free bytes beside its database, and waits until its leader knows.
   private static func limit(
     _ number: Int, to byteCount: Int, in cluster: TestCluster<RaftServer<SQLMachine>>

@@ -3,9 +3,10 @@ import RaftFileStore
 import RaftFiles
 import RaftMemoryStore
 import RaftSQLite
-import RaftService
 import RaftTesting
 import Testing
+
+@testable import RaftService
 
 @Suite("Operations on SQLite when the disks of a majority are full")
 struct RoomTests {
@@ -13,7 +14,7 @@ struct RoomTests {
     static let version = 2
     static let operations: Operations<Notes> = [
       "insert": Insert.self, "plan": Plan.self, "add": Add.self, "sweep": Sweep.self,
-      "remove": Remove.self,
+      "remove": Remove.self, "clear": Clear.self,
     ]
     typealias Effect = String
   }
@@ -87,6 +88,15 @@ struct RoomTests {
     }
   }
 
+  /// Cancels the timers with so many numbers as IDs.
+  private struct Clear: SQLiteOperation {
+    var count: Int
+
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) {
+      for name in 0..<self.count { step.cancelTimer("\(name)") }
+    }
+  }
+
   /// Runs the body while the followers are full, and checks the sizes of all notes after they have room again.
   private static func whileFull(
     after first: some SQLiteOperation<Notes> = Plan(sizes: []), expecting sizes: [Int],
@@ -119,14 +129,124 @@ struct RoomTests {
     try await cluster[2].query("SELECT length(text) FROM notes ORDER BY rowid", as: Int.self)
   }
 
-  @Test("A timer that adds pages waits without failing, and so do those after it")
+  @Test("Timers that add pages wait in their order, the status says so, and others fire")
   func timers() async throws {
-    try await Self.whileFull(after: Plan(sizes: [20_000, 2]), expecting: [1, 20_000, 2]) {
-      cluster in
+    let plan = Plan(sizes: [20_000, 30_000, 2, 40_000])
+    try await Self.whileFull(after: plan, expecting: [1, 2, 20_000, 30_000, 40_000]) { cluster in
       try await cluster.advance(by: .seconds(30))
-      #expect(try await Self.sizes(in: cluster) == [1])
-      #expect(!cluster.logRecords.contains { $0.message == "timers cannot fire" })
+      #expect(try await Self.sizes(in: cluster) == [1, 2])
+      let problems: [ServerHealth.Problem] = try await cluster[1].status.health?.problems ?? []
+      let text: String = problems.first { $0.kind == "timers_failing" }?.description ?? ""
+      #expect(text.contains("operation 'insert'") && text.contains("waits for room"))
+      let last: LogID? = try cluster[1].node.metrics.lastLogID
+      try await cluster.advance(by: .seconds(200))
+      #expect(try cluster[1].node.metrics.lastLogID == last, "their retries take no space")
     }
+  }
+
+  @Test("An operation that adds no pages may ask for effects, but leaves room for a deletion's")
+  func effects() async throws {
+    try await Self.whileFull(expecting: [1]) { cluster in
+      var count: Int = 0
+      while count < 100,
+        (try? await cluster[1].write(Add(load: .effect, name: count, size: 5000))) != nil
+      {
+        count += 1
+      }
+      #expect((1..<100).contains(count))
+      _ = try await cluster[1].write(Add(load: .effectOfDeletion, name: count, size: 5000))
+    }
+  }
+
+  @Test("Cancelled timers free their space in the snapshot of a group")
+  func cancelling() async throws {
+    try await Self.onHosts { hosts in
+      let group: RaftServer<Notes.Machine> = try await hosts[1].group("a")
+      for name in 0..<40 { _ = try await group.write(Add(load: .recurringTimer, name: name)) }
+      for id in hosts.ids { try await hosts[id].group("a").node.triggers.buildSnapshot() }
+      try await hosts.advance(by: .seconds(3))
+      // The second time takes what the purge of the logs has freed.
+      for _ in 0..<2 { try await Self.fill(hosts, leaving: 0) }
+      #expect(try Self.isFull(hosts))
+      try await group.write(Clear(count: 40))
+      try await hosts.advance(by: .seconds(10))
+      #expect(try !Self.isFull(hosts))
+    }
+  }
+
+  @Test("Cancelled timers free their space in the snapshot of a server, although its log is short")
+  func cancellingOnServers() async throws {
+    let store = FileStoreConfiguration(
+      segmentSize: 64 << 10, segmentAllocation: .asWritten, reserveSize: 512 << 10, sealDelay: nil,
+      scrubRate: nil)
+    try await TestCluster.stage(peers: 3) {
+      Notes.Machine(in: $0)
+    } alongside: { _ in
+    } body: { (cluster: Cluster) in
+      for number in 1...3 { try await cluster.start(number, store: store) }
+      for name in 0..<40 { _ = try await cluster[1].write(Add(load: .recurringTimer, name: name)) }
+      _ = try await cluster[1].write(Insert(size: 1))
+      for id in cluster.ids { try cluster[id].node.triggers.buildSnapshot() }
+      try await cluster.advance(by: .seconds(3))
+      for _ in 0..<2 { try await Self.fill(cluster, leaving: 0) }
+      for id in cluster.ids { #expect(try cluster[id].disk.isLow) }
+      try await cluster[1].write(Clear(count: 40))
+      try await cluster.advance(by: .seconds(10))
+      for id in cluster.ids { #expect(try !cluster[id].disk.isLow) }
+    }
+  }
+
+  @Test("The free pages of a database end the shortage of a host, as they do that of a server")
+  func freePages() async throws {
+    try await Self.onHosts { hosts in
+      let group: RaftServer<Notes.Machine> = try await hosts[1].group("a")
+      for _ in 0..<20 { _ = try await group.write(Insert(size: 30_000)) }
+      try await Self.fill(hosts, leaving: 0)
+      // The logs have been purged by now.
+      try await Self.fill(hosts, leaving: Self.hostReserve * 7 / 8)
+      #expect(try Self.isFull(hosts))
+      _ = try await group.write(Add(load: .effectOfDeletion, name: 0, size: 10))
+      try await hosts.advance(by: .seconds(3))
+      #expect(try !Self.isFull(hosts))
+      _ = try await group.write(Add(load: .effect, name: 1, size: 10))
+    }
+  }
+
+  private typealias Hosts = TestCluster<RaftHost<Notes.Machine>>
+
+  private static let hostReserve: Int = 512 << 10
+
+  /// Runs three hosts with the group `a`.
+  private static func onHosts(_ body: @Sendable (Hosts) async throws -> Void) async throws {
+    try await TestCluster.runHosts {
+      Notes.Machine(in: $0.directory)
+    } configure: { _, options in
+      options.store = FileStoreConfiguration(
+        segmentSize: 64 << 10, segmentAllocation: .asWritten, reserveSize: Self.hostReserve,
+        sealDelay: nil, scrubRate: nil)
+      options.registryStore = FileStoreConfiguration(
+        segmentSize: 64 << 10, segmentAllocation: .asWritten, reserveSize: 64 << 10, sealDelay: nil,
+        scrubRate: nil)
+    } body: { (hosts: Hosts) in
+      try await hosts[1].createGroup("a")
+      try await body(hosts)
+      for number in 1...3 { try hosts.disk(number).capacity = nil }
+    }
+  }
+
+  /// Lets another program take all but so many bytes of each disk.
+  private static func fill<Server>(_ cluster: TestCluster<Server>, leaving free: Int) async throws {
+    for disk in try [1, 2, 3].map(cluster.disk) {
+      disk.capacity = 1 << 40
+      disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + free
+    }
+    try await cluster.advance(by: .seconds(10))
+  }
+
+  /// Whether any host reports a full disk.
+  private static func isFull(_ hosts: Hosts) throws -> Bool {
+    for id in hosts.ids where try hosts[id].disk.isLow { return true }
+    return false
   }
 
   @Test("A timer that sets itself again goes on, although no further one fits")

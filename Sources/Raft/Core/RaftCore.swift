@@ -15,6 +15,8 @@ final class RaftCore: Sendable {
   /// The log store, if it measures its disk.
   let reserve: (any ReservingStore)?
   let disk: DiskLedger
+  /// This node's part of the ledger.
+  let diskClaim: DiskClaim
   let isMeasuringMachine = Atomic(false)
   /// The frozen state that is being sent to peers.
   let shared = Guarded(FrozenSnapshot.Shared())
@@ -103,6 +105,7 @@ final class RaftCore: Sendable {
     self.snapshotStore = snapshotStore
     self.reserve = logStore as? any ReservingStore
     self.disk = self.reserve?.disk ?? DiskLedger(reserveSize: 0)
+    self.diskClaim = DiskClaim(on: self.disk)
     self.transport = transport
     self.clock = clock
     self.seed = seed

@@ -71,6 +71,8 @@ package final class ActionBuffer: Sendable {
   }
   /// What the timers and effects of such a command may add to the disks.
   package let room = Guarded(DiskRoom.unlimited)
+  /// That of the log's disk.
+  private let reserveSize: Int
   /// Why such a command must not use an action; set before the node runs.
   package let obstacle = GuardedClosure<@Sendable (Action) -> String?>({ _ in nil })
   private let keepsUnlisted = Atomic(false)
@@ -80,7 +82,10 @@ package final class ActionBuffer: Sendable {
   /// Whether there is content, so that a command without any takes no lock.
   private let isUsed = Atomic(false)
 
-  package init<Machine: StateMachine>(for _: Machine.Type, isUnderTest: Bool = false) {
+  package init<Machine: StateMachine>(
+    for _: Machine.Type, isUnderTest: Bool = false, reserveSize: Int = 0
+  ) {
+    self.reserveSize = reserveSize
     self.isUnderTest = isUnderTest
     self.decodeName = {
       commandName(of: try Machine.decode($0.rejectingUnknownFields(of: Machine.self)))
@@ -105,6 +110,7 @@ package final class ActionBuffer: Sendable {
   /// Takes the ``room`` for the command's timers and side effects; returns `false` if they do not fit.
   ///
   /// Timers that recur, or that a timer sets, count as those of a deletion do, so that periodic work goes on.
+  /// All others count as upkeep: a command that adds pages is rejected for those.
   ///
   /// - Parameter cost: That of the changes so far.
   package func takeRoom(beside cost: Int, isDeletion: Bool) -> Bool {
@@ -126,8 +132,11 @@ package final class ActionBuffer: Sendable {
       total += 2 * (64 + byteCount)
     }
     guard total > 0 else { return true }
-    return self.room.withLock { [total, mayUseReserve = isDeletion || isPeriodic] room in
-      let fits = cost + total <= room.forGrowth || mayUseReserve && total <= room.forDeletion
+    let use: SpaceUse = isDeletion || isPeriodic ? .deletion : .upkeep
+    return self.room.withLock { [total] room in
+      // Only the room for growth is shared with the changes.
+      let left = DiskRoom(forGrowth: room.forGrowth - cost, forDeletion: room.forDeletion)
+      let fits: Bool = total <= left.byteCount(for: use, reserveSize: self.reserveSize)
       if fits { room = room.less(total) }
       return fits
     }

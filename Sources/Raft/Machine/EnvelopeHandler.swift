@@ -20,10 +20,8 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func command(in envelope: PayloadReader) -> PayloadReader?
   /// The pending timer that an envelope would fire, without any effect.
   func timer(firedBy envelope: PayloadReader) -> EntryTimer?
-  /// The command that follows an envelope, if there is one; for any thread.
-  func writtenCommand(in envelope: PayloadReader) -> PayloadReader?
-  /// Whether the room for this envelope was checked before it was proposed; for any thread.
-  func isAdmitted(_ envelope: PayloadReader) -> Bool
+  /// Reads an envelope, and returns what it does to the disks; `nil` if a command follows. For any thread.
+  func spaceUse(of envelope: inout PayloadReader) -> SpaceUse?
   /// Whether this envelope fires a timer; for any thread.
   func isTimer(_ envelope: PayloadReader) -> Bool
   /// About how many bytes the handler's state takes in a snapshot; for any thread.

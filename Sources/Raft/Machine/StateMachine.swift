@@ -47,7 +47,8 @@ public protocol StateMachine: Sendable {
   /// Whether the command only removes data, so that a cluster with full disks still takes it; `false` by
   /// default.
   ///
-  /// It is not asked for commands over 64 KiB, or where SQLite shows whether a command adds pages.
+  /// The timers of such commands fire on full disks too. It is not asked for writes over 64 KiB, or where SQLite
+  /// shows whether a command adds pages.
   static func freesSpace(_ command: Command) -> Bool
 
   /// The names of `Codable` fields that earlier versions wrote and this one ignores; none by

@@ -17,8 +17,8 @@ protocol UntypedMachine: AnyObject, Sendable {
   func nameOfCommand(in slice: EntrySlice) -> String?
   /// The pending timer that this one entry would fire next.
   func timer(in slice: EntrySlice) -> EntryTimer?
-  /// Whether a write may use a part of the reserve on a full disk; for any thread.
-  func mayUseReserve(_ payload: PayloadReader) -> Bool
+  /// What a write does to the space on the disks; for any thread.
+  func spaceUse(of payload: PayloadReader) -> SpaceUse
   /// See ``EnvelopeHandler/stateSize``.
   var envelopeStateSize: Int { get }
   /// Applies this one entry without its command.

@@ -17,7 +17,7 @@ final class WitnessMachine: UntypedMachine {
   func adopt(_ terms: Membership.Terms) {}
   func nameOfCommand(in slice: EntrySlice) -> String? { nil }
   func timer(in slice: EntrySlice) -> EntryTimer? { nil }
-  func mayUseReserve(_ payload: PayloadReader) -> Bool { false }
+  func spaceUse(of payload: PayloadReader) -> SpaceUse { .growth }
   var envelopeStateSize: Int { 0 }
   func skip(_ slice: EntrySlice) {}
   var previewedThrough: LogIndex? { nil }

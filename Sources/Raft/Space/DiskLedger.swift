@@ -11,6 +11,7 @@ import Synchronization
 /// | below 4 | The disk is *tight*: logs are purged, and spare files removed. |
 /// | below 2 | It is *low*, until there are 2.5 again: it has no room for growth. |
 /// | 1 | An admitted write that adds data ends above this. |
+/// | 3/4 | So does one that keeps work going; see ``SpaceUse``. |
 /// | 1/2 | So does any other admitted write. |
 /// | 3/8 | A follower takes no further commands. |
 /// | 1/8 | The rest is for the log alone: for votes, purges and the first entries of leaders. |
@@ -24,19 +25,25 @@ package final class DiskLedger: Sendable {
     package var dataSize: Int?
     /// A purge through this index would free a file.
     package var purgeTarget: LogIndex?
-    /// Free on the disk of a standalone server's database, and within that database.
-    package var machine = (free: DiskRoom.bytesMax, reusable: 0)
+    /// Free on the disk of a standalone server's database.
+    package var machineFree: Int = DiskRoom.bytesMax
+    /// Whether a write has lacked space that the file system calls free, as under a quota.
+    ///
+    /// Then `free` is what the last *trial* could allocate, less what was written since.
+    package var hasHiddenLimit: Bool = false
+    /// The free pages within the databases that have any, by their claims.
+    fileprivate var reusable: [ObjectIdentifier: Int] = [:]
     /// What the next snapshots of states in memory may take, by their claims.
     fileprivate var nextSnapshots: [ObjectIdentifier: NextSnapshot] = [:]
 
     /// What the reserve adds for the database: nothing if that evidently is on another disk.
     package var reservedForMachine: Int {
-      self.free - self.machine.free > self.reserved ? 0 : self.reserved
+      self.free - self.machineFree > self.reserved ? 0 : self.reserved
     }
 
     /// `nil` if no disk has a known limit.
     package var leastFree: Int? {
-      let free = min(self.free, self.machine.free)
+      let free = min(self.free, self.machineFree)
       return free < DiskRoom.bytesMax ? free : nil
     }
   }
@@ -61,6 +68,7 @@ package final class DiskLedger: Sendable {
   private let growth = Atomic(DiskRoom.bytesMax)
   private let low = Atomic(false)
   private let tight = Atomic(false)
+  private let isTrialRequested = Atomic(false)
   fileprivate let claims = Atomic(0)
 
   package init(reserveSize: Int) { self.reserveSize = min(reserveSize, DiskRoom.bytesMax / 16) }
@@ -104,16 +112,41 @@ package final class DiskLedger: Sendable {
         ? DiskRoom.bytesMax
         : min(
           min(found.free, DiskRoom.bytesMax) + found.reserved,
-          min(found.machine.free, DiskRoom.bytesMax) + found.reservedForMachine)
+          min(found.machineFree, DiskRoom.bytesMax) + found.reservedForMachine)
       // Each snapshot frees more than it takes, and one that is being written uses the room kept for it.
       let next = found.nextSnapshots.values.max { $0.size < $1.size } ?? NextSnapshot()
       let left = slack - (next.isBuilding && !wasLow ? 0 : next.size)
-      let isLow = left + min(found.machine.reusable, reserve) < reserve * (wasLow ? 5 : 4) / 2
+      // A deletion from a database frees pages, and no bytes of the disk. The few free pages that each of
+      // many databases has are no such deletion, so only the greatest number counts.
+      let reusable: Int = min(found.reusable.values.max() ?? 0, reserve)
+      let isLow = left + reusable < reserve * (wasLow ? 5 : 4) / 2
       self.knownSlack.store(slack, ordering: .relaxed)
       self.growth.store(isLow ? 0 : max(1, left - reserve), ordering: .relaxed)
       self.low.store(isLow, ordering: .relaxed)
       self.tight.store(slack - next.size - next.size / 4 < 4 * reserve, ordering: .relaxed)
     }
+  }
+
+  // MARK: A limit that the file system does not show
+
+  /// With so many free bytes the disk is not tight, so a trial need not allocate more.
+  package var trialSize: Int {
+    let next: Int = self.measurements.nextSnapshots.values.map(\.size).max() ?? 0
+    return 4 * self.reserveSize + 2 * next
+  }
+
+  /// Lets the next measurement make a trial; called once a second.
+  package func requestTrial() { self.isTrialRequested.store(true, ordering: .relaxed) }
+
+  /// Returns whether a trial was requested since the last call.
+  package func takeTrialRequest() -> Bool {
+    self.isTrialRequested.exchange(false, ordering: .relaxed)
+  }
+
+  /// Counts written bytes until the next trial.
+  package func noteWritten(_ byteCount: Int) {
+    guard self.state.withLock({ $0.hasHiddenLimit }) else { return }
+    self.update { if $0.hasHiddenLimit { $0.free = max(0, $0.free - byteCount) } }
   }
 
   // MARK: Its peers
@@ -158,6 +191,7 @@ package final class DiskLedger: Sendable {
 package final class DiskClaim: Sendable {
   private let ledger: DiskLedger
   private let held = Atomic(0)
+  private let reusable = Atomic(0)
   private let isClosed = Atomic(false)
 
   package var byteCount: Int {
@@ -167,6 +201,18 @@ package final class DiskClaim: Sendable {
       let former = self.held.exchange(newValue, ordering: .sequentiallyConsistent)
       self.ledger.claims.wrappingAdd(newValue - former, ordering: .relaxed)
       if self.isClosed.load(ordering: .sequentiallyConsistent) { self.byteCount = 0 }
+    }
+  }
+
+  /// The bytes of the free pages in the claim's database.
+  var reusableBytes: Int {
+    get { self.reusable.load(ordering: .relaxed) }
+    set {
+      guard self.reusable.exchange(newValue, ordering: .relaxed) != newValue else { return }
+      self.ledger.update { found in
+        let counts: Bool = newValue > 0 && !self.isClosed.load(ordering: .sequentiallyConsistent)
+        found.reusable[ObjectIdentifier(self)] = counts ? newValue : nil
+      }
     }
   }
 
@@ -182,7 +228,10 @@ package final class DiskClaim: Sendable {
     self.isClosed.store(true, ordering: .sequentiallyConsistent)
     let former = self.held.exchange(0, ordering: .sequentiallyConsistent)
     self.ledger.claims.wrappingSubtract(former, ordering: .relaxed)
-    self.keep(for: nil)
+    self.ledger.update { found in
+      found.nextSnapshots[ObjectIdentifier(self)] = nil
+      found.reusable[ObjectIdentifier(self)] = nil
+    }
   }
 }
 

@@ -17,6 +17,10 @@ struct SpaceState {
   fileprivate var lastAttempt: (time: Instant, snapshot: LogID?)?
   /// The end of the last pause between two such snapshots for which a timer was set.
   fileprivate var alarm: Instant?
+  /// The greatest size of the keys, timers and effects since it last asked for such a snapshot.
+  fileprivate var peakStateSize: Int = 0
+  /// On a host: the last entry that was applied when the free pages of the database were counted.
+  fileprivate var countedAfter: LogID?
   private let storeHasReserve: Bool
   /// An application that has switched snapshots off needs its whole log.
   fileprivate let mayCompact: Bool
@@ -24,7 +28,7 @@ struct SpaceState {
 
   init(of core: RaftCore) {
     let settings = core.configuration
-    self.claim = DiskClaim(on: core.disk)
+    self.claim = core.diskClaim
     self.storeHasReserve = core.reserve != nil
     self.mayCompact =
       self.storeHasReserve
@@ -88,17 +92,20 @@ extension EngineDriver {
   mutating func rejectWritesWithoutRoom(of core: RaftCore) {
     guard let membership = self.engine.effective else { return }
     let room = core.disk.room(of: core.id, in: membership, at: self.now)
-    let forGrowth = room.forGrowth - core.disk.claimed
-    guard self.batch.writes.memoryByteCount > forGrowth else { return }
     // The claims of others include that of the very change whose part this may be.
-    let forDeletion = room.forDeletion - self.space.claim.byteCount
+    let left = DiskRoom(
+      forGrowth: room.forGrowth - core.disk.claimed,
+      forDeletion: room.forDeletion - self.space.claim.byteCount)
+    guard self.batch.writes.memoryByteCount > left.forGrowth else { return }
     var (used, rejected) = (0, Set<Int>())
     for (number, writer) in self.batch.writes.writers.enumerated() {
       let commands = self.batch.writes.commands(of: writer)
       let total = commands.reduce(used) { $0 + $1.count + EntryChunk.entryOverhead }
-      if total <= forGrowth
-        || total <= forDeletion && commands.allSatisfy(core.machine.mayUseReserve)
-      {
+      func fits(_ command: PayloadReader) -> Bool {
+        let use: SpaceUse = core.machine.spaceUse(of: command)
+        return total <= left.byteCount(for: use, reserveSize: core.disk.reserveSize)
+      }
+      if total <= left.forGrowth || commands.allSatisfy(fits) {
         used = total
       } else {
         rejected.insert(number)
@@ -119,19 +126,28 @@ extension EngineDriver {
     guard !isIdle else { return }
     self.space.claim.byteCount =
       self.engine.leadershipNow() == nil ? self.unflushed.byteCount : self.tail.unappliedBytes
+    if self.isHosted { self.countFreePages(of: core) }
     guard self.space.mayCompact, self.failure == nil else { return }
+    let stateSize: Int = core.machine.envelopeStateSize
+    self.space.peakStateSize = max(self.space.peakStateSize, stateSize)
     if core.disk.isTight { self.compact(core) }
     let (outlook, known) = (self.engine.snapshotOutlook(), self.space.nextSnapshot)
     // The snapshot of a durable machine only refers to its state, but has the keys, timers and effects.
-    let size =
-      self.space.isStateInMemory
-      ? outlook.lastSize + outlook.logSize : core.machine.envelopeStateSize
+    let size = self.space.isStateInMemory ? outlook.lastSize + outlook.logSize : stateSize
     guard
       abs(size - (known?.size ?? 0)) > core.disk.reserveOfLog
         || known.map({ $0.isBuilding != outlook.isBuilding }) == true
     else { return }
     self.space.nextSnapshot = .init(size: size, isBuilding: outlook.isBuilding)
     self.space.claim.keep(for: self.space.nextSnapshot)
+  }
+
+  /// A host measures its disk without asking its groups, so each counts for itself after it has changed.
+  private mutating func countFreePages(of core: RaftCore) {
+    guard core.disk.isTight || core.diskClaim.reusableBytes > 0,
+      self.space.countedAfter != self.engine.applied, core.measureDatabase()
+    else { return }
+    self.space.countedAfter = self.engine.applied
   }
 
   /// Builds a snapshot that frees a file of the log, or that lacks what was deleted, and purges that file.
@@ -143,7 +159,11 @@ extension EngineDriver {
     let target = self.isHosted ? nil : core.disk.measurements.purgeTarget
     let helpsLog = target.map { self.engine.snapshot.nextIndex <= $0 } ?? false
     let hasNews = outlook.bytesSinceAttempt > (isLow ? 0 : outlook.lastSize / 8)
-    let isWorthwhile = hasNews ? helpsLog || self.space.isStateInMemory && isLow : helpsLog && isLow
+    // The snapshot of a durable machine shrinks only with its keys, timers and effects.
+    let mayShrink: Bool =
+      self.space.isStateInMemory
+      || core.machine.envelopeStateSize + core.disk.reserveOfLog < self.space.peakStateSize
+    let isWorthwhile = hasNews ? helpsLog || mayShrink && isLow : helpsLog && isLow
     if isWorthwhile, !outlook.isBuilding, !self.engine.isPaused {
       // A whole state takes long to write, and may not fit at all.
       let last = self.space.lastAttempt
@@ -152,6 +172,7 @@ extension EngineDriver {
       let due = last.map { $0.time + .seconds(seconds) } ?? self.now
       if due <= self.now {
         self.space.lastAttempt = (self.now, self.engine.snapshot)
+        self.space.peakStateSize = 0
         self.step(.snapshotRequested)
       } else if exchange(&self.space.alarm, with: due) != due {
         self.spawn {
@@ -197,15 +218,14 @@ extension Mailbox.WriteBatch {
 extension MachineBox {
   @usableFromInline var envelopeStateSize: Int { self.envelopes?.stateSize ?? 0 }
 
-  /// The core decodes the command, so a long one never counts.
+  /// The core decodes the command, so a long one always counts as growth.
   @usableFromInline
-  func mayUseReserve(_ payload: PayloadReader) -> Bool {
-    var command: PayloadReader? = payload
-    if payload.isEnvelope, let envelopes {
-      guard !envelopes.isAdmitted(payload) else { return true }
-      command = envelopes.writtenCommand(in: payload)
+  func spaceUse(of payload: PayloadReader) -> SpaceUse {
+    var command: PayloadReader = payload
+    if payload.isEnvelope, let use = self.envelopes?.spaceUse(of: &command) { return use }
+    guard command.count <= 1 << 16, let decoded = try? Machine.decode(command) else {
+      return .growth
     }
-    guard let command, command.count <= 1 << 16 else { return false }
-    return (try? Machine.decode(command)).map(Machine.freesSpace) ?? false
+    return Machine.freesSpace(decoded) ? .deletion : .growth
   }
 }

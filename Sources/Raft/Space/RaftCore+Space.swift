@@ -53,11 +53,23 @@ extension RaftCore {
 
   /// Begins to measure the disks of a standalone node; a host does that for all its groups.
   func measureSpace() {
+    self.disk.requestTrial()
     self.reserve?.measureSpace()
-    guard let user = self.diskUser, !self.isMeasuringMachine.exchange(true, ordering: .relaxed)
-    else { return }
-    @Sendable func note(free: Int?, reusable: Int) {
-      self.disk.update { $0.machine = (free ?? DiskRoom.bytesMax, reusable) }
+    self.measureDatabase()
+  }
+
+  /// Begins to count the free pages of the database, and to measure its disk; `false` if that is under way.
+  @discardableResult
+  func measureDatabase() -> Bool {
+    guard let user = self.diskUser else { return true }
+    guard !self.isMeasuringMachine.exchange(true, ordering: .relaxed) else { return false }
+    // A host's databases are on the disk of its log.
+    let hasOwnDisk: Bool = self.hosting == nil
+    @Sendable func note(free: @autoclosure () -> Int?, reusable: Int) {
+      if hasOwnDisk, case let free = free() ?? DiskRoom.bytesMax {
+        self.disk.update { $0.machineFree = free }
+      }
+      self.diskClaim.reusableBytes = reusable
       self.isMeasuringMachine.store(false, ordering: .relaxed)
     }
     // A paused machine needs no space.
@@ -65,6 +77,7 @@ extension RaftCore {
       lend: { note(free: user.availableBytes, reusable: user.tidyUp()) },
       reject: { note(free: nil, reusable: 0) })
     if !self.worker.add(.lend(access)) { access.reject() }
+    return true
   }
 
   /// Gives the machine pieces of the reserve, or else has it wait; the node takes no commands meanwhile.

@@ -1,6 +1,14 @@
 import Raft
 import RaftCollections
 
+extension ApplicationState.TimerFailure {
+  /// The reason of a timer that cannot fire while the disks are full, whether in memory or on SQLite.
+  static let noRoom: String =
+    "it waits for room on the disks of the leader and a majority: free some space, or delete data"
+
+  var lacksRoom: Bool { self.reason == Self.noRoom }
+}
+
 extension ApplicationService {
   /// The numbers of pending timers and side effects, each followed by those of them that have failed.
   package var counts: (timers: Int, failingTimers: Int, effects: Int, failing: Int) {
@@ -25,15 +33,23 @@ extension ApplicationService {
       guard let due = state.failingTimers.first?.key, let timer = state.timers[due] else {
         return nil
       }
-      let name = timer.name.map { " '\($0.prefix(100))'" } ?? ""
-      return
-        "the timer \(due.text)\(name)\(self.name(of: timer)) has failed: \(timer.failure?.reason ?? "")"
+      return "\(self.subject(timer, at: due)) has failed: \(timer.failure?.reason ?? "")"
     }
   }
 
-  private func name(of timer: ApplicationState.Timer) -> String {
-    (try? self.buffer.name(of: PayloadReader(timer.command))).map { " of the operation '\($0)'" }
-      ?? ""
+  /// On the leader: the next timer with the reason, if it is late although it has not failed.
+  package var timerWait: String? {
+    guard let due = self.timerDelay.lateTimer, let timer = self.read({ $0.timers[due] }),
+      timer.failure == nil
+    else { return nil }
+    let reason: String = self.timerDelay.obstacle ?? "the leader is busy with other work"
+    return "\(self.subject(timer, at: due)) is late: \(reason)"
+  }
+
+  private func subject(_ timer: ApplicationState.Timer, at due: Stamp) -> String {
+    let name: String = timer.name.map { " '\($0.prefix(100))'" } ?? ""
+    let operation: String? = try? self.buffer.name(of: PayloadReader(timer.command))
+    return "the timer \(due.text)\(name)" + (operation.map { " of the operation '\($0)'" } ?? "")
   }
 
   /// A text that is equal on equal replicas.

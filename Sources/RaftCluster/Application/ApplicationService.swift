@@ -50,6 +50,7 @@ package final class ApplicationService: Sendable {
   let writeGate = WriteGate()
   let attemptGate: AttemptGate
   let timerStopwatch = TimerStopwatch()
+  let timerDelay = TimerDelay()
   /// Whether actions wait for a ``Confirmation``.
   let isConfirming = Atomic(false)
   /// Whether a task is logging the parts of a ``Confirmation``.
@@ -69,7 +70,9 @@ package final class ApplicationService: Sendable {
   init<Machine, Application: RaftApplication>(
     _: Application.Type, for node: RaftNode<Machine>, limits: ApplicationLimits
   ) {
-    self.buffer = ActionBuffer(for: Machine.self, isUnderTest: node.clock.executing != nil)
+    self.buffer = ActionBuffer(
+      for: Machine.self, isUnderTest: node.clock.executing != nil,
+      reserveSize: node.disk.reserveSize)
     self.limits = limits
     self.writeLog = node.log
     self.budgetNumber = limits.eventBudget?.nextNumber()

@@ -61,8 +61,8 @@ public protocol WriteOperation<State>: RaftOperation {
   /// The same for all operations of this type; the default of the property above.
   static var requiredVersion: Int { get }
 
-  /// Whether it only removes data from a state in memory, so that a cluster with full disks still takes it;
-  /// `false` by default.
+  /// Whether it only removes data from a state in memory, so that a cluster with full disks still takes it, and
+  /// fires its timers; `false` by default.
   var freesSpace: Bool { get }
 
   /// Checks the operation before it enters the log; the default accepts it.

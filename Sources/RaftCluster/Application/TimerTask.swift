@@ -16,10 +16,10 @@ struct TimerTask<Machine: StateMachine> {
   /// New writes wait after so many rounds in a row in which writes have overtaken one timer.
   private static var overtakingsMax: Int { 16 }
 
-  private let runner: ApplicationRunner<Machine>
-  private let application: ApplicationService
-  private let clock: any NodeClock
-  private var held = HeldTimers()
+  let runner: ApplicationRunner<Machine>
+  let application: ApplicationService
+  let clock: any NodeClock
+  var held = HeldTimers()
   private var pace = TimerPace()
   /// On a host: the turn that it has or waits for, and how long the commands in it have taken.
   private var turn: (number: UInt64, time: Duration?)?
@@ -27,9 +27,9 @@ struct TimerTask<Machine: StateMachine> {
   /// no timer could fire.
   private var lastRelease: (time: Timestamp, number: UInt64)?
   /// The timers through this one wait for room in the backlog of effects, and since when.
-  private var waiting: (last: Stamp, since: Instant)?
+  private(set) var waiting: (last: Stamp, since: Instant)?
   /// All commands from before this time are applied.
-  private var settled = Timestamp.epoch
+  private(set) var settled = Timestamp.epoch
   /// It falls when timers get in each other's way, down to the one that the log rejects.
   private var batchCount: Int
   /// How many rounds in a row have found due timers with different times.
@@ -49,7 +49,10 @@ struct TimerTask<Machine: StateMachine> {
   }
 
   mutating func run() async {
-    defer { self.endTurn() }
+    defer {
+      self.endTurn()
+      self.application.timerDelay.noteNext(nil, at: .epoch, on: self.clock)
+    }
     while case let signal = self.application.signal(for: .timerTask),
       let leadership = self.application.nextRound()
     {
@@ -58,11 +61,9 @@ struct TimerTask<Machine: StateMachine> {
       self.endPauses(at: instant)
       let room = self.application.effectRoom
       self.releaseHeldTimers(at: instant, time: now, room: room)
-      let (first, isBehind, confirmed) = self.application.read {
-        (
-          self.candidates(in: $0, room: room).first { _ in true }?.key.time,
-          self.application.isRecordBehind(in: $0), $0.confirmed
-        )
+      let first: Timestamp? = self.nextTimer(at: now, room: room)?.time
+      let (isBehind, confirmed) = self.application.read {
+        (self.application.isRecordBehind(in: $0), $0.confirmed)
       }
       if !isBehind { self.application.recordSchedule.reset() }
       let nextRecord =
@@ -94,8 +95,9 @@ struct TimerTask<Machine: StateMachine> {
       guard !needsRecord, due == nil else { continue }
       self.pace.pause()
       let pauses = [self.held.next, nextRecord].compactMap { $0.map { $0 - instant } }
-      var time: Timestamp? =
-        now + (pauses + [.seconds(room > 0 ? 60 : 1)]).reduce(.seconds(60), min)
+      // Nothing signals that there is room again.
+      let pauseMax: Duration = .seconds(room > 0 && !self.held.awaitsRoom ? 60 : 1)
+      var time: Timestamp? = now + pauses.reduce(pauseMax, min)
       time.lower(to: first)
       await self.runner.wait(for: signal, until: time)
     }
@@ -127,6 +129,7 @@ struct TimerTask<Machine: StateMachine> {
     if self.application.hasRemovedTimer.exchange(false, ordering: .relaxed) {
       self.held.resume(at: now)
     }
+    if self.held.awaitsRoom, self.hasDiskRoom { self.held.noteRoom() }
     if let since = self.waiting?.since, since + .seconds(60) <= now { self.waiting = nil }
   }
 
@@ -153,27 +156,26 @@ struct TimerTask<Machine: StateMachine> {
     self.waiting = nil
   }
 
-  /// The timers that may fire, in their order.
-  private func candidates(in state: ApplicationState, room: Int)
-    -> some Sequence<(key: Stamp, value: ApplicationState.Timer)>
-  {
-    let (held, last) = (self.held.stamps, room > 0 ? nil : self.waiting?.last)
-    return state.timers.elements(from: last ?? Stamp(time: .epoch, number: 0)).lazy
-      .filter { !held.contains($0.key) && $0.key != last }
-  }
-
   /// Logs a confirmation; writes that are in flight come before it, with the timers that they set.
   private mutating func record(at now: Timestamp, isBarrier: Bool, as leadership: LeaderID) async
     -> Bool
   {
     if self.application.isConfirming.load(ordering: .relaxed) {
       guard await self.runner.confirmActions(as: leadership, isBarrier: isBarrier) else {
+        self.application.timerDelay.obstacle =
+          self.hasDiskRoom
+          ? "the leader cannot log what operations have asked for; its log output may say why"
+          : ApplicationState.TimerFailure.noRoom
         return false
       }
     }
     self.settled = now
     if !exchange(&self.hasInherited, with: true) {
-      self.held.hold(self.application.read { Array($0.failingTimers.keys) })
+      // Those that have lacked room keep their order, and fail again if they still lack it.
+      let failed: [Stamp] = self.application.read { state in
+        state.failingTimers.keys.filter { state.timers[$0]?.failure?.lacksRoom == false }
+      }
+      self.held.hold(failed)
     }
     return true
   }
@@ -182,6 +184,8 @@ struct TimerTask<Machine: StateMachine> {
   private mutating func fireDueTimers(as leadership: LeaderID) async -> Bool {
     let (room, buffer) = (self.application.effectRoom, self.application.buffer)
     let count = room > 0 ? min(room, self.batchCount) : self.batchCount
+    let hasDiskRoom: Bool = self.hasDiskRoom
+    if hasDiskRoom { self.held.noteRoom() }
     var due = self.application.chooseTimers { state in
       // A command that is not confirmed yet may have set an earlier timer.
       var end = state.unconfirmed.earliestSuccessor
@@ -218,7 +222,7 @@ struct TimerTask<Machine: StateMachine> {
       self.held.hold(due.map(\.key))
       return true
     }
-    let tried = await self.fire(due, as: leadership)
+    let tried = await self.fire(due, hasDiskRoom: hasDiskRoom, as: leadership)
     // Checking the order would not lengthen a batch that ends within one instant, so that is no lag.
     if tried < due.count { self.lag = min(self.lag, formerLag) }
     // After the rejection of one timer, the next confirmation shows whether to pause.
@@ -284,6 +288,7 @@ struct TimerTask<Machine: StateMachine> {
       return (timers.count - pending.count, pending.filter { $1.failure !== $2.failure })
     }
     self.held.hold(failed.map(\.0))
+    self.held.holdUntilThereIsRoom(failed.filter { $0.2.failure?.lacksRoom == true }.map(\.0))
     if let (due, _, timer) = failed.first {
       self.application.log(
         .error, "timers cannot fire",
@@ -317,15 +322,20 @@ struct TimerTask<Machine: StateMachine> {
   /// Appends an entry for each of the first timers that need one version and fit the ``TimerPace``.
   ///
   /// - Returns: How many it has tried.
-  private mutating func fire(_ timers: Timers, as leadership: LeaderID) async -> Int {
+  private mutating func fire(_ timers: Timers, hasDiskRoom: Bool, as leadership: LeaderID) async
+    -> Int
+  {
     let (inForce, fatal) = (self.runner.node.metrics.machineVersion, self.fatalTimers())
     var (batch, version, count) = ([Stamp](), 1, 0)
-    // Where only the leader runs the commands, the `WriteEvaluator` ends the batch while it runs.
+    // Where only the leader runs the commands, the `WriteEvaluator` ends the batch while it runs, and sees what fits.
     let isPaced: Bool = self.runner.forwarding.runsCommandsOnEveryReplica
     var paced = TimerPace.Batch()
     for (due, timer) in timers {
-      do {
+      do throws(ClusterError) {
         let command: Machine.Command = try self.command(of: timer, fatal: fatal)
+        if isPaced, !hasDiskRoom, !Machine.freesSpace(command) {
+          throw ClusterError(.storageFull, ApplicationState.TimerFailure.noRoom)
+        }
         let needed: Int = Machine.version(of: command)
         guard batch.isEmpty || max(needed, inForce) == max(version, inForce) else { break }
         if isPaced, !self.pace.add(due, named: commandName(of: command), to: &paced) { break }
@@ -344,6 +354,9 @@ struct TimerTask<Machine: StateMachine> {
     let laps: [TimerStopwatch.Lap] = stopwatch.stop()
     self.pace.note(laps, of: paced)
     if !laps.isEmpty { self.turn?.time = laps.reduce(.zero) { $0 + $1.time } }
+    // A leader whose migration fails rejects its timers as if it did not lead.
+    let migration: String? = self.runner.forwarding.pipeline?.store.status.schema.obstacle
+    self.application.timerDelay.obstacle = error.map { migration ?? $0.message }
     guard let error else { return count }
     if error.kind == .unsupported || error.kind == .storageFull && self.isTooLarge(batch) {
       for due in batch { self.application.noteFailure(of: due, error.message) }
@@ -351,17 +364,16 @@ struct TimerTask<Machine: StateMachine> {
     return count
   }
 
-  /// Notes a lack of space, and returns whether it is due to the changes of a single timer.
+  /// Notes that an entry was rejected although the disks have room; returns whether a single timer is the cause.
   ///
   /// Otherwise all timers wait, and keep their order. So a timer counts as failed only if it is rejected
   /// three times in a row, although the log takes the confirmations in between.
   private mutating func isTooLarge(_ batch: [Stamp]) -> Bool {
-    guard batch.count == 1, let due = batch.first, self.runner.node.room.forGrowth > 0 else {
-      return false
-    }
+    guard batch.count == 1, let due = batch.first, self.hasDiskRoom else { return false }
     self.rejections = (due, self.rejections.timer == due ? self.rejections.count + 1 : 1)
     self.settled = .epoch
-    return self.rejections.count >= 3 || self.application.read { $0.timers[due]?.failure != nil }
+    return self.rejections.count >= 3
+      || self.application.read { $0.timers[due]?.failure?.lacksRoom == false }
   }
 
   /// The command of a timer; throws if it must not enter the log.

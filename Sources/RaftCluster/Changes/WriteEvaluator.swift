@@ -20,15 +20,17 @@ final class WriteEvaluator {
     var byteCount = 0
     /// How many of the writes have found no room, or a failed migration, and the error for a batch of such.
     var (unfitCount, rejection) = (0, WriteError.storageFull)
-    /// Whether a timer waits for such a reason, so that the later ones wait too.
+    /// Whether a timer is left for a later batch, so that the timers after it are left too.
     var holdsTimers = false
+    /// Whether a timer has failed since the disks are full, which the log does not record.
+    var hasUnfitTimer: Bool = false
     /// The evaluator's version before it.
     var formerVersion = 1
 
     /// Whether nothing has happened but such rejections.
     var isRejected: Bool {
-      (self.unfitCount > 0 || self.holdsTimers) && self.unfitCount == self.writes.count
-        && self.coordination.isEmpty && self.failure == nil
+      (self.unfitCount > 0 || self.holdsTimers || self.hasUnfitTimer)
+        && self.unfitCount == self.writes.count && self.coordination.isEmpty && self.failure == nil
     }
   }
 
@@ -197,9 +199,8 @@ final class WriteEvaluator {
       }
       if let timer, let due = envelope.timer { buffer?.timer = (due.time, timer.outcome) }
       // It leaves its room to a successor, which may be a little longer.
-      if let timer, timer.interval == nil {
-        buffer?.room.withLock { $0.forDeletion += 2 * (128 + timer.command.count) }
-      }
+      let ownRoom: Int = timer.map { $0.interval == nil ? 2 * (128 + $0.command.count) : 0 } ?? 0
+      if ownRoom > 0 { buffer?.room.withLock { $0.forDeletion += ownRoom } }
       var cause: CommandFailure.Cause?
       if timer != nil { self.applier.application?.timerStopwatch.beginLap() }
       let (kind, response) = try self.run(reader, in: envelope, context, failure: &cause)
@@ -208,7 +209,14 @@ final class WriteEvaluator {
       if cause == .migration { batch.rejection = .notLeader(nil) }
       if let due = envelope.timer, cause == .migration || cause == .space && self.isFull {
         self.unproposed.firedTimers.remove(due)
-        batch.holdsTimers = true
+        buffer?.room.withLock { $0.forDeletion -= ownRoom }
+        // It may fit in a batch in which no earlier timer shares its room.
+        if cause == .migration || batch.writes.last?.envelope.timer != nil {
+          batch.holdsTimers = true
+        } else {
+          batch.hasUnfitTimer = true
+          self.applier.application?.noteFailure(of: due, ApplicationState.TimerFailure.noRoom)
+        }
         continue
       }
       if cause == .space || cause == .migration, timer == nil { batch.unfitCount += 1 }

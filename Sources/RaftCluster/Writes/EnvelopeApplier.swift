@@ -218,14 +218,6 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     }
   }
 
-  func writtenCommand(in envelope: PayloadReader) -> PayloadReader? {
-    var reader = envelope
-    guard case .command? = try? WriteEnvelope(from: &reader).body else { return nil }
-    return reader
-  }
-
-  func isAdmitted(_ envelope: PayloadReader) -> Bool { ChangeEntry.isNext(in: envelope) }
-
   func isTimer(_ envelope: PayloadReader) -> Bool { WriteEnvelope.Form.timer.isNext(in: envelope) }
 
   var stateSize: Int {

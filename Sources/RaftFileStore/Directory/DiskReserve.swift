@@ -6,12 +6,15 @@ internal import RaftFiles
 ///
 /// When a write finds the disk full, the file shrinks by no more than that needs, since another program may
 /// take whatever becomes free. Its content means nothing, so it is never synced.
+///
+/// A quota can end the space although the file system shows free bytes. After such a failure, the free bytes are
+/// measured by *trials*, which allocate a file and remove it, until that limit is far away again.
 final class DiskReserve: Sendable {
   let ledger: DiskLedger
   private let layout: DirectoryLayout
   private let fileSystem: any FileSystem
-  /// Orders the changes of the file's size.
-  private let lock = Monitor(())
+  /// Orders the changes of the file's size, and has the time of the last trial.
+  private let lock = Monitor<ContinuousClock.Instant?>(nil)
 
   init(_ layout: DirectoryLayout, _ fileSystem: any FileSystem, size: Int) {
     (self.layout, self.fileSystem) = (layout, fileSystem)
@@ -32,16 +35,21 @@ final class DiskReserve: Sendable {
   private var reserved: Int { (try? self.fileSystem.status(of: self.layout.reserve)?.size) ?? 0 }
 
   /// Notes the free bytes, unless the reserve is in use; it is quick enough for each allocation.
-  func noteFreeSpace() {
+  ///
+  /// - Parameter byteCount: About how much the caller adds to the disk.
+  func noteFreeSpace(taking byteCount: Int = 0) {
     guard let free = try? self.available else { return }
-    self.ledger.update { if $0.reserved == self.size { $0.free = free } }
+    self.ledger.update { found in
+      guard found.reserved == self.size else { return }
+      found.free = found.hasHiddenLimit ? max(0, min(free, found.free - byteCount)) : free
+    }
   }
 
   /// Gives the file as much of its size as there is space for, and notes the result.
   ///
   /// - Parameter isLast: Whether to leave nothing for the writes that are under way.
   func refill(isLast: Bool = false) {
-    self.lock.withLock { _ in
+    self.lock.withLock { lastTrial in
       if self.size == 0 || self.reserved > self.size {
         try? self.fileSystem.remove(self.layout.reserve)
       }
@@ -54,10 +62,32 @@ final class DiskReserve: Sendable {
         guard let left = try? self.available else { return }
         (reserved, free) = (self.reserved, left)
       }
-      // Under a quota, the disk's free bytes are not ours.
-      self.ledger.update {
-        ($0.reserved, $0.free) = (reserved, reserved < self.size ? min(free, self.piece) : free)
+      self.ledger.update { found in
+        let isShort: Bool = reserved < self.size
+        found.hasHiddenLimit = (found.hasHiddenLimit || isShort) && free >= self.size
+        found.reserved = reserved
+        found.free = min(free, isShort ? self.piece : found.hasHiddenLimit ? found.free : free)
       }
+      guard reserved == self.size, !isLast, self.ledger.measurements.hasHiddenLimit else { return }
+      // Nothing requests trials for a store that another one wraps.
+      let isOverdue: Bool = lastTrial.map { $0 + .seconds(2) <= .now } ?? true
+      guard self.ledger.takeTrialRequest() || isOverdue else { return }
+      self.makeTrial(within: free)
+      lastTrial = .now
+    }
+  }
+
+  /// Notes how many of the bytes that the file system calls free can be allocated.
+  private func makeTrial(within free: Int) {
+    // The margin keeps a trial from filling a disk that has no other limit.
+    let goal: Int = min(self.ledger.trialSize, free - self.size / 2)
+    let step: Int = max(self.size / 8, goal / 64, 1)
+    let path: String = DirectoryLayout.unfinished(self.layout.reserve)
+    // A disk that fails is not known to be full.
+    let found: Int = (try? self.fileSystem.tryAllocating(goal, inStepsOf: step, at: path)) ?? goal
+    self.ledger.update { measurements in
+      measurements.hasHiddenLimit = found < goal
+      measurements.free = found < goal ? found : free
     }
   }
 
@@ -79,8 +109,13 @@ final class DiskReserve: Sendable {
       else { return false }
       defer { file.close() }
       let rest = max(least, reserved - count * self.piece)
+      let isHidden: Bool = (try? self.available) ?? 0 >= self.size
       guard (try? file.truncate(to: rest)) != nil else { return false }
-      self.ledger.update { ($0.reserved, $0.free) = (rest, 0) }
+      self.ledger.update { found in
+        found.reserved = rest
+        found.free = 0
+        found.hasHiddenLimit = isHidden
+      }
       return true
     }
   }

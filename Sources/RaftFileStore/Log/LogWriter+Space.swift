@@ -24,7 +24,7 @@ extension LogWriter {
   private mutating func allocate(for size: Int, through end: Int) throws(StorageError) {
     let start = self.encoder.position.offset
     guard self.directory.allocation == .prewritten else {
-      return try self.prepareToGrow(for: end - start)
+      return try self.prepareToGrow(for: end - start, keeping: size)
     }
     guard end > self.preparedEnd else { return }
     let goal = max(end, min(start + SegmentDirectory.preparedSize, self.segmentSize))
@@ -39,7 +39,7 @@ extension LogWriter {
       }
     }
     if !isLarge { self.preparedEnd = goal }
-    self.reserve.noteFreeSpace()
+    self.reserve.noteFreeSpace(taking: isLarge ? size : goal - start)
   }
 
   /// Whether a batch of this size begins a new segment.
@@ -112,11 +112,13 @@ extension LogWriter {
   }
 
   /// Before a file grows by `byteCount`: removes surplus files if their space is needed.
-  private mutating func prepareToGrow(for byteCount: Int) throws(StorageError) {
+  ///
+  /// - Parameter size: How much of that the records take; the rest is a margin.
+  private mutating func prepareToGrow(for byteCount: Int, keeping size: Int) throws(StorageError) {
     if !self.directory.surplus.isEmpty, try self.lacksSpace(for: byteCount + self.reserve.size) {
       try onDisk { () throws(FileError) in try self.directory.removeSurplus() }
     }
-    self.reserve.noteFreeSpace()
+    self.reserve.noteFreeSpace(taking: size)
   }
 
   /// Measures the disk and refills the reserve; if it is tight, frees the spares and says what to purge.

@@ -223,6 +223,7 @@ final class SharedLog: Sendable {
     if batch.isProbe {
       let missing = writer.missingFile
       self.state.withLock { $0.missingFile = missing }
+      self.disk.requestTrial()
       try writer.checkFreeSpace()
       self.directory.measureDataIfDue()
       try writer.removeSurplus { self.state.withLock { $0.withWrites.isEmpty } }

@@ -21,6 +21,8 @@ final class DiskSpace: Sendable {
   let node = Guarded<Node?>(nil)
   /// The free bytes, if they are known.
   let available: GuardedClosure<@Sendable () -> Int?>
+  /// Returns how many of so many bytes a file beside the database can take, if that is known.
+  let allocate: GuardedClosure<@Sendable (Int) -> Int?>
   /// Whether writes fail while ``available`` has less than a page, as on the simulated disk of a test.
   let isSimulated = Atomic(false)
   private let path: String
@@ -29,6 +31,10 @@ final class DiskSpace: Sendable {
     self.path = path
     self.available = GuardedClosure {
       try? SystemFileSystem().availableBytes(at: FilePath.parent(of: path))
+    }
+    self.allocate = GuardedClosure { byteCount in
+      let step: Int = max(byteCount / 8, 1)
+      return try? SystemFileSystem().tryAllocating(byteCount, inStepsOf: step, at: path + "-trial")
     }
   }
 
@@ -50,18 +56,32 @@ final class DiskSpace: Sendable {
     guard let ledger = self.node.withLock({ $0?.ledger }), ledger.reserveSize > 0 else {
       return free >= growth + 1 << 20
     }
-    return free >= growth + 2 * ledger.reserveOfLog - ledger.measurements.reservedForMachine
+    let found: DiskLedger.Measurements = ledger.measurements
+    let needed: Int = growth + 2 * ledger.reserveOfLog - found.reservedForMachine
+    guard !found.hasHiddenLimit else { return min(free, found.free) >= needed }
+    guard free >= needed else { return false }
+    // A checkpoint cannot stop halfway, so one that could use up the reserve must not meet a quota unawares.
+    guard growth > ledger.reserveSize / 2, free >= growth + ledger.reserveSize,
+      let allocated = self.allocate.current(growth), allocated < growth
+    else { return true }
+    ledger.update { measurements in
+      measurements.hasHiddenLimit = true
+      measurements.free = min(measurements.free, allocated)
+    }
+    return allocated >= needed
   }
 
   /// Looks at the disk after each MiB, since a short entry can change many pages.
   func noteWritten(_ count: Int) {
     let (before, after) = Self.writtenBytes.wrappingAdd(count, ordering: .relaxed)
     guard before >> 20 != after >> 20, let node = self.node.withLock({ $0 }) else { return }
+    // A checkpoint writes the pages once more.
+    node.ledger.noteWritten(2 << 20)
     _ = node.handler(.written)
     // A host's databases are on the disk of its log.
-    guard node.ledger.measurements.machine.free < DiskRoom.bytesMax, let free = self.availableBytes
+    guard node.ledger.measurements.machineFree < DiskRoom.bytesMax, let free = self.availableBytes
     else { return }
-    node.ledger.update { $0.machine.free = free }
+    node.ledger.update { $0.machineFree = free }
   }
 
   /// Repeats a write for as long as it lacks space, and the node frees some or wants to wait; blocks.

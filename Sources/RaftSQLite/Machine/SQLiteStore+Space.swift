@@ -16,15 +16,18 @@ extension SQLiteStore: DiskUser {
   package func tidyUp() -> Int {
     let isTight = self.layer.space.isTight
     let wasTight = exchange(&self.changes.wasDiskTight, with: isTight)
-    guard isTight, let writer, writer.pages != nil, !self.hasFailed, !self.hasLongCommand else {
-      return 0
-    }
-    if !wasTight {
-      writer.checkpoints.needsEmptyLog = true
-      self.scheduleUpkeep()
-    }
+    guard isTight, !self.hasFailed, !self.hasLongCommand else { return 0 }
     let page = Page()
-    guard (try? AppliedPages(store: self).read(1, into: page)) != nil else { return 0 }
+    if let writer, writer.pages != nil {
+      if !wasTight {
+        writer.checkpoints.needsEmptyLog = true
+        self.scheduleUpkeep()
+      }
+      guard (try? AppliedPages(store: self).read(1, into: page)) != nil else { return 0 }
+    } else {
+      // A sleeping database stays closed.
+      guard (try? self.asleep?.pages?.read(1, into: page)) != nil else { return 0 }
+    }
     return page[header: .freePageCount] * Page.size
   }
 

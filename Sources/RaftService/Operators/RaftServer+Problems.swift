@@ -159,7 +159,13 @@ extension [ApplicationService] {
         (application.name.map { "in the group '\($0)', " } ?? "") + $0
       }
     }
-    return self.lazy.compactMap(\.mistake).prefix(3).map { .init(.application, $0) }
+    var late: [ServerHealth.Problem] = []
+    for application in self where late.isEmpty {
+      guard let wait = application.timerWait else { continue }
+      let location: String = application.name.map { "in the group '\($0)', " } ?? ""
+      late.append(.init(.timersFailing, "timers wait; \(location)\(wait)"))
+    }
+    return self.lazy.compactMap(\.mistake).prefix(3).map { .init(.application, $0) } + late
       + first.prefix(1).map { .init(.timersFailing, "timers that have failed: \(timers); \($0)") }
       + (failing == 0 ? [] : [.init(.effectsFailing, "effects that have failed: \(failing)")])
   }
