@@ -11,30 +11,60 @@ extension Deployment {
     try FullDisks.fill(
       self.cluster.disk(number), beside: self.machines.root(of: number), leaving: free)
     self.machines.impaired.insert(number)
-    for load in self.loads { load.state.withLock { $0.mayMeetFullDisk = true } }
+    for load in self.loads {
+      load.state.withLock { $0.mayMeetFullDisk = true }
+      // In memory, no timer of the journal fires without room, so they keep their order.
+      guard self.plan.usesSQLite else { continue }
+      load.history.withLock { $0.numbersOnFullDisks.append($0.highestSeen..<Int.max) }
+    }
+  }
+
+  /// Notes that the disks have room again, so that further timers must fire in their order.
+  func noteRoom() async {
+    for (load, access) in zip(self.loads, self.accesses) {
+      guard load.history.withLock({ $0.numbersOnFullDisks.last?.upperBound == .max }),
+        let journal = try? await self.journal(by: access)
+      else { continue }
+      load.history.withLock { history in
+        history.numbersOnFullDisks = history.numbersOnFullDisks.map {
+          $0.clamped(to: 0..<journal.count + 1)
+        }
+      }
+    }
   }
 
   /// Lets another program or the cluster's own writes fill the disks of a majority, and finds the way out.
   func fillDisks(byOwnWrites isByOwnWrites: Bool, _ random: inout SeededGenerator) async throws {
     try await self.awaitHealth()
     try await self.finishDeployment()
+    // A timer that has waited for room may have left some ballast.
+    _ = try await self.retrying("a deletion") { try await self.changeBallast(by: nil) }
     let all = self.machines.all
     // A group is on some of the hosts, and a witness stores too little to fill its disk.
     let mayLeaveSome = !isByOwnWrites && !self.plan.uses(.hosts) && self.plan.witness == nil
     let spared = mayLeaveSome ? random.draw(0...(all.count - 1) / 2) : 0
     let full = all.shuffled(using: &random).dropFirst(spared).sorted()
     self.report("\(isByOwnWrites ? "writes fill" : "another program fills") the disks of \(full)")
-    for number in full {
-      // A state in memory also keeps room for its next snapshot.
-      let (reserve, used) = try (
-        self.machines.store.reserveSize, self.cluster.disk(number).usage(of: "/").byteCount
-      )
-      let data =
-        try self.plan.usesSQLite ? 0 : used - self.machines.directories(of: number).count * reserve
-      try self.fillDisk(of: number, leaving: isByOwnWrites ? 4 * reserve + max(0, data) : 0)
+    func fill() throws {
+      for number in full {
+        // A state in memory also keeps room for its next snapshot.
+        let (reserve, used) = try (
+          self.machines.store.reserveSize, self.cluster.disk(number).usage(of: "/").byteCount
+        )
+        let data =
+          try self.plan.usesSQLite
+          ? 0 : used - self.machines.directories(of: number).count * reserve
+        try self.fillDisk(of: number, leaving: isByOwnWrites ? 4 * reserve + max(0, data) : 0)
+      }
     }
+    if random.happens(oneIn: 2) {
+      self.report("the ballast expires")
+      try await self.expireBallast(after: fill)
+      return try await self.machines.endFaults()
+    }
+    try fill()
     await self.cluster.clock.sleep(for: .seconds(3))
-    let byteCount = try await self.writeUntilRejected()
+    let byteCount = try await self.writeUntilRejected(expires: false)
     for _ in 0..<2 {
       try await self.restartAll(&random, refilling: isByOwnWrites ? [] : full)
       for access in self.accesses {
@@ -68,7 +98,7 @@ extension Deployment {
   }
 
   /// The free bytes and the long files of each server, for the report of a failure.
-  private var files: String {
+  var files: String {
     func list(_ directory: String, on disk: any FileSystem) -> [String] {
       ((try? disk.names(in: directory)) ?? []).sorted().flatMap { name -> [String] in
         let path = FilePath.joining(directory, name)
@@ -88,16 +118,16 @@ extension Deployment {
     }.joined()
   }
 
-  private var ballastSize: Int { min(32 << 10, self.machines.store.reserveSize / 16) }
+  var ballastSize: Int { min(32 << 10, self.machines.store.reserveSize / 16) }
 
   /// Adds so many bytes, or deletes all; returns how many there were before.
-  private func changeBallast(by byteCount: Int?) async throws -> Int {
+  func changeBallast(by byteCount: Int?, expires: Bool = false) async throws -> Int {
     try Server.Machine.number(
-      in: await self.accesses[0].client.write(Server.Machine.ballast(byteCount)))
+      in: await self.accesses[0].client.write(Server.Machine.ballast(byteCount, expires: expires)))
   }
 
   /// Returns the acknowledged bytes when writes have been rejected for three seconds.
-  private func writeUntilRejected() async throws -> Int {
+  func writeUntilRejected(expires: Bool) async throws -> Int {
     var (byteCount, rejections) = (0, 0)
     // A client gives up after a second. A full leader may try a transfer meanwhile, and a balancer may
     // lead several attempts to a witness.
@@ -112,7 +142,7 @@ extension Deployment {
       }
       let start = self.cluster.clock.now()
       do {
-        _ = try await self.changeBallast(by: self.ballastSize)
+        _ = try await self.changeBallast(by: self.ballastSize, expires: expires)
         (byteCount, rejections) = (byteCount + self.ballastSize, 0)
       } catch {
         guard (error as? ClusterError)?.kind == .storageFull,
@@ -149,7 +179,7 @@ extension Deployment {
     for number in self.machines.all { try await self.machines.start(number) }
   }
 
-  private func retrying<Value>(_ name: String, _ call: () async throws -> Value) async throws
+  func retrying<Value>(_ name: String, _ call: () async throws -> Value) async throws
     -> Value
   {
     let deadline = self.cluster.clock.deadline(in: .seconds(20))

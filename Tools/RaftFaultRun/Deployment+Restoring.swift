@@ -39,6 +39,9 @@ extension Deployment {
         }
         history.effects += effects[..<count].filter(isKept)
         history.lastOptionalEffect = histories[index].lastOptionalEffect
+        history.numbersOnFullDisks = histories[index].numbersOnFullDisks.map {
+          $0.clamped(to: 0..<kept.count + 1)
+        }
       }
       guard let (entry, _) = before.keyed else { continue }
       let number = await load.write(entry) {

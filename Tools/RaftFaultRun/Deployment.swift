@@ -243,6 +243,7 @@ final class Deployment<Server: DeployedServer> {
       return nil
     }
     self.machines.recovering = []
+    await self.noteRoom()
     try self.deleteSetAsideData()
   }
 

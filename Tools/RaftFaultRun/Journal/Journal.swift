@@ -84,7 +84,9 @@ where Event == JournalEntry, Effect == JournalEntry {
   static func make(in directory: String) -> Self
   static func command(_ entry: JournalEntry) -> Command
   /// Adds so many bytes beside the journal, or deletes them all; its number is how many there were.
-  static func ballast(_ byteCount: Int?) -> Command
+  ///
+  /// - Parameter expires: Whether it sets the timers of ``BallastExpiry``.
+  static func ballast(_ byteCount: Int?, expires: Bool) -> Command
   /// Adds or deletes the row on which each further migration fails; only on SQLite.
   static func obstacle(isPresent: Bool) -> Command?
   static func command(_ record: JobRecord) -> Command
@@ -119,10 +121,17 @@ package struct Journal: ReplicatedState, JournalMachine {
 
   struct Ballast: ReplicatedOperation {
     let text: String?
+    let expires: Bool
+
+    init(byteCount: Int?, expires: Bool) {
+      self.text = byteCount.map { String(repeating: "b", count: $0) }
+      self.expires = expires
+    }
 
     var freesSpace: Bool { self.text == nil }
 
     func apply(to journal: inout Journal, in step: Step<Journal>) -> Int {
+      if self.expires { BallastExpiry.schedule(in: step) { Self(byteCount: $0, expires: false) } }
       defer { journal.ballast = self.text.map { (journal.ballast ?? "") + $0 } }
       return journal.ballast?.utf8.count ?? 0
     }
@@ -176,8 +185,8 @@ package struct Journal: ReplicatedState, JournalMachine {
     .init(Append(entry: entry))
   }
 
-  package static func ballast(_ byteCount: Int?) -> AnyOperation<Self> {
-    .init(Ballast(text: byteCount.map { String(repeating: "b", count: $0) }))
+  package static func ballast(_ byteCount: Int?, expires: Bool) -> AnyOperation<Self> {
+    .init(Ballast(byteCount: byteCount, expires: expires))
   }
 
   package static func obstacle(isPresent: Bool) -> AnyOperation<Self>? { nil }

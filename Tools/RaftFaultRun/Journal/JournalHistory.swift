@@ -32,6 +32,9 @@ package struct JournalHistory: Sendable {
   var highestSeen = 0
   /// The effects of entries through this number may be missing.
   var lastOptionalEffect = 0
+  /// The numbers of the entries that may have been applied on full disks, where a timer can overtake one that needs a
+  /// further page of its database. The last range has no end until the cluster is healthy again.
+  var numbersOnFullDisks: [Range<Int>] = []
 
   package init(eventsKept: Int = 80) { self.eventsKept = eventsKept }
 
@@ -53,7 +56,7 @@ package struct JournalHistory: Sendable {
   /// The first violation of each kind, for a journal in which nothing is pending any more.
   package func violations(in journal: [JournalEntry]) -> [String] {
     [
-      self.errors.first, self.writeViolation(in: journal), Self.timerViolation(in: journal),
+      self.errors.first, self.writeViolation(in: journal), self.timerViolation(in: journal),
       self.effectViolation(in: journal), self.eventViolation(in: journal),
       self.reads.subtracting(journal).first.map { "read without a commit: \($0)" },
       Self.fenceViolation(in: journal),
@@ -75,7 +78,7 @@ package struct JournalHistory: Sendable {
     return nil
   }
 
-  private static func timerViolation(in journal: [JournalEntry]) -> String? {
+  private func timerViolation(in journal: [JournalEntry]) -> String? {
     var pending: [Int: (set: JournalEntry, due: Int64)] = [:]
     for entry in journal {
       let timer = pending.removeValue(forKey: entry.timer)
@@ -90,7 +93,9 @@ package struct JournalHistory: Sendable {
       let overtaken = pending.values.filter {
         $0.due < due && $0.set.outage == 0 && $0.set.delay > 0
       }
-      if let first = overtaken.min(by: { $0.due < $1.due }) {
+      if let first = overtaken.min(by: { $0.due < $1.due }),
+        !self.numbersOnFullDisks.contains(where: { $0.contains(entry.number) })
+      {
         return "timers out of order: \(entry) is later than the timer of \(first.set)"
       }
       if entry.repeats > 0 { pending[entry.timer] = (entry, due + delay) }

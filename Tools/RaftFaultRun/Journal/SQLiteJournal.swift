@@ -37,8 +37,10 @@ package enum SQLiteJournal: SQLiteApplication {
 
   struct Ballast: SQLiteOperation {
     let byteCount: Int?
+    let expires: Bool
 
     func apply(to database: SQLiteDatabase, in step: Step<SQLiteJournal>) throws -> Int {
+      if self.expires { BallastExpiry.schedule(in: step) { Self(byteCount: $0, expires: false) } }
       let before = try database.query(
         "SELECT ifnull(sum(length(text)), 0) FROM padding WHERE typeof(text) = 'blob'", as: Int.self
       )
@@ -140,8 +142,8 @@ extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
     return machine
   }
 
-  package static func ballast(_ byteCount: Int?) -> AnyOperation<SQLiteJournal> {
-    AnyOperation(SQLiteJournal.Ballast(byteCount: byteCount))
+  package static func ballast(_ byteCount: Int?, expires: Bool) -> AnyOperation<SQLiteJournal> {
+    AnyOperation(SQLiteJournal.Ballast(byteCount: byteCount, expires: expires))
   }
 
   package static func obstacle(isPresent: Bool) -> AnyOperation<SQLiteJournal>? {
