@@ -6,6 +6,16 @@ extension TimerTask {
   /// Whether the disks of the leader and of a majority take more data.
   var hasDiskRoom: Bool { self.runner.node.room.forGrowth > 0 }
 
+  /// Whether a timer whose command runs on every replica may fire although the disks are full.
+  ///
+  /// A recurring one has no end, and may find nothing to delete. So it leaves room for other deletions, as upkeep does.
+  func mayUseReserve(_ timer: ApplicationState.Timer, _ command: Machine.Command) -> Bool {
+    let node: RaftNode<Machine> = self.runner.node
+    guard Machine.freesSpace(command) else { return false }
+    return timer.interval == nil
+      || node.room.byteCount(for: .upkeep, reserveSize: node.disk.reserveSize) > 0
+  }
+
   /// The timers that may fire, in their order.
   ///
   /// - Parameter room: That in the backlog of effects.
@@ -25,12 +35,14 @@ extension TimerTask {
       self.candidates(in: state, room: room).first { _ in true }?.key
     }
     // The oldest one is no candidate if it waits for the backlog of effects.
-    let (oldest, next, lastNumber): (Stamp?, Stamp?, UInt64) = self.application.read { state in
-      let oldest: Stamp? = first(in: state, room: 1)
-      return (oldest, room > 0 ? oldest : first(in: state, room: room), state.lastNumber)
-    }
+    let (oldest, next, lastNumber, unconfirmed): (Stamp?, Stamp?, UInt64, Timestamp?) =
+      self.application.read { state in
+        let oldest: Stamp? = first(in: state, room: 1)
+        let next: Stamp? = room > 0 ? oldest : first(in: state, room: room)
+        return (oldest, next, state.lastNumber, state.unconfirmed.causes.first?.time)
+      }
     // A completion or the next run of a timer may get no new number, but is not due before this.
-    let settled = Stamp(time: self.settled, number: 0)
+    let settled = Stamp(time: min(self.settled, unconfirmed ?? self.settled), number: 0)
     self.held.noteHeld(before: min(oldest ?? settled, settled), lastNumber: lastNumber)
     let delay: TimerDelay = self.application.timerDelay
     delay.noteNext(oldest, at: time, on: self.clock)
@@ -38,5 +50,44 @@ extension TimerTask {
       delay.obstacle = "the backlog of effects is full, and it asks for more; see 'raftctl effects'"
     }
     return next
+  }
+
+  /// The pending timers that have ended this server repeatedly, by the names of their commands.
+  ///
+  /// Other timers with such a command are likely to do the same, and wait too.
+  func fatalTimers() -> [String: Stamp] {
+    guard let marker = self.runner.forwarding.applier.marker, marker.holdsCommands else {
+      return [:]
+    }
+    var fatal: [String: Stamp] = [:]
+    let (now, buffer) = (self.runner.forwarding.now, self.application.buffer)
+    for (due, timer) in self.application.read(\.timers).lazy.prefix(while: { $0.key.time <= now }) {
+      guard let name = try? buffer.name(of: PayloadReader(timer.command)) else { continue }
+      if marker.holds(command: due.number, named: name) { fatal[name] = due }
+    }
+    return fatal
+  }
+
+  /// The command of a timer; throws if it must not enter the log.
+  func command(of timer: ApplicationState.Timer, fatal: [String: Stamp])
+    throws(ClusterError) -> Machine.Command
+  {
+    let command: Machine.Command
+    do {
+      // Every replica would pause at a command that it cannot decode.
+      command = try Machine.decode(
+        PayloadReader(timer.command).rejectingUnknownFields(of: Machine.self))
+    } catch {
+      throw ClusterError(.unsupported, "its command cannot be decoded: \("\(error)".prefix(300))")
+    }
+    guard !fatal.isEmpty, case let name = commandName(of: command), let first = fatal[name] else {
+      return command
+    }
+    let group: String = self.application.name.map { " --group \($0)" } ?? ""
+    throw ClusterError(
+      .invalid,
+      "the timer \(first.text) has ended this server repeatedly, so all timers of the operation '\(name)' wait: "
+        + "restart the server with a build that handles it, or remove only that timer with "
+        + "'raftctl skip \(first.text) ADDR\(group)'")
   }
 }

@@ -303,22 +303,6 @@ struct TimerTask<Machine: StateMachine> {
     return count > 0
   }
 
-  /// The pending timers that have ended this server repeatedly, by the names of their commands.
-  ///
-  /// Other timers with such a command are likely to do the same, and wait too.
-  private func fatalTimers() -> [String: Stamp] {
-    guard let marker = self.runner.forwarding.applier.marker, marker.holdsCommands else {
-      return [:]
-    }
-    var fatal: [String: Stamp] = [:]
-    let (now, buffer) = (self.runner.forwarding.now, self.application.buffer)
-    for (due, timer) in self.application.read(\.timers).lazy.prefix(while: { $0.key.time <= now }) {
-      guard let name = try? buffer.name(of: PayloadReader(timer.command)) else { continue }
-      if marker.holds(command: due.number, named: name) { fatal[name] = due }
-    }
-    return fatal
-  }
-
   /// Appends an entry for each of the first timers that need one version and fit the ``TimerPace``.
   ///
   /// - Returns: How many it has tried.
@@ -333,7 +317,7 @@ struct TimerTask<Machine: StateMachine> {
     for (due, timer) in timers {
       do throws(ClusterError) {
         let command: Machine.Command = try self.command(of: timer, fatal: fatal)
-        if isPaced, !hasDiskRoom, !Machine.freesSpace(command) {
+        if isPaced, !hasDiskRoom, !self.mayUseReserve(timer, command) {
           throw ClusterError(.storageFull, ApplicationState.TimerFailure.noRoom)
         }
         let needed: Int = Machine.version(of: command)
@@ -374,27 +358,5 @@ struct TimerTask<Machine: StateMachine> {
     self.settled = .epoch
     return self.rejections.count >= 3
       || self.application.read { $0.timers[due]?.failure?.lacksRoom == false }
-  }
-
-  /// The command of a timer; throws if it must not enter the log.
-  private func command(of timer: ApplicationState.Timer, fatal: [String: Stamp])
-    throws(ClusterError) -> Machine.Command
-  {
-    let command: Machine.Command
-    do {
-      // Every replica would pause at a command that it cannot decode.
-      command = try Machine.decode(
-        PayloadReader(timer.command).rejectingUnknownFields(of: Machine.self))
-    } catch {
-      throw ClusterError(.unsupported, "its command cannot be decoded: \("\(error)".prefix(300))")
-    }
-    guard !fatal.isEmpty, case let name = commandName(of: command), let first = fatal[name] else {
-      return command
-    }
-    let group: String = self.application.name.map { " --group \($0)" } ?? ""
-    throw ClusterError(
-      .invalid,
-      "the operation '\(name)' of a timer has ended this server repeatedly: restart it with a build that "
-        + "handles it, or run 'raftctl skip \(first.text) ADDR\(group)', which removes that timer")
   }
 }

@@ -51,8 +51,10 @@ extension LogWriter {
   private var isSegmentTooLong: Bool {
     let (disk, least) = (self.reserve.ledger, 2 * SegmentDirectory.preparedSize)
     guard disk.isTight, disk.slack > least + disk.reserveOfLog else { return false }
+    // Most of a low disk's slack may be the room for the next snapshot, which the log must not take.
+    let share: Int = disk.isLow ? min(disk.slack / 16, disk.reserveSize / 4) : disk.slack / 16
     // A former spare is longer than its records.
-    return (try? self.current.file().size()) ?? 0 > max(least, disk.slack / 16)
+    return (try? self.current.file().size()) ?? 0 > max(least, share)
   }
 
   /// Whether a purge through this position covers the oldest segment.

@@ -15,7 +15,7 @@ struct FullDiskWorkTests {
 
     static let operations: Operations<Board> = [
       "keep": Keep.self, "expire": Expire.self, "plan": Plan.self, "mark": Mark.self,
-      "draft": Draft.self, "discard": Discard.self, "send": Send.self,
+      "draft": Draft.self, "discard": Discard.self, "send": Send.self, "sweep": Sweep.self,
     ]
     var pages: [Int: String] = [:]
     var marks: [Int] = []
@@ -40,6 +40,13 @@ struct FullDiskWorkTests {
     var freesSpace: Bool { true }
 
     func apply(to board: inout Board, in step: Step<Board>) { board.pages[self.number] = nil }
+  }
+
+  /// Looks ten times a second for a page to delete, and finds none.
+  private struct Sweep: ReplicatedOperation {
+    func apply(to board: inout Board, in step: Step<Board>) {
+      step.schedule(Expire(number: -1), every: .milliseconds(100), id: "sweep")
+    }
   }
 
   /// Sets a timer for each of these numbers of seconds, which does not free space.
@@ -258,6 +265,21 @@ struct FullDiskWorkTests {
         count += 1
       }
       #expect((10..<1000).contains(count))
+      for number in 0..<16 { try await server.write(Expire(number: number)) }
+      try await cluster.advance(by: .seconds(5))
+      try await server.write(Mark(number: 1))
+    }
+  }
+
+  @Test("A recurring timer that deletes nothing leaves room for deletions if no snapshot fits")
+  func sweep() async throws {
+    try await Self.run { cluster in
+      let server: RaftServer<Board> = try cluster[1]
+      for number in 0..<16 { try await server.write(Keep(number: number)) }
+      try await server.write(Sweep())
+      try await Self.fill(cluster)
+      try await cluster.advance(by: .seconds(60))
+      #expect(try await Self.timerProblem(in: cluster).contains("waits for room"))
       for number in 0..<16 { try await server.write(Expire(number: number)) }
       try await cluster.advance(by: .seconds(5))
       try await server.write(Mark(number: 1))
