@@ -82,7 +82,8 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
     {
       self.forwarding.keys?.warnOnce(
         "timers, events and effects wait", "reason",
-        "an operation uses options that need this release of the library on the nodes \(older)")
+        "an operation uses options that need this release of the library on the nodes \(older)",
+        in: application.name)
       return false
     }
     if confirmation.causes.first?.byteCount ?? 0 > self.node.entryBytesMax / 2 {

@@ -91,7 +91,9 @@ extension ApplicationRunner {
     let excess: String? = writer.bytes.count > bytesMax ? "it has over \(bytesMax) bytes" : nil
     guard let reason = writer.rejection ?? excess else { return writer.bytes }
     let id: String = application.id(of: attempt.stamp)
-    application.log(.error, "value of an effect dropped", ["id": id, "reason": reason], item: id)
+    var fields: [String: Any] = ["id": id, "reason": reason]
+    fields["queue"] = attempt.effect.options?.queue
+    application.log(.error, "value of an effect dropped", fields, item: id)
     application.mistakes.note("the value of the effect \(id) was dropped: \(reason)")
     return nil
   }

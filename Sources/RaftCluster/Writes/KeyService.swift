@@ -13,7 +13,7 @@ package final class KeyService: Sendable {
   }
 
   private struct State {
-    var warnings: Set<String> = []
+    var warnings: Set<[String?]> = []
     var gauges: [ObjectIdentifier: Gauge] = [:]
   }
 
@@ -45,9 +45,13 @@ package final class KeyService: Sendable {
 
   func remove(_ gauge: Gauge) { self.state.withLock { $0.gauges[ObjectIdentifier(gauge)] = nil } }
 
-  func warnOnce(_ message: String, _ field: String, _ value: String) {
-    guard self.state.withLock({ $0.warnings.insert(message + value).inserted }) else { return }
-    self.logger.log(.warning, message, [field: value])
+  /// Logs a warning once for the server, or once for the group that it concerns.
+  func warnOnce(_ message: String, _ field: String, _ value: String, in group: String? = nil) {
+    let subject: [String?] = [message, value, group]
+    guard self.state.withLock({ $0.warnings.insert(subject).inserted }) else { return }
+    var fields: [String: Any] = [field: value]
+    fields["group"] = group
+    self.logger.log(.warning, message, fields)
   }
 
   /// The limit that the next envelope for this table names; `nil` while it needs none, or must have none.

@@ -202,10 +202,11 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     _ machine: Other, _ plan: Plan, _ pieces: Pieces, report: (Int) -> Void,
     then body: (ArchiveReplay<Other>) async throws -> Value
   ) async throws -> Value {
+    let group: String? = plan.history.number == 0 ? nil : plan.history.name
+    let logger: NodeLogger = self.logger.of(group: group)
     var isRead = false
     do {
-      return try await ArchiveReplay.run(machine, from: plan.base?.path, logger: self.logger) {
-        replay in
+      return try await ArchiveReplay.run(machine, from: plan.base?.path, logger: logger) { replay in
         report(plan.base?.byteCount ?? 0)
         try await replay.apply(
           pieces[plan.history.cluster] ?? [], by: plan, on: self.archive.volume, report: report)
@@ -214,7 +215,6 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
       }
     } catch let error as StorageError where !isRead && !Task.isCancelled {
       guard self.isChecked else { throw UnreadableArchive() }
-      let group = plan.history.number == 0 ? nil : plan.history.name
       throw ClusterError(.notFound, "\(error.message); " + self.archive.advice(on: group))
     }
   }

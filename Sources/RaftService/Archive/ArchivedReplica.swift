@@ -33,6 +33,8 @@ struct ArchivedReplica: Sendable {
   }
 
   var isLeader: Bool { self.skipped != nil }
+  /// The name of its group; `nil` for a server, and for the registry of a host.
+  var group: String? { self.number == 0 ? nil : self.name }
 
   /// Adds the applied entries after the archive's end to a file, and moves that end.
   ///
@@ -46,7 +48,8 @@ struct ArchivedReplica: Sendable {
     // A new leader has not applied the whole log yet.
     guard end?.end ?? 0 <= applied.index.next else {
       let (metrics, time) = self.log.progress()
-      return isConnected && time != nil && metrics.applied == applied ? Self.otherHistory : nil
+      return isConnected && time != nil && metrics.applied == applied
+        ? ArchiveFailure.otherHistory : nil
     }
     var section =
       end
@@ -63,7 +66,7 @@ struct ArchivedReplica: Sendable {
     if section.start <= applied.index {
       obstacle = try await self.add(to: &section, through: applied.index, &writer)
     } else if section.last.logID != applied {
-      obstacle = Self.otherHistory
+      obstacle = ArchiveFailure.otherHistory
     }
     guard section.previous != nil || !section.bytes.isEmpty else { return obstacle }
     if let completeThrough, isConnected, section.last.logID == applied {
@@ -84,7 +87,7 @@ struct ArchivedReplica: Sendable {
     let start = writer.byteCount
     var (next, link) = (section.start, section.previous)
     if let purged, link?.logID.index == purged.index, link.take()?.logID != purged {
-      return Self.otherHistory
+      return ArchiveFailure.otherHistory
     }
     while next <= last {
       var slices: [EntrySlice]
@@ -96,7 +99,7 @@ struct ArchivedReplica: Sendable {
       }
       if let link = link.take() {
         guard slices.first?.mark(at: link.logID.index).matches(link) == true else {
-          return Self.otherHistory
+          return ArchiveFailure.otherHistory
         }
         slices = slices.compactMap { $0.clamped(from: next, through: last) }
         if slices.isEmpty { continue }
@@ -114,8 +117,4 @@ struct ArchivedReplica: Sendable {
     }
     return nil
   }
-
-  private static let otherHistory =
-    "the archive has entries that this log lacks, as after a start from an old copy: move the cluster's "
-    + "directory of backups aside"
 }

@@ -39,8 +39,10 @@ final class LogArchiver: Sendable {
     var restorable: [ClusterID: Timestamp] = [:]
     /// The earliest of those.
     var oldest: Timestamp?
-    var failure: String?
-    var baseFailure: String?
+    var failure: ArchiveFailure?
+    var baseFailure: ArchiveFailure?
+    /// When a round has last failed; `nil` once the archive has caught up with that time.
+    var failedAt: Timestamp?
   }
 
   let interval: Duration
@@ -76,7 +78,7 @@ final class LogArchiver: Sendable {
   }
 
   /// The seconds for which some replica's log cannot be restored yet, and the last failure.
-  func summary(at now: Timestamp) -> (age: Int, failure: String?)? {
+  func summary(at now: Timestamp) -> (age: Int, failure: ArchiveFailure?)? {
     self.state.withLock { state in
       state.oldest.map {
         (max(0, Int((now - $0).components.seconds)), state.failure ?? state.baseFailure)
@@ -91,20 +93,15 @@ final class LogArchiver: Sendable {
         let (start, round) = (
           self.clock.now(), self.state.withLock { exchange(&$0.next, with: Round()) }
         )
-        var failure: String?
+        var failure: ArchiveFailure?
         do throws(StorageError) {
           failure = try await self.step(on: server, ending: round.ending, &group)
         } catch {
-          failure = error.message
+          failure = ArchiveFailure(reason: error.message)
         }
         round.end.fulfill(())
         guard !Task.isCancelled else { return }
-        let former = self.state.withLock { exchange(&$0.failure, with: failure) }
-        if let failure, former == nil {
-          server.logger.log(.error, "log is not archived", ["reason": failure])
-        } else if failure == nil, former != nil {
-          server.logger.log(.notice, "log is archived again")
-        }
+        self.endRound(with: failure, server.logger)
         await self.clock.sleep(for: .milliseconds(100))
         if let urge = self.state.withLock({ $0.oldest == nil ? nil : $0.next.urge }) {
           _ = await urge.race { await self.clock.sleep(until: start + self.interval) }
@@ -113,12 +110,35 @@ final class LogArchiver: Sendable {
     }
   }
 
+  /// Logs the first of several failures, and when all logs here can be restored to a time after the last.
+  ///
+  /// A round without a failure proves nothing: the server may have lost its leadership, and after a gap
+  /// nothing new can be restored until a base is taken.
+  private func endRound(with failure: ArchiveFailure?, _ logger: NodeLogger) {
+    let now: Timestamp = self.clock.timestamp()
+    let (former, hasCaughtUp): (ArchiveFailure?, Bool) = self.state.withLock { state in
+      let former: ArchiveFailure? = exchange(&state.failure, with: failure)
+      // The clock may have been set back since.
+      state.failedAt = failure == nil ? state.failedAt.map { min($0, now) } : now
+      guard failure == nil, let failedAt = state.failedAt, state.oldest ?? .epoch > failedAt else {
+        return (former, false)
+      }
+      state.failedAt = nil
+      return (former, true)
+    }
+    if let failure, former == nil {
+      logger.of(group: failure.group).log(.error, "log is not archived", ["reason": failure.reason])
+    } else if hasCaughtUp {
+      logger.log(.notice, "log is archived again")
+    }
+  }
+
   /// Does one round, and returns why a log is not archived.
   private func step(
     on server: RaftServer<some StateMachine>, ending: [ArchivedReplica],
     _ tasks: inout DiscardingTaskGroup
   )
-    async throws(StorageError) -> String?
+    async throws(StorageError) -> ArchiveFailure?
   {
     guard server.node.metrics.cluster != nil, !server.node.metrics.isHeld,
       server.host != nil || !server.isRegistry
@@ -151,9 +171,8 @@ final class LogArchiver: Sendable {
     let machine = server.host?.machineName ?? server.machineName
     let table = ArchiveTable(cluster: root.cluster, isOfHost: server.isRegistry, machine: machine)
     var name = ArchiveName(number: number, time: now.unixSeconds, node: server.node.id, kind: .log)
-    var (writer, obstacle) = (
-      ArchiveWriter(name, in: directory, table, on: self.volume), String?.none
-    )
+    var writer = ArchiveWriter(name, in: directory, table, on: self.volume)
+    var obstacle: ArchiveFailure?
     do throws(StorageError) {
       let present = Dictionary(replicas.map { ($0.number, $0.cluster) }) { $1 }
       for (cluster, end) in ends
@@ -167,8 +186,7 @@ final class LogArchiver: Sendable {
       for replica in led {
         let reason = try await replica.archive(
           after: &ends[replica.cluster], to: &writer, isConnected: assigned != nil)
-        obstacle =
-          obstacle ?? reason.map { (replica.number == 0 ? "" : "group '\(replica.name)': ") + $0 }
+        obstacle = obstacle ?? reason.map { ArchiveFailure(reason: $0, group: replica.group) }
       }
       if !writer.table.sections.isEmpty { try await writer.finish() }
       for (cluster, base) in self.state.withLock({ $0.bases }) {
@@ -243,9 +261,11 @@ final class LogArchiver: Sendable {
   private func release(_ replicas: [ArchivedReplica], through ends: Ends) {
     let (now, time) = (self.clock.now(), self.clock.timestamp())
     let former = self.state.withLock { $0.restorable }
+    // The rounds before the first that could read the archive count as lost time.
+    let start: Timestamp = former.isEmpty ? self.state.withLock { $0.oldest } ?? time : time
     var restorable: [ClusterID: Timestamp] = [:]
     for replica in replicas {
-      let (end, known) = (ends[replica.cluster], former[replica.cluster] ?? time)
+      let (end, known) = (ends[replica.cluster], former[replica.cluster] ?? start)
       // The first entries of a cluster have no time.
       let reach = end.flatMap { $0.reach == .epoch ? nil : $0.reach } ?? known
       restorable[replica.cluster] = end?.missingBase == nil ? reach : known
@@ -297,6 +317,7 @@ final class LogArchiver: Sendable {
   private func takeBase(
     of replica: ArchivedReplica, as name: ArchiveName, in directory: String, _ logger: NodeLogger
   ) async {
+    let logger: NodeLogger = logger.of(group: replica.group)
     let former = self.state.withLock { $0.bases[replica.cluster] }
     let pause = former.flatMap {
       self.clock.now() < $0.notBefore + $0.pause * 2 ? $0.pause * 2 : nil
@@ -311,7 +332,9 @@ final class LogArchiver: Sendable {
         .info, "base of the log archive taken", ["path": name.path(in: directory), "content": info])
     } catch {
       guard !Task.isCancelled else { return }
-      self.state.withLock { $0.baseFailure = "the backup after a gap fails: \(error)" }
+      let failure = ArchiveFailure(
+        reason: "the backup after a gap fails: \(error)", group: replica.group)
+      self.state.withLock { $0.baseFailure = failure }
       logger.log(.warning, "base of the log archive failed", ["reason": error])
     }
     base.notBefore = self.clock.now() + base.pause

@@ -194,7 +194,8 @@ extension RaftHost {
     }
     if misplacedCount > 0, self.registry.node.isLeader {
       let text = "groups that 'raftctl rebalance' would give more replicas or zones"
-      problems.append(.init(.placement, "\(text): \(misplacedCount)"))
+      problems.append(
+        .init(.placement, "\(text): \(misplacedCount)", remedy: Remedies.misplacedGroups))
     }
     return problems + replicas.compactMap { $0.server?.forwarding.application }.problems
   }

@@ -35,8 +35,7 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
   func makeServer(on log: GroupLog, supervision: Supervision?) throws -> RaftServer<Machine> {
     if let corruption = log.corruption { throw corruption }
     let name = log.identity?.name ?? ""
-    var logger = self.registry.logger
-    logger.fields["group"] = name
+    let logger: NodeLogger = self.registry.logger.of(group: name)
     let view = self.network.view(of: log.group)
     let wrapped = self.options.server.wrapTransport(view)
     let node = try self.makeNode(

@@ -337,9 +337,9 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
       return record.retry
     }
     guard isFailure, retry?.count ?? 1 == 1 else { return }
+    let isRetried: Bool = retry != nil && !self.isStopping && self[number]?.phase != .removing
     self.logger.log(
-      .error, "replica stopped",
-      ["group": replica.name, "reason": failure, "retried": retry != nil])
+      .error, "replica stopped", ["group": replica.name, "reason": failure, "retried": isRetried])
   }
 
   // MARK: Directives

@@ -31,9 +31,9 @@ extension RaftServer {
     if let (age, failure) = archive, let limit = self.backups?.archiver?.ageMax,
       failure != nil || .seconds(age) > limit
     {
-      problems.append(
-        .init(
-          .archiveBehind, "the archived log ends \(age) s ago" + (failure.map { ": \($0)" } ?? "")))
+      let text: String = "the archived log ends \(age) s ago" + (failure.map { ": \($0)" } ?? "")
+      let remedy: String? = failure?.isOfOtherHistory == true ? Remedies.otherHistory : nil
+      problems.append(.init(.archiveBehind, text, remedy: remedy))
     }
     let certificates = self.options.transport.security?.provider
     if certificates?.hasFault == true, self.node.problems[.unfitCertificate] == nil {
@@ -61,11 +61,8 @@ extension RaftServer {
   /// What to do about a server that is not ready; `nil` if it lacks a leader.
   private var readinessRemedy: String? {
     get async {
-      guard self.replica.stopping.current == nil else {
-        return "Start it again when it has stopped."
-      }
-      guard await self.node.hasLeaderContact else { return nil }
-      return "It has a leader, so it may only need time. If this lasts, read its log."
+      guard self.replica.stopping.current == nil else { return Remedies.stopping }
+      return await self.node.hasLeaderContact ? Remedies.catchingUp : nil
     }
   }
 
@@ -74,7 +71,8 @@ extension RaftServer {
     let lead = self.node.logLeadSeconds.map { ["the log's time is \($0) s ahead of the clocks"] }
     return self.node.problems.map { .init($0.kind, $0.description) }
       + metrics.divergences.map { .init(.statesDiffer, "\($0)") }
-      + (metrics.clockSkews.map { "\($0)" } + (lead ?? [])).map { .init(.clock, $0) }
+      + metrics.clockSkews.map { .init(.clock, "\($0)") }
+      + (lead ?? []).map { .init(.clock, $0, remedy: Remedies.logAhead) }
       + self.repairWarnings.map { .init(.repaired, $0) }
   }
 
@@ -102,9 +100,7 @@ extension RaftServer {
         return .init(
           cause.reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent)
       }
-      return .init(
-        .writesFailing, text, affectsWrites: isPresent,
-        remedy: "Finish the upgrade of all servers, or hold back the writes that need it.")
+      return .init(.writesFailing, text, affectsWrites: isPresent, remedy: Remedies.unsupported)
     }
   }
 
@@ -152,28 +148,38 @@ extension RaftServer {
 
 extension [ApplicationService] {
   var problems: [ServerHealth.Problem] {
-    let failing = self.reduce(0) { $0 + $1.counts.failing }
-    let timers = self.reduce(0) { $0 + $1.counts.failingTimers }
-    let first = self.lazy.compactMap { application in
-      application.timerFailure.map {
-        (application.name.map { "in the group '\($0)', " } ?? "") + $0
-      }
+    var problems: [ServerHealth.Problem] = self.lazy
+      .compactMap { application in application.mistake.map(application.located) }
+      .prefix(3).map { .init(.application, $0) }
+    let timerWait: String? = self.lazy
+      .compactMap { application in application.timerWait.map(application.located) }.first
+    if let timerWait { problems.append(.init(.timersFailing, "timers wait; \(timerWait)")) }
+    let timerFailure: String? = self.lazy
+      .compactMap { application in application.timerFailure.map(application.located) }.first
+    if let timerFailure {
+      let count: Int = self.reduce(0) { $0 + $1.counts.failingTimers }
+      problems.append(.init(.timersFailing, "timers that have failed: \(count); \(timerFailure)"))
     }
-    var late: [ServerHealth.Problem] = []
-    for application in self where late.isEmpty {
-      guard let wait = application.timerWait else { continue }
-      let location: String = application.name.map { "in the group '\($0)', " } ?? ""
-      late.append(.init(.timersFailing, "timers wait; \(location)\(wait)"))
+    let failing: [(group: String?, count: Int)] = self.map { ($0.name, $0.counts.failing) }
+    if let worst = failing.max(by: { $0.count < $1.count }), worst.count > 0 {
+      let count: Int = failing.reduce(0) { $0 + $1.count }
+      let share: String = worst.group.map { "; \(worst.count) in the group '\($0)'" } ?? ""
+      problems.append(.init(.effectsFailing, "effects that have failed: \(count)\(share)"))
     }
-    return self.lazy.compactMap(\.mistake).prefix(3).map { .init(.application, $0) } + late
-      + first.prefix(1).map { .init(.timersFailing, "timers that have failed: \(timers); \($0)") }
-      + (failing == 0 ? [] : [.init(.effectsFailing, "effects that have failed: \(failing)")])
+    return problems
+  }
+}
+
+extension ApplicationService {
+  /// Puts the name of the group before a text, if this is the application of one.
+  fileprivate func located(_ text: String) -> String {
+    self.name.map { "in the group '\($0)', \(text)" } ?? text
   }
 }
 
 extension ServerHealth {
   /// The problems besides those of a replica; their names label a gauge.
-  enum Kind: String {
+  enum Kind: String, CaseIterable {
     case quota, placement, clock, repaired, application, certificate
     case notReady = "not_ready"
     case certificateExpiring = "certificate_expiring"
@@ -198,63 +204,18 @@ extension ServerHealth.Problem {
     _ kind: ServerHealth.Kind, _ description: String, affectsWrites: Bool = false,
     remedy: String? = nil
   ) {
-    let usual =
-      switch kind {
-      case .quota: "Delete data, or raise the quota."
-      case .placement: "Correct the zones, or spread the servers and replicas over three zones."
-      case .clock: "Synchronize the clocks of the servers."
-      case .certificate: "Replace its files; the server's log has the reason."
-      case .certificateExpiring: "Renew it and replace its files, which needs no restart."
-      case .repaired: "Check the disk, and replace it if this recurs."
-      case .application: "Correct the application, or return to its former build."
-      case .notReady:
-        "Start the servers that are down, and read this one's log. If a majority is lost for good, see 'raftctl recover --help'."
-      case .writesFailing: "Mend the other problems first; if there are none, reduce the load."
-      case .diskFilling: "Enlarge the disk or delete data, before writes fail."
-      case .slowDisk: "Find what else uses the disk, or move the data to a faster one."
-      case .slowCommits: "Check the disks of the voters, and the network between them."
-      case .slowMachine: "Make the commands shorter, or give the server more processor time."
-      case .statesDiffer: "Make the state machine deterministic, and rebuild the replica."
-      case .timersFailing: "Run 'raftctl timers', and remove the cause or cancel the timer."
-      case .effectsFailing: "Run 'raftctl effects' for their errors, and check their receivers."
-      case .snapshotFailing: "Remove the cause; the log grows until a later snapshot succeeds."
-      case .backupFailing: "Check the volume of the backups."
-      case .archiveBehind:
-        "Check that all servers share the volume of the backups, and that it works."
-      case .groupsUnavailable, .groupsTroubled: "Run 'raftctl groups' for the details."
-      }
     let affects = affectsWrites || [.slowCommits, .slowMachine, .groupsUnavailable].contains(kind)
     self.init(
-      kind: kind.rawValue, affectsWrites: affects, description: description, remedy: remedy ?? usual
-    )
+      kind: kind.rawValue, affectsWrites: affects, description: description,
+      remedy: remedy ?? Remedies.usual(for: kind))
   }
 
   init(_ kind: ReplicaProblem.Kind, _ description: String) {
-    let remedy =
-      switch kind {
-      case .failed: "Remove the cause, and restart the server."
-      case .filesMissing: "Put the files back, or restart the server."
-      case .rivalCluster: "Stop the servers of one of the two clusters."
-      case .diverged: "Make the state machine deterministic, and rebuild this replica."
-      case .paused: "Deploy a build that can apply the entry, or use 'raftctl skip'."
-      case .unfitMachine: "Give the server the same SQLite and extensions as the others."
-      case .unfitCertificate: "Replace the certificate before you restart another server."
-      case .migrationFailed:
-        "Return to the former build, or correct the rows; see 'raftctl migrate --help'."
-      case .copy: "Start the server at its own address, or empty its directory."
-      // The groups of a host may be the only copies of some writes.
-      case .leftBehind:
-        "Stop it, move its directory aside (on a host only the subdirectory 'directory'), and start it."
-      case .removed:
-        "Empty its directory and restart it; if it has no peers, also add it to the cluster again."
-      case .diskStalled: "Check the disk."
-      case .rolledBack: "Start the other servers, which refill this one."
-      case .corrupt: "Start the other servers, which supply the data."
-      case .diskFull: "Free some space, or delete data."
-      }
     let affects =
       kind.withheld.contains(.requests)
       || [.diskStalled, .diskFull, .unfitCertificate].contains(kind)
-    self.init(kind: kind.rawValue, affectsWrites: affects, description: description, remedy: remedy)
+    self.init(
+      kind: kind.rawValue, affectsWrites: affects, description: description,
+      remedy: Remedies.usual(for: kind))
   }
 }

@@ -125,18 +125,20 @@ extension RaftHost {
     let name = String(
       decoding: try await self.options.withFiles { try $0.readFile(at: copy.nameFile) },
       as: UTF8.self)
+    let logger: NodeLogger = self.logger.of(group: name)
     func makeNode(on store: FileStore) throws -> RaftNode<Machine> {
-      try self.replicas.factory.makeNode(
+      let node: RaftNode<Machine> = try self.replicas.factory.makeNode(
         HostedReplica(group: name, directory: copy.machine), copy.node, store.log, store.snapshots,
         Unconnected(), self.options)
+      node.reportWarnings(to: logger)
+      return node
     }
     try await copy.extendLog { try await makeNode(on: $0).examineDatabase() }
     let store = try await copy.open()
     do {
       let node = try makeNode(on: store)
       node.switches.isElectionEnabled = false
-      let server = RaftServer(
-        node, beside: self.registry, caller: Unconnected(), logger: self.logger)
+      let server = RaftServer(node, beside: self.registry, caller: Unconnected(), logger: logger)
       defer { server.replica.close() }
       async let _: Void = node.run()
       try await node.waitForStart()

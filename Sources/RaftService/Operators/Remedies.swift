@@ -1,0 +1,99 @@
+import Raft
+
+/// What the status tells an operator to do; `RaftRemedyTests` follows each text until the cluster is healthy.
+enum Remedies {
+  /// For `not_ready` at a server that shuts down.
+  static let stopping: String = "Start it again when it has stopped."
+  /// For `not_ready` at a server that has a leader.
+  static let catchingUp: String =
+    "It has a leader, so it may only need time. If this lasts, read its log."
+  /// For `writes_failing` if a build does not support the writes.
+  static let unsupported: String =
+    "Finish the upgrade of all servers, or hold back the writes that need it."
+  /// For `clock` if the log's time is ahead; it never goes back.
+  static let logAhead: String =
+    "Synchronize the clocks of the servers. If they are right, wait: they gain 14 minutes a day on "
+    + "the log's time."
+  /// For `placement` if groups lack replicas or zones.
+  static let misplacedGroups: String = "Run 'raftctl rebalance'."
+  /// For `archive_behind` if the archive continues another history than the log.
+  static let otherHistory: String =
+    "Move the cluster's directory of backups aside, and keep it: it has writes that the cluster lacks."
+
+  static func usual(for kind: ServerHealth.Kind) -> String {
+    switch kind {
+    case .quota: "Delete data, or raise the quota."
+    case .placement: "Correct the zones, or spread the servers and replicas over three zones."
+    case .clock: "Synchronize the clocks of the servers."
+    case .certificate: "Replace its files; the server's log has the reason."
+    case .certificateExpiring: "Renew it and replace its files, which needs no restart."
+    case .repaired: "Check the disk, and replace it if this recurs. A restart ends this notice."
+    case .application:
+      "Correct the application, or return to its former build. If the server then names an old "
+        + "entry again, take a snapshot there with 'raftctl backup --local', and restart it."
+    case .notReady:
+      "Start the servers that are down, and read this one's log. If a majority is lost for good, "
+        + "see 'raftctl recover --help'."
+    case .writesFailing: "Mend the other problems first; if there are none, reduce the load."
+    case .diskFilling:
+      "Enlarge the disk or delete data, before writes fail. Deleted data frees space at a VACUUM on "
+        + "SQLite, and otherwise at a snapshot: run 'raftctl backup --local' at each server."
+    case .slowDisk: "Find what else uses the disk, or move the data to a faster one."
+    case .slowCommits: "Check the disks of the voters, and the network between them."
+    case .slowMachine: "Make the commands shorter, or give the server more processor time."
+    case .statesDiffer:
+      "Make the state machine deterministic, and restart the servers. If states still differ, stop "
+        + "each server with a wrong one in turn, move its directory aside, and start it; on hosts, "
+        + "move the group away from that server and back instead."
+    case .timersFailing: "Run 'raftctl timers', and remove the cause or cancel the timer."
+    case .effectsFailing:
+      "Run 'raftctl effects' for their errors, and mend their receivers. Those that were given up "
+        + "wait for 'raftctl effects retry' or 'raftctl effects remove'."
+    case .snapshotFailing:
+      "Remove the cause; the log grows until a later snapshot succeeds. To take one at once, run "
+        + "'raftctl backup --local' at this server."
+    case .backupFailing:
+      "Remove the cause, such as a full or missing volume; the backup is then repeated by itself."
+    case .archiveBehind:
+      "Check that all servers share the volume of the backups, and that it works."
+    case .groupsUnavailable:
+      "Start the servers that are down, and remove the causes that 'raftctl groups' lists. If a "
+        + "group has lost its majority for good, see 'raftctl recover --help'."
+    case .groupsTroubled:
+      "Start the servers that are down, and remove the causes that 'raftctl groups' lists."
+    }
+  }
+
+  static func usual(for kind: ReplicaProblem.Kind) -> String {
+    switch kind {
+    case .failed: "Remove the cause, and restart the server."
+    // The running process may have the last copy of the state.
+    case .filesMissing:
+      "Unless the other servers have a leader, first run 'raftctl backup --local'. Then restart the "
+        + "server with the files put back, or with an empty directory."
+    // A rival that is only stopped may return, so its silence ends nothing.
+    case .rivalCluster:
+      "Choose the cluster that is to stay. Stop the servers of the other one, move their directories "
+        + "aside (on a host that was left behind only the subdirectory 'directory'), and start them."
+    case .diverged:
+      "Make the state machine deterministic, and restart the server. If the problem stays, stop it, "
+        + "move its directory aside, and start it; on a host, move the group away and back instead."
+    case .paused: "Deploy a build that can apply the entry, or use 'raftctl skip'."
+    case .unfitMachine:
+      "Give the server the same SQLite and extensions as the others, or the build that is named."
+    case .unfitCertificate: "Replace the certificate before you restart another server."
+    case .migrationFailed:
+      "Return to the former build, or correct the rows; see 'raftctl migrate --help'."
+    case .copy: "Start the server at its own address, or empty its directory."
+    // The groups of a host may be the only copies of some writes.
+    case .leftBehind:
+      "Stop it, move its directory aside (on a host only the subdirectory 'directory'), and start it."
+    case .removed:
+      "Empty its directory and restart it; if it has no peers, also add it to the cluster again."
+    case .diskStalled: "Check the disk; the server goes on when it responds."
+    case .rolledBack: "Start the other servers, which refill this one."
+    case .corrupt: "Start the other servers, which supply the data."
+    case .diskFull: "Free some space, or delete data."
+    }
+  }
+}
