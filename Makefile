@@ -32,6 +32,7 @@ PART_storage += RaftRocksDBStoreTests
 PART_network := RaftSocketsTests RaftHTTPTests RaftTLSTests RaftHTTPTransportTests RaftTCPTransportTests
 PART_network += RaftTransportTestingTests
 PART_server := RaftServiceTests RaftSQLiteTests RaftServingTests RaftTestingTests raft-aging
+PART_server += RaftRemedyTests
 PART_simulator := RaftSimulatorTests
 PART_programs := RaftCommandLineTests RaftKVTests RaftControlTests RaftBenchTests RaftChaosTests
 PART_programs += RaftEnduranceTests raft-sim sensor-fleet CRaftFaults

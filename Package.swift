@@ -407,6 +407,14 @@ let package = Package(
     tests(
       of: "RaftTesting",
       with: ["RaftConcurrency", "RaftFiles", "RaftMemoryStore", .sqlite("RaftSQLite")]),
+    // The rows that need SQLite or TLS run only with those traits.
+    tests(
+      of: "RaftService", named: "RaftRemedyTests",
+      with: [
+        "Raft", "RaftCluster", "RaftCommandLine", "RaftConcurrency", "RaftFileStore", "RaftFiles",
+        "RaftMemoryStore", "RaftSockets", "RaftTesting", "TestServers", .sqlite("RaftSQLite"),
+        .tls("RaftTLS"), .tls("COpenSSL"),
+      ]),
     tests(of: "RaftCommandLine", with: ["RaftConcurrency"]),
     tests(
       of: "RaftServing",

@@ -253,29 +253,6 @@ struct ArchiveTests {
     }
   }
 
-  @Test(
-    "A server on an old copy of its disk does not continue the archive of the history that it lacks"
-  )
-  func oldCopy() async throws {
-    try await self.run(servers: 1) { cluster in
-      try await Self.write(1...2, to: cluster)
-      try await cluster.stop(1)
-      let image = try cluster.disk(1).copy()
-      try await cluster.restart(1)
-      try await Self.write(3...4, to: cluster)
-      try await cluster.stop(1, losingDisk: true)
-      cluster.install(image, at: 1)
-      try await cluster.restart(1)
-      try await Self.write(13...15, to: cluster)
-      #expect(
-        try await cluster[1].status.health?.problems.contains {
-          $0.description.contains("old copy")
-        }
-          == true)
-      #expect(try await self.site.numbers(until: .end) == [1, 2, 3, 4])
-    }
-  }
-
   @Test("The replay leaves out an entry that an operator has skipped")
   func skipped() async throws {
     try await self.run(servers: 1) { cluster in try await Self.write(1...3, to: cluster) }

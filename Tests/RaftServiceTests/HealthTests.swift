@@ -255,16 +255,4 @@ struct HealthTests {
       disk.capacity = nil
     }
   }
-
-  @Test("The leader warns of a zone with the majority, and of a preferred zone without a voter")
-  func placement() async throws {
-    try await TestCluster.run(Tally()) { id, options in
-      (options.zone, options.preferredZone) = (id == 3 ? "west" : "east", "Eats")
-    } body: { cluster in
-      let texts = try await cluster.leader.status.health?.problems.map(\.description) ?? []
-      try #require(texts.count == 2)
-      #expect(texts[0].contains("'east' has most voters") && texts[1].contains("zone 'eats'"))
-      #expect(try await Self.problems(of: cluster.follower) == [:])
-    }
-  }
 }

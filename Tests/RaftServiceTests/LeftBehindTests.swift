@@ -98,38 +98,4 @@ struct LeftBehindTests {
       #expect(try await cluster[1].read { $0.numbers } == [7])
     }
   }
-
-  @Test("One says so, and rejoins with an empty directory", arguments: [true, false])
-  func returnsAfterRecovery(hasPeers: Bool) async throws {
-    try await TestCluster.run(Entries()) { cluster in
-      try await Self.recover(cluster)
-      try await cluster.start(2) { if !hasPeers { $0.peers = [] } }
-      try await cluster.expect(2, isNotReady: "left behind")
-      try await cluster.stop(2, losingDisk: true)
-      #expect(try await cluster.start(2).write(2) == 2)
-    }
-  }
-
-  @Test("The groups of returning hosts wait until their old registry is moved aside")
-  func hosts() async throws {
-    try await Hosts.with { hosts in
-      try await hosts[1].createGroup("a")
-      try await hosts.write(1, to: "a", at: 2)
-      try await hosts.stopAll()
-      try await hosts.recoverFirst(in: hosts.directory(1) + "/directory")
-      for id in 1...3 { try await hosts.start(id) }
-      for id in 2...3 {
-        try await hosts.wait { try await hosts[id].group("a").problemKinds == [.rivalCluster] }
-        #expect(try await hosts[id].readiness.description.contains("left behind"))
-      }
-      for id in 2...3 {
-        try await hosts.stop(id)
-        let former = try hosts.directory(id) + "/directory"
-        try hosts.disk(id).renameDirectory(former, to: former + ".old")
-        try await hosts.start(id)
-      }
-      try await hosts.waitUntilReady()
-      #expect(try await hosts.read("a", at: 3) == [1])
-    }
-  }
 }

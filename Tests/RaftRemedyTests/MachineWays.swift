@@ -1,0 +1,162 @@
+import RaftCommandLine
+import RaftFiles
+import RaftTesting
+import TestPace
+import TestServers
+import Testing
+
+@testable import Raft
+@testable import RaftService
+
+/// Ways out of the mistakes of an application.
+///
+/// An upgrade takes a snapshot first on servers with an odd ID, so only the others compute their state again.
+enum MachineWays {
+  /// Runs a test on three servers, each of which has the machine for its number; the first leads.
+  private static func run(
+    _ machine: @escaping @Sendable (Int) -> Register,
+    body: @Sendable (RegisterServers) async throws -> Void
+  ) async throws {
+    try await TestCluster.run(
+      machine: { machine(Int($0.suffix(1)) ?? 0) }, configure: { $1.allowsOperators = true },
+      body: { cluster in
+        cluster.allowMistakes()
+        try await cluster[1].transferLeadership(to: 1)
+        try await body(cluster)
+      })
+  }
+
+  static let diverged: [WayOut] = [
+    WayOut("the log is applied again", following: "and restart the server") { drill in
+      try await Self.run {
+        Register(stateFlaw: $0 == 2 ? 100 : 0)
+      } body: { cluster in
+        try await cluster.add(1, at: 1)
+        try await drill.expectProblem(at: cluster[2], in: cluster)
+        try await cluster.upgrade(2, to: Register())
+        try await drill.expectRecovery(of: cluster, with: [1])
+      }
+    },
+    WayOut("a snapshot has the wrong state", following: "move its directory aside") { drill in
+      try await Self.run {
+        Register(stateFlaw: $0 == 3 ? 100 : 0)
+      } body: { cluster in
+        try await cluster.add(1, at: 1)
+        try await drill.expectProblem(at: cluster[3], in: cluster)
+        try await cluster.upgrade(3, to: Register())
+        try await cluster.advance(by: .seconds(10))
+        try await drill.expectProblem(at: cluster[3], in: cluster)
+        try await cluster.stopAndStart(3, emptied: true)
+        try await drill.expectRecovery(of: cluster, with: [1])
+      }
+    },
+    WayOut("the replica of a group", following: "move the group away and back") { drill in
+      try await RegisterHosts.withOne { hosts in
+        try await hosts[3].group("a").node.withStateMachine { $0.numbers = [100] }
+        for number in 2...3 {
+          try await hosts.advance(by: .seconds(70))
+          try await hosts[1].group("a").write(Register.Add(number: number))
+        }
+        #expect(try await drill.expectProblem(at: hosts[3], in: hosts).contains("group 'a'"))
+        try await hosts[1].moveGroup("a", to: [1, 2])
+        try await hosts[1].moveGroup("a", to: [1, 2, 3])
+        try await drill.expectRecovery(of: hosts, with: [1, 2, 3])
+      }
+    },
+  ]
+
+  static let statesDiffer: [WayOut] = [
+    WayOut("no two agree", following: "stop each server with a wrong one in turn") { drill in
+      try await Self.run {
+        Register(stateFlaw: 100 * $0)
+      } body: { cluster in
+        try await cluster.add(1, at: 1)
+        try await drill.expectProblem(at: cluster[1], in: cluster)
+        for id in cluster.ids { try await cluster.upgrade(id, to: Register()) }
+        try await cluster.add(2, at: 2)
+        try await drill.expectProblem(at: cluster.leader, in: cluster)
+        for id: NodeID in [1, 3] { try await cluster.empty(id) }
+        try await drill.expectRecovery(of: cluster, with: [1, 2])
+      }
+    }
+  ]
+
+  static let application: [WayOut] = [
+    WayOut("a build lacks an operation", following: "return to its former build") { drill in
+      try await RegisterServers.withOne { cluster in
+        cluster.allowMistakes { $0.contains("cannot decode") }
+        try await cluster[1].write(Register.Announce(number: 7, delay: 3600))
+        try await cluster.advance(by: .seconds(5))
+        let reduced = try await cluster.upgrade(3, to: ReducedRegister())
+        try await drill.expectProblem(at: reduced[3], in: reduced)
+        try await reduced.upgrade(3, to: Register())
+        try await drill.expectRecovery(of: cluster, with: [1])
+        #expect(try await cluster[3].pendingTimers().count == 1)
+      }
+    },
+    WayOut("events are not deterministic", following: "'raftctl backup --local'") { drill in
+      try await Self.run {
+        Register(eventFlaw: $0)
+      } body: { cluster in
+        try await cluster.add(1, at: 1)
+        try await cluster[1].write(Register.Announce(number: 7))
+        try await drill.expectProblem(at: cluster[2], in: cluster)
+        for id in cluster.ids {
+          try await cluster.upgrade(id, to: Register(), configure: { $1.allowsOperators = true })
+        }
+        try await drill.expectProblem(at: cluster[2], in: cluster)
+        try await cluster.backUpLocally(at: 2)
+        try await cluster.stopAndStart(2)
+        try await drill.expectRecovery(of: cluster, with: [1])
+      }
+    },
+  ]
+
+  static let paused: [WayOut] = [
+    WayOut("a build lacks an operation", following: "Deploy a build that can apply") { drill in
+      try await RegisterServers.withOne { cluster in
+        let reduced = try await cluster.upgrade(3, to: ReducedRegister())
+        try await cluster[1].write(Register.DeleteNotes())
+        try await cluster.add(2, at: 1)
+        try await drill.expectProblem(at: reduced[3], in: reduced)
+        try await reduced.upgrade(3, to: Register())
+        try await drill.expectRecovery(of: cluster, with: [1, 2])
+      }
+    },
+    WayOut("an operation traps", following: "raftctl skip") { drill in
+      let markers = try TemporaryDirectory(prefix: "raft-markers-")
+      defer { markers.remove() }
+      try await RegisterServers.withOne {
+        $1.configuration.applyMarker = "\(markers.path)/\($0)"
+      } body: { cluster in
+        let index: LogIndex = try cluster[1].node.metrics.lastLogID.nextIndex
+        for number in 2...3 { try await cluster.add(number, at: 1) }
+        for id in cluster.ids { try await cluster.crash(id) }
+        for number in 1...3 {
+          try MarkerFile.noteTwoTraps(in: index, at: "\(markers.path)/\(number)")
+          try await cluster.start(number)
+        }
+        for number in 1...3 {
+          let text: String = try await drill.expectProblem(at: cluster[number], in: cluster)
+          #expect(text.contains("raftctl skip \(index) "))
+        }
+        try await cluster.operate(at: 2) { try await $0.skip("\(index)", in: nil) }
+        try await drill.expectRecovery(of: cluster, with: [1, 3])
+      }
+    },
+  ]
+}
+
+extension MarkerFile {
+  /// Leaves the marker of two processes that have trapped in an entry, and never got past it.
+  fileprivate static func noteTwoTraps(in index: LogIndex, at path: String) throws {
+    MarkerFile(path: path)?.remove(0)
+    for _ in 0..<2 {
+      try #require(MarkerFile(path: path)?.marker(of: 0, through: nil)).mark(index)
+      let file = try SystemFileSystem().open(path, .readWrite)
+      defer { file.close() }
+      // The byte of the first marker that the handler of a trap sets.
+      try file.write([1], at: 33)
+    }
+  }
+}
