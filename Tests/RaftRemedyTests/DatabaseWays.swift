@@ -22,6 +22,11 @@ private enum UniqueTable: TableBuild {
   static let operations: Operations<UniqueTable> = ["run": Statement<UniqueTable>.self]
 }
 
+private enum EditedTable: TableBuild {
+  static let migrations: SQLiteMigrations = ["CREATE TABLE t (n, body, note)"]
+  static let operations: Operations<EditedTable> = ["run": Statement<EditedTable>.self]
+}
+
 /// Runs SQL, now or from a timer.
 private struct Statement<State: TableBuild>: SQLiteOperation {
   var text: String
@@ -159,7 +164,7 @@ enum DatabaseWays {
   }
 
   static let migrationFailed: [WayOut] = [
-    WayOut("the upgrade is given up", following: "Return to the former build") { drill in
+    WayOut("the upgrade is given up", following: "return to the former build") { drill in
       try await Self.run { cluster in
         let upgraded: Servers<UniqueTable> = try await Self.failMigration(for: drill, in: cluster)
         try await upgraded.upgrade(2, machine: { FirstTable.Machine(in: $0) })
@@ -176,6 +181,21 @@ enum DatabaseWays {
           try await cluster.upgrade(id, machine: { UniqueTable.Machine(in: $0) })
         }
         try await Self.expectRecovery(of: upgraded, with: [1], drill)
+      }
+    },
+    WayOut("a step was edited", following: "raftctl migrate repair") { drill in
+      try await Self.run { cluster in
+        let edited: Servers<EditedTable> = try await cluster.upgrade(
+          2, machine: { EditedTable.Machine(in: $0) }, configure: { $1.allowsOperators = true })
+        for id: NodeID in [1, 3] {
+          try await cluster.upgrade(id, machine: { EditedTable.Machine(in: $0) })
+        }
+        #expect(try await drill.expectProblem(at: edited[2], in: edited).contains("differs"))
+        try await edited.operate(at: 2) { client in
+          let comparison: MigrationComparison = try await client.compareMigrations(in: nil)
+          try await client.repairMigrations(comparison, after: "ALTER TABLE t ADD note", in: nil)
+        }
+        try await Self.expectRecovery(of: edited, with: [1], drill)
       }
     },
   ]

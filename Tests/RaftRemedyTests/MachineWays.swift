@@ -140,7 +140,7 @@ enum MachineWays {
           let text: String = try await drill.expectProblem(at: cluster[number], in: cluster)
           #expect(text.contains("raftctl skip \(index) "))
         }
-        try await cluster.operate(at: 2) { try await $0.skip("\(index)", in: nil) }
+        _ = try await cluster.operate(at: 2) { try await $0.skip("\(index)", in: nil) }
         try await drill.expectRecovery(of: cluster, with: [1, 3])
       }
     },

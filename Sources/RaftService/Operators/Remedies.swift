@@ -83,7 +83,8 @@ enum Remedies {
       "Give the server the same SQLite and extensions as the others, or the build that is named."
     case .unfitCertificate: "Replace the certificate before you restart another server."
     case .migrationFailed:
-      "Return to the former build, or correct the rows; see 'raftctl migrate --help'."
+      "If a step differs, run 'raftctl migrate repair'. Otherwise return to the former build, or "
+        + "correct the rows; see 'raftctl migrate --help'."
     case .copy: "Start the server at its own address, or empty its directory."
     // The groups of a host may be the only copies of some writes.
     case .leftBehind:
