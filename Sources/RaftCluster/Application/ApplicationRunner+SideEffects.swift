@@ -298,7 +298,8 @@ extension ApplicationRunner {
         "performEffects(returning:) needs this release of the library on the nodes \(older)"
     }
     if let obstacle {
-      self.forwarding.keys?.warnOnce("effects are not performed", "reason", obstacle)
+      self.forwarding.keys?.warnOnce(
+        "effects are not performed", "reason", obstacle, in: self.forwarding.application?.name)
     }
     let read: Void? = try? await self.node.read(.linearizable, retryingFor: .zero) { _ in }
     if obstacle == nil, read != nil, self.node.metrics.leadership == leadership { return true }

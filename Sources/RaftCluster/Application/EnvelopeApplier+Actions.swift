@@ -34,7 +34,7 @@ extension EnvelopeApplier {
       let time = context.timestamp + .seconds(10)
       application.buffer.add(.schedule(timer.command, at: time, id: timer.id))
     }
-    let actions = application.takeActions(at: context, of: timer?.name)
+    let actions = application.takeActions(at: context, of: timer?.name, operation: name)
     if timer == nil { application.noteTimers(in: actions, of: name) }
     if !actions.isEmpty || timer != nil {
       // A durable machine does not apply the command again after a restart.
@@ -124,16 +124,23 @@ extension ClusterError {
 extension ApplicationService {
   /// Ends a command, and logs what no writer may learn of.
   ///
-  /// - Parameter timer: The name of the timer whose command it is.
-  func takeActions(at context: ApplyContext, of timer: String?) -> [Action] {
+  /// - Parameters:
+  ///   - timer: The name of the timer whose command it is.
+  ///   - operation: Returns the name of the command; it is called only for a failure.
+  func takeActions(at context: ApplyContext, of timer: String?, operation: () -> String?)
+    -> [Action]
+  {
     let content = self.buffer.take()
     if let reason = content.fault ?? content.mistake {
-      self.log(.error, "command is incomplete", ["entry": context.logID.index, "reason": reason])
+      var fields: [String: Any] = ["entry": context.logID.index, "reason": reason]
+      fields["operation"] = operation()
+      self.log(.error, "command is incomplete", fields)
       self.mistakes.note("entry \(context.logID.index): \(reason)")
     }
     if let timer, let failure = content.failure {
-      self.log(
-        .warning, "command of a timer failed", ["timer": timer, "reason": failure], item: timer)
+      var fields: [String: Any] = ["timer": timer, "reason": failure]
+      fields["operation"] = operation()
+      self.log(.warning, "command of a timer failed", fields, item: timer)
     }
     return content.actions
   }

@@ -256,13 +256,14 @@ final class WriteEvaluator {
     _ envelope: WriteEnvelope
   ) -> [UInt8] {
     guard let application = self.applier.application else { return [] }
-    var actions = application.takeActions(at: context, of: timer?.name ?? envelope.timer?.text)
+    func name() -> String? { try? application.buffer.name(of: command) }
+    var actions = application.takeActions(
+      at: context, of: timer?.name ?? envelope.timer?.text, operation: name)
     guard !actions.isEmpty else { return [] }
     if let effect = timer?.completedEffect, actions.contains(where: \.getsID) {
       let source: Action = .completing(effectOf: effect.time)
       if application.buffer.obstacle.current(source) == nil { actions.insert(source, at: 0) }
     }
-    func name() -> String? { try? application.buffer.name(of: command) }
     application.noteEffects(in: actions, of: name)
     if envelope.timer == nil { application.noteTimers(in: actions, of: name) }
     for case let id? in actions.map(\.timerID) { self.unproposed.timerIDs.insert(id) }

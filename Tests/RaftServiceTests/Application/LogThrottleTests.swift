@@ -93,6 +93,7 @@ struct LogThrottleTests {
       try await cluster.advance(by: .seconds(2))
       let records = cluster.logRecords.filter { $0.message == "command of a timer failed" }
       #expect(records.map { $0.fields["timer"] } == names)
+      #expect(records.allSatisfy { $0.fields["operation"] == "charge" })
     }
   }
 
