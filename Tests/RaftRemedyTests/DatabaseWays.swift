@@ -164,7 +164,7 @@ enum DatabaseWays {
   }
 
   static let migrationFailed: [WayOut] = [
-    WayOut("the upgrade is given up", following: "return to the former build") { drill in
+    WayOut("the upgrade is given up", following: "Return to the former build") { drill in
       try await Self.run { cluster in
         let upgraded: Servers<UniqueTable> = try await Self.failMigration(for: drill, in: cluster)
         try await upgraded.upgrade(2, machine: { FirstTable.Machine(in: $0) })

@@ -60,7 +60,20 @@ enum DiskWays {
         try await drill.expectRecovery(of: cluster, with: [1])
       }
     },
-    WayOut("one copy was deleted", following: "or with an empty directory") { drill in
+    WayOut("the only copy was deleted", following: "restore that backup") { drill in
+      try await TestCluster.run(Register(), servers: 1) {
+        $1.allowsOperators = true
+      } body: { cluster in
+        try await cluster.add(1, at: 1)
+        try cluster.disk(1).removeAll("/data/log")
+        try await drill.expectProblem(at: cluster[1], in: cluster)
+        let backup: String = try await cluster.backUpLocally(at: 1)
+        try await cluster.stop(1, losingDisk: true)
+        try await cluster.start(1) { $0.restore = backup }
+        try await drill.expectRecovery(of: cluster, with: [1])
+      }
+    },
+    WayOut("one copy was deleted", following: "restart it with an empty directory") { drill in
       try await RegisterServers.withOne { cluster in
         try cluster.disk(3).removeAll("/data/log")
         try await drill.expectProblem(at: cluster[3], in: cluster)
@@ -150,7 +163,7 @@ enum DiskWays {
         try await drill.expectRecovery(of: cluster, with: Array(1...60))
       }
     },
-    WayOut("the server is idle", following: "'raftctl backup --local'") { drill in
+    WayOut("the server is idle", following: "'raftctl backup --local FILE ADDR'") { drill in
       try await RegisterServers.withOne { cluster in
         try cluster.disk(3).failNext(.rename, with: .noSpace)
         try cluster[3].node.triggers.buildSnapshot()
@@ -159,7 +172,7 @@ enum DiskWays {
         try await drill.expectRecovery(of: cluster, with: [1])
       }
     },
-    WayOut("a group is idle", following: "'raftctl backup --local'") { drill in
+    WayOut("a group is idle", following: "'raftctl backup --local FILE ADDR'") { drill in
       try await RegisterHosts.withOne { hosts in
         try hosts.disk(3).failNext(.rename, with: .noSpace)
         try await hosts[3].group("a").node.triggers.buildSnapshot()

@@ -177,12 +177,14 @@ extension TestCluster {
     return try await self.wait(for: self.task { try await body(client) })
   }
 
-  /// Does what `raftctl backup --local` does.
-  func backUpLocally(at number: Int) async throws {
+  /// Does what `raftctl backup --local` does, and returns the path of the backup.
+  @discardableResult
+  func backUpLocally(at number: Int) async throws -> String {
     let path: String = try "\(self.directory)/backup-\(number)"
     try await self.operate(at: number) { client in
       guard try await client.backUpHost(to: path, consistency: .local) == nil else { return }
       _ = try await client.backUp(to: path, consistency: .local)
     }
+    return path
   }
 }

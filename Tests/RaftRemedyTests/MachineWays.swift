@@ -66,7 +66,8 @@ enum MachineWays {
   ]
 
   static let statesDiffer: [WayOut] = [
-    WayOut("no two agree", following: "stop each server with a wrong one in turn") { drill in
+    WayOut("no two agree", following: "transfer the leadership to a server with the right") {
+      drill in
       try await Self.run {
         Register(stateFlaw: 100 * $0)
       } body: { cluster in
@@ -74,7 +75,9 @@ enum MachineWays {
         try await drill.expectProblem(at: cluster[1], in: cluster)
         for id in cluster.ids { try await cluster.upgrade(id, to: Register()) }
         try await cluster.add(2, at: 2)
-        try await drill.expectProblem(at: cluster.leader, in: cluster)
+        try await cluster[3].transferLeadership(to: 3)
+        try await drill.expectProblem(at: cluster[3], in: cluster)
+        try await cluster[3].transferLeadership(to: 2)
         for id: NodeID in [1, 3] { try await cluster.empty(id) }
         try await drill.expectRecovery(of: cluster, with: [1, 2])
       }
@@ -94,7 +97,8 @@ enum MachineWays {
         #expect(try await cluster[3].pendingTimers().count == 1)
       }
     },
-    WayOut("events are not deterministic", following: "'raftctl backup --local'") { drill in
+    WayOut("events are not deterministic", following: "'raftctl backup --local FILE ADDR'") {
+      drill in
       try await Self.run {
         Register(eventFlaw: $0)
       } body: { cluster in

@@ -18,7 +18,7 @@ enum SpaceWays {
     WayOut("the disks grow", following: "Enlarge the disk") { drill in
       try await Self.run(drill) { try Self.enlargeDisks(of: $0) }
     },
-    WayOut("data is deleted", following: "'raftctl backup --local' at each server") { drill in
+    WayOut("data is deleted", following: "for each server, run 'raftctl backup --local") { drill in
       try await Self.run(drill) { cluster in
         try await Self.deleteData(of: cluster)
         for number in 1...3 { try await cluster.backUpLocally(at: number) }

@@ -60,7 +60,9 @@ extension Deployment {
     if random.happens(oneIn: 2) {
       self.report("the ballast expires")
       try await self.expireBallast(after: fill)
-      return try await self.machines.endFaults()
+      try await self.machines.endFaults()
+      // The timer that has waited for room fires now.
+      return await self.cluster.clock.sleep(for: .seconds(5))
     }
     try fill()
     await self.cluster.clock.sleep(for: .seconds(3))

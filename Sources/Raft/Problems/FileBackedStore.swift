@@ -18,7 +18,7 @@ extension ReplicaProblem {
     self.init(
       .filesMissing,
       "\(error): unless the other servers have a leader, first make a local backup; then restart "
-        + "the server with the file back in place, or with an empty directory")
+        + "the server with the file back in place; if it is gone, follow the remedy in the status")
   }
 }
 

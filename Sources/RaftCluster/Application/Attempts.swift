@@ -100,11 +100,13 @@ struct Attempts: Sendable {
     self.begun.isEmpty ? .none : self.running.all > 0 ? .running : .reporting
   }
 
-  /// Whether a queue has an effect that is due, or that keeps its order.
+  /// Whether a queue has an effect that is due.
   func hasWaiting(in key: Key) -> Bool {
     guard let queue = self.queues[key] else { return false }
     let members = self.members.elements(from: Stamp(time: queue.number, number: 0))
-    return members.first?.key.time == queue.number
+    guard let (position, stamp) = members.first, position.time == queue.number else { return false }
+    // The head of an ordered queue is a member during its pause too.
+    return self.waiting[stamp].map { self.pausing[$0.due] == nil } ?? false
   }
 
   // MARK: Following the state

@@ -20,6 +20,10 @@ enum Remedies {
   static let otherHistory: String =
     "Move the cluster's directory of backups aside, and keep it: it has writes that the cluster lacks."
 
+  /// A local backup of a state in memory also stores a snapshot.
+  private static let localBackup: String =
+    "'raftctl backup --local FILE ADDR', with FILE on another disk"
+
   static func usual(for kind: ServerHealth.Kind) -> String {
     switch kind {
     case .quota: "Delete data, or raise the quota."
@@ -29,29 +33,30 @@ enum Remedies {
     case .certificateExpiring: "Renew it and replace its files, which needs no restart."
     case .repaired: "Check the disk, and replace it if this recurs. A restart ends this notice."
     case .application:
-      "Correct the application, or return to its former build. If the server then names an old "
-        + "entry again, take a snapshot there with 'raftctl backup --local', and restart it."
+      "Correct the application, or return to its former build. If a server with a state in memory "
+        + "then names an old entry again, take a snapshot there with \(Self.localBackup), and restart it."
     case .notReady:
       "Start the servers that are down, and read this one's log. If a majority is lost for good, "
         + "see 'raftctl recover --help'."
     case .writesFailing: "Mend the other problems first; if there are none, reduce the load."
     case .diskFilling:
       "Enlarge the disk or delete data, before writes fail. Deleted data frees space at a VACUUM on "
-        + "SQLite, and otherwise at a snapshot: run 'raftctl backup --local' at each server."
+        + "SQLite, and otherwise at a snapshot: for each server, run \(Self.localBackup)."
     case .slowDisk: "Find what else uses the disk, or move the data to a faster one."
     case .slowCommits: "Check the disks of the voters, and the network between them."
     case .slowMachine: "Make the commands shorter, or give the server more processor time."
     case .statesDiffer:
-      "Make the state machine deterministic, and restart the servers. If states still differ, stop "
-        + "each server with a wrong one in turn, move its directory aside, and start it; on hosts, "
-        + "move the group away from that server and back instead."
+      "Make the state machine deterministic, and restart the servers. If states still differ, "
+        + "transfer the leadership to a server with the right one. Then, for one wrong server after the "
+        + "other: stop it, move its directory aside, start it, and wait until it is ready. On hosts, move "
+        + "the group away from that server and back instead."
     case .timersFailing: "Run 'raftctl timers', and remove the cause or cancel the timer."
     case .effectsFailing:
       "Run 'raftctl effects' for their errors, and mend their receivers. Those that were given up "
         + "wait for 'raftctl effects retry' or 'raftctl effects remove'."
     case .snapshotFailing:
-      "Remove the cause; the log grows until a later snapshot succeeds. To take one at once, run "
-        + "'raftctl backup --local' at this server."
+      "Remove the cause; the log grows until a later snapshot succeeds. With a state in memory, "
+        + "take one at once with \(Self.localBackup)."
     case .backupFailing:
       "Remove the cause, such as a full or missing volume; the backup is then repeated by itself."
     case .archiveBehind:
@@ -69,8 +74,9 @@ enum Remedies {
     case .failed: "Remove the cause, and restart the server."
     // The running process may have the last copy of the state.
     case .filesMissing:
-      "Unless the other servers have a leader, first run 'raftctl backup --local'. Then restart the "
-        + "server with the files put back, or with an empty directory."
+      "Unless the other servers have a leader, first run \(Self.localBackup). Then restart the server "
+        + "with the files put back. If they are gone and the others have a leader, restart it with an "
+        + "empty directory; a host replaces a group's replica by itself. Otherwise restore that backup."
     // A rival that is only stopped may return, so its silence ends nothing.
     case .rivalCluster:
       "Choose the cluster that is to stay. Stop the servers of the other one, move their directories "
@@ -83,8 +89,8 @@ enum Remedies {
       "Give the server the same SQLite and extensions as the others, or the build that is named."
     case .unfitCertificate: "Replace the certificate before you restart another server."
     case .migrationFailed:
-      "If a step differs, run 'raftctl migrate repair'. Otherwise return to the former build, or "
-        + "correct the rows; see 'raftctl migrate --help'."
+      "Return to the former build, or correct the rows; see 'raftctl migrate --help'. If each build has "
+        + "a step that differs, deploy the one that is to stay everywhere, and run 'raftctl migrate repair'."
     case .copy: "Start the server at its own address, or empty its directory."
     // The groups of a host may be the only copies of some writes.
     case .leftBehind:
