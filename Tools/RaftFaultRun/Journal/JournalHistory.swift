@@ -32,8 +32,10 @@ package struct JournalHistory: Sendable {
   var highestSeen = 0
   /// The effects of entries through this number may be missing.
   var lastOptionalEffect = 0
-  /// The numbers of the entries that may have been applied on full disks, where a timer can overtake one that needs a
-  /// further page of its database. The last range has no end until the cluster is healthy again.
+  /// The numbers of the entries that may have been applied on full disks.
+  ///
+  /// A timer can then overtake one that needs a further page of its database. The last range has no end until the
+  /// cluster is healthy again.
   var numbersOnFullDisks: [Range<Int>] = []
 
   package init(eventsKept: Int = 80) { self.eventsKept = eventsKept }
