@@ -14,7 +14,7 @@ struct RoomTests {
     static let version = 2
     static let operations: Operations<Notes> = [
       "insert": Insert.self, "plan": Plan.self, "add": Add.self, "sweep": Sweep.self,
-      "remove": Remove.self, "clear": Clear.self,
+      "remove": Remove.self, "clear": Clear.self, "empty": Empty.self,
     ]
     typealias Effect = String
   }
@@ -88,6 +88,12 @@ struct RoomTests {
     }
   }
 
+  private struct Empty: SQLiteOperation {
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) throws {
+      try database.execute("DELETE FROM notes")
+    }
+  }
+
   /// Cancels the timers with so many numbers as IDs.
   private struct Clear: SQLiteOperation {
     var count: Int
@@ -155,6 +161,22 @@ struct RoomTests {
       }
       #expect((1..<100).contains(count))
       _ = try await cluster[1].write(Add(load: .effectOfDeletion, name: count, size: 5000))
+    }
+  }
+
+  @Test("Locks leave room for deletions if no snapshot fits")
+  func upkeep() async throws {
+    try await Self.whileFull(after: Add(load: .effect, name: 0, size: 600_000), expecting: []) {
+      cluster in
+      let server: RaftServer<Notes.Machine> = try cluster[1]
+      var count: Int = 0
+      while count < 2000,
+        (try? await server.withLock("lock", within: .seconds(1)) { _ in true }) != nil
+      {
+        count += 1
+      }
+      #expect((10..<2000).contains(count))
+      try await server.write(Empty())
     }
   }
 

@@ -59,7 +59,7 @@ extension Deployment {
     }
     if random.happens(oneIn: 2) {
       self.report("the ballast expires")
-      try await self.expireBallast(fitsSnapshot: isByOwnWrites || self.plan.usesSQLite, after: fill)
+      try await self.expireBallast(fitsSnapshot: isByOwnWrites, after: fill)
       try await self.machines.endFaults()
       // The timer that has waited for room fires now.
       return await self.cluster.clock.sleep(for: .seconds(5))

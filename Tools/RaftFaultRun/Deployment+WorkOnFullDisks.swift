@@ -1,4 +1,3 @@
-import Raft
 import RaftConcurrency
 import RaftService
 import RaftTesting

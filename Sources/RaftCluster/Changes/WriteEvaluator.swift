@@ -24,13 +24,17 @@ final class WriteEvaluator {
     var holdsTimers = false
     /// Whether a timer has failed since the disks are full, which the log does not record.
     var hasUnfitTimer: Bool = false
+    /// How many of the library's commands have used up their part of the reserve.
+    var unfitCoordinationCount: Int = 0
     /// The evaluator's version before it.
     var formerVersion = 1
 
     /// Whether nothing has happened but such rejections.
     var isRejected: Bool {
-      (self.unfitCount > 0 || self.holdsTimers || self.hasUnfitTimer)
-        && self.unfitCount == self.writes.count && self.coordination.isEmpty && self.failure == nil
+      let hasRejection: Bool =
+        self.unfitCount + self.unfitCoordinationCount > 0 || self.holdsTimers || self.hasUnfitTimer
+      return hasRejection && self.unfitCount == self.writes.count
+        && self.unfitCoordinationCount == self.coordination.count && self.failure == nil
     }
   }
 
@@ -71,6 +75,8 @@ final class WriteEvaluator {
   private var version = 1
   /// Whether the cluster takes no more data at all.
   private var isFull = false
+  /// Whether the cluster still takes what only keeps work going; see `SpaceUse.upkeep`.
+  private var takesUpkeep: Bool = true
   private var takesKeys = true
 
   init(_ store: any ChangeStore, _ applier: EnvelopeApplier) {
@@ -80,6 +86,7 @@ final class WriteEvaluator {
   /// Sets what the next change may cost.
   func limitChange(to room: DiskRoom) {
     self.isFull = room.forGrowth == 0
+    self.takesUpkeep = room.byteCount(for: .upkeep, reserveSize: self.reserveSize) > 0
     self.store.limitChange(to: room)
     // Only a snapshot with all keys, timers and effects frees the log, and a long one gets no reserve.
     let snapshot = self.applier.stateSize
@@ -185,6 +192,7 @@ final class WriteEvaluator {
         fallthrough
       case .report, .application:
         batch.coordination.append(.init(envelope, .coordination))
+        if !self.takesUpkeep, envelope.spaceUse != .deletion { batch.unfitCoordinationCount += 1 }
         continue
       }
       let context = ApplyContext(

@@ -6,9 +6,16 @@ extension EnvelopeApplier {
   func spaceUse(of envelope: inout PayloadReader) -> SpaceUse? {
     // The room for a change was checked while its commands ran.
     guard !ChangeEntry.isNext(in: envelope) else { return .deletion }
-    switch try? WriteEnvelope(from: &envelope).body {
+    guard let decoded = try? WriteEnvelope(from: &envelope) else { return .growth }
+    return decoded.spaceUse
+  }
+}
+
+extension WriteEnvelope {
+  /// `nil` if that depends on the machine's command, which follows the envelope.
+  var spaceUse: SpaceUse? {
+    switch self.body {
     case .command: return nil
-    case nil: return .growth
     // The `TimerTask` has checked the timer's command.
     case .timer, .report: return .deletion
     case .application(let entry): return entry.spaceUse
