@@ -105,6 +105,8 @@ struct SkippingTests {
       let index = try await cluster.leader.node.metrics.lastLogID.nextIndex
       try await cluster[1].write(Store.Count(), key: "bad")
       try await cluster[1].write(Store.Order(name: "c"))
+      // A follower can lag behind the write, but not behind its own read.
+      if let appliedBy { #expect(try await cluster[appliedBy].read { $0.count } == 2) }
       for id in cluster.ids.prefix(replicas) { try await cluster.crash(id) }
       for id in 1...replicas {
         try Self.crashTwice(in: index, at: "\(root.path)/\(id)", wasApplied: id == appliedBy)
