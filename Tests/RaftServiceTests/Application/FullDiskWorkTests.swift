@@ -166,7 +166,14 @@ struct FullDiskWorkTests {
       try await cluster.advance(by: .seconds(160))
       #expect(try await cluster[2].read { $0.pages.isEmpty })
       #expect(try await cluster[2].read { $0.marks } == [150, 151, 152])
-      for id in cluster.ids { #expect(try await cluster[id].status.health?.problems == []) }
+      for id in cluster.ids { #expect(try cluster[id].node.problems.isEmpty) }
+      // Snapshots end once there is room, so the last one can still have pages, and the disks count as filling.
+      for id in cluster.ids { try cluster[id].node.triggers.buildSnapshot() }
+      try await cluster.advance(by: .seconds(5))
+      for id in cluster.ids {
+        let problems: [ServerHealth.Problem]? = try await cluster[id].status.health?.problems
+        #expect(problems == [])
+      }
     }
   }
 
