@@ -106,6 +106,24 @@ struct ClientEvidenceTests {
     #expect(request.timeout.kind == .unavailable)
   }
 
+  @Test("It waits while a balancer leads to a copy, also if it knows no member")
+  func copyBehindBalancer() async throws {
+    let servers = Guarded(Greeting(1, ""))
+    try await TestCluster.run(Entries(), servers: 1) { cluster in
+      let network = Network(in: cluster) { _, request, _ throws(TransportError) in
+        let greeting: Greeting = servers.withLock { $0 }
+        let payload: [UInt8] =
+          request.action == .greet ? [UInt8](encoding: greeting) : [UInt8](encoding: 0)
+        return ClientMessage(header: ClientReply(), payload: payload).bytes
+      }
+      let client = try RaftClient<Entries>(["f:1"], over: network, clock: cluster.clock)
+      try await client.write(1)
+      servers.withLock { $0 = Greeting(2, "d") }
+      try await cluster.advance(by: .seconds(31))
+      await expectError(.unavailable) { try await client.write(2) }
+    }
+  }
+
   @Test("Two servers of a copy with another name do not outvote one that is down")
   func namedCopy() async throws {
     try await TestCluster.stage(Entries(), peers: 2) { cluster in

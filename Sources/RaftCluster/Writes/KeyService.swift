@@ -17,6 +17,9 @@ package final class KeyService: Sendable {
     var gauges: [ObjectIdentifier: Gauge] = [:]
   }
 
+  /// A host forgets its warnings at this count, since groups come and go without end.
+  private static let warningCountMax: Int = 100_000
+
   package let keysMax: Int
   let versions: PeerVersions
   private let logger: NodeLogger
@@ -48,7 +51,11 @@ package final class KeyService: Sendable {
   /// Logs a warning once for the server, or once for the group that it concerns.
   func warnOnce(_ message: String, _ field: String, _ value: String, in group: String? = nil) {
     let subject: [String?] = [message, value, group]
-    guard self.state.withLock({ $0.warnings.insert(subject).inserted }) else { return }
+    let isNew: Bool = self.state.withLock { state in
+      if state.warnings.count >= Self.warningCountMax { state.warnings = [] }
+      return state.warnings.insert(subject).inserted
+    }
+    guard isNew else { return }
     var fields: [String: Any] = [field: value]
     fields["group"] = group
     self.logger.log(.warning, message, fields)

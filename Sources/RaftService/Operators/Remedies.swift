@@ -100,7 +100,8 @@ enum Remedies {
     case .diskStalled: "Check the disk; the server goes on when it responds."
     case .rolledBack: "Start the other servers, which refill this one."
     case .corrupt: "Start the other servers, which supply the data."
-    case .diskFull: "Free some space, or delete data."
+    case .diskFull:
+      "Free some space, or delete data. If the disk stays full on SQLite, also run a VACUUM."
     }
   }
 }
