@@ -1,32 +1,56 @@
-import Raft
-import RaftFiles
+import RaftCluster
 
 /// When and where a cluster takes backups by itself; see ``ServerOptions/backups``.
 ///
 /// The leader writes each backup to `DIRECTORY/CLUSTER/NUMBER-TIME-nodeID.backup`, with the cluster's
-/// ID and the seconds since 1970, and verifies it. The servers may share the directory, also with
-/// other clusters, or have one each.
+/// ID and the seconds since 1970, and verifies it. An ``upload`` then takes it away, for example to a bucket.
+///
+/// ```swift
+/// options.backups = BackupSchedule(in: "/var/backups", logEvery: .seconds(10)) { file in
+///   try await bucket.put(file.name, from: file.path)
+/// }
+/// ```
 public struct BackupSchedule: Hashable, Sendable {
   /// The directory of the backups; it is not created, so that a missing volume is noticed.
+  ///
+  /// The servers may share it, also with other clusters, or have one each.
   public var directory: String
   /// The time from the beginning of one backup to that of the next; at least a second.
   public var interval: Duration
-  /// How many of the cluster's scheduled backups a directory keeps; at least 1.
+  /// How many of the newest backups are kept; at least 1.
   ///
-  /// Older ones are deleted after a backup has succeeded. Other files are never deleted. The incomplete
-  /// backups of hosts are counted apart, and the next complete one replaces them.
+  /// Older ones are deleted after a backup has succeeded, unless ``logRetention`` or ``dailyRetention`` keeps
+  /// them. Without an ``upload``, each directory keeps this many. The incomplete backups of hosts are counted
+  /// apart, and the next complete one replaces them.
   public var keptCount: Int
   /// How often the applied log is archived beside the backups; default `nil`, for never.
   ///
-  /// ``LogArchive`` then restores any point since the oldest backup, and a lost cluster loses only about
-  /// this much time. All servers must share the directory. It is at least 100 ms, and at most ``interval``.
+  /// ``LogArchive`` then restores any point for which the log is kept, and a lost cluster loses only about this
+  /// much time. It needs an ``upload``, or a directory that all servers share. It is at least 100 ms, and at
+  /// most ``interval``.
   public var logInterval: Duration?
+  /// For how long any point in time stays restorable; it needs a ``logInterval``.
+  ///
+  /// The log is kept for at least this long, with the first backup of each day. By default it is `nil`, and the
+  /// log is kept only as long as the ``keptCount`` newest backups.
+  public var logRetention: Duration?
+  /// For how long the first backup of each day is kept, also without its log; default `nil`.
+  ///
+  /// Days begin at midnight in UTC.
+  public var dailyRetention: Duration?
+  /// Takes each finished file away from the server; default `nil`.
+  ///
+  /// With an upload, a backup or a part of the log counts only once it is uploaded. Retention still deletes
+  /// files only in the ``directory``.
+  public var upload: BackupUpload?
 
   /// Creates a schedule.
   public init(
     in directory: String, every interval: Duration = .seconds(3600), keeping count: Int = 24
   ) {
-    (self.directory, self.interval, self.keptCount) = (directory, interval, count)
+    self.directory = directory
+    self.interval = interval
+    self.keptCount = count
   }
 
   /// Creates a schedule that also archives the log; see ``logInterval``.
@@ -37,68 +61,35 @@ public struct BackupSchedule: Hashable, Sendable {
     self.init(in: directory, every: interval, keeping: count)
     self.logInterval = logInterval
   }
-}
 
-/// The name of a scheduled backup.
-struct ScheduledBackup: Hashable, Sendable {
-  /// Orders the backups of one directory, whatever the clocks have said.
-  let number: Int
-  /// When it began, in seconds since 1970.
-  let time: Int
-  let node: NodeID
-  /// Whether it has all groups of a host.
-  var isComplete = true
-
-  var incomplete: Self {
-    Self(number: self.number, time: self.time, node: self.node, isComplete: false)
+  /// Creates a schedule whose files a closure takes away; see ``BackupUpload``.
+  public init(
+    in directory: String, every interval: Duration = .seconds(3600), keeping count: Int = 24,
+    logEvery logInterval: Duration? = nil,
+    upload: @escaping @Sendable (BackupUpload.File) async throws -> Void
+  ) {
+    self.init(in: directory, every: interval, keeping: count, logEvery: logInterval)
+    self.upload = BackupUpload(upload)
   }
 
-  static func padded(_ number: Int) -> String {
-    String(repeating: "0", count: max(0, 6 - "\(number)".count)) + "\(number)"
-  }
-
-  var name: String {
-    "\(Self.padded(self.number))-\(self.time)-node\(self.node.rawValue)."
-      + (self.isComplete ? "backup" : "incomplete")
-  }
-
-  /// The finished backups in a cluster's directory, oldest first.
-  static func all(in directory: String, _ files: any FileSystem) throws -> [ScheduledBackup] {
-    guard try files.status(of: directory) != nil else { return [] }
-    return try files.names(in: directory).compactMap(Self.init)
-      .sorted { ($0.number, $0.time) < ($1.number, $1.time) }
-  }
-
-  /// Removes the unfinished backups of one server, or of all.
-  static func removeDrafts(of node: NodeID?, in directory: String, _ files: any FileSystem) throws {
-    guard try files.status(of: directory) != nil else { return }
-    for name in try files.names(in: directory) {
-      let parts = name.split(separator: ".")
-      guard parts.count == 4, parts[3] == "partial", UInt32(parts[2], radix: 16) != nil,
-        let backup = Self("\(parts[0]).\(parts[1])"), node ?? backup.node == backup.node
-      else { continue }
-      try backup.remove(named: name, in: directory, files)
+  /// Throws if a setting is outside its range.
+  func validate() throws(ClusterError) {
+    func require(_ condition: Bool, _ rule: String) throws(ClusterError) {
+      guard condition else { throw ClusterError(.invalid, rule) }
     }
-  }
-
-  /// A host's backup is renamed first, so that a half-deleted one never has or gets a valid name.
-  func remove(named name: String, in directory: String, _ files: any FileSystem) throws {
-    let path = FilePath.joining(directory, name)
-    guard try files.status(of: path)?.kind == .directory else { return try files.remove(path) }
-    let draft = Backup.draft(of: FilePath.joining(directory, self.name))
-    try files.renameDirectory(path, to: draft)
-    try files.syncDirectory(directory)
-    try files.removeAll(draft)
-  }
-}
-
-extension ScheduledBackup {
-  /// `nil` unless the name is exactly one that a schedule gives.
-  init?(_ name: String) {
-    let parts = name.split { !$0.isNumber }.compactMap { UInt64($0) }
-    guard parts.count == 3, parts[0] < 1 << 60, parts[1] < 1 << 60 else { return nil }
-    self.init(number: Int(parts[0]), time: Int(parts[1]), node: NodeID(parts[2]))
-    self.isComplete = name.hasSuffix(".backup")
-    guard self.name == name else { return nil }
+    let intervals: ClosedRange<Duration> = .seconds(1) ... .seconds(366 * 86400)
+    try require(
+      !self.directory.isEmpty && self.keptCount >= 1 && intervals.contains(self.interval),
+      "backups need a directory, an interval of a second to a year, and a keptCount of at least 1")
+    try require(
+      self.logInterval.map { .milliseconds(100) <= $0 && $0 <= self.interval } ?? true,
+      "the log is archived at most every 100 ms, and at least once for each backup")
+    try require(
+      self.logRetention == nil || self.logInterval != nil,
+      "a retention of the log needs an interval at which the log is archived")
+    let retentions: ClosedRange<Duration> = .seconds(1) ... .seconds(100 * 366 * 86400)
+    try require(
+      [self.logRetention, self.dailyRetention].allSatisfy { $0.map(retentions.contains) ?? true },
+      "a retention of backups is between a second and 100 years")
   }
 }

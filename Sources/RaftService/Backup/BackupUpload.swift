@@ -1,0 +1,54 @@
+/// Takes the finished files of a ``BackupSchedule`` away from a server, for example to a bucket.
+///
+/// It must return only when the file is stored under its name, and throw otherwise. A failed upload is retried
+/// and reported, and delays no write. One that takes too long is cancelled.
+///
+/// A server uploads several files at once, and may upload a file more than once. A name never stands for two
+/// contents, whichever server uploads it. The library never lists or deletes what it has uploaded.
+public struct BackupUpload: Hashable, Sendable {
+  /// A finished file of a backup or of the archived log.
+  public struct File: Hashable, Sendable {
+    /// The name to store it under, which is its path below ``BackupSchedule/directory``.
+    ///
+    /// It has only ASCII letters, digits, `-`, `.` and `/`. Files that are copied back under these names form a
+    /// directory from which ``LogArchive`` restores.
+    public let name: String
+    /// The path to read it from. The upload must not change, move or delete the file.
+    public let path: String
+    /// The length of the file.
+    public let byteCount: Int
+
+    /// Describes a file, as for the test of an upload.
+    public init(name: String, path: String, byteCount: Int) {
+      self.name = name
+      self.path = path
+      self.byteCount = byteCount
+    }
+  }
+
+  /// What makes two uploads equal.
+  enum Identity: Hashable, Sendable {
+    /// A random number, which copies of the value share.
+    case closure(UInt64)
+    case command([String])
+  }
+
+  let identity: Identity
+  let perform: @Sendable (File) async throws -> Void
+
+  /// Creates an upload that calls a closure for each file.
+  public init(_ perform: @escaping @Sendable (File) async throws -> Void) {
+    self.init(.closure(.random(in: 0 ... .max)), perform: perform)
+  }
+
+  init(_ identity: Identity, perform: @escaping @Sendable (File) async throws -> Void) {
+    self.identity = identity
+    self.perform = perform
+  }
+
+  /// Whether both run the same command, or are copies of one upload with a closure.
+  public static func == (left: Self, right: Self) -> Bool { left.identity == right.identity }
+
+  /// Hashes what `==` compares.
+  public func hash(into hasher: inout Hasher) { hasher.combine(self.identity) }
+}

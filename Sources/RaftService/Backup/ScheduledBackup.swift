@@ -1,0 +1,66 @@
+import Raft
+import RaftFiles
+
+/// The name of a scheduled backup.
+struct ScheduledBackup: Hashable, Sendable {
+  /// Orders the backups of one directory, whatever the clocks have said.
+  let number: Int
+  /// When it began, in seconds since 1970.
+  let time: Int
+  let node: NodeID
+  /// Whether it has all groups of a host.
+  var isComplete = true
+
+  var incomplete: Self {
+    Self(number: self.number, time: self.time, node: self.node, isComplete: false)
+  }
+
+  static func padded(_ number: Int) -> String {
+    String(repeating: "0", count: max(0, 6 - "\(number)".count)) + "\(number)"
+  }
+
+  var name: String {
+    "\(Self.padded(self.number))-\(self.time)-node\(self.node.rawValue)."
+      + (self.isComplete ? "backup" : "incomplete")
+  }
+
+  /// The finished backups in a cluster's directory, oldest first.
+  static func all(in directory: String, _ files: any FileSystem) throws -> [ScheduledBackup] {
+    guard try files.status(of: directory) != nil else { return [] }
+    return try files.names(in: directory).compactMap(Self.init)
+      .sorted { ($0.number, $0.time) < ($1.number, $1.time) }
+  }
+
+  /// Removes the unfinished backups of one server, or of all.
+  static func removeDrafts(of node: NodeID?, in directory: String, _ files: any FileSystem) throws {
+    guard try files.status(of: directory) != nil else { return }
+    for name in try files.names(in: directory) {
+      let parts = name.split(separator: ".")
+      guard parts.count == 4, parts[3] == "partial", UInt32(parts[2], radix: 16) != nil,
+        let backup = Self("\(parts[0]).\(parts[1])"), node ?? backup.node == backup.node
+      else { continue }
+      try backup.remove(named: name, in: directory, files)
+    }
+  }
+
+  /// A host's backup is renamed first, so that a half-deleted one never has or gets a valid name.
+  func remove(named name: String, in directory: String, _ files: any FileSystem) throws {
+    let path = FilePath.joining(directory, name)
+    guard try files.status(of: path)?.kind == .directory else { return try files.remove(path) }
+    let draft = Backup.draft(of: FilePath.joining(directory, self.name))
+    try files.renameDirectory(path, to: draft)
+    try files.syncDirectory(directory)
+    try files.removeAll(draft)
+  }
+}
+
+extension ScheduledBackup {
+  /// `nil` unless the name is exactly one that a schedule gives.
+  init?(_ name: String) {
+    let parts = name.split { !$0.isNumber }.compactMap { UInt64($0) }
+    guard parts.count == 3, parts[0] < 1 << 60, parts[1] < 1 << 60 else { return nil }
+    self.init(number: Int(parts[0]), time: Int(parts[1]), node: NodeID(parts[2]))
+    self.isComplete = name.hasSuffix(".backup")
+    guard self.name == name else { return nil }
+  }
+}
