@@ -15,8 +15,12 @@ extension Deployment {
   func requireAvailability() async throws {
     guard self.healthyMajority(of: self.loads[0].group) != nil else { return }
     await self.beginRequests(for: Self.settlingTime)
-    if self.plan.uses(.balancer) { await self.probeServers() }
-    defer { self.machines.unready.withLock { $0 = [] } }
+    let healthChecks: Task<Void, any Error>? =
+      self.plan.uses(.balancer) ? await self.beginHealthChecks() : nil
+    defer {
+      healthChecks?.cancel()
+      self.machines.unready.withLock { $0 = [] }
+    }
     for (load, access) in zip(self.loads, self.accesses) {
       guard let servers = self.healthyMajority(of: load.group) else { continue }
       self.report("the servers \(servers) must serve\(load.group.isEmpty ? "" : " \(load.group)")")
@@ -38,14 +42,29 @@ extension Deployment {
     }
   }
 
-  /// Does what a balancer's health check has done by now; until then, clients meet the faulty servers.
-  private func probeServers() async {
-    let pauses = self.machines.network.withLock { $0.pauses }
-    var unready = Set(self.machines.all)
-    for number in self.machines.running where pauses[self.cluster.address(number)] == nil {
-      if (try? await self.cluster[number].readiness.passes) == true { unready.remove(number) }
+  /// Does what a balancer's health check has done by now, and repeats it each second until it is cancelled.
+  ///
+  /// Before that, clients meet the faulty servers. One check is not enough: a follower with a full disk is ready
+  /// until the first write that it cannot store.
+  private func beginHealthChecks() async -> Task<Void, any Error> {
+    let probe: @Sendable () async -> Void = {
+      [cluster, network = self.machines.network, unready = self.machines.unready] in
+      let pauses = network.withLock { $0.pauses }
+      var failing = Set(Machines<Server>.originals(in: cluster.ids))
+      for number in failing where pauses[cluster.address(number)] == nil {
+        if (try? await cluster[number].readiness.passes) == true { failing.remove(number) }
+      }
+      unready.withLock { [failing] in
+        if !Task.isCancelled { $0 = failing }
+      }
     }
-    self.machines.unready.withLock { [unready] in $0 = unready }
+    await probe()
+    return self.cluster.task { [clock = self.cluster.clock] in
+      while !Task.isCancelled {
+        await clock.sleep(for: .seconds(1))
+        await probe()
+      }
+    }
   }
 
   /// Writes and reads at a server.

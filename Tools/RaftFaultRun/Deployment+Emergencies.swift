@@ -54,12 +54,16 @@ extension Deployment {
     }
     try await self.outlast(hazard, untilWritten: hasEnded)
     try await self.wait(within: .seconds(30)) {
-      let client: OperatorClient = self.operatorClient(of: self.replicaNumbers[0])
-      guard let list = try? await client.timers(in: self.operatedGroup, limit: 1000) else {
-        return "timer not ended: the timers cannot be listed after the skip"
+      // Only a host with a replica of the group lists its timers.
+      for number in self.replicaNumbers {
+        let client: OperatorClient = self.operatorClient(of: number)
+        guard let list = try? await client.timers(in: self.operatedGroup, limit: 1000) else {
+          continue
+        }
+        return list.timers.contains { $0.name == HazardousTimer.name }
+          ? "timer not ended: it is pending after the skip" : nil
       }
-      return list.timers.contains { $0.name == HazardousTimer.name }
-        ? "timer not ended: it is pending after the skip" : nil
+      return "timer not ended: the timers cannot be listed after the skip"
     }
   }
 

@@ -7,6 +7,14 @@ extension Deployment {
   /// With less room, the renewal of a lock or the attempt of an effect may not fit.
   private static var upkeepBytesMin: Int { 512 }
 
+  /// Where locks and effects have used up their part of the reserve.
+  private struct UpkeepShortage {
+    /// At the leader or at a majority, which stops them everywhere.
+    var isInCluster: Bool = false
+    /// At the server with the lock, which cannot learn of renewals that it cannot store.
+    var isAtHolder: Bool = false
+  }
+
   /// Fills the disks while a lock is held and an effect waits for its retry, and lets the ballast expire.
   ///
   /// - Parameters:
@@ -22,27 +30,24 @@ extension Deployment {
         try await self.changeBallast(by: self.ballastSize, expires: true)
       }
     }
-    var isExcused: Bool = false
-    func watchReserve(for seconds: Int64) async throws {
-      for _ in 0..<seconds {
-        await self.cluster.clock.sleep(for: .seconds(1))
-        let node: RaftNode<Server.Machine> = try await self.leader(of: load.group).node
-        let room: Int = node.room.byteCount(for: .upkeep, reserveSize: node.disk.reserveSize)
-        if !fitsSnapshot, room < Self.upkeepBytesMin { isExcused = true }
-      }
-    }
-    let hasKeptLock: Bool = try await self.keepsLock(in: load.group) {
+    let holder: RaftServer<Server.Machine> = try await self.leader(of: load.group)
+    let shortage = Guarded(UpkeepShortage())
+    let watch: Task<Void, any Error>? =
+      fitsSnapshot ? nil : self.watchReserves(of: load.group, and: holder, noting: shortage)
+    defer { watch?.cancel() }
+    let hasKeptLock: Bool = try await self.keepsLock(at: holder) {
       try fill()
       await self.cluster.clock.sleep(for: .seconds(3))
       _ = try await self.writeUntilRejected(expires: true)
-      try await watchReserve(for: BallastExpiry.delay.components.seconds - 5)
+      await self.cluster.clock.sleep(for: BallastExpiry.delay - .seconds(5))
+      let isExcused: Bool = shortage.withLock { $0.isInCluster }
       if load.hasJobs, !isExcused, load.receiver.events(.succeeded, of: job).isEmpty {
         throw Violation("down on full disks: \(job) is not retried\(self.files)")
       }
-      try await watchReserve(for: 10)
+      await self.cluster.clock.sleep(for: .seconds(10))
     }
-    guard hasKeptLock || isExcused else {
-      throw Violation("down on full disks: a lock is lost\(self.files)")
+    guard hasKeptLock || shortage.withLock({ $0.isInCluster || $0.isAtHolder }) else {
+      throw Violation("down on full disks: the lock of \(holder.node.id) is lost\(self.files)")
     }
     let found: Int = try await self.retrying("a deletion") { try await self.changeBallast(by: nil) }
     guard found <= BallastExpiry.growth else {
@@ -50,9 +55,32 @@ extension Deployment {
     }
   }
 
+  /// Notes each shortage until the task is cancelled; a snapshot can end one within seconds.
+  private func watchReserves(
+    of group: String, and holder: RaftServer<Server.Machine>,
+    noting shortage: Guarded<UpkeepShortage>
+  ) -> Task<Void, any Error> {
+    self.cluster.task { [cluster, bytesMin = Self.upkeepBytesMin] in
+      func isShort(_ room: DiskRoom?) -> Bool {
+        let reserveSize: Int = holder.node.disk.reserveSize
+        return room.map { $0.byteCount(for: .upkeep, reserveSize: reserveSize) < bytesMin } ?? false
+      }
+      while !Task.isCancelled {
+        await cluster.clock.sleep(for: .milliseconds(500))
+        if isShort(holder.node.disk.room) { shortage.withLock { $0.isAtHolder = true } }
+        for id in cluster.running where (try? cluster[id].metrics(of: group))?.state == .leader {
+          guard let leader = try? await cluster[id].replica(of: group), isShort(leader.node.room)
+          else { continue }
+          shortage.withLock { $0.isInCluster = true }
+        }
+      }
+    }
+  }
+
   /// Runs the body under a lock, and returns whether that has lasted.
-  private func keepsLock(in group: String, _ body: () async throws -> Void) async throws -> Bool {
-    let server: RaftServer<Server.Machine> = try await self.leader(of: group)
+  private func keepsLock(at server: RaftServer<Server.Machine>, _ body: () async throws -> Void)
+    async throws -> Bool
+  {
     let isHeld = Guarded(false)
     let isLost = Guarded(false)
     return try await withThrowingDiscardingTaskGroup { tasks in
