@@ -76,6 +76,9 @@ package final class PeerVersions: Sendable {
     self.state.withLock { $0.lowestKnown >= feature.rawValue }
   }
 
+  /// Whether no replica is known to need all sections in each file of ends of the log archive.
+  package var allowsBaselines: Bool { self.isKnownToAll(.effectOutcomes) }
+
   /// Whether each replica has responded with the feature.
   func isSupportedByAll(_ feature: Feature) -> Bool {
     self.state.withLock { $0.isComplete && $0.lowestKnown >= feature.rawValue }

@@ -7,6 +7,7 @@ extension Calls {
   static let replica = ServiceCall<ReplicaReport.Request, ReplicaReport>("replica")
   /// The type of its response depends on the ``MemberBackupCall``.
   static let backups = "backups"
+  static let archive = ServiceCall<ArchiveCall, ArchiveCall.Response>("archive")
 }
 
 extension RaftServer {
@@ -18,6 +19,7 @@ extension RaftServer {
     table.handle(Calls.backups) {
       try await self.respond(to: $0.body.decoded(as: MemberBackupCall.self))
     }
+    table.handle(Calls.archive) { call, _ in await self.respond(to: call) }
     self.registerOperatorCalls(in: &table)
     return table
   }

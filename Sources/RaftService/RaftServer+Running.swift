@@ -192,7 +192,12 @@ extension RaftServer {
     await ReplicaService.drain([self.replica]) {
       !deadline.isOver && self.node.metrics.failure == nil
     }
+    // A host has done this before it stopped its groups.
+    if !self.isRegistry, self.node.metrics.failure == nil {
+      await self.backups?.archiver?.archiveLastEntries(before: deadline)
+    }
     await self.replica.stop()
+    await self.backups?.archiver?.finishUploads(before: deadline)
   }
 
   /// Runs the library's own tasks beside the node.

@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConcurrency
 import RaftFiles
 import RaftMemoryStore
 import RaftTesting
@@ -26,14 +27,15 @@ final class BackupDisk: Sendable {
     BackupSchedule(in: self.path, every: .seconds(seconds), keeping: 24, logEvery: .seconds(1))
   }
 
-  /// Puts a file in its place, so that nothing can be written there.
-  func unmount() throws {
+  /// Leaves an empty directory, or else a file, so that nothing can be written there.
+  func unmount(leavingMountPoint hasMountPoint: Bool = false) throws {
     try self.files.renameDirectory(self.path, to: self.path + "-away")
+    guard !hasMountPoint else { return try self.files.createDirectory(self.path) }
     try self.files.replaceFile(at: self.path, with: [])
   }
 
   func mount() throws {
-    try self.files.remove(self.path)
+    if (try? self.files.remove(self.path)) == nil { try self.files.removeAll(self.path) }
     try self.files.renameDirectory(self.path + "-away", to: self.path)
   }
 
@@ -69,11 +71,60 @@ enum BackupWays {
         try await drill.expectRecovery(of: cluster, with: [1])
         #expect(try await cluster[1].status.health?.lastBackup ?? 0 >= failedAt)
       }
-    }
+    },
+    WayOut("the upload fails", following: "a failing upload") { drill in
+      let disk = try BackupDisk()
+      let isDown = Guarded<Bool>(true)
+      try await RegisterServers.withOne {
+        $1.backups = BackupSchedule(in: disk.path) { _ in try Self.fail(if: isDown) }
+      } body: { cluster in
+        let leader: RaftServer<Register> = try await cluster.leader
+        #expect(try await drill.expectProblem(at: leader, in: cluster).contains("is down"))
+        #expect(try await leader.status.health?.lastBackup == nil)
+        isDown.withLock { $0 = false }
+        try await drill.expectRecovery(of: cluster, with: [1])
+        #expect(try await leader.status.health?.lastBackup != nil)
+      }
+    },
+    WayOut("the volume is unmounted", following: "Mount the volume of the backups again") { drill in
+      let disk = try BackupDisk()
+      try await RegisterServers.withOne {
+        $1.backups = disk.schedule()
+      } body: { cluster in
+        await cluster.clock.sleep(for: .seconds(25))
+        try disk.unmount(leavingMountPoint: true)
+        #expect(try await drill.expectProblem(at: cluster[1], in: cluster).contains("vanished"))
+        // A backup on the bare mount point must not hide the loss.
+        await cluster.clock.sleep(for: .seconds(30))
+        try await drill.expectProblem(at: cluster[1], in: cluster)
+        try disk.mount()
+        try await drill.expectRecovery(of: cluster, with: [1])
+        #expect(try await disk.restoredNumbers() == [1, Drill.probe])
+      }
+    },
   ]
 
+  private static func fail(if isDown: Guarded<Bool>) throws {
+    if isDown.withLock({ $0 }) { throw StorageError(.io, "the bucket is down") }
+  }
+
   static let archiveBehind: [WayOut] = [
-    WayOut("the volume is missing", following: "that it works") { drill in
+    WayOut("the upload fails", following: "so does the upload") { drill in
+      let disk = try BackupDisk()
+      let isDown = Guarded<Bool>(false)
+      try await RegisterServers.withOne {
+        $1.backups = disk.schedule()
+        $1.backups?.upload = BackupUpload { _ in try Self.fail(if: isDown) }
+      } body: { cluster in
+        await cluster.clock.sleep(for: .seconds(15))
+        isDown.withLock { $0 = true }
+        try await cluster.add(2, at: 1)
+        #expect(try await drill.expectProblem(at: cluster.leader, in: cluster).contains("is down"))
+        isDown.withLock { $0 = false }
+        try await drill.expectRecovery(of: cluster, with: [1, 2])
+      }
+    },
+    WayOut("the volume is missing", following: "the volume of the backups works") { drill in
       let disk = try BackupDisk()
       try await RegisterServers.withOne {
         $1.backups = disk.schedule()
@@ -120,7 +171,9 @@ enum BackupWays {
         try await write([13, 14, 15])
         #expect(try await drill.expectProblem(at: cluster[1], in: cluster).contains("old copy"))
         #expect(try await disk.restoredNumbers() == [1, 2, 3, 4])
+        try await cluster.stop(1)
         try disk.moveClusterAside()
+        try await cluster.restart(1)
         try await drill.expectRecovery(of: cluster, with: [1, 2, 13, 14, 15])
         #expect(try await disk.restoredNumbers() == [1, 2, 13, 14, 15, Drill.probe])
       }

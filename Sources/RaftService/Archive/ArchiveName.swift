@@ -28,9 +28,10 @@ struct ArchiveName: Hashable, Sendable {
 
   static func directory(beside backups: String) -> String { FilePath.joining(backups, "log") }
 
-  func path(in directory: String) -> String {
-    FilePath.joining(directory, self.kind == .log ? "\(self.subdirectory)/\(self.text)" : self.text)
-  }
+  /// The path below the directory `log`.
+  var relativePath: String { self.kind == .log ? "\(self.subdirectory)/\(self.text)" : self.text }
+
+  func path(in directory: String) -> String { FilePath.joining(directory, self.relativePath) }
 
   /// The earlier files of ends that this server no longer needs.
   ///
@@ -52,31 +53,6 @@ struct ArchiveName: Hashable, Sendable {
   /// The names of the directory's entries; none if it is missing.
   static func names(in directory: String, _ files: any FileSystem) throws -> [String] {
     try files.status(of: directory)?.kind == .directory ? files.names(in: directory).sorted() : []
-  }
-
-  /// Deletes the files that the scheduled backup with this number has made unnecessary.
-  ///
-  /// The backup after a file's number may have begun before that file's entries; the next one has not. So
-  /// no clock decides what is deleted.
-  static func removeFiles(before oldest: Int, in directory: String, _ files: any FileSystem) throws
-  {
-    // A base goes before the entries that follow it.
-    let names = try Self.names(in: directory, files)
-    for name in names
-    where (Self(name) ?? Self(draft: name)).map({ $0.number + 2 <= oldest }) == true {
-      try files.remove(FilePath.joining(directory, name))
-    }
-    for name in names {
-      guard let number = Int(name), ScheduledBackup.padded(number) == name, number <= oldest - 2
-      else {
-        continue
-      }
-      let subdirectory = FilePath.joining(directory, name)
-      for file in try Self.names(in: subdirectory, files) where Self(file) != nil {
-        try files.remove(FilePath.joining(subdirectory, file))
-      }
-      try? files.removeDirectory(subdirectory)
-    }
   }
 }
 

@@ -1,5 +1,6 @@
 import Raft
 import RaftCodec
+import RaftFileStore
 
 /// An entry of a log with its time, which together tell it from that of another history.
 struct ArchiveMark: Hashable, Sendable {
@@ -16,6 +17,28 @@ extension EntrySlice {
   func mark(at index: LogIndex) -> ArchiveMark {
     ArchiveMark(
       logID: LogID(leader: self.chunk.run.leader, index: index), time: self.chunk.run.timestamp)
+  }
+}
+
+extension [EntrySlice] {
+  /// The entries as a chunk of the archive, without its length and checksum.
+  var chunk: [UInt8] {
+    var writer = ByteWriter(reserving: self.reduce(0) { $0 + 48 + 4 * $1.count + $1.byteCount })
+    for slice in self { writer.write(EntryBlock(slice)) }
+    return writer.takeBytes()
+  }
+
+  /// Decodes a chunk; `nil` unless its entries begin with the range, follow each other and stay within it.
+  init?(chunk: [UInt8], within indexes: Range<LogIndex>) {
+    self = []
+    var reader = ByteReader(chunk)
+    while reader.remaining > 0 {
+      guard let block = try? reader.readEntryBlock(),
+        block.run.first == self.last?.last.next ?? indexes.lowerBound,
+        block.run.last < indexes.upperBound, block.run.kind != .withheld
+      else { return nil }
+      self.append(EntrySlice(EntryChunk(run: block.run, bytes: block.bytes, ends: block.ends)))
+    }
   }
 }
 
@@ -77,9 +100,19 @@ struct ArchiveTable: Hashable, Sendable {
   /// Returns so many bytes of the file from an offset on.
   typealias Read = (_ count: Int, _ offset: Int) throws -> [UInt8]
 
+  /// An earlier file of ends, which a later one repeats by reference; see ``EndEncoder``.
+  struct Baseline: Hashable, Sendable {
+    let name: ArchiveName
+    /// How many of its first sections the time applies to.
+    let count: Int
+    /// The time through which the logs of those sections are now complete.
+    let completeThrough: Timestamp
+  }
+
   /// The byte 0xF5, then `LOG`.
   static let magic: [UInt8] = [0xF5, 0x4C, 0x4F, 0x47]
-  static let version: UInt8 = 1
+  /// Only a table with a baseline has this version.
+  static let version: UInt8 = 2
   /// The length of a chunk or the table, and its checksum.
   private static let sealSize = 8
 
@@ -89,6 +122,7 @@ struct ArchiveTable: Hashable, Sendable {
   /// The name of the type of the application's machine.
   let machine: String
   var sections: [ArchiveSection] = []
+  var baseline: Baseline?
 
   static func seal(of bytes: [UInt8]) -> [UInt8] {
     var writer = ByteWriter()
@@ -103,9 +137,14 @@ struct ArchiveTable: Hashable, Sendable {
       writer.write(UInt16(text.utf8.count))
       writer.write(bytes: Array(text.utf8))
     }
-    writer.write(bytes: [Self.version, self.isOfHost ? 1 : 0])
+    writer.write(bytes: [self.baseline == nil ? 1 : Self.version, self.isOfHost ? 1 : 0])
     writer.write(self.cluster)
     write(self.machine)
+    if let baseline {
+      write(baseline.name.text)
+      writer.write(UInt32(baseline.count))
+      writer.write(baseline.completeThrough.nanoseconds)
+    }
     for section in self.sections {
       writer.write(section.number)
       write(section.name)
@@ -141,7 +180,7 @@ extension ArchiveTable {
       (Self.magic.count..<end).contains(start),
       case let bytes = try read(end - start, start), Self.seal(of: bytes) == seal
     else { throw corrupt }
-    guard bytes[0] == Self.version else {
+    guard (1...Self.version).contains(bytes[0]) else {
       throw StorageError(.foreign, "\(path) has a newer format")
     }
     guard let table = try? Self(decoding: bytes, chunksEnd: start) else { throw corrupt }
@@ -165,6 +204,11 @@ extension ArchiveTable {
     }
     self.isOfHost = try reader.readUInt8(what) != 0
     (self.cluster, self.machine) = try (reader.readClusterID(), text())
+    if bytes[0] == Self.version {
+      guard let name = ArchiveName(try text()), name.kind == .end else { return nil }
+      self.baseline = try Baseline(
+        name: name, count: Int(reader.readUInt32(what)), completeThrough: time())
+    }
     while reader.remaining > 0 {
       let (number, name, cluster) = try (reader.readUInt64(what), text(), reader.readClusterID())
       let (previous, last) = try (reader.readOptionalLogID(), reader.readLogID())
@@ -210,15 +254,10 @@ extension ArchiveSection {
   mutating func takeChunk(of path: String, read: ArchiveTable.Read) throws -> [EntrySlice] {
     let corrupt = ArchiveTable.corruption(of: path)
     guard let (bytes, end) = try ArchiveTable.chunk(in: self.bytes, read) else { throw corrupt }
-    var (reader, slices) = (ByteReader(bytes), [EntrySlice]())
-    while reader.remaining > 0 {
-      guard let block = try? reader.readEntryBlock(), block.run.first == self.start,
-        block.run.last < self.end, block.run.kind != .withheld
-      else { throw corrupt }
-      let slice = EntrySlice(EntryChunk(run: block.run, bytes: block.bytes, ends: block.ends))
-      self.previous = slice.mark(at: slice.last)
-      slices.append(slice)
+    guard let slices = [EntrySlice](chunk: bytes, within: self.start..<self.end) else {
+      throw corrupt
     }
+    if let newest = slices.last { self.previous = newest.mark(at: newest.last) }
     self.bytes = end..<self.bytes.upperBound
     guard self.bytes.isEmpty == (self.previous == self.last) else { throw corrupt }
     return slices

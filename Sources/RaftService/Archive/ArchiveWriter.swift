@@ -1,11 +1,11 @@
 import Raft
-import RaftCodec
-import RaftFileStore
 import RaftFiles
 
 /// Writes one file of the archive, which gets its name when it is complete and durable.
 struct ArchiveWriter {
   var table: ArchiveTable
+  /// How many bytes of the volume the file must leave free.
+  var reserve: Int = 0
   private let volume: BackupVolume
   private let (path, draft): (String, String)
   private var file: (any File)?
@@ -21,10 +21,9 @@ struct ArchiveWriter {
 
   /// Adds entries as one chunk.
   mutating func add(_ slices: [EntrySlice]) async throws(StorageError) {
-    var chunk = ByteWriter(reserving: slices.reduce(0) { $0 + 48 + 4 * $1.count + $1.byteCount })
-    for slice in slices { chunk.write(EntryBlock(slice)) }
-    self.buffer += ArchiveTable.seal(of: chunk.bytes)
-    self.buffer += chunk.bytes
+    let chunk: [UInt8] = slices.chunk
+    self.buffer += ArchiveTable.seal(of: chunk)
+    self.buffer += chunk
     if self.buffer.count >= 1 << 20 { try await self.flush() }
   }
 
@@ -37,7 +36,7 @@ struct ArchiveWriter {
       file?.close()
       let parent = FilePath.parent(of: path)
       // Without the draft, the volume is gone, and its directories must not be created again.
-      if files.lacks(parent), !files.lacks(draft) { try files.createDirectoryDurably(parent) }
+      if files.lacks(parent), !files.lacks(draft) { try files.createSharedDirectory(parent) }
       try files.rename(draft, to: path)
       try files.syncDirectory(parent)
     }
@@ -54,6 +53,13 @@ struct ArchiveWriter {
   }
 
   private mutating func flush() async throws(StorageError) {
+    if self.reserve > 0 {
+      let directory: String = FilePath.parent(of: self.draft)
+      let free: Int = try await self.volume.run { try $0.availableBytes(at: directory) }
+      guard free - self.buffer.count >= self.reserve else {
+        throw StorageError(.full, "the volume of \(directory) has room only for the next backup")
+      }
+    }
     if self.file == nil {
       self.file = try await self.volume.run { [draft] in try $0.open(draft, .createNew) }
     }

@@ -52,6 +52,9 @@ public struct LogArchive: Sendable {
   /// What can be restored, oldest first, and for a host by the names of the groups.
   public var ranges: [Range] { self.histories.flatMap(\.ranges) }
 
+  /// The ranges of each log; a name may have had several groups.
+  package var rangesOfHistories: [[Range]] { self.histories.map(\.ranges) }
+
   /// Reads and checks all files of a schedule's directory, or of one cluster's directory in there.
   ///
   /// - Returns: An archive for each cluster. Corrupt files and gaps are no errors: see ``faults``.
@@ -103,7 +106,7 @@ public struct LogArchive: Sendable {
       // A mirror that deletes nothing has thousands.
       _ = try files.listingUntilRead(logs, choosing: ArchiveName.newestEnds) { name in
         let path = FilePath.joining(logs, name)
-        do { ends[path] = .success(try files.archiveTable(at: path)) } catch let error
+        do { ends[path] = .success(try files.endTable(at: path)) } catch let error
           as StorageError
         {
           ends[path] = .failure(error)

@@ -5,23 +5,18 @@ import RaftFiles
 
 /// Writes the applied entries of the logs that its server leads to the archive, one file in each round.
 ///
-/// The archive is its only lasting state: each round reads there how far each log is archived. Files of
-/// two servers may overlap, and are equal where they do, so nothing needs a lock.
+/// The archive is its only lasting state: each round ends with a *file of ends*, which says how far each log is
+/// archived, and the next round continues from all such files. It finds those of other servers in a shared directory
+/// or, with an upload, in ``UploadedEnds``. Files of two servers may overlap, and are equal where they do, so
+/// nothing needs a lock.
 final class LogArchiver: Sendable {
   private typealias Ends = [ClusterID: ArchiveSection]
-
-  /// The last attempt of this server to back up one log.
-  private struct Base {
-    /// The last entry of the newest that has succeeded, and the number in its name.
-    var taken: (index: LogIndex, number: Int)?
-    var notBefore: Instant
-    /// It grows while gaps follow each other, so that a slow archive is not filled with backups.
-    var pause: Duration
-  }
 
   private struct Round {
     /// The replicas of groups that are being removed, which wait for it.
     var ending: [ArchivedReplica] = []
+    /// Whether the server is stopping, so that its followers archive their entries too.
+    var isLast: Bool = false
     /// Kept to begin it early.
     let urge = Promise<Void>()
     let end = Promise<Void>()
@@ -29,35 +24,55 @@ final class LogArchiver: Sendable {
 
   private struct State {
     var next = Round()
+    var isRunning: Bool = false
     /// The file of ends that this process has written last.
     var written: ArchiveName?
     /// The files of ends that are known; they never change.
-    var tables: [ArchiveName: ArchiveTable] = [:]
-    var bases: [ClusterID: Base] = [:]
-    var isTakingBases = false
-    /// Through which time the log of each replica here can be restored, or since when it is known.
-    var restorable: [ClusterID: Timestamp] = [:]
-    /// The earliest of those.
-    var oldest: Timestamp?
-    var failure: ArchiveFailure?
-    var baseFailure: ArchiveFailure?
-    /// When a round has last failed; `nil` once the archive has caught up with that time.
-    var failedAt: Timestamp?
+    var files: EndFiles = [:]
+    var encoder = EndEncoder()
+    /// Whether the log since the newest backup fills the volume; see ``BackupCleanup``.
+    var shortage: Shortage?
+    /// The room for a backup like this one; measuring a host's backup takes a call for each group.
+    var reserve: (backup: ScheduledBackup, byteCount: Int)?
+  }
+
+  /// A volume on which only newer backups can make room, by replacing the log before them.
+  private struct Shortage {
+    /// The second backup after a file makes that file unnecessary.
+    let relievingNumber: Int
+    /// Whether that backup exists. The entries that wait are then older than it, and may never fit.
+    var isRelieved: Bool = false
   }
 
   let interval: Duration
-  private let schedule: BackupSchedule
+  /// How far the archive may be behind before that is a problem.
+  let ageMax: Duration
+  /// `nil` without an upload.
+  let uploads: LogUploads?
+  private let storage: BackupStorage
   private let clock: any NodeClock
   private let volume: BackupVolume
+  private let progress: ArchiveProgress
+  private let bases: ArchiveBases
   private let state = Guarded(State())
 
-  init(_ schedule: BackupSchedule, every interval: Duration, on volume: BackupVolume) {
-    (self.schedule, self.interval, self.clock) = (schedule, interval, volume.clock)
+  init(_ storage: BackupStorage, every interval: Duration, on volume: BackupVolume) {
+    let ageMax: Duration = .seconds(60) + interval * 3
+    self.interval = interval
+    self.ageMax = ageMax
+    self.uploads = storage.schedule.upload.map {
+      LogUploads($0, storage, on: volume, ageMax: ageMax)
+    }
+    self.storage = storage
+    self.clock = volume.clock
     self.volume = volume
+    self.progress = ArchiveProgress(ageMax: ageMax, clock: volume.clock)
+    self.bases = ArchiveBases(
+      storage, pauseMin: interval, on: volume, uploader: self.uploads?.uploader)
   }
 
-  /// How far the archive may be behind before that is a problem.
-  var ageMax: Duration { .seconds(60) + self.interval * 3 }
+  /// Whether the archive stands still until there are newer backups.
+  var needsEarlyBackup: Bool { self.state.withLock { $0.shortage?.isRelieved == false } }
 
   /// Makes a node keep its entries for the archive; call it before the node runs.
   func attach(_ node: RaftNode<some StateMachine>) {
@@ -67,280 +82,268 @@ final class LogArchiver: Sendable {
     }
   }
 
-  /// Archives the last entries of a group that is being removed, unless that takes long.
-  func finishLog(of replica: ArchivedReplica) async {
-    let round = self.state.withLock { state in
-      state.next.ending.append(replica)
-      return state.next
-    }
-    round.urge.fulfill(())
-    _ = await round.end.value(within: .seconds(2), on: self.clock)
-  }
-
   /// The seconds for which some replica's log cannot be restored yet, and the last failure.
   func summary(at now: Timestamp) -> (age: Int, failure: ArchiveFailure?)? {
-    self.state.withLock { state in
-      state.oldest.map {
-        (max(0, Int((now - $0).components.seconds)), state.failure ?? state.baseFailure)
-      }
+    self.progress.summary(at: now).map { ($0.age, $0.failure ?? self.bases.failure) }
+  }
+
+  // MARK: Ends of logs
+
+  /// Archives the last entries of a group that is being removed, unless that takes long.
+  func finishLog(of replica: ArchivedReplica) async {
+    await self.awaitRound(within: .seconds(2)) { $0.ending.append(replica) }
+  }
+
+  /// Archives what a stopping server has applied, which includes all writes that it has acknowledged.
+  ///
+  /// It takes at most half of the time, so that leaders can still hand over and the files be uploaded.
+  func archiveLastEntries(before deadline: Deadline) async {
+    await self.awaitRound(within: max(deadline.remaining / 2, .milliseconds(500))) {
+      $0.isLast = true
     }
   }
+
+  /// Uploads the files that are left, unless that fails; the next start uploads the rest.
+  func finishUploads(before deadline: Deadline) async {
+    await self.uploads?.finish(within: max(deadline.remaining, .seconds(1)))
+  }
+
+  private func awaitRound(within limit: Duration, preparing prepare: (inout Round) -> Void) async {
+    let round: Round? = self.state.withLock { state in
+      guard state.isRunning else { return nil }
+      prepare(&state.next)
+      return state.next
+    }
+    round?.urge.fulfill(())
+    _ = await round?.end.value(within: limit, on: self.clock)
+  }
+
+  // MARK: Rounds
 
   func run(on server: RaftServer<some StateMachine>) async {
     guard server.node.configuration.role == .replica else { return }
-    await withDiscardingTaskGroup { group in
+    self.state.withLock { $0.isRunning = true }
+    defer { self.state.withLock { $0.isRunning = false } }
+    await withDiscardingTaskGroup { tasks in
+      tasks.addTask {
+        await self.uploads?.run(on: server) { failure in
+          self.releaseUploaded(at: server)
+          self.progress.note(failure, of: .uploading, server.logger)
+        }
+      }
       while !Task.isCancelled {
-        let (start, round) = (
-          self.clock.now(), self.state.withLock { exchange(&$0.next, with: Round()) }
-        )
+        let start: Instant = self.clock.now()
+        let round: Round = self.state.withLock { exchange(&$0.next, with: Round()) }
         var failure: ArchiveFailure?
         do throws(StorageError) {
-          failure = try await self.step(on: server, ending: round.ending, &group)
+          failure = try await self.perform(round, on: server, &tasks)
         } catch {
           failure = ArchiveFailure(reason: error.message)
         }
         round.end.fulfill(())
         guard !Task.isCancelled else { return }
-        self.endRound(with: failure, server.logger)
+        self.progress.note(failure, of: .writing, server.logger)
+        if self.progress.hasBegun { self.uploads?.urge() }
         await self.clock.sleep(for: .milliseconds(100))
-        if let urge = self.state.withLock({ $0.oldest == nil ? nil : $0.next.urge }) {
-          _ = await urge.race { await self.clock.sleep(until: start + self.interval) }
+        guard self.progress.hasBegun else { continue }
+        _ = await self.state.withLock { $0.next.urge }.race {
+          await self.clock.sleep(until: start + self.interval)
         }
       }
     }
   }
 
-  /// Logs the first of several failures, and when all logs here can be restored to a time after the last.
-  ///
-  /// A round without a failure proves nothing: the server may have lost its leadership, and after a gap
-  /// nothing new can be restored until a base is taken.
-  private func endRound(with failure: ArchiveFailure?, _ logger: NodeLogger) {
-    let now: Timestamp = self.clock.timestamp()
-    let (former, hasCaughtUp): (ArchiveFailure?, Bool) = self.state.withLock { state in
-      let former: ArchiveFailure? = exchange(&state.failure, with: failure)
-      // The clock may have been set back since.
-      state.failedAt = failure == nil ? state.failedAt.map { min($0, now) } : now
-      guard failure == nil, let failedAt = state.failedAt, state.oldest ?? .epoch > failedAt else {
-        return (former, false)
-      }
-      state.failedAt = nil
-      return (former, true)
-    }
-    if let failure, former == nil {
-      logger.of(group: failure.group).log(.error, "log is not archived", ["reason": failure.reason])
-    } else if hasCaughtUp {
-      logger.log(.notice, "log is archived again")
-    }
+  /// Fetches the file of ends that a peer has uploaded, so that all servers report the same.
+  func learnOfUpload(by sender: NodeID, at server: RaftServer<some StateMachine>) async {
+    let peers: [Member] = server.archivingPeers.filter { $0.id == sender }
+    await self.uploads?.ends.fetch(from: peers, at: server, within: .seconds(2))
+    self.releaseUploaded(at: server)
+  }
+
+  private func releaseUploaded(at server: RaftServer<some StateMachine>) {
+    guard let uploads, self.progress.hasBegun, let root = ArchivedReplica(server) else { return }
+    let limit: Timestamp = self.clock.timestamp() + self.ageMax
+    self.progress.release(
+      [root] + (server.host?.archivedReplicas ?? []),
+      through: uploads.ends.all.ends(of: root.cluster, notAfter: limit))
   }
 
   /// Does one round, and returns why a log is not archived.
-  private func step(
-    on server: RaftServer<some StateMachine>, ending: [ArchivedReplica],
-    _ tasks: inout DiscardingTaskGroup
-  )
-    async throws(StorageError) -> ArchiveFailure?
-  {
+  private func perform(
+    _ round: Round, on server: RaftServer<some StateMachine>, _ tasks: inout DiscardingTaskGroup
+  ) async throws(StorageError) -> ArchiveFailure? {
     guard server.node.metrics.cluster != nil, !server.node.metrics.isHeld,
       server.host != nil || !server.isRegistry
     else { return nil }
-    let now = self.clock.timestamp()
-    self.state.withLock { $0.oldest = $0.oldest ?? now }
-    let assigned = await server.assignedLogs(within: min(self.interval / 2, .seconds(2)))
+    let now: Timestamp = self.clock.timestamp()
+    self.progress.begin(at: now)
+    // The other servers may be stopping too.
+    let limit: Duration = min(self.interval / 2, round.isLast ? .milliseconds(200) : .seconds(2))
+    async let fetched: Void? = self.uploads?.ends.fetch(
+      from: server.archivingPeers, at: server, within: limit)
+    let assigned: Set<UInt64>? = await server.assignedLogs(within: limit)
+    await fetched
     guard let root = ArchivedReplica(server) else { return nil }
-    let ended = Set(ending.map(\.cluster))
-    let replicas =
-      ending + [root] + (server.host?.archivedReplicas ?? []).filter { !ended.contains($0.cluster) }
-    let backups = FilePath.joining(self.schedule.directory, "\(root.cluster)")
-    let directory = ArchiveName.directory(beside: backups)
-    let (number, tables) = try await self.survey(backups, as: server.node.id)
-    var (ends, own, written) = (Ends(), Set<ClusterID>(), self.state.withLock { $0.written })
-    for (name, table) in tables where table.cluster == root.cluster {
-      for var end in table.sections {
-        // A time from clocks that were set back since must not be passed on from file to file.
-        if end.completeThrough > now + self.ageMax { end.completeThrough = .epoch }
-        ends[end.cluster] = ends[end.cluster]?.merged(with: end) ?? end
-      }
-      if name.node == server.node.id, written ?? name == name {
-        own.formUnion(table.sections.map(\.cluster))
-      }
+    let ended = Set(round.ending.map(\.cluster))
+    let groups: [ArchivedReplica] = server.host?.archivedReplicas ?? []
+    let replicas = round.ending + [root] + groups.filter { !ended.contains($0.cluster) }
+    let directory: BackupDirectory = self.storage.directory(of: root.cluster, at: server.node.id)
+    let survey: ArchiveSurvey = try await self.survey(directory)
+    let files: EndFiles = survey.usableFiles.merging(self.uploads?.ends.all ?? [:]) { own, _ in own
     }
-    self.release(replicas, through: ends)
-    let led = replicas.filter(\.isLeader)
-    guard !led.isEmpty else { return nil }
+    var ends: Ends = files.ends(of: root.cluster, notAfter: now + self.ageMax)
+    if self.uploads == nil { self.progress.release(replicas, through: ends) }
+    let archived = replicas.filter { $0.isLeader || round.isLast && $0.continues(ends[$0.cluster]) }
+    guard !archived.isEmpty else {
+      self.state.withLock { $0.shortage = nil }
+      return nil
+    }
 
-    let machine = server.host?.machineName ?? server.machineName
+    let machine: String = server.host?.machineName ?? server.machineName
     let table = ArchiveTable(cluster: root.cluster, isOfHost: server.isRegistry, machine: machine)
+    let number: Int = max(survey.number, self.storage.uploaded?.number ?? 0)
     var name = ArchiveName(number: number, time: now.unixSeconds, node: server.node.id, kind: .log)
-    var writer = ArchiveWriter(name, in: directory, table, on: self.volume)
+    var writer = ArchiveWriter(name, in: directory.logs, table, on: self.volume)
+    writer.reserve = try await self.reserve(in: directory, after: survey)
+    writer.table.sections = self.takeFormerLogs(
+      from: &ends, replicas: replicas, assigned: assigned, survey.usableFiles, at: server.node.id)
+    let skipsEntries: Bool = self.state.withLock { $0.shortage?.isRelieved == true }
+    let peers = PeerLogs(of: server)
     var obstacle: ArchiveFailure?
     do throws(StorageError) {
-      let present = Dictionary(replicas.map { ($0.number, $0.cluster) }) { $1 }
-      for (cluster, end) in ends
-      where present[end.number].map({ $0 != cluster })
-        ?? !(assigned?.contains(end.number) ?? own.contains(cluster))
-      {
-        // The end of a removed group stays known for as long as its entries.
-        if own.contains(cluster) { writer.table.sections.append(end) }
-        ends[cluster] = nil
-      }
-      for replica in led {
-        let reason = try await replica.archive(
-          after: &ends[replica.cluster], to: &writer, isConnected: assigned != nil)
+      for replica in archived {
+        let reason: String? = try await replica.archive(
+          after: &ends[replica.cluster], to: &writer, isConnected: assigned != nil, peers: peers,
+          skipsEntries: skipsEntries && replica.isLeader)
         obstacle = obstacle ?? reason.map { ArchiveFailure(reason: $0, group: replica.group) }
       }
-      if !writer.table.sections.isEmpty { try await writer.finish() }
-      for (cluster, base) in self.state.withLock({ $0.bases }) {
-        guard let index = base.taken?.index, ends[cluster]?.missingBase ?? index.next <= index
-        else { continue }
-        ends[cluster]?.missingBase = nil
-      }
+      let log: ArchiveName? = writer.table.sections.isEmpty ? nil : name
+      if log != nil { try await writer.finish() }
+      self.bases.closeGaps(in: &ends)
       name.kind = .end
-      writer = ArchiveWriter(name, in: directory, table, on: self.volume)
-      writer.table.sections = ends.values.sorted { $0.number < $1.number }
+      writer = ArchiveWriter(name, in: directory.logs, table, on: self.volume)
+      var encoder: EndEncoder = self.state.withLock { $0.encoder }
+      // The last time of a removed group must be exact.
+      if !ended.isEmpty || !server.forwarding.versions.allowsBaselines { encoder.reset() }
+      encoder.encode(ends, leading: Set(archived.map(\.cluster)), as: name, into: &writer.table)
       try await writer.finish()
+      if let records = directory.records {
+        try await self.volume.run { [name] in try records.notePending(log: log, end: name, $0) }
+      }
+      self.state.withLock { [name, encoder, table = writer.table] state in
+        state.files[name] = table
+        state.written = name
+        state.encoder = encoder
+        state.shortage = nil
+      }
     } catch {
       await writer.abandon()
+      guard error.kind == .full else { throw error }
+      await self.makeRoom(for: writer.byteCount, in: directory, after: number, server.logger)
       throw error
     }
-    self.state.withLock { [name, table = writer.table] in
-      ($0.tables[name], $0.written) = (table, name)
-    }
-    self.release(replicas, through: ends)
+    if self.uploads == nil { self.progress.release(replicas, through: ends) }
+    try await self.removeEnds(before: name, in: directory)
     name.kind = .base
-    self.takeBases(of: led, ends, as: name, in: directory, server, &tasks)
-    try await self.volume.run { [name] files in
-      for former in name.supersededEnds(among: tables.keys) {
-        try files.remove(former.path(in: directory))
-      }
-    }
+    self.bases.take(
+      of: archived.filter(\.isLeader), ends, as: name, in: directory, server, &tasks)
     return obstacle
   }
 
-  /// The number of the newest scheduled backup, and the files of ends.
-  private func survey(_ backups: String, as node: NodeID) async throws(StorageError)
-    -> (number: Int, tables: [ArchiveName: ArchiveTable])
-  {
-    let (known, isTakingBases) = self.state.withLock { ($0.tables, $0.isTakingBases) }
-    let (directory, parent) = (ArchiveName.directory(beside: backups), self.schedule.directory)
-    let (number, tables) = try await self.volume.run { files in
-      if try files.status(of: directory) == nil {
-        guard try files.status(of: parent)?.kind == .directory else {
-          throw StorageError(.io, "there is no directory \(parent)")
-        }
-        try files.createDirectoryDurably(directory)
-      }
-      var tables: [ArchiveName: ArchiveTable] = [:]
-      let names = try files.listingUntilRead(directory) { text in
-        guard let name = ArchiveName(text), name.kind == .end else { return }
-        do {
-          tables[name] = try known[name] ?? files.archiveTable(at: name.path(in: directory))
-        } catch is StorageError {
-          // Without its ends, entries are archived again or get a new base.
-          if name.node == node { try files.remove(name.path(in: directory)) }
-        }
-      }
-      for text in names {
-        guard let name = ArchiveName(draft: text), name.node == node,
-          name.kind != .base || !isTakingBases
-        else { continue }
-        try? files.remove(FilePath.joining(directory, text))
-      }
-      return (try ScheduledBackup.all(in: backups, files).last?.number ?? 0, tables)
+  private func survey(_ directory: BackupDirectory) async throws(StorageError) -> ArchiveSurvey {
+    let known: EndFiles = self.state.withLock { $0.files }
+    let keepsBases: Bool = self.bases.isBusy
+    let hasMissedFile: Bool = self.uploads?.takeMissedFile() == true
+    let survey: ArchiveSurvey = try await self.volume.run { files in
+      if hasMissedFile { try directory.records?.forgetMissingFiles(in: directory.logs, files) }
+      return try ArchiveSurvey(of: directory, known: known, keepsBases: keepsBases, files)
     }
-    self.state.withLock { state in
-      // The directory was emptied or replaced, and its backups with it.
-      if tables.isEmpty || state.written.map({ known[$0] != nil && tables[$0] == nil }) == true {
-        state.bases = [:]
+    let isReplaced: Bool = self.state.withLock { state in
+      state.files = survey.files
+      if state.encoder.baselineName.map({ survey.usableFiles[$0] == nil }) == true {
+        state.encoder.reset()
       }
-      state.tables = tables
+      if let shortage = state.shortage, survey.number >= shortage.relievingNumber {
+        state.shortage?.isRelieved = true
+      }
+      return survey.files.isEmpty
+        || state.written.map { known[$0] != nil && survey.files[$0] == nil } == true
     }
-    return (number, tables)
+    // The directory was emptied or replaced, and its bases with it.
+    if isReplaced { self.bases.forgetAll() }
+    return survey
   }
 
-  /// Lets the replicas purge what is archived, and notes how far that can be restored.
-  private func release(_ replicas: [ArchivedReplica], through ends: Ends) {
-    let (now, time) = (self.clock.now(), self.clock.timestamp())
-    let former = self.state.withLock { $0.restorable }
-    // The rounds before the first that could read the archive count as lost time.
-    let start: Timestamp = former.isEmpty ? self.state.withLock { $0.oldest } ?? time : time
-    var restorable: [ClusterID: Timestamp] = [:]
-    for replica in replicas {
-      let (end, known) = (ends[replica.cluster], former[replica.cluster] ?? start)
-      // The first entries of a cluster have no time.
-      let reach = end.flatMap { $0.reach == .epoch ? nil : $0.reach } ?? known
-      restorable[replica.cluster] = end?.missingBase == nil ? reach : known
-      guard let end else { continue }
-      replica.log.noteArchived(
-        before: end.end,
-        holdingRestUntil: now + (self.ageMax - min(max(time - reach, .zero), self.ageMax)))
-    }
-    self.state.withLock { [restorable] state in
-      (state.restorable, state.oldest) = (restorable, restorable.values.min())
-      state.bases = state.bases.filter { restorable[$0.key] != nil }
-    }
-  }
-
-  /// Begins to back up the logs that have a gap, unless that is under way; the rounds go on meanwhile.
+  /// Takes the logs that no longer belong on this server out of the ends, and returns those that it must preserve.
   ///
-  /// The backup of a host lacks its registry, which therefore gets a base after each of them.
-  private func takeBases(
-    of replicas: [ArchivedReplica], _ ends: Ends, as model: ArchiveName, in directory: String,
-    _ server: RaftServer<some StateMachine>, _ tasks: inout DiscardingTaskGroup
-  ) {
-    let due = self.state.withLock { state -> [ArchivedReplica] in
-      guard !state.isTakingBases else { return [] }
-      let wanted = replicas.filter {
-        ends[$0.cluster]?.missingBase != nil
-          || server.isRegistry && $0.number == 0
-            && state.bases[$0.cluster]?.taken?.number != model.number
-      }
-      if wanted.isEmpty { state.baseFailure = nil }
-      let due = wanted.filter {
-        state.bases[$0.cluster]?.notBefore ?? self.clock.now() <= self.clock.now()
-      }
-      state.isTakingBases = !due.isEmpty
-      return due
+  /// The end of a removed group stays known for as long as its entries, so it moves to a file of entries.
+  private func takeFormerLogs(
+    from ends: inout Ends, replicas: [ArchivedReplica], assigned: Set<UInt64>?, _ files: EndFiles,
+    at node: NodeID
+  ) -> [ArchiveSection] {
+    let written: ArchiveName? = self.state.withLock { $0.written }
+    let ownNames: [ArchiveName] = files.keys.filter { $0.node == node && written ?? $0 == $0 }
+    let own = Set(ownNames.flatMap { files.resolved($0)?.sections.map(\.cluster) ?? [] })
+    let present = Dictionary(replicas.map { ($0.number, $0.cluster) }) { $1 }
+    let former: Ends = ends.filter { cluster, end in
+      present[end.number].map { $0 != cluster }
+        ?? !(assigned?.contains(end.number) ?? own.contains(cluster))
     }
-    guard !due.isEmpty else { return }
-    tasks.addTask {
-      await due.forEach(atOnce: 4) { replica in
-        var name = model
-        name.tag = .random(in: 0 ... .max)
-        if !Task.isCancelled {
-          await self.takeBase(of: replica, as: name, in: directory, server.logger)
-        }
+    for cluster in former.keys { ends[cluster] = nil }
+    return former.values.filter { own.contains($0.cluster) }
+  }
+
+  /// Removes the files of ends that this one replaces, unless an upload or another file needs them.
+  private func removeEnds(before name: ArchiveName, in directory: BackupDirectory)
+    async throws(StorageError)
+  {
+    let known: EndFiles = self.state.withLock { $0.files }
+    let superseded = Set(name.supersededEnds(among: known.keys.filter { $0 != name }))
+    // In this order, since an uploaded file is recorded before its claim ends.
+    let claimed: [ArchiveName] = [self.uploads?.claimedEnd].compactMap(\.self)
+    try await self.volume.run { files in
+      let uploaded: [ArchiveName] = try directory.records?.read(files).uploadedEnds ?? []
+      let kept = known.including(
+        known.keys.filter { !superseded.contains($0) } + claimed + uploaded)
+      for former in superseded where kept[former] == nil {
+        try files.removeIfPresent(former.path(in: directory.logs))
       }
-      self.state.withLock { $0.isTakingBases = false }
     }
   }
 
-  private func takeBase(
-    of replica: ArchivedReplica, as name: ArchiveName, in directory: String, _ logger: NodeLogger
+  // MARK: A full volume
+
+  /// How many bytes the entries must leave free, so that a newer backup can replace them.
+  ///
+  /// While there are several backups, deleting the oldest makes that room.
+  private func reserve(in directory: BackupDirectory, after survey: ArchiveSurvey)
+    async throws(StorageError) -> Int
+  {
+    guard self.uploads == nil else { return 0 }
+    let needsBackup: Bool = self.needsEarlyBackup
+    guard needsBackup || survey.hasSoleBackup, let backup = survey.newestBackup else { return 0 }
+    if let known = self.state.withLock({ $0.reserve }), known.backup == backup {
+      return known.byteCount
+    }
+    let size: Int = try await self.volume.run { try directory.byteCount(of: backup, $0) }
+    let byteCount: Int = size + size / 8 + 64 << 10
+    self.state.withLock { $0.reserve = (backup, byteCount) }
+    return byteCount
+  }
+
+  private func makeRoom(
+    for byteCount: Int, in directory: BackupDirectory, after number: Int, _ logger: NodeLogger
   ) async {
-    let logger: NodeLogger = logger.of(group: replica.group)
-    let former = self.state.withLock { $0.bases[replica.cluster] }
-    let pause = former.flatMap {
-      self.clock.now() < $0.notBefore + $0.pause * 2 ? $0.pause * 2 : nil
+    // The scheduler needs what is free, and deletes for itself.
+    guard !self.needsEarlyBackup else { return }
+    let outcome = await self.storage.makeRoom(in: directory, on: self.volume, logger) {
+      try $0.makeRoomForLog(byteCount: byteCount)
     }
-    var base = Base(
-      taken: nil, notBefore: self.clock.now(),
-      pause: min(pause ?? self.interval, self.schedule.interval))
-    do {
-      let info = try await replica.backUp(name.path(in: directory), self.volume)
-      base.taken = (info.lastLogID.index, name.number)
-      logger.log(
-        .info, "base of the log archive taken", ["path": name.path(in: directory), "content": info])
-    } catch {
-      guard !Task.isCancelled else { return }
-      let failure = ArchiveFailure(
-        reason: "the backup after a gap fails: \(error)", group: replica.group)
-      self.state.withLock { $0.baseFailure = failure }
-      logger.log(.warning, "base of the log archive failed", ["reason": error])
+    switch outcome {
+    case .deleted: self.state.withLock { $0.next.urge }.fulfill(())
+    case .needsBackups: self.state.withLock { $0.shortage = Shortage(relievingNumber: number + 2) }
+    case .nothingToDelete: break
     }
-    base.notBefore = self.clock.now() + base.pause
-    // The former one is forgotten if the directory was replaced meanwhile.
-    base.taken = base.taken ?? self.state.withLock { $0.bases[replica.cluster]?.taken }
-    self.state.withLock { [base] in $0.bases[replica.cluster] = base }
   }
 }
 

@@ -68,6 +68,7 @@ protocol BackedUpHost: Sendable {
   var machineName: String { get }
   var archivedReplicas: [ArchivedReplica] { get }
 
+  func archivedReplica(of group: UInt64) -> ArchivedReplica?
   func respond(to call: HostBackupCall) async -> HostBackupCall.Response
   /// Bootstraps the registry with the groups of a backup, all of them still empty.
   func bootstrap(with members: [Member], reserving backup: HostBackupInfo) async throws

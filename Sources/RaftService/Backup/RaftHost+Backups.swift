@@ -54,6 +54,11 @@ extension RaftHost: BackedUpHost {
     }
   }
 
+  func archivedReplica(of group: UInt64) -> ArchivedReplica? {
+    guard let replica = self.replicas[group]?.replica else { return nil }
+    return replica.server.flatMap { ArchivedReplica($0, number: group, name: replica.name) }
+  }
+
   func respond(to call: HostBackupCall) async -> HostBackupCall.Response {
     do {
       switch call {

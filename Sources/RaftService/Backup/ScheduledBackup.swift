@@ -2,14 +2,18 @@ import Raft
 import RaftFiles
 
 /// The name of a scheduled backup.
-struct ScheduledBackup: Hashable, Sendable {
-  /// Orders the backups of one directory, whatever the clocks have said.
+struct ScheduledBackup: Hashable, Comparable, Sendable {
+  /// Orders the backups of one directory, or the uploaded ones of a cluster, whatever the clocks have said.
   let number: Int
   /// When it began, in seconds since 1970.
   let time: Int
   let node: NodeID
   /// Whether it has all groups of a host.
   var isComplete = true
+
+  static func < (left: Self, right: Self) -> Bool {
+    (left.number, left.time, left.node) < (right.number, right.time, right.node)
+  }
 
   var incomplete: Self {
     Self(number: self.number, time: self.time, node: self.node, isComplete: false)
@@ -27,14 +31,13 @@ struct ScheduledBackup: Hashable, Sendable {
   /// The finished backups in a cluster's directory, oldest first.
   static func all(in directory: String, _ files: any FileSystem) throws -> [ScheduledBackup] {
     guard try files.status(of: directory) != nil else { return [] }
-    return try files.names(in: directory).compactMap(Self.init)
-      .sorted { ($0.number, $0.time) < ($1.number, $1.time) }
+    return try files.names(in: directory).compactMap(Self.init).sorted()
   }
 
   /// Removes the unfinished backups of one server, or of all.
   static func removeDrafts(of node: NodeID?, in directory: String, _ files: any FileSystem) throws {
     guard try files.status(of: directory) != nil else { return }
-    for name in try files.names(in: directory) {
+    for name in try files.names(in: directory) where name.hasSuffix(".partial") {
       let parts = name.split(separator: ".")
       guard parts.count == 4, parts[3] == "partial", UInt32(parts[2], radix: 16) != nil,
         let backup = Self("\(parts[0]).\(parts[1])"), node ?? backup.node == backup.node

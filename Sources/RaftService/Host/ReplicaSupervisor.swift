@@ -561,6 +561,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     await self.wait(until: deadline) { self.state.withLock { $0.hookCount == 0 } }
     let rest = deadline.allowing(.seconds(1))
     await ReplicaService.drain(services) { !rest.isOver && self.failure.current == nil }
+    await self.factory.registry.backups?.archiver?.archiveLastEntries(before: rest)
     // A hook that ignores its cancellation must not cost the groups their handover.
     let handover = deadline.allowing(options.configuration.electionTimeoutMax)
     let leaders = services.filter { $0.node.hosting?.isLeader == true }

@@ -27,6 +27,9 @@ extension RaftServer {
     if let failure = backup?.failure {
       problems.append(.init(.backupFailing, "the last scheduled backup failed: \(failure)"))
     }
+    for loss in self.backups?.losses ?? [] {
+      problems.append(.init(.backupFailing, loss.description, remedy: Remedies.remedy(for: loss)))
+    }
     let archive = self.backups?.archiver?.summary(at: self.node.clock.timestamp())
     if let (age, failure) = archive, let limit = self.backups?.archiver?.ageMax,
       failure != nil || .seconds(age) > limit

@@ -18,7 +18,17 @@ enum Remedies {
   static let misplacedGroups: String = "Run 'raftctl rebalance'."
   /// For `archive_behind` if the archive continues another history than the log.
   static let otherHistory: String =
-    "Move the cluster's directory of backups aside, and keep it: it has writes that the cluster lacks."
+    "Stop the servers, move the cluster's directory of backups aside, also where it is uploaded to, and "
+    + "start them. Keep that directory: it has writes that the cluster lacks."
+
+  /// For backups that a server no longer has.
+  static func remedy(for loss: BackupLoss) -> String {
+    let end: String = "This report ends after one interval of the backups, or at a restart."
+    return switch loss {
+    case .vanished: "Mount the volume of the backups again, unless you have emptied it. \(end)"
+    case .deletedForRoom: "Enlarge the volume of the backups, or shorten the retention. \(end)"
+    }
+  }
 
   /// A local backup of a state in memory also stores a snapshot.
   private static let localBackup: String =
@@ -58,9 +68,11 @@ enum Remedies {
       "Remove the cause; the log grows until a later snapshot succeeds. With a state in memory, "
         + "take one at once with \(Self.localBackup)."
     case .backupFailing:
-      "Remove the cause, such as a full or missing volume; the backup is then repeated by itself."
+      "Remove the cause, such as a full or missing volume or a failing upload; the backup is then "
+        + "repeated by itself."
     case .archiveBehind:
-      "Check that all servers share the volume of the backups, and that it works."
+      "Check that the volume of the backups works, and so does the upload. Without an upload, see that "
+        + "all servers share the volume."
     case .groupsUnavailable:
       "Start the servers that are down, and remove the causes that 'raftctl groups' lists. If a "
         + "group has lost its majority for good, see 'raftctl recover --help'."

@@ -1,0 +1,123 @@
+import Raft
+import RaftConcurrency
+import RaftFiles
+
+/// Uploads the files that a ``LogArchiver`` has written, beside its rounds.
+///
+/// While the upload fails, the archiver goes on writing to its directory, so a leader that stays loses no entry. Each
+/// *pass* reads the ``UploadRecords``, uploads all pending entries, and then the newest file of ends that was pending
+/// when it began. Only that last step lets the entries count as archived, at this server and at the others.
+final class LogUploads: Sendable {
+  /// A request for a pass, and its end.
+  private struct Pass {
+    let urge = Promise<Void>()
+    let end = Promise<Void>()
+  }
+
+  private struct State {
+    var next = Pass()
+    var isRunning: Bool = false
+    /// The file of ends that the present pass uploads, which must not be deleted.
+    var claimedEnd: ArchiveName?
+    var hasMissedFile: Bool = false
+    /// The uploaded files of ends, so that they are read only once.
+    var uploaded: EndFiles = [:]
+  }
+
+  let uploader: BackupUploader
+  let ends: UploadedEnds
+  private let storage: BackupStorage
+  private let volume: BackupVolume
+  private let state = Guarded(State())
+
+  init(_ upload: BackupUpload, _ storage: BackupStorage, on volume: BackupVolume, ageMax: Duration)
+  {
+    self.uploader = BackupUploader(upload, from: storage.schedule.directory, on: volume)
+    self.ends = UploadedEnds(keepingFormerMembersFor: ageMax)
+    self.storage = storage
+    self.volume = volume
+  }
+
+  var claimedEnd: ArchiveName? { self.state.withLock { $0.claimedEnd } }
+
+  /// Returns whether a pending file was found missing since the last call.
+  func takeMissedFile() -> Bool { self.state.withLock { exchange(&$0.hasMissedFile, with: false) } }
+
+  /// Asks for a pass.
+  func urge() { self.state.withLock { $0.next.urge }.fulfill(()) }
+
+  /// Waits for a whole pass that begins after the call.
+  func finish(within limit: Duration) async {
+    guard let pass = self.state.withLock({ $0.isRunning ? $0.next : nil }) else { return }
+    pass.urge.fulfill(())
+    _ = await pass.end.value(within: limit, on: self.volume.clock)
+  }
+
+  /// Does a pass whenever one is asked for, and reports its failure or `nil`.
+  func run(on server: RaftServer<some StateMachine>, report: (ArchiveFailure?) -> Void) async {
+    self.state.withLock { $0.isRunning = true }
+    defer { self.state.withLock { $0.isRunning = false } }
+    while await self.state.withLock({ $0.next.urge }).value() != nil {
+      let pass: Pass = self.state.withLock { exchange(&$0.next, with: Pass()) }
+      defer { pass.end.fulfill(()) }
+      guard let cluster = server.node.metrics.cluster else { continue }
+      var failure: ArchiveFailure?
+      do {
+        try await self.upload(in: self.storage.directory(of: cluster, at: server.node.id))
+      } catch {
+        failure = ArchiveFailure(reason: (error as? StorageError)?.message ?? "\(error)")
+      }
+      guard !Task.isCancelled else { return }
+      let hasNews: Bool = self.ends.setOwn(self.state.withLock { $0.uploaded })
+      report(failure)
+      guard hasNews else { continue }
+      // A peer that misses this asks in its next round.
+      _ = await server.askArchivers(of: server.archivingPeers, within: .milliseconds(500)) { _ in
+        .uploaded(by: server.node.id)
+      }
+    }
+  }
+
+  private func upload(in directory: BackupDirectory) async throws {
+    guard let records = directory.records else { return }
+    let listing: UploadRecords.Listing = try await self.volume.run(records.read)
+    self.state.withLock { $0.claimedEnd = listing.pendingEnd }
+    defer { self.state.withLock { $0.claimedEnd = nil } }
+    let uploaded: EndFiles = try await self.read(listing.uploadedEnds, in: directory)
+    self.state.withLock { $0.uploaded = uploaded }
+    let logs: [ArchiveName] = listing.pendingLogs
+    do throws(BackupUploader.Failure) {
+      try await self.uploader.upload(logs.map(directory.uploadName)) { position in
+        try? await self.volume.run { try records.noteUploaded(log: logs[position], $0) }
+      }
+    } catch {
+      if error.isFileMissing { self.state.withLock { $0.hasMissedFile = true } }
+      throw error
+    }
+    // The archiver may have replaced the file just before it was claimed, and then asks for another pass.
+    guard let end = listing.pendingEnd,
+      let table = try await self.read([end], in: directory)[end]
+    else { return }
+    let names: [ArchiveName] = [table.baseline?.name, end].compactMap(\.self)
+    let files: EndFiles = try await self.read(names, in: directory)
+    for name in names where uploaded[name] == nil {
+      do { try await self.uploader.upload(directory.uploadName(of: name)) } catch {
+        guard error.isFileMissing else { throw error }
+        return
+      }
+    }
+    try await self.volume.run { try records.noteUploaded(ends: names, $0) }
+    self.state.withLock { $0.uploaded = files }
+  }
+
+  /// Leaves out the files that are missing or corrupt.
+  private func read(_ names: [ArchiveName], in directory: BackupDirectory) async throws -> EndFiles
+  {
+    let known: EndFiles = self.state.withLock { $0.uploaded }
+    return try await self.volume.run { files in
+      names.reduce(into: [:]) { tables, name in
+        tables[name] = known[name] ?? (try? files.archiveTable(at: name.path(in: directory.logs)))
+      }
+    }
+  }
+}

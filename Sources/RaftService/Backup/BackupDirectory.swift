@@ -1,0 +1,112 @@
+import Raft
+import RaftFiles
+
+/// The directory with the backups and the archived log of one cluster, as one server uses it.
+///
+/// Its functions block, so they run on a ``BackupVolume``.
+struct BackupDirectory: Sendable {
+  /// The directory of the schedule.
+  let root: String
+  let cluster: ClusterID
+  let node: NodeID
+  /// `nil` unless the schedule has an upload.
+  let records: UploadRecords?
+
+  init(of cluster: ClusterID, at node: NodeID, by schedule: BackupSchedule) {
+    let path: String = FilePath.joining(schedule.directory, "\(cluster)")
+    self.root = schedule.directory
+    self.cluster = cluster
+    self.node = node
+    self.records = schedule.upload.map { _ in UploadRecords(in: path, of: node) }
+  }
+
+  var path: String { FilePath.joining(self.root, "\(self.cluster)") }
+  /// The directory of the archived log.
+  var logs: String { ArchiveName.directory(beside: self.path) }
+
+  func path(of backup: ScheduledBackup) -> String { FilePath.joining(self.path, backup.name) }
+
+  /// The name under which a file of the archive is uploaded.
+  func uploadName(of name: ArchiveName) -> String { "\(self.cluster)/log/\(name.relativePath)" }
+
+  /// The names under which the files of a backup are uploaded; the last one makes it complete.
+  func uploadNames(of backup: ScheduledBackup, _ files: any FileSystem) throws -> [String] {
+    let name: String = "\(self.cluster)/\(backup.name)"
+    let inner: [String] = try ArchiveName.names(in: self.path(of: backup), files)
+    guard !inner.isEmpty else { return [name] }
+    let groups: [String] = inner.filter { $0 != HostBackupInfo.fileName }
+    return (groups + [HostBackupInfo.fileName]).map { "\(name)/\($0)" }
+  }
+
+  /// Creates what is missing, but not the directory of the schedule, which may be a volume that is not mounted.
+  func prepare(withLogs hasLogs: Bool, _ files: any FileSystem) throws {
+    if try files.status(of: self.path) == nil {
+      guard try files.status(of: self.root)?.kind == .directory else {
+        throw StorageError(.io, "there is no directory \(self.root)")
+      }
+      try files.createSharedDirectory(self.path)
+    }
+    if hasLogs, files.lacks(self.logs) { try files.createSharedDirectory(self.logs) }
+    try self.records?.prepare(files)
+  }
+
+  /// The finished backups, oldest first.
+  func backups(_ files: any FileSystem) throws -> [ScheduledBackup] {
+    try ScheduledBackup.all(in: self.path, files)
+  }
+
+  func byteCount(of backup: ScheduledBackup, _ files: any FileSystem) throws -> Int {
+    guard let status = try files.status(of: self.path(of: backup)) else { return 0 }
+    return status.kind == .directory
+      ? files.usage(of: self.path(of: backup)).byteCount : status.size
+  }
+
+  func remove(_ backup: ScheduledBackup, _ files: any FileSystem) throws {
+    do { try backup.remove(named: backup.name, in: self.path, files) } catch let error as FileError
+      where error.code == .notFound
+    {
+      // Another server that shares the directory has removed it.
+    }
+  }
+
+  /// The numbers that have a directory with entries, in ascending order.
+  func logNumbers(_ files: any FileSystem) throws -> [Int] {
+    try ArchiveName.names(in: self.logs, files).compactMap(Self.logNumber).sorted()
+  }
+
+  /// Deletes the archived log that the backup with this number has made unnecessary.
+  ///
+  /// The backup after a file's number may have begun before that file's entries; the next one has not. So
+  /// no clock decides what is deleted.
+  func removeLog(before oldest: Int, _ files: any FileSystem) throws {
+    let lastNumber: Int = oldest - 2
+    // All names begin with their number, and only the few that are old enough need to be parsed.
+    let names: [String] = try ArchiveName.names(in: self.logs, files).filter { name in
+      Int(name.prefix { $0 != "-" }).map { $0 <= lastNumber } == true
+    }
+    // A base goes before the entries that follow it.
+    for name in names where (ArchiveName(name) ?? ArchiveName(draft: name)) != nil {
+      try files.removeIfPresent(FilePath.joining(self.logs, name))
+    }
+    for number in names.compactMap(Self.logNumber) {
+      try self.removeEntries(numbered: number, files) { _ in true }
+    }
+  }
+
+  /// Deletes the chosen files with entries under one number, and returns whether there were any.
+  @discardableResult
+  func removeEntries(
+    numbered number: Int, _ files: any FileSystem, where isChosen: (ArchiveName) -> Bool
+  ) throws -> Bool {
+    let subdirectory: String = FilePath.joining(self.logs, ScheduledBackup.padded(number))
+    let names: [String] = try ArchiveName.names(in: subdirectory, files)
+    let chosen: [String] = names.filter { ArchiveName($0).map(isChosen) == true }
+    for name in chosen { try files.removeIfPresent(FilePath.joining(subdirectory, name)) }
+    try? files.removeDirectory(subdirectory)
+    return !chosen.isEmpty
+  }
+
+  private static func logNumber(_ name: String) -> Int? {
+    Int(name).flatMap { ScheduledBackup.padded($0) == name ? $0 : nil }
+  }
+}

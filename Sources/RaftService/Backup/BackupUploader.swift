@@ -1,0 +1,105 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFiles
+
+/// Calls a ``BackupUpload``, which is the application's code and may fail or hang.
+///
+/// Each call runs in a task of its own, which is cancelled and left behind at its time limit. So no upload holds
+/// up a shutdown, and a limit on the running calls keeps those that ignore their cancellation from piling up.
+final class BackupUploader: Sendable {
+  /// Why a file is not uploaded.
+  struct Failure: Error, CustomStringConvertible {
+    let description: String
+    /// Whether the file no longer exists, so that no retry can succeed.
+    var isFileMissing: Bool = false
+  }
+
+  private static let filesAtOnce: Int = 4
+  private static let runningCountMax: Int = 32
+  /// The pauses before the further attempts at a file; a bucket fails single requests now and then.
+  private static let pauses: [Duration] = [.milliseconds(500), .seconds(1)]
+
+  private let upload: BackupUpload
+  private let root: String
+  private let volume: BackupVolume
+  private let runningCount = Guarded<Int>(0)
+
+  /// Creates it for the files below the directory of a schedule.
+  init(_ upload: BackupUpload, from root: String, on volume: BackupVolume) {
+    self.upload = upload
+    self.root = root
+    self.volume = volume
+  }
+
+  /// Uploads files, several at once, and begins no further one after a failure.
+  ///
+  /// - Parameters:
+  ///   - names: The paths below the directory of the schedule.
+  ///   - onSuccess: Called with the position of each name that is uploaded.
+  func upload(_ names: [String], onSuccess: @escaping @Sendable (Int) async -> Void)
+    async throws(Failure)
+  {
+    let failure = Promise<Failure>()
+    await Array(names.indices).forEach(atOnce: Self.filesAtOnce) { position in
+      guard failure.current == nil else { return }
+      do throws(Failure) {
+        try await self.upload(names[position])
+        await onSuccess(position)
+      } catch {
+        failure.fulfill(error)
+      }
+    }
+    if let failure = failure.current { throw failure }
+  }
+
+  /// Uploads the file at this path below the directory of the schedule.
+  func upload(_ name: String) async throws(Failure) {
+    for pause in Self.pauses {
+      do { return try await self.attempt(name) } catch {
+        guard !error.isFileMissing, !Task.isCancelled else { throw error }
+      }
+      await self.volume.clock.sleep(for: pause)
+    }
+    try await self.attempt(name)
+  }
+
+  private func attempt(_ name: String) async throws(Failure) {
+    func failure(_ reason: String) -> Failure {
+      Failure(description: "the upload of \(name) failed: \(reason.prefix(1000))")
+    }
+    guard !Task.isCancelled else { throw failure("it was cancelled") }
+    let path: String = FilePath.joining(self.root, name)
+    let status: FileStatus?
+    do { status = try await self.volume.run { try $0.status(of: path) } } catch {
+      throw failure(error.message)
+    }
+    guard let status else {
+      throw Failure(description: "\(path) was deleted before its upload", isFileMissing: true)
+    }
+    let file = BackupUpload.File(name: name, path: path, byteCount: status.size)
+    guard self.runningCount.withLock({ $0 }) < Self.runningCountMax else {
+      throw failure("\(Self.runningCountMax) earlier uploads ignore their cancellation")
+    }
+    self.runningCount.withLock { $0 += 1 }
+    let clock: any NodeClock = self.volume.clock
+    let outcome = Promise<Result<Void, any Error>>()
+    let task = Task(executorPreference: clock.taskExecutor) {
+      defer { self.runningCount.withLock { $0 -= 1 } }
+      do {
+        try await clock.asApplication { try await self.upload.perform(file) }
+        outcome.fulfill(.success(()))
+      } catch {
+        outcome.fulfill(.failure(error))
+      }
+    }
+    defer { task.cancel() }
+    // This is enough at 1 Mbit/s.
+    let seconds: Int = 60 + file.byteCount >> 17
+    switch await outcome.value(within: .seconds(seconds), on: clock) {
+    case .success?: return
+    case .failure(let error)?: throw failure("\(error)")
+    case nil: throw failure(Task.isCancelled ? "it was cancelled" : "it took over \(seconds) s")
+    }
+  }
+}

@@ -1,0 +1,197 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFiles
+
+/// Writes one scheduled backup, uploads it, and deletes what has expired.
+///
+/// A backup that is written but not uploaded does not count, and so deletes nothing. It is kept as *pending*, and the
+/// next attempt only continues its upload, until a newer backup is due.
+final class BackupWriter: Sendable {
+  /// The volume was full, and old files were deleted for the next attempt.
+  struct RoomWasMade: Error {}
+
+  private let storage: BackupStorage
+  private let volume: BackupVolume
+  private let uploader: BackupUploader?
+  /// The files of the pending backup that are uploaded; a host's backup may have thousands.
+  private let uploadedNames = Guarded<Set<String>>([])
+
+  private var schedule: BackupSchedule { self.storage.schedule }
+
+  init(_ storage: BackupStorage, on volume: BackupVolume) {
+    self.storage = storage
+    self.volume = volume
+    self.uploader = storage.schedule.upload.map {
+      BackupUploader($0, from: storage.schedule.directory, on: volume)
+    }
+  }
+
+  /// Returns the backup that now counts.
+  ///
+  /// - Parameter time: The present, in seconds since 1970.
+  func backUp(_ server: RaftServer<some StateMachine>, in directory: BackupDirectory, at time: Int)
+    async throws -> ScheduledBackup
+  {
+    try await self.volume.run { try directory.prepare(withLogs: false, $0) }
+    if let pending = self.storage.pending,
+      !(.zero..<self.schedule.interval).contains(.seconds(time - pending.time))
+    {
+      self.storage.pending = nil
+      await self.delete([pending], in: directory, server.logger)
+    }
+    let backup: ScheduledBackup
+    if let pending = self.storage.pending {
+      backup = pending
+    } else {
+      backup = try await self.write(of: server, in: directory, at: time)
+      self.uploadedNames.withLock { $0 = [] }
+    }
+    guard let records = directory.records else { return backup }
+    self.storage.pending = backup
+    do { try await self.upload(backup, in: directory) } catch let failure as BackupUploader.Failure
+      where failure.isFileMissing
+    {
+      self.storage.pending = nil
+      throw failure
+    }
+    self.storage.pending = nil
+    self.storage.noteUploaded([backup])
+    // The scheduler's next step repeats this.
+    try? await self.volume.run { try records.noteUploaded(backup: backup, $0) }
+    server.logger.log(.notice, "backup uploaded", ["path": directory.path(of: backup)])
+    return backup
+  }
+
+  /// Deletes the backups and the log that have expired.
+  func trim(_ directory: BackupDirectory, _ logger: NodeLogger) async {
+    guard let backups = try? await self.volume.run(directory.backups),
+      let retention = self.retention(of: backups)
+    else { return }
+    // A complete backup replaces the incomplete ones before it.
+    let newest: ScheduledBackup? = self.storage.uploaded ?? backups.last(where: \.isComplete)
+    let replaced: [ScheduledBackup] = backups.filter {
+      !$0.isComplete && $0.number <= newest?.number ?? 0
+    }
+    await self.delete(retention.expired + replaced, in: directory, logger)
+    await self.trimLog(by: retention, in: directory, logger)
+  }
+
+  private func retention(of backups: [ScheduledBackup]) -> BackupRetention? {
+    let uploaded: ScheduledBackup? = self.storage.uploaded
+    guard self.uploader == nil || uploaded != nil else { return nil }
+    return BackupRetention(self.schedule, backups: backups.filter(\.isComplete), uploaded: uploaded)
+  }
+
+  private func write(
+    of server: RaftServer<some StateMachine>, in directory: BackupDirectory, at time: Int
+  ) async throws -> ScheduledBackup {
+    let former: [ScheduledBackup] = try await self.volume.run { files in
+      try? ScheduledBackup.removeDrafts(of: nil, in: directory.path, files)
+      return try directory.backups(files)
+    }
+    // An operator may have deleted old backups to make room.
+    if let retention = self.retention(of: former) {
+      await self.trimLog(by: retention, in: directory, server.logger)
+    }
+    let lastNumber: Int = max(former.last?.number ?? 0, self.storage.uploaded?.number ?? 0)
+    let next = ScheduledBackup(number: lastNumber + 1, time: time, node: server.node.id)
+    let incomplete: [ScheduledBackup] = former.filter { !$0.isComplete }
+    do {
+      let content: String = try await self.write(next, of: server, in: directory)
+      server.logger.log(
+        .notice, "backup taken", ["path": directory.path(of: next), "content": content])
+      return next
+    } catch let error as HostBackupError where error.incompleteBackup != nil {
+      await self.delete(
+        incomplete.dropLast(self.schedule.keptCount - 1), in: directory, server.logger)
+      // It has the latest data of its groups. The failure of the others is reported in any case.
+      self.uploadedNames.withLock { $0 = [] }
+      try? await self.upload(next.incomplete, in: directory)
+      throw error
+    } catch let error as StorageError where error.kind == .full {
+      // Incomplete backups make room, but the newest has the latest data of its groups.
+      if let oldest = incomplete.dropLast().first {
+        await self.delete([oldest], in: directory, server.logger)
+        throw error
+      }
+      let newest: ScheduledBackup? = former.last(where: \.isComplete)
+      guard await self.makeRoom(forOneLike: newest, in: directory, server.logger) else {
+        throw error
+      }
+      throw RoomWasMade()
+    }
+  }
+
+  /// Returns a description of the content.
+  private func write(
+    _ backup: ScheduledBackup, of server: RaftServer<some StateMachine>,
+    in directory: BackupDirectory
+  ) async throws -> String {
+    let path: String = directory.path(of: backup)
+    guard server.isRegistry else {
+      return try await server.backUp(to: path, on: self.volume).description
+    }
+    guard let host = server.host else {
+      throw ClusterError(.unavailable, "the host is not running")
+    }
+    let client = host.backupClient(retryingFor: min(self.schedule.interval / 2, .seconds(30)))
+    return try await client.backUp(
+      to: path, ifIncomplete: directory.path(of: backup.incomplete), on: self.volume
+    ).description
+  }
+
+  private func upload(_ backup: ScheduledBackup, in directory: BackupDirectory) async throws {
+    guard let uploader else { return }
+    var names: [String] = try await self.volume.run { try directory.uploadNames(of: backup, $0) }
+    let last: String = names.removeLast()
+    let uploaded: Set<String> = self.uploadedNames.withLock { $0 }
+    let rest: [String] = names.filter { !uploaded.contains($0) }
+    try await uploader.upload(rest) { position in
+      self.uploadedNames.withLock { _ = $0.insert(rest[position]) }
+    }
+    try await uploader.upload(last)
+  }
+
+  /// Deletes old files until such a backup would fit, and returns whether there were any.
+  ///
+  /// A schedule with backups alone cannot fill its volume by a burst of writes, and keeps all that it has.
+  private func makeRoom(
+    forOneLike backup: ScheduledBackup?, in directory: BackupDirectory, _ logger: NodeLogger
+  ) async -> Bool {
+    guard self.schedule.logInterval != nil || self.uploader != nil else { return false }
+    let byteCount: Int? = try? await self.volume.run { files in
+      try backup.map { try directory.byteCount(of: $0, files) }
+    }
+    var hasDeleted: Bool = false
+    while !Task.isCancelled,
+      case .deleted = await self.storage.makeRoom(
+        in: directory, on: self.volume, logger, by: { try $0.makeRoomForBackup() })
+    {
+      hasDeleted = true
+      let free: Int? = try? await self.volume.run { try $0.availableBytes(at: directory.path) }
+      if free ?? .max >= byteCount ?? 0 { break }
+    }
+    return hasDeleted
+  }
+
+  private func delete(
+    _ backups: [ScheduledBackup], in directory: BackupDirectory, _ logger: NodeLogger
+  ) async {
+    self.storage.noteExpired(backups)
+    for backup in backups where !Task.isCancelled {
+      do { try await self.volume.run { try directory.remove(backup, $0) } } catch {
+        logger.log(.warning, "old backup is not deleted", ["reason": error])
+      }
+    }
+  }
+
+  private func trimLog(
+    by retention: BackupRetention, in directory: BackupDirectory, _ logger: NodeLogger
+  ) async {
+    let number: Int = retention.firstWithLog
+    do { try await self.volume.run { try directory.removeLog(before: number, $0) } } catch {
+      logger.log(.warning, "old log archive is not deleted", ["reason": error])
+    }
+  }
+}

@@ -1,0 +1,223 @@
+import RaftCluster
+import RaftConcurrency
+import RaftFiles
+import RaftMemoryStore
+import RaftTesting
+import Testing
+
+@testable import Raft
+@testable import RaftService
+
+@Suite("Backups and the archived log with an upload")
+struct ArchiveUploadTests {
+  private typealias Cluster = TestCluster<RaftServer<Entries>>
+  private typealias HostCluster = TestCluster<RaftHost<Entries>>
+
+  private let bucket: TestBucket
+
+  init() throws { self.bucket = try TestBucket() }
+
+  private func run(
+    servers: Int = 3, every seconds: Int = 3600, keeping count: Int = 24,
+    _ body: @Sendable (Cluster) async throws -> Void
+  ) async throws {
+    try await TestCluster.run(
+      Entries(), servers: servers,
+      configure: { [bucket] id, options in
+        options.backups = bucket.schedule(of: id, every: seconds, keeping: count)
+        options.configuration.snapshotAfter = 10
+        options.configuration.entriesKept = 0
+        options.configuration.entriesKeptForPeers = 10
+      }, body: body)
+  }
+
+  /// Writes a number each second, and returns a time shortly after the last.
+  @discardableResult
+  private static func write(_ numbers: ClosedRange<Int>, to cluster: Cluster) async throws
+    -> Timestamp
+  {
+    var time: Timestamp = cluster.now
+    for number in numbers {
+      try await cluster.leader.write(number)
+      time = cluster.now + .milliseconds(500)
+      await cluster.clock.sleep(for: .seconds(1))
+    }
+    await cluster.clock.sleep(for: .seconds(5))
+    return time
+  }
+
+  private static func health(of cluster: Cluster) async throws -> [ServerHealth] {
+    var all: [ServerHealth] = []
+    for id in cluster.running { all.append(try #require(await cluster[id].status.health)) }
+    return all
+  }
+
+  @Test("The bucket alone restores each point across leaders, and all servers report the same")
+  func points() async throws {
+    try await self.run { cluster in
+      var times: [Timestamp] = []
+      for first in [1, 21, 41] {
+        times.append(try await Self.write(first...first + 19, to: cluster))
+        let leader: NodeID = try await cluster.id(of: .leader)
+        try await cluster.crash(leader)
+        await cluster.clock.sleep(for: .seconds(5))
+        try await cluster.restart(leader)
+      }
+      await cluster.clock.sleep(for: .milliseconds(15_500))
+      for (time, count) in zip(times, [20, 40, 60]) {
+        #expect(try await self.bucket.site.numbers(until: .time(time)) == Array(1...count))
+      }
+      #expect(try await self.bucket.site.archive().ranges.count == 1)
+      #expect(try self.bucket.site.paths(of: .base).isEmpty)
+      #expect(self.bucket.names.withLock { $0.count { $0.hasSuffix(".backup") } } == 1)
+      let all: [ServerHealth] = try await Self.health(of: cluster)
+      #expect(Set(all.map(\.lastBackup)).count == 1 && all[0].lastBackup != nil)
+      #expect(Set(all.map(\.archiveAge)).count == 1 && all[0].archiveAge ?? .max <= 5)
+      #expect(all.allSatisfy { $0.problems.isEmpty })
+    }
+  }
+
+  @Test(
+    "While the bucket is down nothing counts, no write waits, and a restart loses no file",
+    arguments: [TestBucket.Mode.fails, .hangs])
+  func outage(mode: TestBucket.Mode) async throws {
+    try await self.run(every: 30) { cluster in
+      try await Self.write(1...5, to: cluster)
+      self.bucket.set(mode)
+      let start: Timestamp = cluster.now
+      let time: Timestamp = try await Self.write(6...40, to: cluster)
+      try await Self.write(41...200, to: cluster)
+      #expect(cluster.now < start + .seconds(220))
+      for health in try await Self.health(of: cluster) {
+        #expect(health.archiveAge ?? 0 >= 200 && health.lastBackup ?? .max <= start.unixSeconds)
+        #expect(health.problems.contains { $0.kind == "archive_behind" })
+      }
+      // The replicas have long purged the entries, so only the leader's files have them.
+      let leader: NodeID = try await cluster.id(of: .leader)
+      try await cluster.crash(leader)
+      self.bucket.set(.works)
+      try await cluster.restart(leader)
+      try await Self.write(201...202, to: cluster)
+      await cluster.clock.sleep(for: .seconds(200))
+      #expect(try await self.bucket.site.numbers(until: .time(time)) == Array(1...40))
+      #expect(try await self.bucket.site.numbers(until: .end) == Array(1...202))
+      #expect(try await Self.health(of: cluster).flatMap(\.problems) == [])
+    }
+  }
+
+  @Test(
+    "Files that are lost before their upload leave a gap that a base ends", arguments: [1, 3])
+  func lostFiles(servers: Int) async throws {
+    try await self.run(servers: servers) { cluster in
+      try await Self.write(1...5, to: cluster)
+      self.bucket.set(.fails)
+      try await Self.write(6...60, to: cluster)
+      let leader: NodeID = try await cluster.id(of: .leader)
+      let directory: String = try
+        "\(self.bucket.directory(of: leader))/\(Self.name(of: cluster))/log"
+      for name in self.bucket.localNames(of: leader, ending: ".log").dropLast(3) {
+        try SystemFileSystem().remove(#require(ArchiveName(name)).path(in: directory))
+      }
+      self.bucket.set(.works)
+      try await Self.write(61...65, to: cluster)
+      #expect(try await self.bucket.site.numbers(until: .end) == Array(1...65))
+      #expect(try await self.bucket.site.archive().ranges.count == 2)
+    }
+  }
+
+  private static func name(of cluster: Cluster) throws -> String {
+    try #require(try cluster[cluster.running[0]].node.metrics.cluster).description
+  }
+
+  @Test("Files from before the upload was set do not count as uploaded")
+  func laterUpload() async throws {
+    try await TestCluster.stage(Entries(), peers: 1) { cluster in
+      try await cluster.start(1) { [bucket] options in
+        options.backups = bucket.schedule(of: 1)
+        options.backups?.upload = nil
+        options.configuration.snapshotAfter = 10
+        options.configuration.entriesKept = 0
+      }
+      try await Self.write(1...30, to: cluster)
+      try await cluster.stop(1)
+      self.bucket.set(.fails)
+      try await cluster.start(1) { [bucket] in $0.backups = bucket.schedule(of: 1) }
+      await cluster.clock.sleep(for: .seconds(15))
+      #expect(try await cluster[1].status.health?.lastBackup == nil)
+      self.bucket.set(.works)
+      await cluster.clock.sleep(for: .seconds(40))
+      try await Self.write(31...31, to: cluster)
+      #expect(try await self.bucket.site.numbers(until: .end) == Array(1...31))
+      #expect(self.bucket.names.withLock { $0.count { $0.hasSuffix(".backup") } } == 1)
+    }
+  }
+
+  @Test("Each server trims its own directory, and the numbers rise after the taker is gone")
+  func trimming() async throws {
+    try await self.run(every: 10, keeping: 2) { cluster in
+      try await Self.write(1...30, to: cluster)
+      let first: NodeID = try await cluster.id(of: .leader)
+      #expect(self.bucket.localNames(of: first, ending: ".backup").count == 2)
+      try await cluster.leader.transferLeadership()
+      try await Self.write(31...90, to: cluster)
+      #expect(self.bucket.localNames(of: first, ending: ".backup").isEmpty)
+      #expect(self.bucket.localNames(of: first, ending: ".log").isEmpty)
+      let second: NodeID = try await cluster.id(of: .leader)
+      #expect(self.bucket.localNames(of: second, ending: ".log").count <= 30)
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in cluster.ids where id != second { try await cluster.restart(id) }
+      try await Self.write(91...110, to: cluster)
+      let numbers: [Int] = self.bucket.names.withLock { $0 }.compactMap {
+        ScheduledBackup(FilePath.lastComponent(of: $0))?.number
+      }
+      #expect(numbers.count >= 11 && numbers == Array(1...numbers.count))
+      try await cluster.restart(second)
+    }
+  }
+
+  @Test("An orderly stop uploads the last writes, and a bucket that hangs delays it only so long")
+  func stop() async throws {
+    try await self.run { cluster in
+      try await Self.write(1...2, to: cluster)
+      try await cluster.follower.write(3)
+      try await cluster.stopAll()
+      #expect(try await self.bucket.site.numbers(until: .end) == [1, 2, 3])
+      for id in cluster.ids { try await cluster.restart(id) }
+      self.bucket.set(.hangs)
+      try await cluster.leader.write(4)
+      let leader: NodeID = try await cluster.id(of: .leader)
+      let start: Timestamp = cluster.now
+      try await cluster.stop(leader)
+      #expect(cluster.now <= start + .seconds(11))
+      try await cluster.restart(leader)
+    }
+  }
+
+  @Test("Hosts upload all groups, with the manifest last, and their last writes at a stop")
+  func hosts() async throws {
+    let groups: [String] = (1...20).map { "g\($0)" }
+    try await TestCluster.runHosts(
+      machine: { _ in Entries() },
+      configure: { [bucket] in $1.server.backups = bucket.schedule(of: $0, every: 20) },
+      body: { hosts in
+        for (number, group) in zip(1..., groups) {
+          try await hosts[1].createGroup(group)
+          try await hosts.leader(of: group).write(number)
+        }
+        await hosts.clock.sleep(for: .seconds(30))
+        let time: Timestamp = hosts.now - .seconds(5)
+        #expect(try await self.bucket.site.numbers(until: .time(time), group: "g7") == [7])
+        for id in hosts.ids { #expect(try await hosts[id].registry.status.health?.problems == []) }
+        for group in groups { try await hosts[2].group(group).write(0) }
+        try await hosts.stopAll()
+        for (number, group) in zip(1..., groups) where number % 4 == 0 {
+          #expect(try await self.bucket.site.numbers(until: .end, group: group) == [number, 0])
+        }
+        let names: [String] = self.bucket.names.withLock { $0 }.filter { $0.contains("/000002-") }
+          .filter { $0.contains(".backup/") }
+        #expect(names.count == 21 && names.last?.hasSuffix("/manifest") == true)
+        #expect(try await self.bucket.site.archive().faults == [])
+        hosts.isCheckedAtEnd = false
+      })
+  }
+}

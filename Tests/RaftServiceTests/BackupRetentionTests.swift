@@ -1,0 +1,135 @@
+import RaftCluster
+import RaftConcurrency
+import RaftFiles
+import RaftStoreTesting
+import RaftTesting
+import Testing
+
+@testable import RaftService
+
+/// The real files, of which those below a directory may have only so many bytes.
+private struct SmallVolume: ForwardingFileSystem {
+  private struct SmallFile: ForwardingFile {
+    let base: any File
+    let volume: SmallVolume
+
+    func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(FileError) {
+      guard try self.volume.availableBytes(at: "") >= bytes.count else {
+        throw FileError(.write, self.volume.root, .noSpace)
+      }
+      try self.base.write(bytes, at: offset)
+    }
+  }
+
+  let base: any FileSystem = SystemFileSystem()
+  let root: String
+  let capacity: Int
+
+  func availableBytes(at path: String) throws(FileError) -> Int {
+    max(0, self.capacity - self.base.usage(of: self.root).byteCount)
+  }
+
+  func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
+    SmallFile(base: try self.base.open(path, mode), volume: self)
+  }
+}
+
+@Suite("Which backups are kept")
+struct BackupRetentionTests {
+  private static let hour: Int = 3600
+  private static let day: Int = 86_400
+
+  private static var week: BackupSchedule {
+    var schedule = BackupSchedule(in: "backups", logEvery: .seconds(10))
+    schedule.logRetention = .seconds(7 * Self.day)
+    schedule.dailyRetention = .seconds(30 * Self.day)
+    return schedule
+  }
+
+  /// Takes a backup at each of these times, and returns those that are left.
+  private static func backUp(
+    at times: [Int], by schedule: BackupSchedule, isUploaded: Bool = false,
+    check: ([ScheduledBackup], BackupRetention) -> Void = { _, _ in }
+  ) throws -> [ScheduledBackup] {
+    var backups: [ScheduledBackup] = []
+    for (number, time) in zip(1..., times) {
+      backups.append(ScheduledBackup(number: number, time: time, node: 1))
+      let retention = try #require(
+        BackupRetention(schedule, backups: backups, uploaded: isUploaded ? backups.last : nil))
+      backups.removeAll(where: retention.expired.contains)
+      check(backups, retention)
+    }
+    return backups
+  }
+
+  @Test(
+    "Any point of the last week has a backup and its log, and daily backups last longer",
+    arguments: [false, true], [3600, 3607, 30_000])
+  func durations(isUploaded: Bool, pause: Int) throws {
+    var schedule: BackupSchedule = Self.week
+    schedule.interval = .seconds(pause - pause % 100)
+    let times: [Int] = Array(stride(from: 5000, to: 45 * Self.day, by: pause))
+    let left = try Self.backUp(at: times, by: schedule, isUploaded: isUploaded) { backups, plan in
+      let now: Int = backups[backups.count - 1].time
+      let first: Int = backups.first { $0.number >= plan.firstWithLog }?.time ?? .max
+      #expect(first <= max(now - 7 * Self.day, 5000) && first > now - 9 * Self.day)
+    }
+    #expect((30...31).contains(Set(left.map { $0.time / Self.day }).count))
+    #expect(left.count <= 24 + 30 && left.suffix(24).map(\.time) == times.suffix(24))
+  }
+
+  @Test("A clock that jumps a year ahead deletes no day of the week, until it has stayed there")
+  func jump() throws {
+    let times: [Int] = Array(stride(from: 0, to: 10 * Self.day, by: Self.hour))
+    let later: [Int] = (0..<24).map { 400 * Self.day + $0 * Self.hour }
+    let left: [ScheduledBackup] = try Self.backUp(at: times + later.dropLast(), by: Self.week)
+    #expect(Set(left.map { $0.time / Self.day }) == Set(0..<10).union([400]))
+    #expect(try Self.backUp(at: times + later, by: Self.week).count == 25)
+  }
+
+  @Test("A retention of the log without its interval, or of no time, is rejected")
+  func invalid() {
+    var withoutLog: BackupSchedule = Self.week
+    withoutLog.logInterval = nil
+    var withoutTime: BackupSchedule = Self.week
+    withoutTime.dailyRetention = .zero
+    for schedule in [withoutLog, withoutTime] {
+      #expect(throws: ClusterError.self) { try schedule.validate() }
+    }
+  }
+
+  @Test(
+    "After a burst has filled the volume the present is restorable again, and something always is",
+    arguments: [1, 24], [false, true])
+  func fullVolume(keptCount: Int, isAtOnce: Bool) async throws {
+    let site = try ArchiveSite()
+    try await TestCluster.run(Entries(), servers: 1) { cluster in
+      let server: RaftServer<Entries> = try cluster[1]
+      let scheduler = try BackupScheduler(
+        site.schedule(every: 600, keeping: keptCount), clock: cluster.clock,
+        files: SmallVolume(root: site.root, capacity: 200 << 10))
+      let tasks: [Task<Void, any Error>] = [
+        cluster.task { await scheduler.run(on: server) },
+        cluster.task { await scheduler.archiver?.run(on: server) },
+      ]
+      defer { for task in tasks { task.cancel() } }
+      await cluster.clock.sleep(for: .seconds(keptCount == 1 ? 20 : 1300))
+      // An entry takes far more room in the log than its number does in a backup.
+      for second in 0..<30 {
+        for _ in 0..<150 { try await server.write(1) }
+        guard !isAtOnce else { continue }
+        await cluster.clock.sleep(for: .seconds(1))
+        if second % 5 == 0 { #expect(try await !site.archive().ranges.isEmpty) }
+      }
+      await cluster.clock.sleep(for: .seconds(150))
+      try await server.write(2)
+      let time: Timestamp = cluster.now
+      await cluster.clock.sleep(for: .seconds(5))
+      #expect(try await site.numbers(until: .time(time)).suffix(2) == [1, 2])
+      #expect(scheduler.archiver?.summary(at: cluster.now)?.failure == nil)
+      let directory: String = try await site.archive().directory
+      #expect(try ScheduledBackup.all(in: directory, site.files).count >= min(keptCount, 3))
+      #expect(cluster.count(ofMessage: "log is not archived") > 0)
+    }
+  }
+}
