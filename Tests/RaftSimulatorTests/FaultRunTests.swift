@@ -81,6 +81,16 @@ struct FaultRunTests {
     #expect(report.contains("of them compared") && !report.contains("and 0 of them"))
   }
 
+  @Test(
+    "A bucket that fails gets an archive without a gap from separate directories",
+    arguments: [(true, true), (false, false)].sampled(oneIn: 2))
+  func uploads(hosts: Bool, sqlite: Bool) async {
+    let report = await Self.run(
+      [.powerCut, .newDisk],
+      with: [.archive, .uploads, .keptLog] + (hosts ? [.hosts] : []) + (sqlite ? [.sqlite] : []))
+    #expect(report.contains("of them compared") && !report.contains("and 0 of them"))
+  }
+
   @Test("Hosts restore a lost block of each shared log, and outlast the loss of any file")
   func diskFaults() async { await Self.run([.badBlocks, .badFile], with: [.hosts, .timers]) }
 

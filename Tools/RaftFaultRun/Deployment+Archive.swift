@@ -9,7 +9,7 @@ import RaftSQLite
 
 // Restores points of the archived log, while the cluster goes on writing it.
 extension Deployment {
-  /// Takes the volume of the backups away for the time of the body.
+  /// Takes the shared volume of the backups, or the bucket, away for the time of the body.
   func withoutArchive(_ body: () async throws -> Void) async throws {
     let (files, path) = (SystemFileSystem(), try self.machines.archiveDirectory)
     self.report("the volume of the backups is missing")
@@ -60,6 +60,7 @@ extension Deployment {
   func requireArchive() async throws {
     guard let cluster = try self.cluster[self.machines.all[0]].metrics.cluster else { return }
     let directory = "\(try self.machines.archiveDirectory)/\(cluster)"
+    self.machines.bucket.endFaults()
     try await self.wait {
       let time = self.cluster.now
       await self.cluster.clock.sleep(for: .seconds(6))
@@ -72,9 +73,23 @@ extension Deployment {
         return "archive behind: \(error)"
       }
     }
-    if let violation = self.audit.violation { throw Violation(violation) }
+    if let violation = self.audit.violation ?? self.machines.bucket.violation {
+      throw Violation(violation)
+    }
+    try await self.requireNoGap(in: directory)
     let (restored, compared) = self.audit.counts
     self.report("\(restored) points are restored, and \(compared) of them compared")
+  }
+
+  /// The guarantees allow a gap only if a disk is nearly full, or if no reachable replica keeps the entries.
+  private func requireNoGap(in directory: String) async throws {
+    guard self.plan.uses(.keptLog), !self.plan.steps.contains(.fullDisk) else { return }
+    let archive: LogArchive = try await LogArchive.verify(directory)[0]
+    // A recovery or a restore begins a history of its own.
+    for ranges in archive.rangesOfHistories where Server.groups.contains(ranges.first?.group ?? "")
+    {
+      guard ranges.count <= 1 else { throw Violation("gap in the archive: \(ranges)") }
+    }
   }
 
   /// A backup from the archive with the same entries as that of a server; `nil` if the archive lacks them.

@@ -60,7 +60,8 @@ final class Deployment<Server: DeployedServer> {
     @Sendable func configure(_ configuration: inout Configuration) {
       configuration.machineVersionMax = version.withLock { $0 }
       (configuration.snapshotAfter, configuration.entriesKept) = (plan.snapshotAfter, 10)
-      (configuration.entriesKeptForPeers, configuration.purgeBatch) = (10, 1)
+      configuration.purgeBatch = 1
+      if !plan.uses(.keptLog) { configuration.entriesKeptForPeers = 10 }
       if plan.uses(.largeOperations) { configuration.writeBytesMax = 64 << 10 }
     }
     try await Server.stage(

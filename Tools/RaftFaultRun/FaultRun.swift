@@ -21,11 +21,15 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     case currentPeers
     /// The log is archived, and points of it are restored after each step.
     case archive
+    /// Each server archives to a directory of its own, and uploads to a bucket that fails.
+    case uploads
+    /// The replicas keep as many entries for the archive as they do by default, so that it must have no gap.
+    case keptLog
 
     /// In how many of six runs it is drawn.
     var sixths: Int {
       switch self {
-      case .witness, .archive: 1
+      case .witness, .archive, .uploads, .keptLog: 1
       case .changedBuilds, .hangingHandlers, .balancer, .largeOperations, .growth: 2
       case .hosts, .sqlite, .rejections, .failingTimers, .currentPeers: 3
       case .keys, .locks, .timers, .effects, .subscribers, .clients, .autopilot, .latency: 4
@@ -62,8 +66,9 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   package init(seed: UInt64, stepCount: Int = 10) {
     var random = SeededGenerator(seed: seed)
     var features = Feature.allCases.filter {
-      $0 == .archive ? seed % 6 == 0 : random.draw(0...5) < $0.sixths
+      ![.archive, .uploads, .keptLog].contains($0) && random.draw(0...5) < $0.sixths
     }
+    if seed % 6 == 0 { features += Self.archiveFeatures(by: seed / 6) }
     #if !SQLite
     features.removeAll { $0 == .sqlite }
     #endif
@@ -94,7 +99,14 @@ package struct FaultRun: Sendable, CustomStringConvertible {
     self.steps = self.steps.dropLast() + [.rollingRestart]
   }
 
-  package mutating func archiveLog() { if !self.uses(.archive) { self.features.append(.archive) } }
+  package mutating func archiveLog() {
+    if !self.uses(.archive) { self.features += Self.archiveFeatures(by: self.seed) }
+  }
+
+  /// Consecutive numbers give each way to archive in turn.
+  private static func archiveFeatures(by number: UInt64) -> [Feature] {
+    [.archive] + (number & 1 == 0 ? [] : [.uploads]) + (number & 2 == 0 ? [] : [.keptLog])
+  }
 
   package var usesSQLite: Bool { self.uses(.sqlite) }
 

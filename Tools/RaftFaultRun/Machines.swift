@@ -50,6 +50,7 @@ final class Machines<Server: DeployedServer> {
   /// The servers whose databases have lacked space since the faults last ended.
   private var withoutSpace: Set<Int> = []
   var backupToRestore: String?
+  let bucket: FaultyBucket
   /// What each server runs from its next start on, and the numbers of the builds that they run now.
   var build = Build()
   private(set) var builds: [Int: Int] = [:]
@@ -64,6 +65,7 @@ final class Machines<Server: DeployedServer> {
   ) {
     (self.cluster, self.plan, self.logger, self.configure) = (cluster, plan, logger, configure)
     self.random = SeededGenerator(seed: ~plan.seed)
+    self.bucket = FaultyBucket(seed: plan.seed, clock: cluster.clock)
     self.listsCurrentPeers = plan.uses(.currentPeers) || plan.uses(.growth)
     self.network = Guarded(
       .init(random: .init(seed: self.random.next()), hasLatency: plan.uses(.latency)))
@@ -139,8 +141,7 @@ final class Machines<Server: DeployedServer> {
     try SystemFileSystem().createDirectory(FilePath.parent(of: marker))
     Build.install(self.build, in: try self.root(of: number))
     self.builds[number] = self.build.number
-    let schedule = try BackupSchedule(
-      in: self.archiveDirectory, every: .seconds(20), keeping: 3, logEvery: .seconds(1))
+    let schedule: BackupSchedule? = try self.backupSchedule(of: number)
     try await self.cluster.start(number, as: NodeID(UInt64(node)), store: self.store) {
       [plan, logger, network, configure, backup = backup ?? self.backupToRestore] options in
       (options.clock, options.logger, options.restore) = (clock, logger, backup)
@@ -153,7 +154,7 @@ final class Machines<Server: DeployedServer> {
         }
       }
       if !plan.uses(.hosts) { configure(&options.configuration) }
-      if plan.uses(.archive) { options.backups = schedule }
+      options.backups = schedule
       if node == plan.witness { options.configuration.role = .witness }
       guard plan.uses(.autopilot) else { return }
       (options.zone, options.isPreferredLeader) = ("zone\(number)", number == 2)
@@ -268,7 +269,26 @@ final class Machines<Server: DeployedServer> {
   func root(of number: Int) throws -> String { "\(try self.cluster.directory)/\(number)" }
 
   /// The real directory of the scheduled backups, which all servers share.
+  /// The directory that the servers share, or else the bucket.
   var archiveDirectory: String { get throws { "\(try self.cluster.directory)/archive" } }
+
+  private func ownBackups(of number: Int) throws -> String {
+    "\(try self.cluster.directory)/backups-\(number)"
+  }
+
+  private func backupSchedule(of number: Int) throws -> BackupSchedule? {
+    guard self.plan.uses(.archive) else { return nil }
+    let archive: String = try self.archiveDirectory
+    // The check for gaps comes at the end, and needs all files.
+    let count: Int = self.plan.uses(.keptLog) && !self.plan.uses(.uploads) ? 1000 : 3
+    var schedule = BackupSchedule(
+      in: archive, every: .seconds(20), keeping: count, logEvery: .seconds(1))
+    guard self.plan.uses(.uploads) else { return schedule }
+    schedule.directory = try self.ownBackups(of: number)
+    try SystemFileSystem().createDirectory(schedule.directory)
+    schedule.upload = BackupUpload { [bucket] in try await bucket.put($0, into: archive) }
+    return schedule
+  }
 
   /// The directory of a server on its simulated disk; for a host, that of its registry and of its groups.
   func directories(of number: Int) throws -> [String] {
@@ -299,6 +319,7 @@ final class Machines<Server: DeployedServer> {
 
   func erase(_ number: Int) throws {
     try self.cluster.erase(number)
+    try SystemFileSystem().removeAll(self.ownBackups(of: number))
     self.losses[number] = nil
     self.recovering.insert(number)
   }
