@@ -11,93 +11,6 @@ package import Synchronization
 /// Version 2 adds zones, servers without replicas, and versions of the groups' machine. It comes into
 /// force with the first use of one of them.
 package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codable {
-  /// A replica of a group.
-  package struct ReplicaAssignment: Hashable, Sendable, Codable {
-    package let server: NodeID
-    let number: UInt64
-
-    package var incarnation: Incarnation { Incarnation(self.number) }
-  }
-
-  package struct Group: Hashable, Sendable, Codable {
-    /// The number in messages and in the log; it is never used again.
-    package let number: UInt64
-    /// The replicas that shall vote; none while the group is being removed.
-    package var assignments: [ReplicaAssignment]
-    /// The replicas that stay until the group's membership has only the assigned ones.
-    package var leaving: [ReplicaAssignment] = []
-    /// The first voters, any of which may bootstrap; none if the group is restored from a backup.
-    package var founders: [ReplicaAssignment]
-    /// The revision of the registry that last changed the assignments.
-    package var revision: UInt64
-    /// While the group is being removed: how many replicas could not commit any more.
-    var harmlessCount: Int?
-    /// The servers whose replicas were lost, until their successors vote.
-    package var lost: [NodeID] = []
-    /// The servers that moves have given a replica since the group was settled; it may still be
-    /// empty.
-    package var arriving: [NodeID] = []
-    /// The version to which its machine is raised.
-    package var machineVersion: Int?
-
-    package var isBeingRemoved: Bool { self.harmlessCount != nil }
-    package var servers: [NodeID] { self.assignments.map(\.server) }
-    /// Whether the assigned replicas that were not lost are too few to refill the others.
-    package var hasLostMajority: Bool {
-      !Redundancy(of: self.servers) { !self.lost.contains($0) }.works()
-    }
-
-    private enum CodingKeys: String, CodingKey {
-      case number, leaving, founders, revision, harmlessCount, lost, arriving, machineVersion
-      case assignments = "seats"
-    }
-  }
-
-  package enum Command: Hashable, Sendable, Codable {
-    /// The server's store has this incarnation; if it had another, its replicas are lost.
-    case register(NodeID, store: UInt64)
-    /// Creates a group on these servers, and on the least used others, up to the count.
-    case create(String, on: [NodeID], count: Int, avoiding: [NodeID], isRestored: Bool)
-    case move(String, to: [NodeID])
-    /// Removes the group; with a number, only if it still is that one.
-    case remove(String, number: UInt64?)
-    case drain(NodeID, isDraining: Bool, avoiding: [NodeID])
-    /// Forgets a server that has no replicas.
-    case forget(NodeID)
-    /// Replaces a corrupt replica with an empty one.
-    case renew(String, ReplicaAssignment)
-    /// The group's committed membership matches the assignments of this revision.
-    case settle(String, revision: UInt64)
-    /// The server has deleted its replica of a group that is being removed.
-    case leave(String, ReplicaAssignment)
-    /// The successors of the replicas that were lost by this revision vote.
-    case rebuilt(String, revision: UInt64)
-    /// Notes a server's profile, and moves its replicas away as far as possible if it takes none.
-    case describe(NodeID, Profile, avoiding: [NodeID])
-    /// Raises the version of the machine for new groups, and perhaps for the existing ones.
-    case raise(Int, includesExisting: Bool)
-  }
-
-  /// What placement knows about a server, also before it has registered.
-  package struct Profile: Hashable, Sendable, Codable {
-    package var zone: String?
-    /// Whether it takes no replicas, as a permanent learner or because it was removed as dead.
-    package var isExcluded = false
-
-    package init(zone: String? = nil, isExcluded: Bool = false) {
-      (self.zone, self.isExcluded) = (zone, isExcluded)
-    }
-  }
-
-  package enum Response: Hashable, Sendable {
-    case done
-    /// The group with this number is new.
-    case created(UInt64)
-    /// The group exists already, or nothing else was to be done.
-    case unchanged
-    case rejected(ClusterError)
-  }
-
   struct Server: Hashable, Sendable, Codable {
     var store: UInt64
     var replicaCount = 0
@@ -133,20 +46,6 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
   private(set) var changes: [Change] = []
 
   package init() {}
-
-  package static var version: Int { 2 }
-
-  /// The others are few and short, and an operator needs them to remove or move a group.
-  package static func freesSpace(_ command: Command) -> Bool {
-    if case .create = command { false } else { true }
-  }
-
-  package static func version(of command: Command) -> Int {
-    switch command {
-    case .describe, .raise: 2
-    default: 1
-    }
-  }
 
   package func profile(of server: NodeID) -> Profile {
     self.profiles?[server.rawValue] ?? Profile()

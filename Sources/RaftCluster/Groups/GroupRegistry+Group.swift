@@ -1,0 +1,45 @@
+package import Raft
+
+extension GroupRegistry {
+  /// A replica of a group.
+  package struct ReplicaAssignment: Hashable, Sendable, Codable {
+    package let server: NodeID
+    let number: UInt64
+
+    package var incarnation: Incarnation { Incarnation(self.number) }
+  }
+
+  package struct Group: Hashable, Sendable, Codable {
+    /// The number in messages and in the log; it is never used again.
+    package let number: UInt64
+    /// The replicas that shall vote; none while the group is being removed.
+    package var assignments: [ReplicaAssignment]
+    /// The replicas that stay until the group's membership has only the assigned ones.
+    package var leaving: [ReplicaAssignment] = []
+    /// The first voters, any of which may bootstrap; none if the group is restored from a backup.
+    package var founders: [ReplicaAssignment]
+    /// The revision of the registry that last changed the assignments.
+    package var revision: UInt64
+    /// While the group is being removed: how many replicas could not commit any more.
+    var harmlessCount: Int?
+    /// The servers whose replicas were lost, until their successors vote.
+    package var lost: [NodeID] = []
+    /// The servers that moves have given a replica since the group was settled; it may still be
+    /// empty.
+    package var arriving: [NodeID] = []
+    /// The version to which its machine is raised.
+    package var machineVersion: Int?
+
+    package var isBeingRemoved: Bool { self.harmlessCount != nil }
+    package var servers: [NodeID] { self.assignments.map(\.server) }
+    /// Whether the assigned replicas that were not lost are too few to refill the others.
+    package var hasLostMajority: Bool {
+      !Redundancy(of: self.servers) { !self.lost.contains($0) }.works()
+    }
+
+    private enum CodingKeys: String, CodingKey {
+      case number, leaving, founders, revision, harmlessCount, lost, arriving, machineVersion
+      case assignments = "seats"
+    }
+  }
+}
