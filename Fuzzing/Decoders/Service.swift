@@ -364,6 +364,13 @@ extension Decoder {
         HostBackupCall.Response.listed(Self.hostBackup, names: ["a"]), .downloaded([1]), .filled,
         .located(.init(number: 1, servers: [1, 2], restorer: 1, hasLostMajority: false)),
       ]),
+      body([
+        GroupReplacement.Call.stage("a", own: 1), .swap("a", number: 2), .discard("a", number: 2),
+      ]),
+      body([
+        GroupReplacement.Response.done, .discarded, .failed(error),
+        .staged(.init(number: 1, servers: [1, 2], restorer: 1, hasLostMajority: false)),
+      ]),
       body([MemberBackupCall(cluster: nil, receiver: 1, request: .step(.probe, group: 2))]),
       body([BackupScheduler.Report(newest: 7, isBusy: true)]),
       body([OperatorCall.Change(node: 1, milliseconds: 2), .init(node: nil, milliseconds: 0)]),

@@ -1,6 +1,7 @@
 #if SQLite
 import RaftTesting
 import RaftSQLite
+import RaftService
 import TestPace
 import Testing
 
@@ -38,6 +39,31 @@ struct HostBackupTests {
               .execute(Self.insert, key: "\(key)")
             #expect(result.lastInsertedRowID == key)
           }
+        }
+      }
+    }
+  }
+
+  @Test("A database is replaced while a host is down, and all hosts then have the restored rows")
+  func replacement() async throws {
+    try await Self.run(servers: 3) { cluster in
+      let path: String = try "\(cluster.directory)/backup"
+      try await cluster[1].createGroup("a")
+      let server: RaftServer<SQLMachine> = try await cluster[1].group("a")
+      try await server.migrate(["CREATE TABLE t (id INTEGER PRIMARY KEY, x)"])
+      for _ in 1...2 { try await server.execute(Self.insert) }
+      try await cluster[1].backUp(to: path)
+      for down in cluster.ids {
+        let host: RaftHost<SQLMachine> = try cluster[down == 1 ? 2 : 1]
+        try await host.group("a").execute("DELETE FROM t")
+        try await cluster.crash(down)
+        try await host.replaceGroup("a", restoring: path)
+        #expect(try await host.group("a").execute(Self.insert).lastInsertedRowID == 3)
+        try await cluster.restart(down)
+        try await cluster.advance(by: .seconds(1))
+        for id in cluster.ids {
+          let ids: [Int] = try await cluster[id].group("a").query("SELECT id FROM t")
+          #expect(ids == [1, 2, 3])
         }
       }
     }

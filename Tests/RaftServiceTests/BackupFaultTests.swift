@@ -215,7 +215,7 @@ struct BackupFaultTests {
         let error = await #expect(throws: HostBackupError.self) {
           try await new[1].restore(from: path, retryingFor: .seconds(10))
         }
-        #expect(error?.names == ["c"] && error?.groups["c"]?.contains("remove the group") == true)
+        #expect(error?.names == ["c"] && error?.groups["c"]?.contains("--replace") == true)
         try await new[1].removeGroup("c")
         let kept = try await new[1].restore(from: path, retryingFor: Self.limit)
         #expect(kept == ["a", "b"])

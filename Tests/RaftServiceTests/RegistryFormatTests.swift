@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftCluster
 
-@Suite("Version 2 of the registry, and the records of members")
+@Suite("Versions 2 and 3 of the registry, and the records of members")
 struct RegistryFormatTests {
   private static let commands: [GroupRegistry.Command] = [
     .describe(1, .init(zone: "a"), avoiding: [2]), .register(1, store: 7),
@@ -40,6 +40,46 @@ struct RegistryFormatTests {
     let stored: GroupRegistry = try Self.storedState.decoded()
     #expect(stored.profile(of: 1).zone == "a" && stored.groups["g"]?.machineVersion == 3)
     #expect(Self.commands.map(GroupRegistry.version) == [2, 1, 2, 1])
+  }
+
+  private static let replacingCommands: [GroupRegistry.Command] = [
+    .stage("g", after: nil, avoiding: [2]), .discard("g", number: 2),
+    .stage("g", after: 2, avoiding: []), .swap("g", number: 3),
+  ]
+  private static let storedReplacingCommands = [UInt8](
+    hex: """
+      019fbf657374616765bf625f3061676861766f6964696e679f02ffffffbf6764697363617264bf625f306167
+      666e756d62657202ffffbf657374616765bf625f306167656166746572026861766f6964696e679fffffffbf
+      6473776170bf625f306167666e756d62657203ffffff
+      """)
+  private static let storedReplacingState = [UInt8](
+    hex: """
+      01bf6667726f757073bf6167bf666e756d62657203676c656176696e679fff68666f756e646572739fff6872
+      65766973696f6e04646c6f73749fff686172726976696e679fff6e6d616368696e6556657273696f6e036573
+      656174739fbf6673657276657201666e756d6265721b1450594f0b48e220ffffffff6c636f756e7465727061
+      727473bf6167bf666e756d62657201676c656176696e679fbf6673657276657201666e756d6265721b53e861
+      e0bcbc8db7ffff68666f756e646572739fff687265766973696f6e016d6861726d6c657373436f756e740064
+      6c6f73749fff686172726976696e679fff6e6d616368696e6556657273696f6e036573656174739fffffff69
+      756e736574746c6564bfff687265766973696f6e066e6d616368696e6556657273696f6e0367736572766572
+      739f01bf6573746f7265076a6973447261696e696e67f46973656174436f756e7401ffff6870726f66696c65
+      739f01bf647a6f6e6561616a69734578636c75646564f4ffff6a6c6173744e756d62657203676368616e6765
+      739fbf646e616d656167666e756d62657201ffbf646e616d656167666e756d62657202ffbf646e616d656167
+      666e756d62657202ffbf646e616d656167666e756d62657203ffbf646e616d656167666e756d62657201ffbf
+      646e616d656167666e756d62657203ffffff
+      """)
+
+  @Test("The stored commands of a replacement need version 3, and make the stored state")
+  func replacement() throws {
+    var registry: GroupRegistry = try Self.storedState.decoded()
+    let first = LogID(leader: LeaderID(term: 1, node: 1), index: 0)
+    for command in Self.replacingCommands {
+      _ = registry.apply(command, in: ApplyContext(logID: first, timestamp: .epoch))
+    }
+    #expect(try Self.storedReplacingCommands.decoded() == Self.replacingCommands)
+    #expect([UInt8](encoding: registry) == Self.storedReplacingState)
+    let stored: GroupRegistry = try Self.storedReplacingState.decoded()
+    #expect(stored.groups["g"]?.number == 3 && stored.predecessor(of: "g")?.number == 1)
+    #expect(Self.replacingCommands.map(GroupRegistry.version) == [3, 3, 3, 3])
   }
 
   @Test("The list of dead voters has the documented text, and a malformed entry is skipped")

@@ -61,7 +61,7 @@ struct EncryptedHostBackupTests {
     }
   }
 
-  @Test("An operator backs up and restores groups of several pieces through one server")
+  @Test("An operator backs up, restores and replaces groups of several pieces through one server")
   func roundTrip() async throws {
     let directory = try TemporaryDirectory(prefix: "raft-tls-")
     defer { directory.remove() }
@@ -83,6 +83,9 @@ struct EncryptedHostBackupTests {
           let server = try await hosts[1].group(name, within: Self.limit)
           #expect(try await server.write(1, within: Self.limit) == 600_001)
         }
+        try await client.replaceGroup("a", restoring: path)
+        let replaced: RaftServer<Filler> = try await hosts[1].group("a", within: Self.limit)
+        #expect(try await replaced.write(2, within: Self.limit) == 600_002)
       }
     }
   }

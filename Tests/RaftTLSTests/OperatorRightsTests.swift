@@ -92,7 +92,7 @@ struct OperatorRightsTests {
       #expect(try await status(admin, at: 3, token: "look") == .unauthorized)
       #expect(try await status(carol, token: "rule") == .unauthorized)
       #expect(try await status(admin, "/service/write", at: 3, token: "rule") == .forbidden)
-      for call in ["transfer", "remove", "backup", "host-backup"] {
+      for call in ["transfer", "remove", "backup", "host-backup", "replace-group"] {
         #expect(try await status(carol, "/service/admin/\(call)") == .forbidden)
       }
       let paths = ["write", "join", "hello", "manage"].map { "/service/\($0)" }

@@ -24,6 +24,14 @@ extension GroupRegistry {
     case describe(NodeID, Profile, avoiding: [NodeID])
     /// Raises the version of the machine for new groups, and perhaps for the existing ones.
     case raise(Int, includesExisting: Bool)
+    /// Gives a group an empty successor on the same servers, and discards an earlier one.
+    ///
+    /// With `after`, it is rejected if the name has a group or a successor with a higher number.
+    case stage(String, after: UInt64?, avoiding: [NodeID])
+    /// Gives the name to the successor with this number, and begins to remove the former group.
+    case swap(String, number: UInt64)
+    /// Removes the successor with this number.
+    case discard(String, number: UInt64)
   }
 
   /// What placement knows about a server, also before it has registered.
@@ -46,17 +54,32 @@ extension GroupRegistry {
     case rejected(ClusterError)
   }
 
-  package static var version: Int { 2 }
+  package static var version: Int { 3 }
 
   /// The others are few and short, and an operator needs them to remove or move a group.
   package static func freesSpace(_ command: Command) -> Bool {
-    if case .create = command { false } else { true }
+    switch command {
+    case .create, .stage: false
+    default: true
+    }
   }
 
   package static func version(of command: Command) -> Int {
     switch command {
     case .describe, .raise: 2
+    case .stage, .swap, .discard: 3
     default: 1
     }
+  }
+
+  package static func hasNotJoined(_ server: NodeID) -> ClusterError {
+    ClusterError(.invalid, "server \(server) has not joined")
+  }
+
+  package static func isBeingRemoved(_ name: String) -> ClusterError {
+    ClusterError(
+      .unavailable,
+      "the group '\(name)' is being removed, and waits for its servers: start or remove those that are down"
+    )
   }
 }

@@ -1,4 +1,5 @@
 package import Raft
+import RaftCollections
 
 extension GroupRegistry {
   /// A replica of a group.
@@ -41,5 +42,20 @@ extension GroupRegistry {
       case number, leaving, founders, revision, harmlessCount, lost, arriving, machineVersion
       case assignments = "seats"
     }
+  }
+
+  /// The group that is being filled in order to take over this name.
+  package func successor(of name: String) -> Group? {
+    self.allCounterparts[name].flatMap { $0.isBeingRemoved ? nil : $0 }
+  }
+
+  /// The group that has lost this name, for as long as it may still serve.
+  package func predecessor(of name: String) -> Group? {
+    self.allCounterparts[name].flatMap { $0.isBeingRemoved ? $0 : nil }
+  }
+
+  /// The group, the successor or the predecessor with this name and number.
+  package func group(_ name: String, number: UInt64) -> Group? {
+    [self.groups[name], self.allCounterparts[name]].compactMap(\.self).first { $0.number == number }
   }
 }

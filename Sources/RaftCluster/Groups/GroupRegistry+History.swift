@@ -20,6 +20,7 @@ extension GroupRegistry {
   ) -> [UInt64] {
     var names = Dictionary(self.changes.map { ($0.number, $0.name) }) { $1 }
     for (name, group) in self.groups { names[group.number] = name }
+    for (name, group) in self.allCounterparts { names[group.number] = name }
     var unknown: [UInt64] = []
     // These were given up if the registry had assigned them before that revision.
     var unproven: [Incarnation: (number: UInt64, revision: UInt64)] = [:]
@@ -30,9 +31,7 @@ extension GroupRegistry {
         unknown.append(number)
         continue
       }
-      let group = names[number].flatMap { self.groups[$0] }.flatMap {
-        $0.number == number ? $0 : nil
-      }
+      let group: Group? = names[number].flatMap { self.group($0, number: number) }
       let isAssigned = (group.map { $0.assignments + $0.leaving } ?? []).contains {
         $0.server == server && $0.incarnation == identity?.incarnation ?? $0.incarnation
       }

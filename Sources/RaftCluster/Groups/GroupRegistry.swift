@@ -10,6 +10,10 @@ package import Synchronization
 ///
 /// Version 2 adds zones, servers without replicas, and versions of the groups' machine. It comes into
 /// force with the first use of one of them.
+///
+/// Version 3 replaces a group. Its *successor* is filled while it serves, and one entry then gives the name
+/// to the successor. The former group is now the *predecessor*, and is removed. Hosts withhold the new group
+/// from callers until the predecessor can no longer serve, so a name never has two groups in service.
 package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codable {
   struct Server: Hashable, Sendable, Codable {
     var store: UInt64
@@ -33,6 +37,8 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
   package static let changesMax = Atomic(2048)
 
   package private(set) var groups = SortedMap<String, Group>()
+  /// The successor or the predecessor of each name that has one; `nil` if none has, as before version 3.
+  private var counterparts: SortedMap<String, Group>?
   /// The groups whose memberships may differ from their assignments.
   package private(set) var unsettled = SortedMap<String, Bool>()
   /// Grows with each change of a group; its upper 32 bits count the recoveries.
@@ -77,7 +83,10 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     do { guard try self.perform(command) else { return .unchanged } } catch {
       return .rejected(error)
     }
-    return if case .create = command { .created(self.lastNumber) } else { .done }
+    switch command {
+    case .create, .stage: return .created(self.lastNumber)
+    default: return .done
+    }
   }
 
   /// Skips the numbers and incarnations that lost entries may have given to replicas.
@@ -85,6 +94,8 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     // The index is a time, and so tells two recoveries of one copy apart. Numbers have 40 bits.
     self.lastNumber = max(self.lastNumber + 1 << 24, index.rawValue >> 14)
     self.revision += 1 << 32 + index.rawValue % 4096
+    // Lost entries may have completed a replacement, so hosts must set these replicas aside.
+    self.counterparts = nil
     // A founder that has deleted its replica after a forgotten move would begin the group again.
     // Without any founders, the group would pass for one that a restore has reserved.
     for (name, group) in self.groups {
@@ -97,7 +108,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     case .register(let server, let store):
       guard self.servers[server.rawValue]?.store != store else { return false }
       self.servers[server.rawValue, default: Server(store: store)].store = store
-      for (name, group) in self.groups { self.replace(server, in: group, named: name) }
+      self.noteLoss(of: server)
     case .create(let name, let chosen, let count, let avoided, let isRestored):
       guard let known = self.groups[name] else {
         return try self.create(name, on: chosen, count: count, avoiding: avoided, isRestored)
@@ -110,15 +121,10 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
       guard Set(servers) != Set(group.assignments.map(\.server)) else { return false }
       self.move(group, named: name, to: servers)
     case .remove(let name, let number):
-      guard var group = self.groups[name], !group.isBeingRemoved,
+      guard let group = self.groups[name], !group.isBeingRemoved,
         number ?? group.number == group.number
       else { return false }
-      // In the middle of a move, the voters are not known here.
-      group.harmlessCount = self.unsettled[name] == nil ? group.assignments.count / 2 : 0
-      (group.assignments, group.leaving, group.founders) = (
-        [], group.assignments + group.leaving, []
-      )
-      self.put(group, named: name, isSettled: true)
+      self.put(self.beginningRemoval(of: group, named: name), named: name, isSettled: true)
     case .drain(let server, let isDraining, let avoided):
       try self.drain(server, isDraining, avoiding: avoided)
     case .forget(let server):
@@ -127,7 +133,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
       }
       self.profiles?[server.rawValue] = nil
       guard self.servers.removeValue(forKey: server.rawValue) != nil else { return false }
-      for (name, group) in self.groups { self.replace(server, in: group, named: name) }
+      self.noteLoss(of: server)
     case .renew(let name, let assignment):
       // The others must be able to commit the change.
       guard let group = self.groups[name], group.assignments.contains(assignment),
@@ -144,6 +150,10 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
       guard self.groups[name]?.revision == revision else { return false }
       self.groups[name]?.lost = []
     case .leave(let name, let assignment):
+      if self.predecessor(of: name)?.leaving.contains(assignment) == true {
+        self.removeReplica(on: assignment.server, ofPredecessorOf: name)
+        return true
+      }
       guard let group = self.groups[name], group.isBeingRemoved,
         group.leaving.contains(assignment)
       else { return false }
@@ -159,6 +169,13 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
         group.machineVersion = version
         self.put(group, named: name, isSettled: self.unsettled[name] == nil)
       }
+    case .stage(let name, let after, let avoided):
+      try self.stage(name, after: after, avoiding: avoided)
+    case .swap(let name, let number):
+      return try self.swap(name, to: number)
+    case .discard(let name, let number):
+      guard self.successor(of: name)?.number == number else { return false }
+      self.putCounterpart(nil, named: name)
     }
     return true
   }
@@ -171,15 +188,75 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     return group
   }
 
-  package static func hasNotJoined(_ server: NodeID) -> ClusterError {
-    ClusterError(.invalid, "server \(server) has not joined")
+  /// The group as it is when its removal begins.
+  private func beginningRemoval(of group: Group, named name: String) -> Group {
+    var removed: Group = group
+    // In the middle of a move, the voters are not known here.
+    removed.harmlessCount = self.unsettled[name] == nil ? group.assignments.count / 2 : 0
+    removed.leaving = group.assignments + group.leaving
+    removed.assignments = []
+    removed.founders = []
+    return removed
   }
 
-  package static func isBeingRemoved(_ name: String) -> ClusterError {
-    ClusterError(
-      .unavailable,
-      "the group '\(name)' is being removed, and waits for its servers: start or remove those that are down"
-    )
+  // MARK: Replacing
+
+  /// The successors and predecessors, by the names of their groups.
+  package var allCounterparts: SortedMap<String, Group> { self.counterparts ?? SortedMap() }
+
+  private mutating func stage(_ name: String, after: UInt64?, avoiding avoided: [NodeID])
+    throws(ClusterError)
+  {
+    let group: Group = try self.group(name)
+    guard max(group.number, self.successor(of: name)?.number ?? 0) <= after ?? .max else {
+      throw ClusterError(.invalid, "a later replacement or creation of it has taken over")
+    }
+    guard self.predecessor(of: name) == nil else {
+      throw ClusterError(
+        .unavailable,
+        "its last replacement waits for its former servers: start or remove those that are down")
+    }
+    self.putCounterpart(nil, named: name)
+    self.lastNumber += 1
+    // The first assigned replica is filled from the backup.
+    let servers: [NodeID] =
+      group.servers.filter { !avoided.contains($0) } + group.servers.filter(avoided.contains)
+    let successor = Group(
+      number: self.lastNumber, assignments: servers.map { self.newAssignment(on: $0) },
+      founders: [], revision: self.revision + 1, machineVersion: self.machineVersion)
+    self.putCounterpart(successor, named: name)
+  }
+
+  private mutating func swap(_ name: String, to number: UInt64) throws(ClusterError) -> Bool {
+    let group: Group = try self.group(name)
+    guard group.number != number else { return false }
+    guard var successor = self.successor(of: name), successor.number == number else {
+      throw ClusterError(.notFound, "the restored copy of it was discarded")
+    }
+    let predecessor: Group = self.beginningRemoval(of: group, named: name)
+    // The version may have been raised since the successor was staged.
+    successor.machineVersion = [successor, group].compactMap(\.machineVersion).max()
+    self.putCounterpart(predecessor, named: name)
+    self.put(successor, named: name, isSettled: true)
+    return true
+  }
+
+  private mutating func removeReplica(on server: NodeID, ofPredecessorOf name: String) {
+    guard var predecessor = self.predecessor(of: name),
+      predecessor.leaving.contains(where: { $0.server == server })
+    else { return }
+    predecessor.leaving.removeAll { $0.server == server }
+    let isHarmless: Bool = predecessor.leaving.count <= predecessor.harmlessCount ?? 0
+    self.putCounterpart(isHarmless ? nil : predecessor, named: name)
+  }
+
+  /// Sets or removes the counterpart of a name; the change lists the one that hosts may have to delete.
+  private mutating func putCounterpart(_ counterpart: Group?, named name: String) {
+    guard let changed: Group = counterpart ?? self.counterparts?[name] else { return }
+    var all: SortedMap<String, Group> = self.allCounterparts
+    all[name] = counterpart
+    self.counterparts = all.isEmpty ? nil : all
+    self.noteChange(of: changed.number, named: name)
   }
 
   // MARK: Placing
@@ -255,6 +332,12 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     self.put(group, named: name, isSettled: false)
   }
 
+  /// Notes that all replicas of a server are gone.
+  private mutating func noteLoss(of server: NodeID) {
+    for (name, group) in self.groups { self.replace(server, in: group, named: name) }
+    for (name, _) in self.allCounterparts { self.removeReplica(on: server, ofPredecessorOf: name) }
+  }
+
   /// Notes that the server's replica of a group is gone; an assigned one starts again empty.
   private mutating func replace(_ server: NodeID, in group: Group, named name: String) {
     guard (group.assignments + group.leaving).contains(where: { $0.server == server }) else {
@@ -281,8 +364,12 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
   }
 
   private mutating func put(_ group: Group, named name: String, isSettled: Bool) {
+    // A successor has the servers of its group, and cannot follow a move or the loss of a disk.
+    if !isSettled || group.isBeingRemoved, self.successor(of: name) != nil {
+      self.putCounterpart(nil, named: name)
+    }
     var group = group
-    self.revision += 1
+    self.noteChange(of: group.number, named: name)
     if !isSettled { group.revision = self.revision }
     for assignment in self.groups[name]?.assignments ?? [] {
       self.servers[assignment.server.rawValue]?.replicaCount -= 1
@@ -292,8 +379,12 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     }
     self.groups[name] = group.leaving.count <= group.harmlessCount ?? -1 ? nil : group
     self.unsettled[name] = isSettled ? nil : true
+  }
+
+  private mutating func noteChange(of number: UInt64, named name: String) {
+    self.revision += 1
     let changesMax = Self.changesMax.load(ordering: .relaxed)
     if self.changes.count == changesMax { self.changes.removeFirst(changesMax / 2) }
-    self.changes.append(Change(name: name, number: group.number))
+    self.changes.append(Change(name: name, number: number))
   }
 }

@@ -13,7 +13,9 @@ struct HostBackupClient: Sendable {
   private static let timeoutsMax = 8
   /// After so many in a row have not responded, the others are not tried.
   private static let silentMax = 64
-  private static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
+  static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
+  /// The remedy if a group is in the way of its restore.
+  static let replaceAdvice: String = "to overwrite it, restore it with --group and --replace"
 
   /// How long a group is retried after its first failure.
   let limit: Duration
@@ -81,8 +83,10 @@ struct HostBackupClient: Sendable {
   // MARK: Restoring
 
   /// Reserves all names, then fills the groups; returns those that had this backup already.
-  func restore(from path: String) async throws -> [String] {
-    let backup = try await HostBackupInfo.read(path)
+  ///
+  /// - Parameter only: The one group to restore; by default all are.
+  func restore(from path: String, only: String? = nil) async throws -> [String] {
+    let backup: HostBackupInfo = try await Self.read(path, only: only)
     var failure =
       try await self.forEach(backup.groups.map(\.name), as: "reserved") { index, _ in
         _ = try await self.locate(backup.groups[index].name, isReserving: true)
@@ -96,13 +100,13 @@ struct HostBackupClient: Sendable {
         throw ClusterError(.invalid, "it was removed while it was restored")
       }
       guard location.restorer != nil else {
-        throw ClusterError(.invalid, "it was created without the backup: remove it, and repeat")
+        throw ClusterError(.invalid, "it was created without the backup: \(Self.replaceAdvice)")
       }
       if let server = try await self.serverWithData(of: group.name, at: location) {
-        return try await self.fill(location, at: server, with: group)
+        return try await self.fill(location, at: server, with: group.backup)
       }
       guard !location.hasLostMajority else {
-        throw ClusterError(.invalid, "it has lost its majority: remove it, and repeat")
+        throw ClusterError(.invalid, "it has lost its majority: \(Self.replaceAdvice)")
       }
       kept.withLock { _ = $0.remove(group.name) }
       try await self.upload(group, in: path, to: location)
@@ -114,6 +118,17 @@ struct HostBackupClient: Sendable {
     }
     guard failure.groups.isEmpty else { throw failure }
     return kept.withLock { $0.sorted() }
+  }
+
+  /// The description of a backup, or of the part of it that is one group.
+  private static func read(_ path: String, only name: String?) async throws -> HostBackupInfo {
+    var backup: HostBackupInfo = try await HostBackupInfo.read(path)
+    guard let name else { return backup }
+    // A corrupt file must not leave the name reserved.
+    _ = try await HostBackupInfo.file(of: name, in: path)
+    backup.groups.removeAll { $0.name != name }
+    backup.missing = nil
+    return backup
   }
 
   /// Fills those groups that the registry began with, and that have never had data.
@@ -164,36 +179,45 @@ struct HostBackupClient: Sendable {
     }
     throw ClusterError(
       failure.kind,
-      "\(failure.message); it may have data there: start that server, or remove the group, and repeat"
+      "\(failure.message); it may have data there: start that server, and repeat, or \(Self.replaceAdvice)"
     )
   }
 
   private func upload(_ group: HostBackupInfo.Group, in directory: String, to location: Location)
     async throws
   {
+    let file: String = try await group.verifiedFile(in: directory)
+    try await self.upload(file, group.backup, of: group.name, on: .of(directory), to: location)
+  }
+
+  /// Fills a group with a verified file, and returns when a majority of its replicas has that state.
+  func upload(
+    _ path: String, _ backup: BackupInfo, of name: String, on volume: BackupVolume,
+    to location: Location
+  ) async throws {
     guard let server = location.restorer else { throw Self.unexpected }
-    let (path, size) = (try await group.verifiedFile(in: directory), Int(group.backup.byteCount))
+    let size: Int = Int(backup.byteCount)
     for offset in stride(from: 0, to: size, by: BackupSource.pieceBytes) {
-      let piece = try await BackupVolume.of(directory).run {
+      let piece = try await volume.run {
         try $0.open(path, .readOnly)
           .read(exactly: min(BackupSource.pieceBytes, size - offset), at: offset)
       }
-      let step = HostBackupCall.Step.upload(piece, offset: offset, checksum: group.backup.checksum)
+      let step = HostBackupCall.Step.upload(piece, offset: offset, checksum: backup.checksum)
       guard try await self.call(.relay(step, group: location.number, to: server)) == .empty else {
         break
       }
       if offset > 0 {
-        self.progress?("sent \(offset + piece.count) of \(size) bytes of '\(group.name)'")
+        self.progress?("sent \(offset + piece.count) of \(size) bytes of '\(name)'")
       }
     }
-    try await self.fill(location, at: server, with: group)
+    try await self.fill(location, at: server, with: backup)
   }
 
-  private func fill(_ location: Location, at server: NodeID, with group: HostBackupInfo.Group)
+  private func fill(_ location: Location, at server: NodeID, with backup: BackupInfo)
     async throws
   {
-    let step = HostBackupCall.Step.fill(checksum: group.backup.checksum)
-    let deadline = self.clock.deadline(in: Backup.snapshotLimit(byteCount: group.backup.byteCount))
+    let step = HostBackupCall.Step.fill(checksum: backup.checksum)
+    let deadline = self.clock.deadline(in: Backup.snapshotLimit(byteCount: backup.byteCount))
     while try await self.call(.relay(step, group: location.number, to: server)) == .filling {
       guard deadline.isOver else { continue }
       throw ClusterError(

@@ -49,7 +49,7 @@ extension RaftHost: BackedUpHost {
   var machineName: String { BackupHeader.name(of: Machine.self) }
 
   var archivedReplicas: [ArchivedReplica] {
-    self.replicas.all.compactMap { replica in
+    self.releasedReplicas.compactMap { replica in
       replica.server.flatMap { ArchivedReplica($0, number: replica.log.group, name: replica.name) }
     }
   }
@@ -76,8 +76,11 @@ extension RaftHost: BackedUpHost {
         let groups = try await self.registry.node.read { $0.groups }
         // One whose name is corrupt counts as missing.
         let replicas = self.replicas.all.map { ($0.name, $0.log.group) }.filter { name, number in
-          guard let group = groups[name] else { return !name.isEmpty }
-          return group.number < number || group.number == number && !group.isBeingRemoved
+          guard let group = groups[name] else {
+            return !name.isEmpty && !self.replicas.withheld.contains(number)
+          }
+          guard group.number != number else { return !group.isBeingRemoved }
+          return group.number < number && !self.replicas.withheld.contains(number)
         }
         guard self.registry.node.hasClusterState || !replicas.isEmpty else {
           throw ClusterError(.unavailable, "the host is empty: it has not joined its cluster")
@@ -117,7 +120,7 @@ extension RaftHost: BackedUpHost {
       machineVersion: try await self.registry.node.read { $0.machineVersion } ?? 1, groups: [])
   }
 
-  private func location(of group: GroupRegistry.Group) -> HostBackupCall.Location {
+  func location(of group: GroupRegistry.Group) -> HostBackupCall.Location {
     let (present, assigned) = (self.nodes.present, group.assignments.map(\.server))
     let steady = assigned.filter { !group.arriving.contains($0) && !group.lost.contains($0) }
     func rank(_ id: NodeID) -> (Int, Int, Int) {
@@ -138,6 +141,7 @@ extension RaftHost: BackedUpHost {
       let state = replica?.failure.map { "has stopped: \($0)" } ?? "is not running"
       throw ClusterError(.unavailable, "the replica on server \(self.member.id) \(state)")
     }
+    self.successorUses.withLock { if $0[group] != nil { $0[group] = self.clock.now() } }
     switch step {
     case .download(let body): return .downloaded(try await server.respondToBackup(body))
     case .probe: return try await self.restoreState(of: server, replica.log)

@@ -14,7 +14,8 @@ extension RaftHost {
   /// back groups that were removed since.
   ///
   /// If the application creates groups by itself, set ``ServerOptions/restore`` instead, which
-  /// reserves the names before anything else can.
+  /// reserves the names before anything else can. For a group that exists, use
+  /// ``replaceGroup(_:restoring:retryingFor:)``.
   ///
   /// - Parameters:
   ///   - path: The backup; only this server needs it.
@@ -39,7 +40,8 @@ extension RaftHost {
   /// name, pass ``HostBackupInfo/file(of:in:)``.
   ///
   /// If the backup cannot be used, the group is removed again. After a crash or `outcomeUnknown` it
-  /// may exist, with the whole backup or without a leader: remove it before you repeat the call.
+  /// may exist, with the whole backup or without a leader: continue with
+  /// ``replaceGroup(_:restoring:retryingFor:)``.
   /// Neither the limit nor a cancellation interrupts the reading of the backup.
   ///
   /// - Throws: `ClusterError`, also if the group exists; `StorageError` if the backup cannot be
@@ -56,7 +58,9 @@ extension RaftHost {
       let number = try await self.create(
         name, on: [self.member.id], isRestored: true,
         until: deadline)
-    else { throw ClusterError(.invalid, "the group '\(name)' exists: remove it first") }
+    else {
+      throw ClusterError(.invalid, "the group '\(name)' exists: to overwrite it, call replaceGroup")
+    }
     let server: RaftServer<Machine>
     do {
       server = try await self.replica(of: name, within: deadline.remaining)
@@ -208,7 +212,8 @@ extension RaftHost {
   {
     guard try await server.node.withState(\.cluster)?.high ?? checksum != checksum else { return }
     throw ClusterError(
-      .invalid, "it was restored from another backup, or by release 0.4.0: remove it, and repeat")
+      .invalid,
+      "it was restored from another backup, or by release 0.4.0: \(HostBackupClient.replaceAdvice)")
   }
 
   private func bootstrap(_ server: RaftServer<Machine>, _ log: GroupLog, from checksum: UInt64)
@@ -216,16 +221,30 @@ extension RaftHost {
   {
     try await Self.requireOrigin(checksum, of: server)
     if try await server.node.withState(\.lastLogID) == nil {
-      let group = try await self.lookUp(log.identity?.name ?? "", within: .seconds(10))
-      guard group.number == log.group, group.founders.isEmpty,
+      let name: String = log.identity?.name ?? ""
+      let registry: GroupRegistry = try await self.registry.read(within: .seconds(10)) { $0 }
+      let isSuccessor: Bool = registry.successor(of: name)?.number == log.group
+      guard let group = registry.group(name, number: log.group), group.founders.isEmpty,
         let first = group.assignments.first, first.server == self.member.id,
         first.incarnation == log.identity?.incarnation
       else { throw ClusterError(.unavailable, "its replicas have changed") }
-      try await server.readSeed(from: "\(Self.uploads(of: log))/\(checksum)")?
-        .bootstrap(
-          self.replicas.factory.members(of: group.assignments, supporting: group.machineVersion))
+      do {
+        try await server.readSeed(from: "\(Self.uploads(of: log))/\(checksum)")?
+          .bootstrap(
+            self.replicas.factory.members(of: group.assignments, supporting: group.machineVersion))
+      } catch {
+        throw isSuccessor ? Self.rejection(of: error) : error
+      }
     }
     try await server.read { _ in }
+  }
+
+  /// Makes the error of a backup that this build cannot use final, so that the file is not sent again.
+  private static func rejection(of error: any Error) -> any Error {
+    var cause: StorageError? = error as? StorageError
+    if case .stopped(.storage(let stored))? = error as? BootstrapError { cause = stored }
+    guard let cause, [.foreign, .application].contains(cause.kind) else { return error }
+    return ClusterError(.invalid, cause.message)
   }
 }
 

@@ -73,6 +73,10 @@ extension RaftHost {
         await status.describe(
           records[group.number]?.replica, of: group,
           isMoving: registry.unsettled[name] != nil, present: present, stalled: stalled)
+        if let predecessor = registry.predecessor(of: name), !group.isBeingRemoved {
+          status.isUnavailable = true
+          status.problem = "it is replaced, but \(Self.obstacle(predecessor))"
+        }
         if status.problem == nil, case (let reason, true)? = records[group.number]?.unprepared {
           status.problem = reason
         }
@@ -229,7 +233,7 @@ extension HostStatus.Group {
     let redundancy = Redundancy(of: self.servers, where: present.contains)
     if group.leaving.isEmpty, group.hasLostMajority {
       self.isUnavailable = true
-      self.problem = "it has lost its majority: remove and restore it, or recover it"
+      self.problem = "it has lost its majority: recover it, or replace it from a backup"
     } else if !redundancy.works(), !isMoving {
       (self.isUnavailable, self.problem) = (true, "no majority of its servers responds")
     } else if let stalled, self.servers.contains(stalled) {

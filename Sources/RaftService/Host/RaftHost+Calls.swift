@@ -49,6 +49,7 @@ extension RaftHost: GroupHost {
       }
     }
     table.handle(Calls.hostBackup) { call, _ in await self.respond(to: call) }
+    table.handle(Calls.replaceGroup) { call, _ in await self.respond(toReplacement: call) }
     table.handle(Calls.recover) { request, _ in
       do throws(ClusterError) { return .done(try await self.perform(request)) } catch {
         return .failed(error)

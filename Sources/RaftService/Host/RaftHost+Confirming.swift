@@ -14,9 +14,12 @@ extension RaftHost {
       let replicas = self.replicas.flagged.compactMap { $1.isUnconfirmed ? $1.replica : nil }
       guard !replicas.isEmpty else { return }
       let running = replicas.filter { $0.failure == nil && $0.server?.node.identity != nil }
-      let names = running.map(\.name)
+      let keys: [(name: String, number: UInt64)] = running.map { ($0.name, $0.log.group) }
       if !running.isEmpty {
-        if let groups = try? await self.registry.read({ all in names.map { all.groups[$0] } }) {
+        let groups: [GroupRegistry.Group?]? = try? await self.registry.read { registry in
+          keys.map { registry.group($0.name, number: $0.number) }
+        }
+        if let groups {
           await Array(zip(running, groups)).forEach(atOnce: 64) { await self.confirm($0, in: $1) }
         } else if !Task.isCancelled, !exchange(&hasLogged, with: true) {
           let reason = "groups with a single voter start only when the registry has a majority"
@@ -36,7 +39,7 @@ extension RaftHost {
     }
     if own.isUnconfirmed {
       // A replica that is not assigned here is about to be deleted or set aside.
-      guard let group, group.number == number, case let all = group.assignments + group.leaving,
+      guard let group, case let all = group.assignments + group.leaving,
         all.contains(where: { $0.server == id && $0.incarnation == node.identity?.incarnation })
       else { return }
       let others = all.filter { $0.server != id }

@@ -7,7 +7,7 @@ import RaftFileStore
 // Tells the supervisor of the replicas what the registry says.
 extension RaftHost {
   /// The registry's record of a group; `nil` if it has none.
-  private typealias Change = (number: UInt64, record: (name: String, group: GroupRegistry.Group)?)
+  private typealias Change = (number: UInt64, record: RegistryRecord?)
 
   /// Starts the stored replicas, which work even while the directory has no majority.
   func openReplicas() async {
@@ -97,16 +97,22 @@ extension RaftHost {
   private func changes(in registry: GroupRegistry, after revision: UInt64?) -> [Change] {
     var all: [UInt64: Change] = [:]
     func note(_ name: String, _ group: GroupRegistry.Group) {
-      all[group.number] = (group.number, (name, group))
+      let isWithheld: Bool =
+        registry.predecessor(of: name) != nil
+        || registry.successor(of: name)?.number == group.number
+      let record = RegistryRecord(name: name, group: group, isWithheld: isWithheld)
+      all[group.number] = (group.number, record)
     }
     if let changes = revision.flatMap(registry.changes(after:)) {
       for change in changes { all[change.number] = (change.number, nil) }
       for change in changes {
         if let group = registry.groups[change.name] { note(change.name, group) }
+        if let group = registry.allCounterparts[change.name] { note(change.name, group) }
       }
     } else {
       for replica in self.replicas.all { all[replica.log.group] = (replica.log.group, nil) }
       for (name, group) in registry.groups { note(name, group) }
+      for (name, group) in registry.allCounterparts { note(name, group) }
     }
     return all.values.sorted { $0.number < $1.number }
   }
@@ -123,8 +129,8 @@ extension RaftHost {
     await changes.filter { $0.record == nil }.forEach(atOnce: 256) {
       await self.replicas.submit(.delete, for: $0.number)
     }
-    await changes.compactMap(\.record).forEach(atOnce: 256) { name, group in
-      await self.replicas.submit(.follow(name: name, group), for: group.number)
+    await changes.compactMap(\.record).forEach(atOnce: 256) { record in
+      await self.replicas.submit(.follow(record), for: record.group.number)
     }
   }
 }

@@ -86,7 +86,7 @@ extension RaftHost {
     let isNew =
       try await self.writeToRegistry(.remove(name, number: number), until: deadline) == .done
     try await self.wait(until: deadline, GroupRegistry.isBeingRemoved(name).message) {
-      $0.groups[name]?.isBeingRemoved != true
+      $0.groups[name]?.isBeingRemoved != true && $0.predecessor(of: name) == nil
     }
     return isNew
   }

@@ -58,6 +58,7 @@ extension RaftHost {
         group.addTask { await self.followRegistry() }
         group.addTask { await self.confirmReplicas() }
         group.addTask { await self.restoreAtStart() }
+        group.addTask { await self.discardAbandonedSuccessors() }
         group.addTask { await self.replicas.retryReplicas() }
         group.addTask { await self.checkFiles() }
         group.addTask { await self.followRival() }

@@ -37,6 +37,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let leaderless = Guarded<[UInt64: Instant]>([:])
   /// The restores of replicas that are under way, or whose error nobody has asked for yet.
   let fills = Guarded<[UInt64: Promise<(any Error)?>]>([:])
+  /// When a client has last worked on each successor that this server fills.
+  let successorUses = Guarded<[UInt64: Instant]>([:])
   /// Kept, and replaced, when the replicas have followed the next change of the registry.
   let registryChange = Guarded(Promise<Void>())
   /// Kept when the stored replicas run.
@@ -150,10 +152,17 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   public var executor: any TaskExecutor { self.registry.executor }
 
   /// The replicas that were started, by the names of their groups, with the reason if one has stopped.
+  ///
+  /// Withheld replicas are left out, since their names still belong to other groups.
   package var startedReplicas:
     [(group: String, server: RaftServer<Machine>?, failure: NodeFailure?)]
   {
-    self.replicas.all.map { ($0.name, $0.server, $0.failure) }
+    self.releasedReplicas.map { ($0.name, $0.server, $0.failure) }
+  }
+
+  /// The replicas that are not withheld.
+  var releasedReplicas: [GroupReplica<Machine>] {
+    self.replicas.all.filter { !self.replicas.withheld.contains($0.log.group) }
   }
 
   var options: RaftHostOptions { self.replicas.factory.options }
@@ -162,8 +171,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
   /// This server's replica of a group, which takes writes and reads as a single server does.
   ///
-  /// The host runs the replica. Ask again for each request: a replica stops when its group is moved away
-  /// or removed.
+  /// The host runs the replica. Ask again for each request: a replica stops when its group is moved away,
+  /// removed or replaced.
   ///
   /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, and `misdirected` if it is
   ///   on other servers, which `ClusterError.servers` lists. A replica that has failed is `unavailable`,

@@ -75,6 +75,19 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
     node.allowRepairs(repair)
   }
 
+  /// Tells the registry that the replica of a group which is being removed is gone.
+  func reportDeletion(of assignment: GroupRegistry.ReplicaAssignment, in name: String) {
+    Task(executorPreference: self.clock.taskExecutor) { [registry] in
+      // A leader's lease may rest on this replica's promise, and must end before the name is free.
+      await self.clock.sleep(for: self.options.configuration.effectivePromise)
+      while (try? await registry.write(.leave(name, assignment))) == nil,
+        registry.replica.stopping.current == nil
+      {
+        await self.clock.sleep(for: .milliseconds(100))
+      }
+    }
+  }
+
   // MARK: Founding
 
   /// Lets the replica write the first entry of its group, if it is a founder and has none.
@@ -96,6 +109,19 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
         await self.bootstrap(node, with: members, cluster: cluster)
       }
     }
+  }
+
+  /// Schedules the bootstrap again for a replica that was restarted, if it is still assigned.
+  func resumeBootstrap(
+    of name: String, _ number: UInt64, as incarnation: Incarnation, by node: RaftNode<Machine>?
+  ) async {
+    guard let group = try? await self.registry.node.read({ try? $0.group(name) }),
+      group.number == number,
+      let assignment = group.assignments.first(where: {
+        $0.server == self.registry.member.id && $0.incarnation == incarnation
+      })
+    else { return }
+    self.scheduleBootstrap(of: group, at: assignment, by: node)
   }
 
   /// Returns when the founder has an entry, its own or that of a leader, or has stopped.

@@ -25,6 +25,14 @@ struct GroupReplica<Machine: StateMachine>: Sendable {
   }
 }
 
+/// What the registry says about a group.
+struct RegistryRecord: Sendable {
+  let name: String
+  let group: GroupRegistry.Group
+  /// Whether another group may still serve under the name; see ``WithheldReplicas``.
+  let isWithheld: Bool
+}
+
 /// What a host knows about its replica of one group; only the ``ReplicaSupervisor`` changes it.
 struct ReplicaRecord<Machine: StateMachine>: Sendable {
   enum Phase: Equatable {
@@ -44,7 +52,7 @@ struct ReplicaRecord<Machine: StateMachine>: Sendable {
 
   indirect enum Directive: Sendable {
     /// The registry has this record of the group, which may or may not assign a replica here.
-    case follow(name: String, GroupRegistry.Group)
+    case follow(RegistryRecord)
     /// The registry has no such group.
     case delete
     /// The registry may never have known the replica, which is deleted only if this has copied it.

@@ -33,6 +33,14 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     /// Who waits for the next change of a name's record, or with `nil` for that of any.
     var watchers: [String?: [Promise<Void>]] = [:]
 
+    /// Lets a replica take the requests for its name, and returns the hooks that the caller must run.
+    mutating func admit(_ replica: Replica) -> ReplicaHooks<Machine> {
+      // The name of a replica that is restarted may have passed to a newer group.
+      self.numbers[replica.name] = max(self.numbers[replica.name] ?? 0, replica.log.group)
+      if !self.hooks.isEmpty { self.hookCount += 1 }
+      return self.hooks
+    }
+
     mutating func withdraw(_ replica: Replica) {
       if self.numbers[replica.name] == replica.log.group { self.numbers[replica.name] = nil }
     }
@@ -44,6 +52,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
   private static var releaseTimeout: Duration { .seconds(60) }
 
   let factory: ReplicaFactory<Machine>
+  let withheld: WithheldReplicas
   private let store: SharedStore
   /// Kept with the reason if the host cannot go on.
   private let failure: Promise<StorageError>
@@ -51,6 +60,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
 
   init(_ factory: ReplicaFactory<Machine>, _ store: SharedStore, failure: Promise<StorageError>) {
     (self.factory, self.store, self.failure) = (factory, store, failure)
+    self.withheld = WithheldReplicas(in: store.path, factory.options)
   }
 
   private var id: NodeID { self.factory.registry.member.id }
@@ -224,6 +234,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
   func open(except unknown: Set<UInt64>, areUnconfirmed: Bool) async {
     self.state.withLock { $0.stage = .running }
     let logs = self.store.groups
+    await self.withheld.load(for: logs.map(\.group))
     for log in logs {
       self.change(log.group) { record, _ in
         record.isUnconfirmed = areUnconfirmed
@@ -248,21 +259,32 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
         (error as? StorageError).map(NodeFailure.storage) ?? .stateMachine("\(error)"))
     }
     let (replica, number) = (Replica(log: log, server: server), log.group)
+    let isWithheld: Bool = self.withheld.contains(number)
     let hooks = self.change(number) { record, state in
       record.replica = replica
       record.phase = state.hooks.preparations.isEmpty ? .running : .preparing(error: nil)
       server.forwarding.requireVersion(record.requiredVersion ?? 1)
-      // The name of a replica that is restarted may have passed to a newer group.
-      state.numbers[replica.name] = max(state.numbers[replica.name] ?? 0, number)
-      if !state.hooks.isEmpty { state.hookCount += 1 }
-      return state.hooks
+      return isWithheld ? ReplicaHooks() : state.admit(replica)
     }
-    if !hooks.preparations.isEmpty, let store = server.forwarding.changeStore {
+    if self.state.withLock({ !$0.hooks.preparations.isEmpty }),
+      let store = server.forwarding.changeStore
+    {
       store.observeStatus { [weak self, weak server] in
         if let server { self?.prepareAgainIfReplaced(server, number) }
       }
     }
     await server.node.hosting?.start { self.end(replica, $0) }
+    if !hooks.isEmpty { self.run(hooks, for: server, named: replica.name, number) }
+  }
+
+  /// Puts a replica into service if it is withheld.
+  private func release(_ number: UInt64) async {
+    guard await self.withheld.remove(number), let replica = self[number]?.replica,
+      let server = replica.server
+    else { return }
+    let hooks: ReplicaHooks<Machine> = self.change(number) { _, state in
+      replica.failure == nil ? state.admit(replica) : ReplicaHooks()
+    }
     if !hooks.isEmpty { self.run(hooks, for: server, named: replica.name, number) }
   }
 
@@ -382,14 +404,14 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
 
   private func execute(_ directive: Record.Directive, for number: UInt64) async {
     switch directive {
-    case .follow(let name, let group): await self.follow(group, named: name)
+    case .follow(let entry): await self.follow(entry.group, named: entry.name, entry.isWithheld)
     case .delete: await self.delete(number)
     case .setAside(let copy): await self.delete(number, after: copy)
     case .retry: await self.restart(number)
     }
   }
 
-  private func follow(_ group: GroupRegistry.Group, named name: String) async {
+  private func follow(_ group: GroupRegistry.Group, named name: String, _ isWithheld: Bool) async {
     let number = group.number
     guard
       let assignment = (group.assignments + group.leaving).first(where: { $0.server == self.id })
@@ -400,10 +422,12 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
       await self.delete(number)
     }
     guard !group.isBeingRemoved else {
-      if self[number]?.replica == nil { self.leave(name, assignment) }
+      if self[number]?.replica == nil { self.factory.reportDeletion(of: assignment, in: name) }
       return
     }
+    if !isWithheld { await self.release(number) }
     if self[number]?.replica == nil {
+      if isWithheld, (try? await self.withheld.insert(number)) == nil { return }
       // An error is a failure of the whole store, which ends the host.
       guard
         let log = try? await self.store.create(
@@ -412,19 +436,6 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
       await self.start(log)
     }
     self.factory.scheduleBootstrap(of: group, at: assignment, by: self[number]?.node)
-  }
-
-  /// Tells the registry that the replica of a group which is being removed is gone.
-  private func leave(_ name: String, _ assignment: GroupRegistry.ReplicaAssignment) {
-    Task(executorPreference: self.clock.taskExecutor) { [registry = self.factory.registry] in
-      // A leader's lease may rest on this replica's promise, and must end before the name is free.
-      await self.clock.sleep(for: self.factory.options.configuration.effectivePromise)
-      while (try? await registry.write(.leave(name, assignment))) == nil,
-        registry.replica.stopping.current == nil
-      {
-        await self.clock.sleep(for: .milliseconds(100))
-      }
-    }
   }
 
   private func delete(_ number: UInt64, after copy: ((Replica) async -> Bool)? = nil) async {
@@ -437,7 +448,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     if let archiver = self.factory.registry.backups?.archiver, copy == nil,
       let server = replica.server,
       let last = ArchivedReplica(server, number: number, name: replica.name, isEnding: true),
-      last.isLeader
+      last.isLeader, !self.withheld.contains(number)
     {
       _ = await self.factory.registry.replica.stopping.race { await archiver.finishLog(of: last) }
     }
@@ -445,6 +456,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     guard await copy?(replica) != false, (try? await self.store.remove(replica.log)) != nil else {
       return self.change(number) { record, _ in record.noteStopped() }
     }
+    await self.withheld.remove(number)
     if copy == nil { self.logger.log(.notice, "replica deleted", ["group": replica.name]) }
     self.factory.heartbeats.note(number, hasFailed: false)
     self.change(number) { record, _ in record.noteDeleted() }
@@ -523,13 +535,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     await self.start(replica.log)
     // A follower starts silent, and its leader has given it up.
     self.factory.nodes.wake([number])
-    guard let group = try? await self.factory.registry.node.read({ try? $0.group(name) }),
-      group.number == number,
-      let assignment = group.assignments.first(where: {
-        $0.server == self.id && $0.incarnation == incarnation
-      })
-    else { return }
-    self.factory.scheduleBootstrap(of: group, at: assignment, by: self[number]?.node)
+    await self.factory.resumeBootstrap(of: name, number, as: incarnation, by: self[number]?.node)
   }
 
   private func endRetries(of replica: Replica) {

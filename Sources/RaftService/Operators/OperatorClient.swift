@@ -8,6 +8,7 @@ enum OperatorCall: String {
   case hostBackup = "host-backup"
   case drain, resume
   case removeGroup = "remove-group"
+  case replaceGroup = "replace-group"
   case timers, effects, query, migrate
   case cancelTimer = "cancel-timer"
   case retryEffect = "retry-effect"
@@ -24,7 +25,7 @@ enum OperatorCall: String {
   var changesState: Bool {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
       || [.cancelTimer, .retryEffect, .removeEffect, .changeGivenUp, .migrate].contains(self)
-      || [.drain, .resume, .removeGroup, .repairMigrations].contains(self)
+      || [.drain, .resume, .removeGroup, .replaceGroup, .repairMigrations].contains(self)
   }
 
   /// The body of the calls that concern a member, and of `rebalance`, `skip` and `removeGroup`.
@@ -68,6 +69,8 @@ extension Calls {
   static let groups = ServiceCall<Int, HostStatus?>(OperatorCall.groups.name)
   static let hostBackup = ServiceCall<HostBackupCall, HostBackupCall.Response>(
     OperatorCall.hostBackup.name)
+  static let replaceGroup = ServiceCall<GroupReplacement.Call, GroupReplacement.Response>(
+    OperatorCall.replaceGroup.name)
   static let recover = ServiceCall<GroupRecovery.Request, GroupRecovery.Response>(
     OperatorCall.recover.name)
 }
@@ -237,9 +240,31 @@ package struct OperatorClient: Sendable {
   }
 
   /// Uploads the backup of a host; returns the groups that an earlier restore had filled.
+  ///
+  /// - Parameter group: The only group to restore; by default all are.
   package func restoreHost(
-    from path: String, progress: @escaping @Sendable (String) -> Void = { _ in }
+    from path: String, group: String? = nil,
+    progress: @escaping @Sendable (String) -> Void = { _ in }
   ) async throws -> [String] {
+    try await self.restoringClient(progress).restore(from: path, only: group)
+  }
+
+  /// Replaces the state of a group with a backup, as ``RaftHost/replaceGroup(_:restoring:retryingFor:)`` does.
+  package func replaceGroup(
+    _ name: String, restoring path: String,
+    progress: @escaping @Sendable (String) -> Void = { _ in }
+  ) async throws {
+    let replacement = GroupReplacement(name: name, client: try await self.restoringClient(progress))
+    {
+      try await self.response(
+        to: .replaceGroup, [UInt8](encoding: $0), within: self.timeout + Self.margin)
+    }
+    try await replacement.run(restoring: path)
+  }
+
+  private func restoringClient(_ progress: @escaping @Sendable (String) -> Void)
+    async throws(ClusterError) -> HostBackupClient
+  {
     // Otherwise each group would wait for a server that is down, or no host.
     guard try await self.groups(limit: 0) != nil else {
       throw ClusterError(
@@ -247,7 +272,7 @@ package struct OperatorClient: Sendable {
     }
     var client = self.hostClient
     client.progress = progress
-    return try await client.restore(from: path)
+    return client
   }
 
   var hostClient: HostBackupClient {

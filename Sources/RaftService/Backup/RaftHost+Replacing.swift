@@ -1,0 +1,175 @@
+import Raft
+import RaftCluster
+import RaftCollections
+import RaftConcurrency
+import RaftFileStore
+
+// The server's side of a ``GroupReplacement``.
+extension RaftHost {
+  /// How long a successor stays without a request of the client that has staged it.
+  static var successorIdleMax: Duration { .seconds(600) }
+  /// How long one request of a replacement waits.
+  private static var replacementStepLimit: Duration { .seconds(5) }
+
+  /// Replaces the state of a group with a backup, at any server, while requests for the group go on.
+  ///
+  /// The group keeps its name and its servers. It serves its old state until a majority of its replicas has
+  /// stored the restored one. Then ``group(_:within:)`` waits for a second or so, and returns replicas with
+  /// the restored state, whose hooks run as for a new group. The old replicas stop and are deleted, with
+  /// all writes that the backup lacks. When the method returns, they commit no more writes and serve no
+  /// linearizable reads.
+  ///
+  /// Each call goes back to the backup again. Of two calls at once, the earlier fails unless it has already
+  /// switched to its state.
+  ///
+  /// - Parameters:
+  ///   - name: A group that exists; it need not have a majority, but most of its servers must run.
+  ///   - path: A backup file, or the backup of a host that has a group with this name. Only this server
+  ///     needs it.
+  ///   - limit: How long the filling and the switch are each retried after their first failure.
+  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, `unsupported` while a
+  ///   server runs an older release, and `invalid` if the state machine cannot use the backup;
+  ///   `StorageError` if the backup cannot be read; `CancellationError`. The group is then unchanged, except
+  ///   after the kind `outcomeUnknown`, when it has one of the two states.
+  public func replaceGroup(
+    _ name: String, restoring path: String, retryingFor limit: Duration = .seconds(30)
+  ) async throws {
+    let replacement = GroupReplacement(name: name, client: self.backupClient(retryingFor: limit)) {
+      await self.respond(toReplacement: $0)
+    }
+    try await self.clock.attending { try await replacement.run(restoring: path) }
+  }
+
+  func respond(toReplacement call: GroupReplacement.Call) async -> GroupReplacement.Response {
+    let deadline: Deadline = self.clock.deadline(in: Self.replacementStepLimit)
+    do throws(ClusterError) {
+      switch call {
+      case .stage(let name, let own):
+        return .staged(self.location(of: try await self.stage(name, own: own, until: deadline)))
+      case .swap(let name, let number):
+        return try await self.swap(name, to: number, until: deadline)
+      case .discard(let name, let number):
+        try await self.writeToRegistry(.discard(name, number: number), until: deadline)
+        return .done
+      }
+    } catch {
+      return .failed(error)
+    }
+  }
+
+  /// Why a group that has been given its name does not serve yet.
+  static func obstacle(_ predecessor: GroupRegistry.Group) -> String {
+    "the servers \(predecessor.leaving.map(\.server).sorted()) have yet to delete its old state: "
+      + "start or remove those that are down"
+  }
+
+  private func stage(_ name: String, own: UInt64?, until deadline: Deadline)
+    async throws(ClusterError) -> GroupRegistry.Group
+  {
+    let registry: GroupRegistry = try await self.registry.read(within: deadline.remaining) { $0 }
+    guard let group = try? registry.group(name) else {
+      throw ClusterError(.notFound, "there is no such group: restore it without replacing")
+    }
+    try self.checkServers(of: group, named: name, in: registry)
+    if let successor = registry.successor(of: name), successor.number == own,
+      self.nodes.present.contains(successor.servers[0])
+    {
+      return successor
+    }
+    let response: GroupRegistry.Response
+    do {
+      response = try await self.writeToRegistry(
+        .stage(name, after: own, avoiding: self.avoided), until: deadline)
+    } catch  where error.kind == .unsupported {
+      throw ClusterError(
+        .unsupported,
+        "upgrade all servers first, since the registry of groups reports: \(error.message)")
+    }
+    let successor: GroupRegistry.Group? = try await self.readAfterChange { $0.successor(of: name) }
+    guard let successor, response == .created(successor.number) else {
+      throw ClusterError(.invalid, "a move or another replacement of it has begun meanwhile")
+    }
+    return successor
+  }
+
+  /// Throws if servers that do not respond would keep the replacement from ending.
+  private func checkServers(
+    of group: GroupRegistry.Group, named name: String, in registry: GroupRegistry
+  ) throws(ClusterError) {
+    let present: [NodeID] = self.nodes.present
+    let all: [NodeID] = group.servers + group.leaving.map(\.server)
+    let absent: [NodeID] = all.filter { !present.contains($0) }.sorted()
+    guard Redundancy(of: group.servers, where: present.contains).works() else {
+      throw ClusterError(
+        .unavailable,
+        "the servers \(absent) do not respond: start them, or drain those that are gone")
+    }
+    // The removal of a moving group waits for all its servers, and must not halt one that works.
+    let voters: [NodeID] = all.filter { !group.arriving.contains($0) }
+    let redundancy = Redundancy(of: voters) { present.contains($0) && !group.lost.contains($0) }
+    guard registry.unsettled[name] == nil || absent.isEmpty || !redundancy.works() else {
+      throw ClusterError(
+        .unavailable,
+        "it is moving, and the servers \(absent) do not respond: start them, or let the move end")
+    }
+  }
+
+  private func swap(_ name: String, to number: UInt64, until deadline: Deadline)
+    async throws(ClusterError) -> GroupReplacement.Response
+  {
+    let before: GroupRegistry = try await self.registry.read(within: deadline.remaining) { $0 }
+    if let group = before.groups[name], before.successor(of: name)?.number == number {
+      try self.checkServers(of: group, named: name, in: before)
+    }
+    do {
+      if try await self.writeToRegistry(.swap(name, number: number), until: deadline) == .done {
+        self.logger.log(.notice, "group replaced", ["group": name])
+      }
+    } catch  where error.kind == .notFound {
+      return .discarded
+    }
+    while let reason = try await self.reasonToWait(for: name, number) {
+      try await self.pause(until: deadline, reason, .outcomeUnknown, for: .milliseconds(20))
+    }
+    return .done
+  }
+
+  /// Why a replaced group may still be served, by a majority or by this server; `nil` if it cannot.
+  private func reasonToWait(for name: String, _ number: UInt64) async throws(ClusterError)
+    -> String?
+  {
+    if let predecessor = try await self.readAfterChange({ $0.predecessor(of: name) }) {
+      return Self.obstacle(predecessor)
+    }
+    let isFormerRunning: Bool = self.replicas[name]?.replica?.log.group ?? .max < number
+    return isFormerRunning ? "its old replica is still running on server \(self.member.id)" : nil
+  }
+
+  /// Discards the successors that this server fills if their clients are gone, until the task is cancelled.
+  func discardAbandonedSuccessors() async {
+    let id: NodeID = self.member.id
+    while !Task.isCancelled {
+      let change: Promise<Void> = self.registryChange.withLock { $0 }
+      let own: [(name: String, number: UInt64)]? = try? await self.registry.node.read { registry in
+        registry.allCounterparts.compactMap { name, group in
+          group.servers.first == id ? (name, group.number) : nil
+        }
+      }
+      let now: Instant = self.clock.now()
+      let uses: [UInt64: Instant] = self.successorUses.withLock { uses in
+        uses = Dictionary(
+          uniqueKeysWithValues: (own ?? []).map { ($0.number, uses[$0.number] ?? now) })
+        return uses
+      }
+      for successor in own ?? []
+      where (uses[successor.number] ?? now) + Self.successorIdleMax <= now {
+        let command: GroupRegistry.Command = .discard(successor.name, number: successor.number)
+        guard (try? await self.registry.write(command)) == .done else { continue }
+        self.fills.withLock { $0[successor.number] = nil }
+        self.logger.log(.warning, "unfinished replacement discarded", ["group": successor.name])
+      }
+      if own?.isEmpty == true { _ = await change.value() }
+      await self.clock.sleep(for: .seconds(10))
+    }
+  }
+}
