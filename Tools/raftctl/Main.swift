@@ -5,10 +5,11 @@ import RaftServing
 enum Main {
   static func main() {
     let invocation = Invocation.parseOrExit()
-    // An interrupted download removes its unfinished file.
+    // An interrupted download removes its unfinished file, and an interrupted replacement its copy.
     let interruption: ProgramRun.Interruption =
       switch invocation {
       case .backUp, .extractBackup, .replayArchive, .dashboard: .stopsInOrder
+      case .replaceGroup: .stopsInOrder
       case .state(let subcommand) where subcommand.server != nil: .stopsInOrder
       default: .endsAtOnce
       }

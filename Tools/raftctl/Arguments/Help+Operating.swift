@@ -216,18 +216,31 @@ extension Help {
     examples: ["raftctl backup orders.backup 10.0.0.2:7000"])
 
   static let restoreBackup = Help(
-    summary: "Restores all groups of a host's backup into running hosts.",
-    operands: ["FILE", "ADDR"], options: connecting,
+    summary: "Restores the groups of a backup into running hosts, or replaces one.",
+    operands: ["FILE", "ADDR"],
+    options: [
+      Option("group", "NAME", "Only this group. Default: all that the backup has.").commandLineOnly,
+      Option("replace", nil, "Overwrite the data of one group that exists.").commandLineOnly,
+    ] + connecting,
     text: """
-      FILE is the directory that 'backup' wrote; it is sent to the servers. No data is overwritten, so
-      repeat the command after a failure. A group that was created empty or from another backup is left
-      alone and named, as is one that an incomplete backup lacks. The exit status is then 1, and also if
-      nothing was left to restore. If the application creates groups by itself, use
-      ServerOptions.restore, as for a single server. Progress goes to standard error.
+      FILE is the directory that 'backup' wrote; it is sent to the servers. Without --replace no data is
+      overwritten, so repeat the command after a failure. A group that was created empty or from another
+      backup is left alone and named, as is one that an incomplete backup lacks. The exit status is then
+      1, and also if nothing was left to restore. To restore a whole cluster whose application creates
+      groups by itself, use ServerOptions.restore. Progress goes to standard error.
+
+      With --replace, the group serves its old state until most of its servers have stored the backup.
+      Requests then wait for a second or so, and get the restored state; all later writes of the old
+      state are deleted. --group is needed unless the backup has only one group, and with it FILE can
+      also be the file of any group or server. After a failure the group is unchanged, unless the
+      message says that the replacement is not confirmed. The exit status is 3 if there is no such group.
 
       \(access)
       """,
-    examples: ["raftctl backup restore tenants.backup 10.0.0.7:7000"])
+    examples: [
+      "raftctl backup restore tenants.backup 10.0.0.7:7000",
+      "raftctl backup restore tenants.backup 10.0.0.7:7000 --group acme --replace",
+    ])
 
   static let extractBackup = Help(
     summary: "Checks a backup, and writes the state machine's own bytes in it to a new file.",

@@ -31,7 +31,8 @@ enum Invocation: Command, Equatable {
   case recover(RecoverSubcommand)
   case recoverDirectory(DirectoryRecovery)
   case backUp(BackupSubcommand, OperatorOptions)
-  case restoreBackup(BackupSubcommand, OperatorOptions)
+  case restoreBackup(RestoreSubcommand)
+  case replaceGroup(RestoreSubcommand)
   case verifyBackup(BackupSubcommand)
   case extractBackup(BackupSubcommand, to: String)
   case replayArchive(ArchiveSubcommand)
@@ -99,8 +100,9 @@ enum Invocation: Command, Equatable {
       try .extractBackup(BackupSubcommand($0), to: $0.outputPath())
     },
     .init("backup replay", .replayArchive) { try .replayArchive(ArchiveSubcommand($0)) },
-    .init("backup restore", .restoreBackup) {
-      try .restoreBackup(BackupSubcommand($0), OperatorOptions($0))
+    .init("backup restore", .restoreBackup) { arguments throws(UsageError) in
+      let subcommand = try RestoreSubcommand(arguments)
+      return arguments.has("replace") ? .replaceGroup(subcommand) : .restoreBackup(subcommand)
     },
     .init("backup", .backUp) { try .backUp(BackupSubcommand($0), OperatorOptions($0)) },
     .init("log inspect", .inspectLog) { try .inspectLog(DirectoryOptions($0)) },
@@ -175,7 +177,8 @@ enum Invocation: Command, Equatable {
     case .recover(let subcommand): try await subcommand.perform()
     case .recoverDirectory(let recovery): try await recovery.perform()
     case .backUp(let subcommand, let options): try await subcommand.take(options, until: stop)
-    case .restoreBackup(let subcommand, let options): try await subcommand.restore(options)
+    case .restoreBackup(let subcommand): try await subcommand.restore()
+    case .replaceGroup(let subcommand): try await subcommand.replace(until: stop)
     case .verifyBackup(let subcommand): try await subcommand.verify()
     case .extractBackup(let subcommand, let output):
       try await subcommand.extract(to: output, until: stop)

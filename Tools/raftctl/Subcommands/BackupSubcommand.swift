@@ -6,7 +6,7 @@ import RaftPlatform
 import RaftService
 import RaftServing
 
-/// The subcommands that take, check and restore backups.
+/// The subcommands that take and check backups.
 struct BackupSubcommand: Equatable, Sendable {
   private let path: String
   private let consistency: ReadConsistency
@@ -106,31 +106,6 @@ struct BackupSubcommand: Equatable, Sendable {
       return self.report(try await BackupInfo.extractState(of: self.path, to: output))
     } catch {
       throw Self.failure(error)
-    }
-  }
-
-  func restore(_ options: OperatorOptions) async throws(Failure) -> Report {
-    try await options.connectToAny { client in
-      let (kept, count): ([String], Int)
-      let line = ProgressLine()
-      defer { line.clear() }
-      do {
-        kept = try await client.restoreHost(from: self.path) { line.show($0) }
-        count = kept.isEmpty ? 0 : try await HostBackupInfo.read(self.path).groups.count
-      } catch let error as StorageError {
-        throw Self.failure(error)
-      }
-      let json =
-        self.format == .json ? JSONWriter.line { $0.member("restored_earlier", kept) } : nil
-      let earlier =
-        "\(counted(kept.count, "group")) had been restored from this backup, and may have later writes"
-      guard kept.isEmpty || kept.count < count else {
-        let note = "nothing is restored: \(earlier); remove a group to restore it again"
-        return Report(output: json ?? "", note: note, code: .failed)
-      }
-      return Report(
-        output: json
-          ?? "\(self.path): all groups are restored\(kept.isEmpty ? "" : "; " + earlier)\n")
     }
   }
 
