@@ -95,9 +95,9 @@ extension DirectoryRecovery {
         \(copies.joined())The shared log stays in \(result.rest).
         Start the host. Groups with a majority refill it. For each other group, run
           \(self.program) recover GROUP ADDRESS
-        If that finds no replica, or one that ends before a copy on some host, remove the group, and restore
-        the backup that the host makes in that copy. A database has the rows of entries that its copy lacks,
-        but not their keys.
+        If that finds no replica, or one that ends before a copy on some host, restore the backup that the
+        host makes in that copy, with 'raftctl backup restore --replace'. A database has the rows of entries
+        that its copy lacks, but not their keys.
 
         """
     }
