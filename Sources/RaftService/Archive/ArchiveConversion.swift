@@ -64,9 +64,12 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     var numbers = Dictionary(registry.groups.filter { !$1.isBeingRemoved }.map { ($0, $1.number) })
     { $1 }
     // The log of the registry may end before that of a new group begins.
-    for history in self.archive.histories
-    where self.point == .end && history.number > registry.lastNumber {
-      numbers[history.name] = history.number
+    for history in self.archive.histories where self.point == .end {
+      // A successor is archived only after it has got the name.
+      let isSuccessor: Bool = registry.successor(of: history.name)?.number == history.number
+      if isSuccessor || history.number > registry.lastNumber {
+        numbers[history.name] = history.number
+      }
     }
     for (name, number) in numbers.sorted(by: <) {
       let own = histories[number] ?? []
