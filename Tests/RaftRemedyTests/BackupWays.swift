@@ -80,10 +80,10 @@ enum BackupWays {
       } body: { cluster in
         let leader: RaftServer<Register> = try await cluster.leader
         #expect(try await drill.expectProblem(at: leader, in: cluster).contains("is down"))
-        #expect(try await leader.status.health?.lastBackup == nil)
+        #expect(await leader.status.health?.lastBackup == nil)
         isDown.withLock { $0 = false }
         try await drill.expectRecovery(of: cluster, with: [1])
-        #expect(try await leader.status.health?.lastBackup != nil)
+        #expect(await leader.status.health?.lastBackup != nil)
       }
     },
     WayOut("the volume is unmounted", following: "Mount the volume of the backups again") { drill in

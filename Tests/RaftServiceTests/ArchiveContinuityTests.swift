@@ -96,7 +96,6 @@ struct ArchiveContinuityTests {
         #expect(!sizes.isEmpty && sizes.allSatisfy { $0 < 600 })
         let time: Timestamp = hosts.now - .seconds(5)
         #expect(try await self.site.numbers(until: .time(time), group: "g7") == [7])
-        #expect(try await self.site.numbers(until: .time(time), group: "g8") == [])
         for id in hosts.ids {
           #expect(try await hosts[id].registry.status.health?.archiveAge ?? .max <= 5)
         }

@@ -9,9 +9,14 @@ import Testing
 
 /// The real files, of which those below a directory may have only so many bytes.
 private struct SmallVolume: ForwardingFileSystem {
-  private struct SmallFile: ForwardingFile {
+  private final class SmallFile: ForwardingFile {
     let base: any File
     let volume: SmallVolume
+
+    init(base: any File, volume: SmallVolume) {
+      self.base = base
+      self.volume = volume
+    }
 
     func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(FileError) {
       guard try self.volume.availableBytes(at: "") >= bytes.count else {

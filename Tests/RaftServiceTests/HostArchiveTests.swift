@@ -94,8 +94,12 @@ struct HostArchiveTests {
     try await self.run(BackupSchedule(in: self.site.root, logEvery: .seconds(1))) { cluster in
       try await Self.write(1, to: "a", in: cluster)
       let (before, time) = (try self.site.paths(of: .log), cluster.now)
+      let bases: [String] = try self.site.paths(of: .base)
       try await Self.write(2, to: "b", in: cluster)
       for id in cluster.ids { try await cluster.stop(id) }
+      for path in try self.site.paths(of: .base) where !bases.contains(path) {
+        try self.site.files.remove(path)
+      }
       for path in try self.site.paths(of: .log) + self.site.paths(of: .end)
       where !before.contains(path) {
         var table = try self.site.files.archiveTable(at: path)
