@@ -2,10 +2,14 @@
 #define _GNU_SOURCE
 #include "CRaftPlatform.h"
 
+#include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #ifdef __GLIBC__
 #include <sys/sysmacros.h>
@@ -90,17 +94,69 @@ void raft_raise_descriptor_limit(void) {
   while (limit.rlim_cur > current && setrlimit(RLIMIT_NOFILE, &limit) != 0) limit.rlim_cur /= 2;
 }
 
+int raft_open_pipe(int *ends) {
+#ifdef __APPLE__
+  if (pipe(ends) != 0) return -1;
+  fcntl(ends[0], F_SETFD, FD_CLOEXEC);
+  fcntl(ends[1], F_SETFD, FD_CLOEXEC);
+  return 0;
+#else
+  return pipe2(ends, O_CLOEXEC);
+#endif
+}
+
+// Closes all but the three standard descriptors in the child; returns an error number, or 0.
+static int close_other_descriptors(posix_spawn_file_actions_t *actions) {
+#if defined(__APPLE__)
+  // POSIX_SPAWN_CLOEXEC_DEFAULT does that.
+  (void)actions;
+  return 0;
+#elif defined(__GLIBC__) && (__GLIBC__ > 2 || __GLIBC_MINOR__ >= 34)
+  return posix_spawn_file_actions_addclosefrom_np(actions, 3);
+#else
+  DIR *directory = opendir("/proc/self/fd");
+  if (directory == NULL) return errno;
+  int failure = 0;
+  struct dirent *entry;
+  while (failure == 0 && (entry = readdir(directory)) != NULL) {
+    const int descriptor = atoi(entry->d_name);
+    // The result -1, for a descriptor that was closed meanwhile, has this bit too.
+    if (descriptor < 3 || (fcntl(descriptor, F_GETFD) & FD_CLOEXEC) != 0) continue;
+    failure = posix_spawn_file_actions_addclose(actions, descriptor);
+  }
+  closedir(directory);
+  return failure;
+#endif
+}
+
+// Gives the child its descriptors; returns an error number, or 0.
+static int arrange_descriptors(posix_spawn_file_actions_t *actions, int output, int errors) {
+  // Copies come first: in a process that has closed its standard descriptors, these have low numbers.
+  int failure = output < 0 ? 0 : posix_spawn_file_actions_adddup2(actions, output, 1);
+  if (failure == 0 && errors >= 0) failure = posix_spawn_file_actions_adddup2(actions, errors, 2);
+  if (failure == 0 && output < 0) {
+    failure = posix_spawn_file_actions_addopen(actions, 1, "/dev/null", O_WRONLY, 0);
+  }
+  if (failure != 0) return failure;
+  if (errors >= 0) {
+    failure = posix_spawn_file_actions_addopen(actions, 0, "/dev/null", O_RDONLY, 0);
+    return failure != 0 ? failure : close_other_descriptors(actions);
+  }
+#ifdef __APPLE__
+  posix_spawn_file_actions_addinherit_np(actions, 0);
+  posix_spawn_file_actions_addinherit_np(actions, 2);
+#endif
+  return 0;
+}
+
 int raft_spawn(
-    pid_t *process, char *const *words, char *const *environment, int output, const char *errors) {
+    pid_t *process, char *const *words, char *const *environment, int output, int errors) {
   posix_spawn_file_actions_t actions;
   posix_spawnattr_t attributes;
   short flags = 0;
   posix_spawn_file_actions_init(&actions);
   posix_spawnattr_init(&attributes);
-  posix_spawn_file_actions_adddup2(&actions, output, 1);
-  if (errors != NULL) {
-    posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
-    posix_spawn_file_actions_addopen(&actions, 2, errors, O_WRONLY | O_CREAT | O_APPEND, 0600);
+  if (errors >= 0) {
     sigset_t signals;
     sigemptyset(&signals);
     posix_spawnattr_setsigmask(&attributes, &signals);
@@ -112,16 +168,32 @@ int raft_spawn(
   }
 #ifdef __APPLE__
   flags |= POSIX_SPAWN_CLOEXEC_DEFAULT;
-  if (errors == NULL) {
-    posix_spawn_file_actions_addinherit_np(&actions, 0);
-    posix_spawn_file_actions_addinherit_np(&actions, 2);
-  }
 #endif
   posix_spawnattr_setflags(&attributes, flags);
-  int failure = posix_spawn(process, words[0], &actions, &attributes, words, environment);
+  int failure = arrange_descriptors(&actions, output, errors);
+  if (failure == 0) {
+    failure = posix_spawnp(process, words[0], &actions, &attributes, words, environment);
+  }
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&actions);
   return failure;
+}
+
+int raft_await_end(pid_t process, bool waits) {
+  siginfo_t info = {0};
+  while (waitid(P_PID, (id_t)process, &info, WEXITED | WNOWAIT | (waits ? 0 : WNOHANG)) != 0) {
+    if (errno != EINTR) return -1;
+  }
+  return info.si_pid != 0;
+}
+
+struct raft_process_end raft_reap(pid_t process) {
+  int status;
+  while (waitpid(process, &status, 0) < 0) {
+    if (errno != EINTR) return (struct raft_process_end){.status = -1};
+  }
+  if (WIFSIGNALED(status)) return (struct raft_process_end){.status = -1, .signal = WTERMSIG(status)};
+  return (struct raft_process_end){.status = WEXITSTATUS(status)};
 }
 
 bool raft_ignores_signal(int signal) {

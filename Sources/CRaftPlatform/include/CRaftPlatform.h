@@ -43,6 +43,13 @@ static inline uint64_t raft_boot_time(void) { return raft_time(RAFT_BOOT_CLOCK);
 /// The time since 1970, as the system's date has it.
 static inline uint64_t raft_wall_time(void) { return raft_time(CLOCK_REALTIME); }
 
+/// A span as a timespec.
+///
+/// Swift attributes that type to the module in which it meets it first, which can hide its members.
+static inline struct timespec raft_timespec(uint64_t span) {
+  return (struct timespec){.tv_sec = (time_t)(span / 1000000000), .tv_nsec = (long)(span % 1000000000)};
+}
+
 /// Asks the processor to load this memory into its cache, all at once.
 static inline void raft_prefetch(const void *start, size_t count) {
   for (size_t offset = 0; offset < count; offset += 64) {
@@ -232,13 +239,33 @@ uint32_t raft_build_id(void);
 /// A number that changes whenever the computer starts; 0 if it is unknown.
 uint64_t raft_boot_number(void);
 
-/// Starts the program `words[0]` with this standard output; returns an error number, or 0.
+/// Opens a pipe that child processes do not inherit; on macOS as for `raft_open_socket`.
+int raft_open_pipe(int *ends);
+
+/// Starts the program `words[0]`, which is searched in PATH; returns an error number, or 0.
 ///
-/// Unless `errors` is NULL, the child appends its standard error to that file, and has an empty
-/// standard input, default signals and its own process group. macOS: it inherits no other
-/// descriptors than the three standard ones.
+/// Its standard output is `output`, or /dev/null for -1. Unless `errors` is -1, that is its standard
+/// error, and it has an empty standard input, no other descriptors, default signals and its own
+/// process group. musl and glibc before 2.34: it does inherit a descriptor that another thread opens
+/// meanwhile without O_CLOEXEC.
 int raft_spawn(
-    pid_t *process, char *const *words, char *const *environment, int output, const char *errors);
+    pid_t *process, char *const *words, char *const *environment, int output, int errors);
+
+/// Returns 1 if a child has ended, and otherwise waits for that or returns 0.
+///
+/// The child keeps its ID until `raft_reap`.
+int raft_await_end(pid_t process, bool waits);
+
+/// How a child has ended.
+struct raft_process_end {
+  /// Its exit status; -1 after a signal, or if something else has reaped it.
+  int status;
+  /// The signal that has ended it, or 0.
+  int signal;
+};
+
+/// Waits for the end of a child, and lets the system reuse its ID; call it once.
+struct raft_process_end raft_reap(pid_t process);
 
 /// Has this process killed when its parent ends; call it on the main thread.
 ///

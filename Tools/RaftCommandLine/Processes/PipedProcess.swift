@@ -1,4 +1,3 @@
-import RaftConcurrency
 package import RaftPlatform
 
 /// A process that this one started, with a pipe for its standard output.
@@ -31,9 +30,6 @@ package struct PipedProcess: Sendable {
   /// The descriptor of its standard output; the caller closes it.
   package let output: Int32
 
-  /// Held while a pipe is created and inherited, so that no other child inherits it.
-  private static let spawning = Guarded(())
-
   /// Starts a program.
   ///
   /// - Throws: ``Failure`` if the system cannot start the process.
@@ -42,39 +38,31 @@ package struct PipedProcess: Sendable {
   ) throws(Failure) {
     // Some parents let their children ignore this signal; then the exit status of a child is lost.
     signal(SIGCHLD, SIG_DFL)
-    (self.pid, self.output) = try Self.spawning.withLock { _ throws(Failure) in
-      var ends: [Int32] = [-1, -1]
-      guard pipe(&ends) == 0 else {
-        throw Failure(.failed, "no pipe can be created for \(program): \(systemMessage(errno))")
-      }
-      for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-      defer { close(ends[1]) }
-      do throws(Failure) {
-        return (try Self.spawn(program, arguments, output: ends[1], bond), ends[0])
-      } catch {
-        close(ends[0])
-        throw error
-      }
+    var ends: [Int32] = [-1, -1]
+    guard raft_open_pipe(&ends) == 0 else {
+      throw Failure(.failed, "no pipe can be created for \(program): \(systemMessage(errno))")
+    }
+    defer { close(ends[1]) }
+    do throws(SpawnError) {
+      self.pid = try Self.start([program] + arguments, output: ends[1], bond)
+      self.output = ends[0]
+    } catch {
+      close(ends[0])
+      throw Failure(.failed, "\(program) cannot be started: \(systemMessage(error.code))")
     }
   }
 
-  private static func spawn(
-    _ program: String, _ arguments: [String], output: Int32, _ bond: Isolation
-  ) throws(Failure) -> pid_t {
-    var words: [UnsafeMutablePointer<CChar>?] = ([program] + arguments).map { strdup($0) }
-    words.append(nil)
-    defer { for word in words { free(word) } }
-    var pid: pid_t = 0
-    let environment = OptionVariables.childEnvironment
-    let code =
-      switch bond {
-      case .shared: raft_spawn(&pid, words, environment, output, nil)
-      case .apart(let errors): raft_spawn(&pid, words, environment, output, errors)
-      }
-    guard code == 0 else {
-      throw Failure(.failed, "\(program) cannot be started: \(systemMessage(code))")
+  private static func start(
+    _ words: [String], output: Int32, _ bond: Isolation
+  ) throws(SpawnError) -> pid_t {
+    let environment: [UnsafeMutablePointer<CChar>?] = OptionVariables.childEnvironment
+    guard case .apart(let path) = bond else {
+      return try spawnProcess(words, environment: environment, output: output, errors: nil)
     }
-    return pid
+    let errors: Int32 = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+    guard errors >= 0 else { throw SpawnError(code: errno) }
+    defer { close(errors) }
+    return try spawnProcess(words, environment: environment, output: output, errors: errors)
   }
 
   /// Reads all further output until the process closes it; closes the pipe.
@@ -94,15 +82,12 @@ package struct PipedProcess: Sendable {
 
   /// Waits for the end, but does not yet let the system reuse the process id.
   package func waitForEnd() {
-    var info = siginfo_t()
-    while waitid(P_PID, id_t(self.pid), &info, WEXITED | WNOWAIT) != 0, errno == EINTR {}
+    _ = raft_await_end(self.pid, true)
   }
 
   /// Waits for the end, and lets the system reuse the process id; to be called once.
   package func reap() -> Termination {
-    var status: Int32 = 0
-    while waitpid(self.pid, &status, 0) < 0, errno == EINTR {}
-    let signal = status & 0x7F
-    return signal == 0 ? .exited((status >> 8) & 0xFF) : .killed(signal: signal)
+    let end: raft_process_end = raft_reap(self.pid)
+    return end.signal == 0 ? .exited(end.status) : .killed(signal: end.signal)
   }
 }

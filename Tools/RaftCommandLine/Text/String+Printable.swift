@@ -1,22 +1,13 @@
+import RaftPlatform
+
 extension Unicode.Scalar {
   /// Whether a terminal shows it as a character.
-  package var isPrintable: Bool {
-    // The joiners are part of Persian words and of emoji.
-    guard self != "\u{200C}", self != "\u{200D}" else { return true }
-    return switch self.properties.generalCategory {
-    case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator,
-      .paragraphSeparator:
-      false
-    default: true
-    }
-  }
+  package var isPrintable: Bool { TerminalText.shows(self) }
 }
 
 extension StringProtocol {
   /// The text with escapes for all that is not printable, so that it neither controls a terminal nor begins a line.
-  package var printable: String {
-    self.unicodeScalars.map { $0.isPrintable ? String($0) : $0.escaped(asASCII: true) }.joined()
-  }
+  package var printable: String { TerminalText.printable(self) }
 
   /// The lines with escapes for the characters that control a terminal or the direction of text.
   ///

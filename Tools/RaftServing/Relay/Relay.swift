@@ -106,8 +106,7 @@ package final class Relay: Sendable {
       poll(&watched, 1, Int32(clamping: span / 1_000_000))
       return
     }
-    let (seconds, nanoseconds) = span.quotientAndRemainder(dividingBy: 1_000_000_000)
-    var timeout = timespec(tv_sec: seconds, tv_nsec: nanoseconds)
+    var timeout: timespec = raft_timespec(UInt64(span))
     var set = fd_set()
     // FD_SET, which Swift cannot call, for little-endian processors.
     let descriptor = Int(self.queue.descriptor)

@@ -1,0 +1,19 @@
+/// Keeps text from outside from controlling the terminal that shows it.
+package enum TerminalText {
+  /// Whether a terminal shows it as a character.
+  package static func shows(_ scalar: Unicode.Scalar) -> Bool {
+    // The joiners are part of Persian words and of emoji.
+    guard scalar != "\u{200C}", scalar != "\u{200D}" else { return true }
+    return switch scalar.properties.generalCategory {
+    case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator,
+      .paragraphSeparator:
+      false
+    default: true
+    }
+  }
+
+  /// The text with escapes for all that a terminal does not show.
+  package static func printable(_ text: some StringProtocol) -> String {
+    text.unicodeScalars.map { Self.shows($0) ? String($0) : $0.escaped(asASCII: true) }.joined()
+  }
+}
