@@ -37,6 +37,34 @@ struct ServerEnvironmentTests {
     #expect(options.shutdownDelay == .milliseconds(500) && options.logger.level == .error)
   }
 
+  @Test(
+    "The upload and the retentions are read as people write them",
+    arguments: ["7d", "1w", "7 days", "1 Week\r", "168h"])
+  func uploadAndRetention(week: String) throws {
+    let warnings: Guarded<Int> = Guarded(0)
+    var options: ServerOptions = ServerOptions(address: "a:1")
+    options.logger = NodeLogger { _ in warnings.withLock { $0 += 1 } }
+    try Self.read([
+      "RAFT_BACKUP_DIRECTORY": "/b", "RAFT_BACKUP_LOG_INTERVAL": "10s",
+      "RAFT_BACKUP_LOG_RETENTION": week, "RAFT_BACKUP_DAILY_RETENTION": "30d",
+      "RAFT_BACKUP_COMMAND": "'/my tools/put' %p 'b:%f'\r",
+    ]).configure(&options)
+    var expected: BackupSchedule = BackupSchedule(in: "/b", logEvery: .seconds(10))
+    expected.logRetention = .seconds(7 * 86400)
+    expected.dailyRetention = .seconds(30 * 86400)
+    expected.upload = try BackupUpload(command: ["/my tools/put", "%p", "b:%f"])
+    #expect(options.backups == expected)
+    #expect(warnings.withLock { $0 } == 0)
+  }
+
+  @Test("A retention of the log needs its interval")
+  func retentionWithoutLog() {
+    let error: ClusterError? = #expect(throws: ClusterError.self) {
+      try Self.read(["RAFT_BACKUP_DIRECTORY": "/b", "RAFT_BACKUP_LOG_RETENTION": "7d"])
+    }
+    #expect(error?.message.hasPrefix("RAFT_BACKUP_LOG_INTERVAL is not set") == true)
+  }
+
   @Test("Options without a variable stay, and a mistyped name is logged")
   func others() throws {
     let names = Guarded<[String?]>([])
@@ -72,6 +100,10 @@ struct ServerEnvironmentTests {
       ("RAFT_ADDRESS", "7200", "RAFT_ADDRESS must be"),
       ("RAFT_SHUTDOWN_DELAY", "5000", "such as 30s"),
       ("RAFT_ALLOW_CLIENTS", "maybe", "true or false"),
+      ("RAFT_BACKUP_COMMAND", "cp %p /a", "RAFT_BACKUP_DIRECTORY is not set"),
+      ("RAFT_BACKUP_COMMAND", "\"cp %p /a\"", "RAFT_BACKUP_COMMAND cannot be used: the whole"),
+      ("RAFT_BACKUP_DAILY_RETENTION", "4w", "RAFT_BACKUP_DIRECTORY is not set"),
+      ("RAFT_BACKUP_LOG_RETENTION", "7", "such as 7d"),
       ("RAFT_BACKUPS_KEPT", "3", "RAFT_BACKUP_DIRECTORY is not set"), ("RAFT_ID", "-1", "a number"),
     ])
   func mistakes(name: String, value: String, expected: String) {

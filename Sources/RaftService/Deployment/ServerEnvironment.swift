@@ -90,13 +90,24 @@ public struct ServerEnvironment: Sendable {
     let interval = try reader.value("BACKUP_INTERVAL", VariableReader.duration)
     let logInterval = try reader.value("BACKUP_LOG_INTERVAL", VariableReader.duration)
     let count = try reader.value("BACKUPS_KEPT", VariableReader.number)
+    let logRetention: Duration? = try reader.value("BACKUP_LOG_RETENTION", VariableReader.period)
+    let dailyRetention: Duration? = try reader.value(
+      "BACKUP_DAILY_RETENTION", VariableReader.period)
+    let upload: BackupUpload? = try reader.upload("BACKUP_COMMAND")
     guard let directory = try reader.value("BACKUP_DIRECTORY", VariableReader.directory) else {
-      guard interval == nil, logInterval == nil, count == nil else {
+      let durations: [Duration?] = [interval, logInterval, logRetention, dailyRetention]
+      guard durations.allSatisfy({ $0 == nil }), count == nil, upload == nil else {
         throw reader.error("BACKUP_DIRECTORY", "is not set, but other variables for backups are")
       }
       return nil
     }
+    guard logRetention == nil || logInterval != nil else {
+      throw reader.error("BACKUP_LOG_INTERVAL", "is not set, but a retention of the log is")
+    }
     var schedule = BackupSchedule(in: directory, logEvery: logInterval)
+    schedule.logRetention = logRetention
+    schedule.dailyRetention = dailyRetention
+    schedule.upload = upload
     if let interval { schedule.interval = interval }
     if let count { schedule.keptCount = Int(clamping: count) }
     return schedule
@@ -139,6 +150,7 @@ private struct VariableReader {
   )
   static let number: Syntax<UInt64> = ("a number", { UInt64($0) })
   static let duration: Syntax<Duration> = ("a time such as 30s or 2h", { Duration(spelled: $0) })
+  static let period: Syntax<Duration> = ("a time such as 7d or 4w", Self.duration.read)
   static let flag: Syntax<Bool> = (
     "true or false",
     {
@@ -208,6 +220,18 @@ private struct VariableReader {
     }
     if Self.isQuoted(String(text)) { self.quotedNames.append(self.prefix + name) }
     return value
+  }
+
+  /// Reads a command, which no error repeats, since it may hold secrets.
+  mutating func upload(_ name: String) throws(ClusterError) -> BackupUpload? {
+    guard let line: String = try self.value(name, Self.text) else { return nil }
+    // The quotes of a command only group its words.
+    self.quotedNames.removeAll { [prefix] in $0 == prefix + name }
+    do {
+      return try BackupUpload(commandLine: line)
+    } catch {
+      throw self.error(name, "cannot be used: \(error.message)")
+    }
   }
 
   mutating func required<Value>(_ name: String, _ syntax: Syntax<Value>) throws(ClusterError)

@@ -1,0 +1,175 @@
+import RaftCluster
+import RaftConcurrency
+import RaftPlatform
+
+extension BackupUpload {
+  /// Creates an upload that runs a program for each file.
+  ///
+  /// ```swift
+  /// schedule.upload = try BackupUpload(command: ["rclone", "copyto", "%p", "backups:%f"])
+  /// ```
+  ///
+  /// In the arguments, `%p` stands for ``File/path``, `%f` for ``File/name``, and `%%` for `%`. No shell
+  /// reads them. The exit status 0 means that the file is stored. Any other end is a failure, whose error
+  /// has the end of the program's standard error, without what may be a secret from the arguments.
+  ///
+  /// The program gets the environment and the working directory of this process, and no input. Its standard
+  /// output is discarded. It has a process group of its own, so that Ctrl-C does not reach it. That group
+  /// is killed when the program ends, or when the upload is cancelled.
+  ///
+  /// - Parameter command: The program, which is searched in `PATH`, and its arguments.
+  /// - Throws: `ClusterError` of the kind `invalid` if the command is empty, lacks `%p`, or has an unknown
+  ///   placeholder.
+  public init(command: [String]) throws(ClusterError) {
+    let parsed: UploadCommand = try UploadCommand(command)
+    self.init(.command(command)) { file in try await parsed.run(for: file) }
+  }
+
+  /// Creates an upload from a command that a variable or an option gives as one line.
+  package init(commandLine: String) throws(ClusterError) {
+    try self.init(command: CommandWords.split(commandLine))
+  }
+}
+
+extension BackupUpload: CustomStringConvertible, CustomReflectable {
+  /// Names the program, but not its arguments, which may hold secrets.
+  public var description: String {
+    switch self.identity {
+    case .closure: "an upload by a closure"
+    case .command(let words): "an upload by \(UploadCommand.name(ofProgram: words[0]))"
+    }
+  }
+
+  /// Has no children, so that `dump` prints no secrets either.
+  public var customMirror: Mirror { Mirror(self, children: [:]) }
+}
+
+/// The command of an upload, with its placeholders.
+///
+/// Arguments may hold secrets, so no error repeats one: errors name the program, and an argument by its number.
+private struct UploadCommand: Sendable {
+  /// Why a run has not stored its file.
+  struct Failure: Error, CustomStringConvertible {
+    let description: String
+  }
+
+  private enum Part: Equatable {
+    case text(String)
+    case path
+    case name
+  }
+
+  /// The most processes at once; only those that cannot be killed, as on a volume that hangs, add up to it.
+  private static let processesMax: Int = 64
+
+  private let programName: String
+  private let words: [[Part]]
+  /// The empty start of each run's standard error.
+  private let errors: ErrorTail
+  private let processCount: Guarded<Int> = Guarded(0)
+
+  init(_ command: [String]) throws(ClusterError) {
+    guard let program: String = command.first, !program.isEmpty else {
+      throw ClusterError(.invalid, "the command is empty")
+    }
+    var words: [[Part]] = []
+    for (number, word) in command.enumerated() {
+      words.append(try Self.parts(of: word, called: number == 0 ? "program" : "argument \(number)"))
+    }
+    guard !words[0].contains(.path), !words[0].contains(.name) else {
+      throw ClusterError(
+        .invalid, "the command's program has a placeholder: give each argument as a word of its own"
+      )
+    }
+    guard words.joined().contains(.path) else {
+      throw ClusterError(.invalid, "the command lacks %p, which stands for the path of the file")
+    }
+    self.programName = Self.name(ofProgram: program)
+    self.words = words
+    self.errors = ErrorTail(
+      hiding: words.dropFirst().joined().compactMap { part -> String? in
+        guard case .text(let text) = part else { return nil }
+        return text
+      })
+  }
+
+  /// The program for messages, without arguments or values that were put into its word by mistake.
+  static func name(ofProgram program: String) -> String {
+    let name: Substring = program.prefix { $0 != "=" && !$0.isWhitespace }
+    return "'\(TerminalText.printable(name))\(name.endIndex == program.endIndex ? "" : "…")'"
+  }
+
+  private static func parts(of word: String, called label: String) throws(ClusterError) -> [Part] {
+    guard !word.utf8.contains(0) else {
+      throw ClusterError(.invalid, "the command's \(label) has a NUL character")
+    }
+    var parts: [Part] = []
+    var text: String = ""
+    var rest: Substring.UnicodeScalarView = word[...].unicodeScalars
+    while let scalar: Unicode.Scalar = rest.popFirst() {
+      guard scalar == "%" else {
+        text.unicodeScalars.append(scalar)
+        continue
+      }
+      switch rest.popFirst() {
+      case "%": text += "%"
+      case "p": parts += [.text(exchange(&text, with: "")), .path]
+      case "f": parts += [.text(exchange(&text, with: "")), .name]
+      default:
+        throw ClusterError(
+          .invalid,
+          "the command's \(label) has an unknown placeholder: write %p for the path, %f for the name, "
+            + "or %% for a percent sign")
+      }
+    }
+    return parts + [.text(text)]
+  }
+
+  private func arguments(for file: BackupUpload.File) -> [String] {
+    // A program could take a relative path for an option, or for a remote one as in `host:path`.
+    let path: String = file.path.hasPrefix("/") ? file.path : "./" + file.path
+    return self.words.map { parts in
+      parts.reduce(into: "") { word, part in
+        switch part {
+        case .text(let text): word += text
+        case .path: word += path
+        case .name: word += file.name
+        }
+      }
+    }
+  }
+
+  func run(for file: BackupUpload.File) async throws {
+    try Task.checkCancellation()
+    let count: Int = self.processCount.withLock { count in
+      defer { count = min(count + 1, Self.processesMax) }
+      return count
+    }
+    guard count < Self.processesMax else {
+      throw self.failure("was not started, since \(count) earlier runs have not ended")
+    }
+    let outcome: CommandRun.Outcome = try await CommandRun.run(
+      self.arguments(for: file), errors: self.errors
+    ) { [processCount] in
+      processCount.withLock { $0 -= 1 }
+    }
+    switch outcome {
+    case .exited(status: 0, _): return
+    case .exited(let status, let errors):
+      throw self.failure("exited with status \(status)", errors)
+    case .killed(let signal, let errors):
+      throw self.failure("was ended by signal \(signal)", errors)
+    case .notStarted(code: ENOENT):
+      throw self.failure("was not found: install it, and check the server's PATH")
+    case .notStarted(let code):
+      throw self.failure("cannot be started: \(String(cString: strerror(code)))")
+    case .statusLost:
+      throw self.failure("left no exit status: this process must not ignore SIGCHLD, or reap it")
+    }
+  }
+
+  private func failure(_ problem: String, _ errors: ErrorTail? = nil) -> Failure {
+    let text: String = errors?.text ?? ""
+    return Failure(description: "\(self.programName) \(problem)\(text.isEmpty ? "" : ": ")\(text)")
+  }
+}

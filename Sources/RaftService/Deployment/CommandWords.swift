@@ -1,0 +1,72 @@
+import RaftCluster
+
+/// Splits a command that is given as one line.
+///
+/// No shell runs the command, but people write and try it in one. So blanks, quotes and backslashes mean what
+/// they mean there, and operators and variables are rejected instead of becoming arguments. The line may
+/// hold secrets, so no error repeats a word of it.
+package struct CommandWords {
+  private var rest: Substring.UnicodeScalarView
+
+  /// The program and its arguments.
+  ///
+  /// - Throws: `ClusterError` of the kind `invalid`, which names the cause.
+  package static func split(_ line: String) throws(ClusterError) -> [String] {
+    var scanner: Self = Self(rest: line[...].unicodeScalars)
+    var words: [String] = []
+    while let word: String = try scanner.nextWord() { words.append(word) }
+    guard let program: String = words.first else { return [] }
+    let start: Character? = line.first { !$0.isWhitespace }
+    if words.count == 1, start == "\"" || start == "'", program.contains(where: \.isWhitespace) {
+      throw ClusterError(
+        .invalid, "the whole command is in quotes, which make it one word: remove them")
+    }
+    if program.prefix(while: { $0 != "/" }).contains("=") {
+      throw Self.needsShell("the variable that it sets before its program")
+    }
+    return words
+  }
+
+  private static func needsShell(_ subject: String) -> ClusterError {
+    ClusterError(
+      .invalid,
+      "no shell runs the command, so nothing handles \(subject): use a script, or sh -c '…' sh %p %f"
+    )
+  }
+
+  private mutating func nextWord() throws(ClusterError) -> String? {
+    var word: String?
+    while let scalar: Unicode.Scalar = self.rest.popFirst() {
+      switch scalar {
+      case " ", "\t", "\n", "\r":
+        if word != nil { return word }
+      case "'", "\"":
+        word = try (word ?? "") + self.text(until: scalar)
+      case "\\":
+        let escaped: Unicode.Scalar = self.rest.popFirst() ?? scalar
+        if escaped != "\n" { word = (word ?? "") + String(escaped) }
+      case "|", "&", ";", "<", ">", "`", "$":
+        throw Self.needsShell("its '\(scalar)' outside quotes")
+      case "~" where word == nil:
+        throw Self.needsShell("its '~' outside quotes")
+      default:
+        word = (word ?? "") + String(scalar)
+      }
+    }
+    return word
+  }
+
+  private mutating func text(until quote: Unicode.Scalar) throws(ClusterError) -> String {
+    var text: String = ""
+    while var scalar: Unicode.Scalar = self.rest.popFirst() {
+      if scalar == quote { return text }
+      if scalar == "\\", quote == "\"", let next: Unicode.Scalar = self.rest.first,
+        "\"\\$`".unicodeScalars.contains(next)
+      {
+        scalar = self.rest.removeFirst()
+      }
+      text.unicodeScalars.append(scalar)
+    }
+    throw ClusterError(.invalid, "the command has a \(quote) that is not closed")
+  }
+}
