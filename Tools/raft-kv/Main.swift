@@ -18,7 +18,7 @@ enum Main {
     let (parent, interruption): (Int32?, ProgramRun.Interruption) =
       switch invocation {
       case .serve(let options): (options.parent, .stopsInOrder)
-      case .demo, .backup: (nil, .stopsInOrder)
+      case .demo, .backup, .replay: (nil, .stopsInOrder)
       default: (nil, .endsAtOnce)
       }
     ProgramRun(Self.program).perform(parent: parent, interruption) { stop throws(Failure) in
@@ -35,6 +35,8 @@ enum Main {
     case .demo(let subcommand):
       return try await subcommand.run(until: stop)
     case .backup(let subcommand):
+      return try await subcommand.perform(until: stop)
+    case .replay(let subcommand):
       return try await subcommand.perform(until: stop)
     case .put(let key, let value, let options):
       return try await options.withClient { client in

@@ -67,10 +67,12 @@ package struct OptionVariables: Sendable {
   /// A warning for each variable that sets none of these options, or has quotes around its value.
   package func warnings(for options: [Help.Option]) -> [String] {
     let known = options.filter(\.hasVariable).map { Self.spelled($0.name) }
+    // The quotes of a command only group its words.
+    let commands: [String] = options.filter { $0.value == "COMMAND" }.map { Self.spelled($0.name) }
     return self.values.keys.sorted().compactMap { name in
       let word = String(name.dropFirst(self.prefix.count))
       guard !known.contains(word) else {
-        return Self.isQuoted(self.values[name] ?? [])
+        return Self.isQuoted(self.values[name] ?? []) && !commands.contains(word)
           ? "the quotes in \(name) are part of its value" : nil
       }
       if let option = options.first(where: { Self.spelled($0.name) == word }) {

@@ -16,6 +16,7 @@ enum Invocation: Command {
   case transfer(to: NodeID?, ClientOptions)
   case refill(NodeID, ClientOptions)
   case backup(BackupSubcommand)
+  case replay(ReplaySubcommand)
   case recover(DirectoryRecovery)
   case relocate(RelocateSubcommand)
   case steer(SteeringSubcommand)
@@ -62,6 +63,7 @@ enum Invocation: Command {
       return try .transfer(to: target, ClientOptions($0))
     },
     .init("refill", .refill) { try .refill($0.nodeID($0.operands[0]), ClientOptions($0)) },
+    .init("backup replay", .replay) { try .replay(ReplaySubcommand($0)) },
     .init("backup", .backup) { try .backup(BackupSubcommand($0)) },
     .init("recover", .recover) {
       try .recover(DirectoryRecovery($0, of: Self.program, format: $0.choice("format") ?? .text))

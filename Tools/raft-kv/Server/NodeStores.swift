@@ -68,7 +68,8 @@ struct NodeStores: Sendable {
     #endif
   }
 
-  private static func sqlite(in directory: String) throws(StorageError) -> KVReplica {
+  /// A map in a database in this directory.
+  static func sqlite(in directory: String) throws(StorageError) -> KVReplica {
     #if SQLite
     KVReplica(in: SessionMachine(SQLiteMap(in: directory)))
     #else
