@@ -9,9 +9,11 @@ x-options: &options
 # No depends_on: no server is ready until all three run.
 x-server: &server
   build: { context: ../.., dockerfile: Examples/Deploy/Dockerfile }
+  # With this file, the servers back up to a bucket; see backups.env.example.
+  env_file: [{ path: backups.env, required: false }]
   read_only: true
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 60s
   healthcheck:
     test: [CMD, curl, -fsS, --noproxy, "*", "http://127.0.0.1:21001/readyz"]
     interval: 5s

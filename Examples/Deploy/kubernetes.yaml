@@ -39,7 +39,7 @@ spec:
   template:
     metadata: { labels: { app: raft-kv } }
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -53,6 +53,25 @@ spec:
           # Nodes that cannot take these pods, such as the control plane, must not count as empty.
           nodeTaintsPolicy: Honor
           labelSelector: { matchLabels: { app: raft-kv } }
+      initContainers:
+        # Creates the directory of the backups. For a restore, it fetches the backup that RESTORE_FROM names.
+        - name: prepare
+          image: registry.example/raft-kv:1
+          command:
+            - sh
+            - -ec
+            - |
+              rm -rf /var/lib/raft-kv/restore
+              # A server must also start on a full volume.
+              mkdir -p /var/lib/raft-kv/backups || true
+              [ -z "$RESTORE_FROM" ] || rclone copyto "$RESTORE_FROM" /var/lib/raft-kv/restore
+          envFrom: [{ secretRef: { name: raft-kv-backups, optional: true } }]
+          resources: { requests: { cpu: 250m, memory: 512Mi } }
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts: [{ name: data, mountPath: /var/lib/raft-kv }]
       containers:
         - name: raft-kv
           image: registry.example/raft-kv:1
@@ -66,6 +85,8 @@ spec:
             - --allow-operators
             - --shutdown-delay=5000
             - --log-format=json
+          # With this secret, the servers back up to a bucket; see backups.env.example.
+          envFrom: [{ secretRef: { name: raft-kv-backups, optional: true } }]
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }

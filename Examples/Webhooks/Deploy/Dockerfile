@@ -16,9 +16,10 @@ RUN sed -i '/"swift-raft"/s|path: "[^"]*"|path: "/swift-raft"|' Package.swift \
     && strip --strip-debug -o /out/$product /build/release/$product || exit; done
 
 FROM docker.io/library/debian:bookworm-slim
-RUN apt-get update && apt-get install -y --no-install-recommends curl libsqlite3-0 libssl3 tini \
+RUN apt-get update \
+  && apt-get install -y --no-install-recommends ca-certificates curl libsqlite3-0 libssl3 rclone tini \
   && rm -rf /var/lib/apt/lists/* \
-  && install -d -o 10001 -g 10001 /var/lib/webhooks /backups /tls /tls/members /tls/client-admin
+  && install -d -o 10001 -g 10001 /var/lib/webhooks /backups /backups/files /tls /tls/members /tls/client-admin
 COPY --from=build /out/ /usr/local/bin/
 USER 10001:10001
 # The data lies below the mount point, so that a corrupt directory can be renamed.

@@ -1,4 +1,4 @@
-# Three servers on one machine. Build the image first, then run: docker compose up -d --wait
+# Three servers on one machine. Build the image and write bucket.env first, then run: docker compose up -d --wait
 name: webhooks
 
 x-image: &image ${IMAGE:-webhooks:1}
@@ -7,17 +7,25 @@ x-options: &options
   RAFT_PEERS: server1:7200,server2:7200,server3:7200
   RAFT_CLUSTER_NAME: ${COMPOSE_PROJECT_NAME}
   RAFT_TLS_MEMBERS: server1,server2,server3
-  RAFT_BACKUP_DIRECTORY: /backups
+  # A new volume gets this directory from the image.
+  RAFT_BACKUP_DIRECTORY: /backups/files
   RAFT_BACKUP_LOG_INTERVAL: 10s
+  RAFT_BACKUP_LOG_RETENTION: 7d
+  RAFT_BACKUP_DAILY_RETENTION: 30d
+  RAFT_BACKUP_COMMAND: >-
+    rclone copyto %p backups:%f
+    --no-check-dest --s3-no-check-bucket --s3-no-head --s3-no-head-object
+    --retries 1 --low-level-retries 2 --contimeout 5s --timeout 30s
 
-x-volumes: [&members "members:/tls/members:ro", &operator "operator:/tls/client-admin:ro", &backups "backups:/backups"]
+x-volumes: [&members "members:/tls/members:ro", &operator "operator:/tls/client-admin:ro"]
 
 x-server: &server
   image: *image
+  env_file: bucket.env
   read_only: true
   tmpfs: [/tmp]
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 60s
   # The servers do not depend on each other, since none is ready until all three run.
   depends_on: { certificates: { condition: service_completed_successfully } }
   healthcheck:
@@ -35,16 +43,25 @@ services:
     <<: *server
     environment: { <<: *options, RAFT_ADVERTISED_ADDRESS: "server1:7200" }
     ports: ["127.0.0.1:8201:8200", "127.0.0.1:9201:9200"]
-    volumes: ["data1:/var/lib/webhooks", *members, *operator, *backups]
+    volumes: ["data1:/var/lib/webhooks", "backups1:/backups", *members, *operator]
   server2:
     <<: *server
     environment: { <<: *options, RAFT_ADVERTISED_ADDRESS: "server2:7200" }
     ports: ["127.0.0.1:8202:8200", "127.0.0.1:9202:9200"]
-    volumes: ["data2:/var/lib/webhooks", *members, *operator, *backups]
+    volumes: ["data2:/var/lib/webhooks", "backups2:/backups", *members, *operator]
   server3:
     <<: *server
     environment: { <<: *options, RAFT_ADVERTISED_ADDRESS: "server3:7200" }
     ports: ["127.0.0.1:8203:8200", "127.0.0.1:9203:9200"]
-    volumes: ["data3:/var/lib/webhooks", *members, *operator, *backups]
+    volumes: ["data3:/var/lib/webhooks", "backups3:/backups", *members, *operator]
 
-volumes: { data1: {}, data2: {}, data3: {}, backups: {}, authority: {}, members: {}, operator: {} }
+volumes:
+  data1: {}
+  data2: {}
+  data3: {}
+  backups1: {}
+  backups2: {}
+  backups3: {}
+  authority: {}
+  members: {}
+  operator: {}

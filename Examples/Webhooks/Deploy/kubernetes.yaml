@@ -1,4 +1,5 @@
-# Needs the secrets webhooks-members and webhooks-operator; docs/operating/deploying.md in swift-raft makes them.
+# Needs the secrets webhooks-members, webhooks-operator and webhooks-bucket.
+# docs/operating/deploying.md in swift-raft makes them.
 ---
 # For clients: the ready servers.
 apiVersion: v1
@@ -25,14 +26,6 @@ spec:
   maxUnavailable: 1
   selector: { matchLabels: { app: webhooks } }
 ---
-# All pods share this volume. Give it a storage class that does not fail with the servers' disks.
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata: { name: webhooks-backups }
-spec:
-  accessModes: [ReadWriteMany]
-  resources: { requests: { storage: 25Gi } }
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: { name: webhooks }
@@ -52,7 +45,7 @@ spec:
       # The alert rules need one job for each cluster, so let Prometheus put the namespace and the app into `job`.
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "9200" }
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -66,9 +59,28 @@ spec:
           # Nodes that cannot take these pods, such as the control plane, must not count as empty.
           nodeTaintsPolicy: Honor
           labelSelector: { matchLabels: { app: webhooks } }
+      initContainers:
+        # Creates the directory of the backups. For a restore, it fetches the backup that RESTORE_FROM names.
+        - name: prepare
+          image: registry.example/webhooks:1
+          command:
+            - sh
+            - -ec
+            - |
+              rm -rf /backups/restore
+              mkdir -p /backups/files
+              [ -z "$RESTORE_FROM" ] || rclone copyto "$RESTORE_FROM" /backups/restore
+          envFrom: [{ secretRef: { name: webhooks-bucket } }]
+          resources: { requests: { cpu: 250m, memory: 512Mi } }
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts: [{ name: backups, mountPath: /backups }]
       containers:
         - name: webhooks
           image: registry.example/webhooks:1
+          envFrom: [{ secretRef: { name: webhooks-bucket } }]
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
@@ -78,8 +90,15 @@ spec:
               value: webhooks-0.$(DOMAIN):7200,webhooks-1.$(DOMAIN):7200,webhooks-2.$(DOMAIN):7200
             - { name: RAFT_CLUSTER_NAME, value: "$(NAMESPACE)-webhooks" }
             - { name: RAFT_TLS_MEMBERS, value: "*.$(DOMAIN)" }
-            - { name: RAFT_BACKUP_DIRECTORY, value: /backups }
+            - { name: RAFT_BACKUP_DIRECTORY, value: /backups/files }
             - { name: RAFT_BACKUP_LOG_INTERVAL, value: 10s }
+            - { name: RAFT_BACKUP_LOG_RETENTION, value: 7d }
+            - { name: RAFT_BACKUP_DAILY_RETENTION, value: 30d }
+            - name: RAFT_BACKUP_COMMAND
+              value: >-
+                rclone copyto %p backups:%f
+                --no-check-dest --s3-no-check-bucket --s3-no-head --s3-no-head-object
+                --retries 1 --low-level-retries 2 --contimeout 5s --timeout 30s
             - { name: RAFT_SHUTDOWN_DELAY, value: 5s }
             - { name: RAFT_LOG_FORMAT, value: json }
           ports:
@@ -102,7 +121,6 @@ spec:
             - { name: operator, mountPath: /tls/client-admin, readOnly: true }
       volumes:
         - { name: tmp, emptyDir: {} }
-        - { name: backups, persistentVolumeClaim: { claimName: webhooks-backups } }
         - { name: members, secret: { secretName: webhooks-members, defaultMode: 0440 } }
         - { name: operator, secret: { secretName: webhooks-operator, defaultMode: 0440 } }
   volumeClaimTemplates:
@@ -110,3 +128,8 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 1Gi } }
+    # On a volume of their own, the backups cannot fill that of the data.
+    - metadata: { name: backups }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: 25Gi } }
