@@ -73,10 +73,13 @@ struct KVMachine: KVMap, SynchronousStateMachine {
 
   // MARK: Snapshots
 
+  /// Why a map in memory cannot read the snapshot of a map in SQLite.
+  static let databaseReason: String = "the snapshot is a database: use '--store sqlite'"
+
   /// Pauses the replica at the snapshot of a map in SQLite, which is a database file.
   static func rejectDatabase(beginning: [UInt8]?, at logID: LogID) throws(ApplyPause) {
     guard beginning?.first == UInt8(ascii: "S") else { return }
-    throw ApplyPause(at: logID.index, reason: "the snapshot is a database: use '--store sqlite'")
+    throw ApplyPause(at: logID.index, reason: Self.databaseReason)
   }
 
   func freeze() -> any FrozenState {

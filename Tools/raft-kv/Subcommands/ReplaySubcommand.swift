@@ -48,6 +48,8 @@ struct ReplaySubcommand: Equatable, Sendable {
       }
     } catch let error as ClusterError {
       throw Failure(.failed, error.message.withoutTerminalControls)
+    } catch NodeFailure.stateMachine(let reason) where reason.contains(KVMachine.databaseReason) {
+      throw Failure(.failed, "no backup was written: \(KVMachine.databaseReason)")
     }
   }
 
