@@ -255,12 +255,14 @@ package struct ServerRunner: Sendable {
   /// Closes the API port, and stops the node.
   ///
   /// A leader transfers its leadership first, since other servers redirect clients to its port.
+  /// A node whose log is archived keeps running, since its server stops it after the last entries.
   private func drain<Machine>(
     _ node: RaftNode<Machine>, _ service: HostedService, _ port: HTTPServer
   ) async {
     service.willStop()
+    let archivesLog: Bool = self.settings.backups?.logInterval != nil
     if node.isLeader, node.voterIDs.contains(where: { $0 != node.id }) {
-      if self.forwardTimeout == nil {
+      if self.forwardTimeout == nil, !archivesLog {
         await node.shutdown()
       } else if node.configuration.isHandoverAtShutdownEnabled {
         // As a follower it still forwards the writes in flight.
@@ -268,6 +270,6 @@ package struct ServerRunner: Sendable {
       }
     }
     await port.shutdown(within: max(Self.drainTimeout, self.forwardTimeout ?? .zero))
-    await node.shutdown()
+    if !archivesLog { await node.shutdown() }
   }
 }
