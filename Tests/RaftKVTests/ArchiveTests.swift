@@ -1,5 +1,6 @@
 import Raft
 import RaftCommandLine
+import RaftHTTP
 import RaftJSON
 import RaftPlatform
 import RaftService
@@ -89,6 +90,37 @@ struct ArchiveTests {
           #expect(outcome.output == "blue\n")
         }
       }
+    }
+  }
+
+  @Test("An orderly stop uploads the last write, which the copy alone restores")
+  func lastWrite() async throws {
+    try await Program.withDirectory { directory in
+      let archive: String = "\(directory)/archive"
+      let bucket: String = "\(directory)/bucket"
+      try #require(mkdir(archive, 0o700) == 0)
+      let script: String = #"mkdir -p "${2%%/*}" && cp "$1" "$2""#
+      let child: ChildProcess = try await Program.start(
+        Program.serve(
+          1, "--data", "\(directory)/data", "--backup-dir", archive, "--backup-log-interval", "1h",
+          "--backup-command", "sh -c '\(script)' sh %p '\(bucket)/%f'"), in: directory)
+      defer { child.signal(SIGKILL) }
+      let line: String = try #require(await child.line(within: .generous))
+      let address: String = try JSONDocument(line).root["ready"]["api_addr"].string()
+      let api: SocketAddress = try SocketAddress(parsing: address)
+      try await HTTPClient.with(HTTPClient.Configuration()) { http in
+        try await KVClient([api], http: http, timeout: .ample).found(at: api)
+      }
+      let cluster: [String] = ["--cluster", address, "--format", "json"]
+      try #require(try await Program.run(["put", "colour", "blue"] + cluster).ending == .exited(0))
+      let value: String = try await Program.run(["get", "colour"] + cluster).output
+      let version: UInt64 = try JSONDocument(value).root["version"].uint64()
+      child.signal(SIGTERM)
+      #expect(await child.end(within: .generous) == .exited(0))
+      let replay: Program.Outcome = try await Program.run([
+        "backup", "replay", bucket, "\(directory)/last.backup", "--until", "entry \(version)",
+      ])
+      #expect(replay.ending == .exited(0), "\(replay.errors)")
     }
   }
 }
