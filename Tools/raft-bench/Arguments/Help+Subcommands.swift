@@ -53,6 +53,10 @@ extension Help {
     Option("groups", "N", "The number of groups in the rows that have some. Default: 1000."),
     Option(
       "archive", "DIR", "Also measure with the log archived each second; its files stay in DIR."),
+    Option(
+      "upload", "COMMAND",
+      "With --archive: archive each 10 s instead, and upload each file as RAFT_BACKUP_COMMAND does."
+    ),
   ]
 
   static let embedded = Help(

@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
 import RaftPlatform
+import RaftService
 import RaftServing
 import RaftSockets
 import Synchronization
@@ -29,6 +30,8 @@ struct EmbeddedBench: Sendable {
   private let libraft: String?
   /// The directory to which each call is also measured with an archived log.
   private let archive: String?
+  /// The command that then uploads the files.
+  private let upload: String?
   /// The number of writes whose instructions are counted; `nil` to measure rates.
   private let operations: Int?
 
@@ -37,6 +40,8 @@ struct EmbeddedBench: Sendable {
     self.operations = try arguments.magnitude("operations", in: 1...10_000_000_000)
     self.groupCount = try Self.groupCount(in: arguments)
     (self.libraft, self.archive) = (arguments.value("libraft"), arguments.value("archive"))
+    self.upload = arguments.value("upload")
+    _ = try Self.schedule(in: arguments)
     let all = Call.allCases.filter { !$0.isOfLibraft || arguments.has("libraft") }
     self.calls =
       try arguments.value("calls")?.split(separator: ",", omittingEmptySubsequences: false)
@@ -71,6 +76,21 @@ struct EmbeddedBench: Sendable {
     }
   }
 
+  /// The schedule of the rows with an archived log; with an upload, it has the interval of the template.
+  static func schedule(in arguments: Arguments) throws(UsageError) -> BackupSchedule? {
+    let command: String? = arguments.value("upload")
+    guard let directory = arguments.value("archive") else {
+      guard command == nil else { throw arguments.error("--upload needs --archive") }
+      return nil
+    }
+    guard let command else { return BackupSchedule(in: directory, logEvery: .seconds(1)) }
+    var schedule = BackupSchedule(in: directory, logEvery: .seconds(10))
+    do { schedule.upload = try BackupUpload(commandLine: command) } catch {
+      throw arguments.error("--upload: \(error.message)")
+    }
+    return schedule
+  }
+
   /// The medians of alternating runs.
   private func rows(_ clients: Int, in directory: String) async throws -> [Row] {
     let kinds = self.calls.flatMap { call -> [(call: Call, archive: String?)] in
@@ -97,7 +117,8 @@ struct EmbeddedBench: Sendable {
         (figure.name, [Measured].median(runs.map { $0[index].value }))
       }
       return (
-        kind.call.rawValue + (kind.archive == nil ? "" : ", archived"),
+        kind.call.rawValue
+          + (kind.archive == nil ? "" : self.upload == nil ? ", archived" : ", uploaded"),
         [("clients", Double(clients))] + medians
       )
     }
@@ -115,7 +136,7 @@ struct EmbeddedBench: Sendable {
         "--peers", locations.map { "\($0.raft)" }.joined(separator: ","), "--clients", "\(clients)",
         "--seconds", "\(self.options.seconds)", "--keys", "\(self.options.keys)",
         "--value-bytes", "\(self.options.valueBytes)", "--groups", "\(self.groupCount)",
-      ] + (archive.map { ["--archive", $0] } ?? [])
+      ] + (archive.map { ["--archive", $0] + (self.upload.map { ["--upload", $0] } ?? []) } ?? [])
     for (id, location) in zip(1..., locations) {
       servers.add(
         ServerProcess(id, at: location) { command + ["--id", "\(id)", "--data", $0.data] })

@@ -39,7 +39,7 @@ struct EmbeddedServer: Sendable {
     self.call = try arguments.choice("call") ?? .write
     self.options = try EmbeddedBench.options(in: arguments)
     self.groupCount = try EmbeddedBench.groupCount(in: arguments)
-    self.backups = arguments.value("archive").map { BackupSchedule(in: $0, logEvery: .seconds(1)) }
+    self.backups = try EmbeddedBench.schedule(in: arguments)
     self.parent = try arguments.number("parent", in: 1...Int32.max)
   }
 
