@@ -26,6 +26,49 @@ extension Decoder {
       blocks: [EntryBlock(run: run, bytes: [1, 2, 3], ends: [1, 3])])
   }
 
+  /// A file of ends with a baseline.
+  static var shortEnds: ArchiveFile {
+    var file: ArchiveFile = Self.archiveFile
+    file.table.baseline = .init(name: Self.endName, count: 3, completeThrough: .epoch + .seconds(1))
+    return file
+  }
+
+  private static var endName: ArchiveName {
+    ArchiveName(number: 7, time: 1_800_000_000, node: 2, tag: 5, kind: .end)
+  }
+
+  static var archiveCalls: [ArchiveCall] {
+    let cluster = ClusterID(high: 5, low: 6)
+    let entries = ArchiveCall.Entries(
+      group: 1, log: cluster, first: 5, last: 6,
+      previous: LogID(leader: LeaderID(term: 3, node: 2), index: 4), previousTime: .epoch)
+    let requests: [ArchiveCall.Request] = [
+      .ends(known: [Self.endName.text]), .uploaded(by: 2), .entries(entries),
+    ]
+    return requests.map { ArchiveCall(cluster: cluster, receiver: 1, request: $0) }
+  }
+
+  static var archiveResponses: [ArchiveCall.Response] {
+    var chunk = ByteWriter()
+    for block in Self.archiveFile.blocks { chunk.write(block) }
+    return [
+      .nothing, .entries(chunk.bytes), .ends([Self.endName.text: Self.bytes(of: Self.shortEnds)]),
+    ]
+  }
+
+  /// Also decodes the files or the entries that the response holds.
+  static func archiveResponse(_ bytes: [UInt8]) throws -> ArchiveCall.Response {
+    let response: ArchiveCall.Response = try bytes.decoded()
+    switch response {
+    case .ends(let contents):
+      _ = UploadedEnds.decode(contents, known: [:])?
+        .ends(of: ClusterID(high: 5, low: 6), notAfter: .epoch)
+    case .entries(let chunk): _ = [EntrySlice](chunk: chunk, within: 5..<7)
+    case .nothing: break
+    }
+    return response
+  }
+
   static func bytes(of file: ArchiveFile) -> [UInt8] {
     var chunk = ByteWriter()
     for block in file.blocks { chunk.write(block) }

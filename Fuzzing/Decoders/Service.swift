@@ -23,7 +23,8 @@ extension Decoder {
       Decoder(
         "log-archive",
         oneOf: [
-          Decoder("file", [archiveFile], write: Self.bytes(of:), read: Self.archiveFile),
+          Decoder(
+            "file", [archiveFile, shortEnds], write: Self.bytes(of:), read: Self.archiveFile),
           Decoder(
             "name", [ArchiveName(number: 7, time: 1_800_000_000, node: 2, tag: 5, kind: .base)],
             write: { Array($0?.text.utf8 ?? "".utf8) },
@@ -34,6 +35,11 @@ extension Decoder {
               RestorePoint.end, .index(7), .time(Timestamp(nanoseconds: 1_800_000_000_123_000_000)),
             ],
             write: { Array($0.description.utf8) }, read: Self.point),
+          Decoder(
+            "call", archiveCalls, write: { [UInt8](encoding: $0) }, read: { try $0.decoded() }),
+          Decoder(
+            "response", archiveResponses, write: { [UInt8](encoding: $0) },
+            read: Self.archiveResponse),
         ]),
       Decoder(
         "envelopes", envelopes, write: Self.bytes(of:),
