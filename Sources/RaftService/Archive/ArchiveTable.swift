@@ -115,6 +115,10 @@ struct ArchiveTable: Hashable, Sendable {
   static let version: UInt8 = 2
   /// The length of a chunk or the table, and its checksum.
   private static let sealSize = 8
+  /// A longer table is not read; this has room for half a million groups.
+  private static let tableBytesMax: Int = 256 << 20
+  /// A longer chunk is not read; a write has at most a gibibyte.
+  private static let chunkBytesMax: Int = (1 << 30) + (64 << 20)
 
   /// The cluster of the servers or hosts.
   let cluster: ClusterID
@@ -177,8 +181,8 @@ extension ArchiveTable {
     guard end > Self.magic.count else { throw corrupt }
     let seal = try read(Self.sealSize, end)
     guard case let start = try end - Self.length(in: seal),
-      (Self.magic.count..<end).contains(start),
-      case let bytes = try read(end - start, start), Self.seal(of: bytes) == seal
+      (Self.magic.count..<end).contains(start), end - start <= Self.tableBytesMax,
+      let bytes = try Self.content(in: start..<end, sealedBy: seal, read)
     else { throw corrupt }
     guard (1...Self.version).contains(bytes[0]) else {
       throw StorageError(.foreign, "\(path) has a newer format")
@@ -243,9 +247,30 @@ extension ArchiveTable {
     guard case let start = range.lowerBound + Self.sealSize, start < range.upperBound,
       case let seal = try read(Self.sealSize, range.lowerBound),
       case let end = try start + Self.length(in: seal), end <= range.upperBound,
-      case let bytes = try read(end - start, start), Self.seal(of: bytes) == seal
+      end - start <= Self.chunkBytesMax,
+      let bytes = try Self.content(in: start..<end, sealedBy: seal, read)
     else { return nil }
     return (bytes, end)
+  }
+
+  /// The bytes in a range, if they match their seal.
+  ///
+  /// A long range is first checked in pieces, so that a corrupt length takes no memory.
+  private static func content(in range: Range<Int>, sealedBy seal: [UInt8], _ read: Read) throws
+    -> [UInt8]?
+  {
+    let pieceSize: Int = 4 << 20
+    if range.count > pieceSize {
+      var checksum: UInt32 = CRC32C.empty
+      for start in stride(from: range.lowerBound, to: range.upperBound, by: pieceSize) {
+        let piece: [UInt8] = try read(min(pieceSize, range.upperBound - start), start)
+        checksum = CRC32C.checksum(of: piece, after: checksum)
+      }
+      var stated = ByteReader(seal, in: 4..<Self.sealSize)
+      guard try stated.readUInt32("a checksum") == checksum else { return nil }
+    }
+    let bytes: [UInt8] = try read(range.count, range.lowerBound)
+    return Self.seal(of: bytes) == seal ? bytes : nil
   }
 }
 
