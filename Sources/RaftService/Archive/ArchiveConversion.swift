@@ -20,31 +20,30 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   let logger: NodeLogger
   let progress: (@Sendable (BackupProgress) -> Void)?
   let machine: @Sendable (HostedReplica, String) throws -> Machine
+  var eventBytesMax: Int = LogArchive.eventBytesMax
   /// How many sections are kept in memory, unless one log has more.
   var sectionsMax = 250_000
   let bytes = Guarded((done: 0, total: 0))
 
-  private var time: Timestamp? { if case .time(let time) = self.point { time } else { nil } }
+  private var time: Timestamp? { self.point.time }
 
   private func reach(of plans: [Plan]) -> Timestamp? {
     self.point == .end ? plans.map(\.reach).min() : nil
   }
 
   func write(_ group: String?, to output: String) async throws -> ReplayedBackup {
-    guard self.archive.isOfHost || group == nil else {
-      throw ClusterError(.invalid, "\(self.archive.directory) has a single state, and no groups")
-    }
-    if let group, self.archive.histories.isEmpty {
-      throw ClusterError(.notFound, "\(self.archive.directory) has no group '\(group)'")
-    }
+    try self.archive.require(group)
     guard self.point != .end || self.archive.faults.isEmpty else {
       throw ClusterError(
         .invalid,
         "the end is unknown while a file is faulty: move that aside, or name a point; "
           + self.archive.advice(on: group))
     }
-    let plan = try self.plan(
-      for: group, among: self.archive.histories.filter { $0.name == group ?? "" })
+    let named: [ArchivedHistory] = self.archive.histories.filter { $0.name == group ?? "" }
+    if self.point == .end, named.isEmpty, let numbers = self.archive.newestGroups {
+      return try await self.writeWithoutRegistry(numbers, to: output)
+    }
+    let plan = try self.plan(for: group, among: named)
     guard self.archive.isOfHost else {
       let state = try await self.backUp(plan, self.pieces(for: [plan]).pieces, to: output).1
       return ReplayedBackup(
@@ -96,6 +95,24 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
       states: states, removedGroups: removed, completeThrough: self.reach(of: plans + [plan]))
   }
 
+  /// Writes the end of a host that archives no log, and so no registry, with the groups of its newest backup.
+  private func writeWithoutRegistry(_ numbers: Set<UInt64>, to output: String) async throws
+    -> ReplayedBackup
+  {
+    let histories = self.archive.histories.filter { numbers.contains($0.number) }
+    var plans: [Plan] = []
+    var failures: [String: String] = [:]
+    for (name, own) in Dictionary(grouping: histories, by: \.name) {
+      do throws(ClusterError) {
+        plans.append(try self.plan(for: name, among: own))
+      } catch {
+        failures[name] = error.message
+      }
+    }
+    let states = try await self.write(plans, failures: failures, to: output)
+    return ReplayedBackup(states: states, removedGroups: [], completeThrough: self.reach(of: plans))
+  }
+
   /// Chooses among the histories of one name.
   private func plan(for group: String?, among histories: [ArchivedHistory]) throws(ClusterError)
     -> Plan
@@ -118,7 +135,7 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   ) async throws -> [ReplayedBackup.State] {
     let done = Guarded<[(HostBackupInfo.Group, ReplayedBackup.State)]>([])
     let info = HostBackupInfo(
-      cluster: self.archive.origin?.cluster, node: 0,
+      cluster: self.archive.cluster, node: 0,
       createdAt: self.time ?? plans.map(\.reach).max() ?? .epoch,
       machineVersion: version ?? 1, groups: [])
     _ = try await info.write(to: output, on: .of(output)) { directory in
@@ -154,22 +171,21 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     return done.withLock { $0 }.sorted { $0.0.name < $1.0.name }.map(\.1)
   }
 
-  /// Reads the tables again, and returns the sections that the first so many plans need.
+  /// Returns the sections that the first so many plans need.
   ///
   /// Those are all plans, unless their sections would take much memory.
   private func pieces(for plans: [Plan]) async throws -> (count: Int, pieces: Pieces) {
     let numbers = Dictionary(zip(plans.map(\.history.cluster), plans.indices)) { $1 }
     var (pieces, count, sectionCount) = (Pieces(), plans.count, 0)
     var total = plans.reduce(0) { $0 + ($1.base?.byteCount ?? 0) }
-    for path in self.archive.logFiles {
+    for file in self.archive.logFiles {
       try Task.checkCancellation()
       // The replay notices if the entries of a file are missing.
-      let table = try? await self.archive.volume.run { try $0.archiveTable(at: path) }
-      for section in table?.sections ?? [] {
+      for section in (try? await self.archive.sections(of: file)) ?? [] {
         guard let number = numbers[section.cluster], plans[number].needs(section) else { continue }
         total += section.bytes.count
         guard number < count else { continue }
-        pieces[section.cluster, default: []].append((path, section))
+        pieces[section.cluster, default: []].append((file.path, section))
         sectionCount += 1
       }
       while sectionCount > self.sectionsMax, count > 1 {
@@ -181,7 +197,7 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     return (count, pieces)
   }
 
-  private func registry(by plan: Plan) async throws -> GroupRegistry {
+  func registry(by plan: Plan) async throws -> GroupRegistry {
     let (pieces, ignore) = (try await self.pieces(for: [plan]).pieces, { (_: Int) in })
     return try await self.replay(GroupRegistry(), plan, pieces, report: ignore) {
       try await $0.offline.withMachine { registry, _, _ in registry }
@@ -191,7 +207,7 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   private func backUp(_ plan: Plan, _ pieces: Pieces, to path: String) async throws
     -> (BackupInfo, ReplayedBackup.State)
   {
-    let (name, type) = (plan.history.name, self.archive.origin?.machine ?? "")
+    let (name, type) = (plan.history.name, self.archive.machine)
     let directory = Backup.draft(of: FilePath.joining(self.scratch, "\(plan.history.number)"))
     let machine = try self.machine(HostedReplica(group: name, directory: directory), type)
     let result = try await self.replay(machine, plan, pieces, report: self.report) {
@@ -209,7 +225,9 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     let logger: NodeLogger = self.logger.of(group: group)
     var isRead = false
     do {
-      return try await ArchiveReplay.run(machine, from: plan.base?.path, logger: logger) { replay in
+      return try await ArchiveReplay.run(
+        machine, from: plan.base?.path, logger: logger, eventBytesMax: self.eventBytesMax
+      ) { replay in
         report(plan.base?.byteCount ?? 0)
         try await replay.apply(
           pieces[plan.history.cluster] ?? [], by: plan, on: self.archive.volume, report: report)

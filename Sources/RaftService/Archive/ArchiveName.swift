@@ -42,14 +42,6 @@ struct ArchiveName: Hashable, Sendable {
     return own.filter { !kept.contains($0) }
   }
 
-  /// The last few files of ends of each server.
-  static func newestEnds(among names: [String]) -> [String] {
-    Dictionary(grouping: names.compactMap { Self($0) }.filter { $0.kind == .end }, by: \.node)
-      .values.flatMap {
-        $0.sorted { ($0.number, $0.time) < ($1.number, $1.time) }.suffix(4).map(\.text)
-      }
-  }
-
   /// The names of the directory's entries; none if it is missing.
   static func names(in directory: String, _ files: any FileSystem) throws -> [String] {
     try files.status(of: directory)?.kind == .directory ? files.names(in: directory).sorted() : []
@@ -78,21 +70,6 @@ extension ArchiveName {
 }
 
 extension FileSystem {
-  /// Passes each name in a directory to the body, and all again if a file was replaced meanwhile.
-  func listingUntilRead(
-    _ directory: String, choosing choose: ([String]) -> [String] = { $0 },
-    _ body: (String) throws -> Void
-  ) throws -> [String] {
-    for _ in 0..<10 {
-      let names = try ArchiveName.names(in: directory, self)
-      do {
-        try choose(names).forEach(body)
-        return names
-      } catch let error as FileError where error.code == .notFound {}
-    }
-    throw StorageError(.io, "the files in \(directory) vanish before they are read")
-  }
-
   /// Lets the body read a file of the archive.
   func reading<Value>(_ path: String, _ body: (_ size: Int, ArchiveTable.Read) throws -> Value)
     throws

@@ -15,7 +15,7 @@ package struct ArchiveReplay<Machine: StateMachine>: Sendable {
   /// Runs the body with the state of a backup, or with an empty machine.
   package static func run<Value>(
     _ machine: Machine, from backup: String?, logger: NodeLogger,
-    _ body: (Self) async throws -> Value
+    eventBytesMax: Int = LogArchive.eventBytesMax, _ body: (Self) async throws -> Value
   ) async throws -> Value {
     let file = if let backup { try await BackupFile(verifying: backup) } else { BackupFile?.none }
     // The machine runs on threads that a virtual clock does not know.
@@ -24,7 +24,11 @@ package struct ArchiveReplay<Machine: StateMachine>: Sendable {
     defer { time?.release() }
     let offline = try OfflineReplay(machine, transport: Unconnected())
     offline.node.reportWarnings(to: logger)
-    let replay = Self(offline: offline, forwarding: Forwarding(offline.node, caller: Unconnected()))
+    // The other limits only admit writes, and that of the idempotency keys is in the log.
+    var limits = ApplicationLimits()
+    limits.eventBytesMax = eventBytesMax
+    let forwarding = Forwarding(offline.node, caller: Unconnected(), limits: limits)
+    let replay = Self(offline: offline, forwarding: forwarding)
     do {
       try await offline.start(from: file)
       let value = try await body(replay)

@@ -3,13 +3,23 @@ import Raft
 /// What an archive has of one log: its backups, and the runs of entries without a gap.
 struct ArchivedHistory: Sendable {
   struct Base: Sendable {
+    /// The number and the seconds in the name of its file or directory.
+    struct Origin: Sendable {
+      let number: Int
+      let time: Int
+    }
+
+    let origin: Origin
+    let createdAt: Timestamp
     let path: String
     let byteCount: Int
     let mark: ArchiveMark
     /// From when on its log is known to have had this state.
     let time: Timestamp
 
-    init(_ path: String, _ meta: SnapshotMeta, _ header: BackupHeader) {
+    init(_ path: String, _ meta: SnapshotMeta, _ header: BackupHeader, from origin: Origin) {
+      self.origin = origin
+      self.createdAt = header.createdAt
       (self.path, self.byteCount) = (path, Int(header.byteCount))
       self.mark = ArchiveMark(logID: meta.lastLogID, time: meta.timestamp)
       // After a restore or a recovery, the last time can be from long before that, but the index is the
@@ -20,6 +30,14 @@ struct ArchivedHistory: Sendable {
         meta.timestamp == .epoch
         ? header.createdAt : max(meta.timestamp, min(start, header.createdAt))
     }
+
+    func isAtOrBefore(_ point: RestorePoint) -> Bool {
+      switch point {
+      case .time(let time): self.time <= time
+      case .index(let index): self.mark.logID.index <= index
+      case .end: true
+      }
+    }
   }
 
   /// The entries from `start` up to `end`; the states before and after each of them follow from each other.
@@ -29,6 +47,8 @@ struct ArchivedHistory: Sendable {
     var firstTime = Timestamp.epoch
     var lastTime: Timestamp
     var completeThrough = Timestamp.epoch
+    /// The earliest time that is known of its entries and the one before them.
+    var earliestTime: Timestamp?
 
     /// The next entry may have the time of the last one.
     var until: Timestamp { max(self.completeThrough, self.lastTime - .nanoseconds(1)) }
@@ -40,6 +60,7 @@ struct ArchivedHistory: Sendable {
       self.completeThrough = Timestamp.completeThrough(
         (self.completeThrough, self.lastTime), (other.completeThrough, other.lastTime))
       (self.end, self.lastTime) = (max(self.end, other.end), max(self.lastTime, other.lastTime))
+      self.earliestTime = [self.earliestTime, other.earliestTime].compactMap(\.self).min()
       return true
     }
   }
@@ -68,16 +89,23 @@ struct ArchivedHistory: Sendable {
   let cluster: ClusterID
   private(set) var bases: [Base] = []
   private var runs: [Run] = []
+  /// The highest index at which a server has stated that the log ends.
+  private var statedEnd: LogIndex?
 
   init(number: UInt64, name: String, cluster: ClusterID) {
     (self.number, self.name, self.cluster) = (number, name, cluster)
   }
 
   mutating func add(_ section: ArchiveSection) {
+    let times: [Timestamp] = [
+      section.previous?.time ?? .epoch, section.firstTime, section.last.time,
+    ]
+    if section.bytes.isEmpty { self.statedEnd = max(self.statedEnd ?? 0, section.end) }
     let run = Run(
       start: section.start, end: section.end, firstTime: section.firstTime,
       lastTime: section.last.time,
-      completeThrough: section.completeThrough)
+      completeThrough: section.completeThrough,
+      earliestTime: times.first { $0 != .epoch })
     if self.runs.isEmpty || !self.runs[self.runs.count - 1].extend(by: run) {
       self.runs.append(run)
     }
@@ -86,7 +114,10 @@ struct ArchivedHistory: Sendable {
   mutating func add(_ base: Base) {
     let end = base.mark.logID.index.next
     self.bases.append(base)
-    self.runs.append(Run(start: end, end: end, lastTime: base.mark.time))
+    self.runs.append(
+      Run(
+        start: end, end: end, lastTime: base.mark.time,
+        earliestTime: base.mark.time))
   }
 
   /// Joins the runs, after everything is added.
@@ -153,5 +184,82 @@ struct ArchivedHistory: Sendable {
       time < run.firstTime || run.firstTime == .epoch && time <= run.completeThrough
     else { return nil }
     return self.plan(for: .index(0))
+  }
+}
+
+// What the files that were read so far prove, whatever the others have.
+extension ArchivedHistory {
+  /// The time through which its last run is complete.
+  var reach: Timestamp { self.runs.last.map { max($0.until, $0.lastTime) } ?? .epoch }
+
+  /// Whether a server has stated that the log ends in its last run.
+  var hasStatedEnd: Bool {
+    guard let statedEnd, let run = self.runs.last else { return false }
+    return statedEnd >= run.start
+  }
+
+  /// Whether its newest state is a backup that no archived entry leads to or follows.
+  var endsWithLoneBackup: Bool {
+    guard let run = self.runs.last else { return false }
+    return run.start == run.end && !self.hasStatedEnd
+  }
+
+  /// Whether no further file can change which entries a time has.
+  ///
+  /// A later entry proves that. A statement that the log is complete through the time does so only at the log's
+  /// end, since the clocks may have been set back after it.
+  ///
+  /// - Parameter allowingEmpty: Whether the time may be before the first entry.
+  func proves(_ time: Timestamp, allowingEmpty: Bool) -> Bool {
+    if allowingEmpty, let run = self.runs.first, self.emptyPlan(at: time) != nil {
+      return time < run.firstTime || self.runs.count == 1 && self.hasStatedEnd
+    }
+    guard let run = self.runs.first(where: { self.range(of: $0)?.times?.contains(time) == true })
+    else { return false }
+    return time < run.lastTime || run.end == self.runs.last?.end && self.hasStatedEnd
+  }
+
+  /// The run that has all entries in a range of time.
+  ///
+  /// - Parameter isAtEnd: Whether the last run is known to end where the archived log does.
+  func run(covering times: ClosedRange<Timestamp>, isAtEnd: Bool) -> Run? {
+    self.runs.first { run in
+      guard run.start == 0 || run.earliestTime.map({ $0 < times.lowerBound }) == true else {
+        return false
+      }
+      if times.upperBound < run.lastTime { return true }
+      return run.end == self.runs.last?.end
+        && (isAtEnd || self.hasStatedEnd && times.upperBound <= run.until)
+    }
+  }
+
+  /// The last base that the entries after a time lead to without a gap.
+  func lastBase(continuing time: Timestamp) -> Base? {
+    let run: Run? = self.runs.last { $0.start == 0 || $0.earliestTime.map { $0 <= time } == true }
+    return run.flatMap { self.bases(in: $0).latest }
+  }
+
+  /// The entries before and between its runs that may have times in a range.
+  func gaps(within times: ClosedRange<Timestamp>) -> [ArchiveCoverage.Gap] {
+    var gaps: [ArchiveCoverage.Gap] = []
+    var after: Timestamp?
+    for run in self.runs {
+      defer { after = run.until }
+      let before: Timestamp? = run.earliestTime
+      guard let last = run.start.previous, after ?? .epoch < times.upperBound,
+        before ?? times.lowerBound >= times.lowerBound
+      else { continue }
+      gaps.append(
+        ArchiveCoverage.Gap(
+          group: self.number == 0 ? nil : self.name, lastIndex: last, after: after, before: before))
+    }
+    return gaps
+  }
+}
+
+extension [ArchivedHistory.Base] {
+  /// The one with the most entries, and among those the one with the latest name.
+  var latest: ArchivedHistory.Base? {
+    self.max { ($0.mark.logID.index, $0.origin.time) < ($1.mark.logID.index, $1.origin.time) }
   }
 }

@@ -1,7 +1,7 @@
 public import Raft
 import RaftCluster
 import RaftConcurrency
-import RaftFiles
+package import RaftFiles
 
 /// What a backup that was made from a ``LogArchive`` has.
 public struct ReplayedBackup: Hashable, Sendable, CustomStringConvertible {
@@ -50,10 +50,14 @@ public struct ReplayedBackup: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension LogArchive {
+  /// How much of the newest events a replay keeps by default; the archive does not record the servers' limit.
+  package static let eventBytesMax: Int = 256 << 20
+
   /// Writes an ordinary backup with the state at a point, from the files alone.
   ///
   /// It fires no timer and performs no effect. A state in memory is computed by the operations of this
-  /// build, which must do what they did when the entries were written.
+  /// build, which must do what they did when the entries were written. It keeps the newest 256 MiB of events,
+  /// which the restored servers trim to their own ``ServerOptions/eventBytesMax``.
   ///
   /// ```swift
   /// try await LogArchive.replay("/backups", until: RestorePoint("10m ago"), to: "orders.backup") { _ in Orders() }
@@ -76,41 +80,49 @@ extension LogArchive {
     machine: @escaping @Sendable (HostedReplica) throws -> Machine
   ) async throws -> ReplayedBackup {
     try await Self.replay(
+      path, until: point, group: group, to: output, eventBytesMax: Self.eventBytesMax,
+      progress: progress, machine: machine)
+  }
+
+  /// Writes a backup with the state at a point, and keeps the given amount of the newest events.
+  ///
+  /// Pass the servers' ``ServerOptions/eventBytesMax``. The other parameters are those of
+  /// ``replay(_:until:group:to:progress:machine:)``.
+  @discardableResult
+  public static func replay<Machine: StateMachine>(
+    _ path: String, until point: RestorePoint, group: String? = nil, to output: String,
+    eventBytesMax: Int, progress: (@Sendable (BackupProgress) -> Void)? = nil,
+    machine: @escaping @Sendable (HostedReplica) throws -> Machine
+  ) async throws -> ReplayedBackup {
+    guard eventBytesMax >= 0 else { throw ClusterError(.invalid, "eventBytesMax is negative") }
+    return try await Self.replay(
       path, until: point, group: group, to: output, logger: .standardError(level: .warning),
-      progress: progress
+      eventBytesMax: eventBytesMax, progress: progress
     ) { replica, _ in try machine(replica) }
   }
 
   /// The same with a closure that also learns the name of the archived machine's type.
   package static func replay<Machine: StateMachine>(
     _ path: String, until point: RestorePoint, group: String?, to output: String,
-    logger: NodeLogger,
+    logger: NodeLogger, eventBytesMax: Int = LogArchive.eventBytesMax,
+    files: any FileSystem = SystemFileSystem(),
     progress: (@Sendable (BackupProgress) -> Void)? = nil,
     machine: @escaping @Sendable (HostedReplica, _ type: String) throws -> Machine
   ) async throws -> ReplayedBackup {
-    let directories = try await Self.directories(at: path)
-    guard directories.count == 1 else {
-      var choices = ""
-      for directory in directories {
-        choices +=
-          "\n\(directory): "
-          + (try await LogArchive(directory, group: group ?? "", isChecking: false).advice(
-            on: group))
-      }
-      throw ClusterError(
-        .invalid,
-        "\(path) has several clusters, as after a restore: give the directory of one" + choices)
-    }
-    let (volume, target) = (
-      BackupVolume.of(output), try await Backup.unusedPath(output, on: .of(output))
-    )
+    let directory: String = try await Self.onlyDirectory(at: path, group: group, files: files)
+    let volume = BackupVolume.of(output)
+    let target: String = try await Backup.unusedPath(output, on: volume)
     let scratch = Backup.draft(of: target)
     try await Backup.createDirectory(scratch, on: volume)
     func attempt(isChecking: Bool) async throws -> ReplayedBackup {
-      let archive = try await LogArchive(directories[0], group: group, isChecking: isChecking)
+      let reader = try await ArchiveReader(directory, isChecking: isChecking, files: files)
+      let search = ArchiveSearch(reader: reader)
+      let proven: LogArchive? =
+        isChecking ? nil : try await search.archive(for: point, group: group)
+      if proven == nil { try await reader.readAll(of: group) }
       return try await ArchiveConversion(
-        archive: archive, point: point, scratch: scratch, isChecked: isChecking, logger: logger,
-        progress: progress, machine: machine
+        archive: proven ?? reader.archive(), point: point, scratch: scratch, isChecked: isChecking,
+        logger: logger, progress: progress, machine: machine, eventBytesMax: eventBytesMax
       ).write(group, to: target)
     }
     let result: Result<ReplayedBackup, any Error>

@@ -47,10 +47,14 @@ public enum RestorePoint: Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// A text that ``init(_:now:)`` reads.
+  var time: Timestamp? { if case .time(let time) = self { time } else { nil } }
+
+  /// A text that ``init(_:now:)`` reads as exactly this point.
   public var description: String {
     switch self {
-    case .time(let time): time.millisecondText
+    case .time(let time) where time.nanoseconds % 1_000_000 == 0: time.millisecondText
+    case .time(let time):
+      "\(time.dateText.dropLast()).\(String(1_000_000_000 + time.nanoseconds % 1_000_000_000).dropFirst())Z"
     case .index(let index): "entry \(index)"
     case .end: "end"
     }

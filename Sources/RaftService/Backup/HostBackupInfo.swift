@@ -18,6 +18,11 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
     public var file: String { Self.file(self.number) }
 
     static func file(_ number: UInt64) -> String { "\(number).backup" }
+
+    /// `nil` unless the name is exactly that of a group's file.
+    static func number(ofFile name: String) -> UInt64? {
+      UInt64(name.prefix { $0 != "." }).flatMap { Self.file($0) == name ? $0 : nil }
+    }
   }
 
   /// The byte 0xF5, then `HBK`.
@@ -25,6 +30,8 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
   /// Only an incomplete backup has this version, so that no earlier release takes it for a whole one.
   static let version: UInt8 = 2
   static let fileName = "manifest"
+  /// A longer manifest is not read; this has room for half a million groups.
+  private static let manifestBytesMax: Int = 256 << 20
 
   /// The cluster of the hosts.
   public let cluster: ClusterID?
@@ -88,12 +95,17 @@ public struct HostBackupInfo: Hashable, Sendable, Codable, CustomStringConvertib
   }
 
   /// Reads only the manifest.
-  package static func read(_ path: String) async throws(StorageError) -> HostBackupInfo {
+  package static func read(_ path: String, on volume: BackupVolume? = nil)
+    async throws(StorageError) -> HostBackupInfo
+  {
     let manifest = FilePath.joining(path, Self.fileName)
-    let (kind, bytes) = try await BackupVolume.of(path).run { files in
+    let (kind, bytes) = try await (volume ?? .of(path)).run { files in
       let kind = try files.status(of: path)?.kind
-      let hasManifest = try kind == .directory && files.status(of: manifest)?.kind == .file
-      return (kind, hasManifest ? try files.readFile(at: manifest) : nil)
+      let status: FileStatus? = kind == .directory ? try files.status(of: manifest) : nil
+      guard status?.size ?? 0 <= Self.manifestBytesMax else {
+        throw StorageError(.corrupted, "the manifest \(manifest) is corrupt: it is too long")
+      }
+      return (kind, status?.kind == .file ? try files.readFile(at: manifest) : nil)
     }
     guard kind != nil else { throw StorageError(.missing, "the backup \(path) does not exist") }
     guard let bytes else {

@@ -1,0 +1,199 @@
+import Raft
+import RaftCluster
+import RaftCollections
+
+/// Reads as few files of an archive as prove that they have what a point or a range of time needs.
+///
+/// Names only say where to look: for each log, the search begins at its last backup before the point, and reads on
+/// in the order of the names. The proof comes from the content. A host's registry says which logs are needed, and each
+/// must have a run of entries without a gap that passes the point or ends where the log does. Whatever is not proven,
+/// such as a point that is not in the archive, is left to the caller, who then reads all files.
+///
+/// No file can prove that there is no later one. The end of a log is therefore the latest that any of these has: the
+/// files that are named after its last backup, and each server's newest by their numbers and by their times.
+struct ArchiveSearch {
+  /// Whether a log is known well enough, given whether all files after its backup are read.
+  private typealias Proof = (ArchivedHistory, _ isAtEnd: Bool) async throws -> Bool
+
+  /// By how many seconds a file may be named earlier than the backup that its entries follow.
+  private static let margin: Int = 5
+
+  let reader: ArchiveReader
+
+  /// The logs that a replay needs; `nil` if they are not proven.
+  func archive(for point: RestorePoint, group: String?) async throws -> LogArchive? {
+    guard self.reader.isOfHost else {
+      guard group == nil, try await self.prove([0], at: point) else { return nil }
+      return self.reader.archive(of: [0])
+    }
+    // An index belongs to the newest group with the name.
+    let registryPoint: RestorePoint = point.time == nil ? .end : point
+    guard let registry = try await self.registry(at: registryPoint) else { return nil }
+    var numbers: Set<UInt64> = registry.numbers(of: group)
+    if registryPoint == .end { numbers.formUnion(self.numbers(after: registry, of: group)) }
+    guard group == nil || !numbers.isEmpty,
+      try await self.prove(numbers, at: point, allowingEmpty: group == nil)
+    else { return nil }
+    guard group == nil else { return self.reader.archive(of: numbers) }
+    // The end of the registry says which groups were removed since the point.
+    guard try await self.prove([0], at: .end) else { return nil }
+    return self.reader.archive(of: numbers.union([0]))
+  }
+
+  /// The logs that have all entries in a range of time; `nil` if they are not proven.
+  func archive(for times: ClosedRange<Timestamp>, group: String?) async throws -> LogArchive? {
+    let before: RestorePoint = .time(times.lowerBound - .nanoseconds(1))
+    let isCovered: Bool = try await self.search([0], from: before, through: times.upperBound) {
+      history, isAtEnd in
+      history.run(covering: times, isAtEnd: isAtEnd) != nil
+    }
+    guard isCovered else { return nil }
+    guard self.reader.isOfHost else { return self.reader.archive(of: [0]) }
+    let root: LogArchive = self.reader.archive(of: [0])
+    var last: GroupRegistry? = try await root.registry(at: .time(times.upperBound))
+    var numbers: Set<UInt64> = [0]
+    if last == nil, let registry = try await self.registry(at: .end) {
+      last = registry
+      numbers.formUnion(self.numbers(after: registry, of: group))
+    }
+    guard let first = try await root.registry(at: before), let last else { return nil }
+    numbers.formUnion(first.numbers(of: group))
+    // Only their logs have the names of the groups that were created and removed within the range.
+    numbers.formUnion(stride(from: first.lastNumber + 1, through: last.lastNumber, by: 1))
+    var present: [Timestamp: Set<UInt64>] = [:]
+    let areCovered: Bool = try await self.search(numbers, from: before, through: times.upperBound) {
+      history, isAtEnd in
+      if history.number == 0 || history.name != group ?? history.name { return true }
+      if history.run(covering: times, isAtEnd: isAtEnd) != nil { return true }
+      // The log of a removed group is whole if it is complete through the removal.
+      guard (try? last.group(history.name))?.number != history.number, history.hasStatedEnd,
+        let run = history.run(covering: times, isAtEnd: true)
+      else { return false }
+      if present[run.until] == nil {
+        present[run.until] = try await root.registry(at: .time(run.until))?.numbers(of: nil)
+      }
+      return present[run.until]?.contains(history.number) == false
+    }
+    guard areCovered else { return nil }
+    let archive: LogArchive = self.reader.archive(of: numbers)
+    return group == nil || archive.histories.contains { $0.name == group } ? archive : nil
+  }
+
+  /// The state of a host's registry at a point; `nil` if it is not proven.
+  private func registry(at point: RestorePoint) async throws -> GroupRegistry? {
+    guard try await self.prove([0], at: point) else { return nil }
+    return try await self.reader.archive(of: [0]).registry(at: point)
+  }
+
+  /// The known groups that were created after the end of the registry's archived log.
+  private func numbers(after registry: GroupRegistry, of group: String?) -> [UInt64] {
+    let numbers = Set<UInt64>(self.reader.clusters.keys.filter { $0 > registry.lastNumber })
+    return self.reader.archive(of: numbers).histories.filter { $0.name == group ?? $0.name }
+      .map(\.number)
+  }
+
+  private func prove(_ numbers: Set<UInt64>, at point: RestorePoint, allowingEmpty: Bool = false)
+    async throws -> Bool
+  {
+    try await self.search(numbers, from: point) { history, isAtEnd in
+      switch point {
+      case .time(let time): history.proves(time, allowingEmpty: allowingEmpty)
+      case .index: history.plan(for: point) != nil
+      case .end: isAtEnd && history.plan(for: point) != nil
+      }
+    }
+  }
+
+  /// Reads on from the last backup of each log before a point, and returns whether all logs are proven.
+  ///
+  /// - Parameter last: The end of a range of time that begins at the point.
+  private func search(
+    _ numbers: Set<UInt64>, from point: RestorePoint, through last: Timestamp? = nil,
+    until isProven: Proof
+  ) async throws -> Bool {
+    let logs: [ArchiveName] = self.reader.contents.logs
+    var open: [UInt64: ArchivedHistory.Base.Origin] = [:]
+    for number in numbers {
+      if let last { try await self.readLastBase(of: number, before: .time(last)) }
+      open[number] = try await self.start(of: number, before: point)
+    }
+    var position: Int = 0
+    var readCount: Int = 0
+    var isAtEnd: Bool = false
+    while self.reader.faults.isEmpty {
+      for number in Array(open.keys) {
+        guard let history = self.onlyHistory(of: number) else { continue }
+        if try await isProven(history, isAtEnd) {
+          open[number] = nil
+        } else if last != nil, let base = point.time.flatMap(history.lastBase(continuing:)) {
+          // A log that has become idle goes on only after the last backup with its last entry.
+          open[number] = base.origin
+        }
+      }
+      guard let time = open.values.map(\.time).min() else { return true }
+      guard !isAtEnd else { return false }
+      position = max(position, logs.partitioningIndex { $0.time >= time - Self.margin })
+      // The steps grow, so that the proofs of many logs cost little beside the reading.
+      let step: Range<Int> = (position..<logs.count).prefix(max(4, readCount / 8))
+      try await self.reader.read(logsAt: Array(step))
+      position = step.upperBound
+      readCount += step.count
+      guard position == logs.count else { continue }
+      try await self.readNewestDirectories(from: open.values.map(\.number).min() ?? 0)
+      isAtEnd = true
+    }
+    return false
+  }
+
+  /// After a clock was set back, the last files of a server are anywhere among those with its last number.
+  private func readNewestDirectories(from first: Int) async throws(StorageError) {
+    let logs: [ArchiveName] = self.reader.contents.logs
+    let numbers = Set<Int>(ArchiveContents.newest(among: logs).map(\.number).filter { $0 >= first })
+    try await self.reader.read(logsAt: logs.indices.filter { numbers.contains(logs[$0].number) })
+  }
+
+  /// A group that was recovered has several logs, among which only all files can decide.
+  private func onlyHistory(of number: UInt64) -> ArchivedHistory? {
+    guard let clusters = self.reader.clusters[number], clusters.count == 1 else { return nil }
+    return self.reader.history(of: clusters[0])
+  }
+
+  /// Where the files begin that lead a log to a point.
+  private func start(of number: UInt64, before point: RestorePoint) async throws(StorageError)
+    -> ArchivedHistory.Base.Origin
+  {
+    try await self.readLastBase(of: number, before: point)
+    let bases = self.onlyHistory(of: number)?.bases.filter { $0.isAtOrBefore(point) } ?? []
+    if let last = bases.latest { return last.origin }
+    // A new group begins after the last backup that has only older ones.
+    let former: ScheduledBackup? = self.reader.hostBackups.last { backup in
+      guard let began = backup.completeAt, began <= point.time ?? began else { return false }
+      return number > 0 && backup.clusters?.keys.allSatisfy { $0 < number } == true
+    }?.name
+    return ArchivedHistory.Base.Origin(number: former?.number ?? 0, time: former?.time ?? 0)
+  }
+
+  /// Finds a group's last file before a point among the host's backups, by bisection.
+  private func readLastBase(of number: UInt64, before point: RestorePoint)
+    async throws(StorageError)
+  {
+    let backups = self.reader.hostBackups.filter { $0.present.contains(number) }
+    var rest: Range<Int> = backups.indices
+    // The newest comes first, since it is the one for the end, and for every point of an idle group.
+    var position: Int = rest.upperBound - 1
+    while !rest.isEmpty {
+      // A file that is gone was among the oldest.
+      let base = try await self.reader.base(of: number, in: backups[position])
+      let isBefore: Bool = base?.isAtOrBefore(point) ?? true
+      rest = isBefore ? position + 1..<rest.upperBound : rest.lowerBound..<position
+      position = rest.lowerBound + rest.count / 2
+    }
+  }
+}
+
+extension GroupRegistry {
+  /// The numbers of its groups, or of the one with a name.
+  func numbers(of name: String?) -> Set<UInt64> {
+    Set(self.groups.filter { !$1.isBeingRemoved && $0 == name ?? $0 }.map { $1.number })
+  }
+}
