@@ -95,6 +95,79 @@ struct ArchiveTests {
     }
   }
 
+  private static func writes(_ words: String...) async throws -> (
+    output: String, notes: String, code: ExitCode
+  ) {
+    guard case .listWrites(let subcommand) = try Invocation(["backup", "writes"] + words) else {
+      throw UsageError("it is another subcommand")
+    }
+    var output: String = ""
+    var notes: String = ""
+    do throws(Failure) {
+      let report: Report = try await subcommand.list(to: { output += $0 }, notes: { notes += $0 })
+      return (output, notes + (report.note ?? ""), report.code)
+    } catch {
+      return (output, error.message, error.code)
+    }
+  }
+
+  @Test("The point that is listed before a write on SQLite restores all writes before that one")
+  func listing() async throws {
+    try await Self.with {
+      Notes.Machine(in: $0)
+    } _: { server, backups in
+      try await server.write(Add(text: "the first note"), within: .generous)
+      try await server.write(Add(text: "the second note"), within: .generous)
+      await Self.awaitArchive(of: server, in: backups)
+      let table = try await Self.writes(backups, "--since", "1h ago")
+      #expect(table.code == .done && table.output.hasPrefix("time "))
+      #expect(table.notes.hasPrefix("the archive has all writes only through 20"))
+      let row: Substring = try #require(table.output.split(separator: "\n").last)
+      let cells: [Substring] = row.split(separator: " ")
+      #expect(row.hasSuffix("(1 write)"))
+      let json = try await Self.writes(backups, "--since", "1h ago", "--format", "json")
+      #expect(json.output.contains("\"point_before\":\"\(cells[3])\""))
+
+      let file: String = backups + ".backup"
+      _ = try await Self.run("backup", "replay", backups, file, "--until", String(cells[3]))
+      _ = try await Self.run("backup", "extract", file, file + ".sqlite")
+      let text = String(
+        decoding: try SystemFileSystem().readFile(at: file + ".sqlite"), as: UTF8.self)
+      #expect(text.contains("the first note") && !text.contains("the second note"))
+
+      let early = try await Self.writes(backups, "--since", "2h ago", "--until", "1h ago")
+      #expect(early.output.isEmpty && early.notes == "the archive has no write in that range")
+      #expect(try await Self.writes(backups, "--since", "1h ago", "--group", "a").code == .unusable)
+    }
+  }
+
+  @Test(
+    "A range that is no range of time is rejected",
+    arguments: [
+      [], ["--since", "end"], ["--since", "2027-01-02 09:30"],
+      ["--since", "1h ago", "--until", "2h ago"], ["--since", "1h ago", "--until", "entry 3"],
+    ])
+  func wrongRange(options: [String]) {
+    #expect(throws: UsageError.self) { try Invocation(["backup", "writes", "dir"] + options) }
+  }
+
+  @Test("An archive fails the check if its newest state is older than the given age")
+  func age() async throws {
+    try await Self.with { _ in
+      Sum()
+    } _: { server, backups in
+      await Self.awaitArchive(of: server, in: backups)
+      while (try? await LogArchive.verify(backups))?.first?.newestTime == nil, !Task.isCancelled {
+        await server.node.clock.sleep(for: .milliseconds(50))
+      }
+      await server.shutdown()
+      await SystemClock().sleep(for: .milliseconds(2))
+      #expect(try await Self.run("backup", "verify", backups, "--max-age", "1h").code == .done)
+      let old: Report = try await Self.run("backup", "verify", backups, "--max-age", "1ms")
+      #expect(old.code == .failed && old.note?.hasPrefix("nothing recent") == true)
+    }
+  }
+
   @Test("For a state in memory, it names the application's call")
   func memory() async throws {
     try await Self.with { _ in

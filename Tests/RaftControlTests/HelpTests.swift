@@ -16,7 +16,7 @@ struct HelpTests {
   @Test(
     "Every subcommand is listed with its summary, and has --help with usage and an example",
     arguments: [
-      "raft-kv": 20, "sensor-fleet": 14, "raftctl": 34, "raft-sim": 9, "raft-bench": 15,
+      "raft-kv": 20, "sensor-fleet": 14, "raftctl": 35, "raft-sim": 9, "raft-bench": 15,
       "raft-chaos": 5, "raft-endurance": 2,
     ])
   func subcommands(program: String, count: Int) async throws {
@@ -31,7 +31,8 @@ struct HelpTests {
   }
 
   private static let completions = [
-    ("dr", "drain"), ("backup ''", "extract replay restore verify"), ("backup verify ''", ""),
+    ("dr", "drain"), ("backup ''", "extract replay restore verify writes"),
+    ("backup verify ''", ""),
     ("groups remove a --d", "--delete-data"), ("status a:1 --format j", "json"),
     ("--v", "--version"),
   ]

@@ -74,7 +74,7 @@ struct ArchiveContents: Sendable {
   private mutating func readEnds(at path: String, _ files: any FileSystem) throws {
     guard self.ends[path] == nil else { return }
     do {
-      self.ends[path] = .success(try files.archiveTable(at: path))
+      self.ends[path] = .success(try files.endTable(at: path))
     } catch let error as FileError where error.code != .notFound {
       self.ends[path] = .failure(StorageError(.io, "\(error)"))
     } catch let error as StorageError where error.kind != .missing {

@@ -271,12 +271,18 @@ extension Help {
 
   static let verifyBackup = Help(
     summary: "Reads a whole backup, checks it, and describes it.",
-    operands: ["FILE"], options: [tableFormat],
+    operands: ["FILE"],
+    options: [
+      Option(
+        "max-age", "DURATION",
+        "For the directory of a schedule: fail if the newest state in there is older, as in 10m."),
+      tableFormat,
+    ],
     text: """
       The exit status is 0 for an intact backup, and 1 for a truncated, corrupt or incomplete one. For
       the directory of a host, the output names the file of each group, which is a backup by itself.
 
-      If FILE is the directory of a BackupSchedule that archives the log, it reads all files in there, and
+      If FILE is the directory of a BackupSchedule, or a copy of its bucket, it reads all files in there, and
       prints the ranges that can be restored. The exit status is 1 if a file is faulty, or if the archive's
       end cannot be restored.
       """,

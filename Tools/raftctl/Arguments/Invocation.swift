@@ -36,6 +36,7 @@ enum Invocation: Command, Equatable {
   case verifyBackup(BackupSubcommand)
   case extractBackup(BackupSubcommand, to: String)
   case replayArchive(ArchiveSubcommand)
+  case listWrites(WritesSubcommand)
 
   static let program = "raftctl"
   static let help = Help.program
@@ -100,6 +101,7 @@ enum Invocation: Command, Equatable {
       try .extractBackup(BackupSubcommand($0), to: $0.outputPath())
     },
     .init("backup replay", .replayArchive) { try .replayArchive(ArchiveSubcommand($0)) },
+    .init("backup writes", .listWrites) { try .listWrites(WritesSubcommand($0)) },
     .init("backup restore", .restoreBackup) { arguments throws(UsageError) in
       let subcommand = try RestoreSubcommand(arguments)
       return arguments.has("replace") ? .replaceGroup(subcommand) : .restoreBackup(subcommand)
@@ -183,6 +185,7 @@ enum Invocation: Command, Equatable {
     case .extractBackup(let subcommand, let output):
       try await subcommand.extract(to: output, until: stop)
     case .replayArchive(let subcommand): try await subcommand.replay(until: stop)
+    case .listWrites(let subcommand): try await subcommand.list()
     }
   }
 }

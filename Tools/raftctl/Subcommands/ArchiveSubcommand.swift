@@ -21,9 +21,7 @@ struct ArchiveSubcommand: Equatable, Sendable {
     (self.path, self.output) = (arguments.operands[0], try arguments.outputPath())
     self.group = arguments.value("group")
     self.format = try arguments.choice("format") ?? .table
-    do { self.point = try RestorePoint(arguments.value("until") ?? "end") } catch {
-      throw arguments.error("--until: \((error as? ClusterError)?.message ?? "\(error)")")
-    }
+    self.point = try arguments.point("until", arguments.value("until") ?? "end")
   }
 
   func replay(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
@@ -76,8 +74,9 @@ struct ArchiveSubcommand: Equatable, Sendable {
     return Report(output: line)
   }
 
-  static func verify(_ path: String, format: DirectoryOptions.Format) async throws(Failure)
-    -> Report
+  /// Checks an archive, whose newest state must be no older than `ageMax`, if that is given.
+  static func verify(_ path: String, ageMax: Duration? = nil, format: DirectoryOptions.Format)
+    async throws(Failure) -> Report
   {
     let archives: [LogArchive]
     do { archives = try await LogArchive.verify(path) } catch {
@@ -85,7 +84,14 @@ struct ArchiveSubcommand: Equatable, Sendable {
     }
     let isIntact = archives.allSatisfy(\.faults.isEmpty) && archives.contains { !$0.ranges.isEmpty }
     let lines = archives.map(format == .json ? Self.json : Self.text)
-    return Report(output: lines.joined(), code: isIntact ? .done : .failed)
+    var report = Report(output: lines.joined(), code: isIntact ? .done : .failed)
+    if let ageMax, let newest = archives.compactMap(\.newestTime).max(),
+      newest < SystemClock().timestamp() - ageMax
+    {
+      report.note = "nothing recent can be restored: the newest state is of \(newest.dateText)"
+      report.code = .failed
+    }
+    return report
   }
 
   private static func text(_ archive: LogArchive) -> String {
@@ -113,6 +119,24 @@ struct ArchiveSubcommand: Equatable, Sendable {
           }
         }
       }
+    }
+  }
+}
+
+extension Arguments {
+  /// The option `--max-age`.
+  func ageMax() throws(UsageError) -> Duration? {
+    guard let text = self.value("max-age") else { return nil }
+    guard let age = Duration(spelled: text), age > .zero else {
+      throw self.error("--max-age must be a duration such as 10m, not '\(text)'")
+    }
+    return age
+  }
+
+  /// The point in an archive that is the value of an option.
+  func point(_ option: String, _ text: String) throws(UsageError) -> RestorePoint {
+    do { return try RestorePoint(text) } catch {
+      throw self.error("--\(option): \((error as? ClusterError)?.message ?? "\(error)")")
     }
   }
 }

@@ -11,6 +11,7 @@ struct BackupSubcommand: Equatable, Sendable {
   private let path: String
   private let consistency: ReadConsistency
   private let format: DirectoryOptions.Format
+  private let ageMax: Duration?
 
   init(_ arguments: Arguments) throws(UsageError) {
     self.path = arguments.operands[0]
@@ -27,6 +28,7 @@ struct BackupSubcommand: Equatable, Sendable {
     }
     self.consistency = arguments.has("local") ? .local : .linearizable
     self.format = try arguments.choice("format") ?? .table
+    self.ageMax = try arguments.ageMax()
   }
 
   func take(_ options: OperatorOptions, until stop: Promise<ExitCode>) async throws(Failure)
@@ -91,7 +93,10 @@ struct BackupSubcommand: Equatable, Sendable {
 
   func verify(extractingTo output: String? = nil) async throws(Failure) -> Report {
     if output == nil, (try? await LogArchive.directories(at: self.path)) != nil {
-      return try await ArchiveSubcommand.verify(self.path, format: self.format)
+      return try await ArchiveSubcommand.verify(self.path, ageMax: self.ageMax, format: self.format)
+    }
+    guard self.ageMax == nil else {
+      throw Failure(.unusable, "\(self.path) is no directory of a schedule with a backup or a log")
     }
     let isHost = await HostBackupInfo.isDirectory(self.path)
     guard !isHost || output == nil else {
