@@ -367,7 +367,10 @@ final class WriteEvaluator {
   }
 
   /// Forgets a batch that has only been rejected.
-  func forget(_ batch: Batch) { self.version = batch.formerVersion }
+  func forget(_ batch: Batch) {
+    self.version = batch.formerVersion
+    self.unproposed.hasCoordination = false
+  }
 
   /// Forgets the writes that will not be proposed.
   func forgetUnproposed() {
