@@ -9,8 +9,8 @@ extension Deployment {
 
   /// Where locks and effects have used up their part of the reserve.
   private struct UpkeepShortage {
-    /// At the leader or at a majority, which stops them everywhere.
-    var isInCluster: Bool = false
+    /// When that was last so at the leader or at a majority, which stops them everywhere.
+    var lastInCluster: Instant?
     /// At the server with the lock, which cannot learn of renewals that it cannot store.
     var isAtHolder: Bool = false
   }
@@ -40,13 +40,16 @@ extension Deployment {
       await self.cluster.clock.sleep(for: .seconds(3))
       _ = try await self.writeUntilRejected(expires: true)
       await self.cluster.clock.sleep(for: BallastExpiry.delay - .seconds(5))
-      let isExcused: Bool = shortage.withLock { $0.isInCluster }
+      // A shortage that has ended long before leaves time for the retry.
+      let isExcused: Bool =
+        shortage.withLock { $0.lastInCluster }.map { self.cluster.clock.now() < $0 + .seconds(10) }
+        ?? false
       if load.hasJobs, !isExcused, load.receiver.events(.succeeded, of: job).isEmpty {
         throw Violation("down on full disks: \(job) is not retried\(self.files)")
       }
       await self.cluster.clock.sleep(for: .seconds(10))
     }
-    guard hasKeptLock || shortage.withLock({ $0.isInCluster || $0.isAtHolder }) else {
+    guard hasKeptLock || shortage.withLock({ $0.lastInCluster != nil || $0.isAtHolder }) else {
       throw Violation("down on full disks: the lock of \(holder.node.id) is lost\(self.files)")
     }
     let found: Int = try await self.retrying("a deletion") { try await self.changeBallast(by: nil) }
@@ -71,7 +74,7 @@ extension Deployment {
         for id in cluster.running where (try? cluster[id].metrics(of: group))?.state == .leader {
           guard let leader = try? await cluster[id].replica(of: group), isShort(leader.node.room)
           else { continue }
-          shortage.withLock { $0.isInCluster = true }
+          shortage.withLock { $0.lastInCluster = cluster.clock.now() }
         }
       }
     }
