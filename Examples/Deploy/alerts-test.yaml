@@ -272,6 +272,17 @@ tests:
           - exp_labels: {job: kv, instance: a, severity: ticket}
             exp_annotations: {summary: "The archived log of a is behind; see 'raftctl status'."}
 
+  - interval: 1m
+    input_series:
+      - {series: "raft_server_problem{job='kv',instance='a',kind='backup_failing'}", values: 1x5 0x5 1x20}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: RaftBackupFailing}
+      - eval_time: 25m
+        alertname: RaftBackupFailing
+        exp_alerts:
+          - exp_labels: {job: kv, instance: a, kind: backup_failing, severity: ticket}
+            exp_annotations: {summary: "Backups of a fail or were lost; see 'raftctl status'."}
+
   # Only a takes backups of kv, until the third hour, and c has a wrong clock. The job new never has one.
   - interval: 1m
     input_series:

@@ -157,6 +157,12 @@ groups:
         for: 2m
         labels: {severity: ticket}
         annotations: {summary: "The archived log of {{ $labels.instance }} is behind; see 'raftctl status'."}
+      # A new backup hides from the next rule that the older ones have vanished.
+      - alert: RaftBackupFailing
+        expr: raft_server_problem{kind="backup_failing"} > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: "Backups of {{ $labels.instance }} fail or were lost; see 'raftctl status'."}
       # Only for clusters with scheduled backups. A time in the future is that of a wrong clock.
       - alert: RaftBackupOverdue
         expr: >

@@ -152,6 +152,19 @@ struct ArchiveUploadTests {
     }
   }
 
+  @Test("After a restart, the age is that of the bucket at once, although the upload hangs")
+  func ageAfterRestart() async throws {
+    try await self.run(servers: 1) { cluster in
+      try await Self.write(1...2, to: cluster)
+      self.bucket.set(.hangs)
+      try await Self.write(3...100, to: cluster)
+      try await cluster.crash(1)
+      try await cluster.restart(1)
+      await cluster.clock.sleep(for: .seconds(5))
+      #expect(try await cluster[1].status.health?.archiveAge ?? 0 >= 100)
+    }
+  }
+
   @Test("Each server trims its own directory, and the numbers rise after the taker is gone")
   func trimming() async throws {
     try await self.run(every: 10, keeping: 2) { cluster in

@@ -76,7 +76,8 @@ struct BackupRetentionTests {
     let times: [Int] = Array(stride(from: 5000, to: 45 * Self.day, by: pause))
     let left = try Self.backUp(at: times, by: schedule, isUploaded: isUploaded) { backups, plan in
       let now: Int = backups[backups.count - 1].time
-      let first: Int = backups.first { $0.number >= plan.firstWithLog }?.time ?? .max
+      let first: Int =
+        backups.first { $0.number >= plan.firstWithLog || $0.time >= plan.logSince }?.time ?? .max
       #expect(first <= max(now - 7 * Self.day, 5000) && first > now - 9 * Self.day)
     }
     #expect((30...31).contains(Set(left.map { $0.time / Self.day }).count))
@@ -90,6 +91,31 @@ struct BackupRetentionTests {
     let left: [ScheduledBackup] = try Self.backUp(at: times + later.dropLast(), by: Self.week)
     #expect(Set(left.map { $0.time / Self.day }) == Set(0..<10).union([400]))
     #expect(try Self.backUp(at: times + later, by: Self.week).count == 25)
+  }
+
+  @Test("One backup with a clock that is a year behind does not shorten the week")
+  func slowClock() throws {
+    var times: [Int] = Array(stride(from: 400 * Self.day, to: 412 * Self.day, by: Self.hour))
+    times[9 * 24] = 35 * Self.day
+    _ = try Self.backUp(at: times, by: Self.week) { backups, plan in
+      #expect(plan.firstWithLog <= max(1, backups[backups.count - 1].number - 7 * 24))
+    }
+  }
+
+  @Test("With an upload, the log of the period stays however many backups were taken in it")
+  func logByTime() throws {
+    let site = try ArchiveSite()
+    let directory = BackupDirectory(
+      of: ClusterID(high: 1, low: 2), at: 1, by: BackupSchedule(in: site.root))
+    for number in 1...12 {
+      let name = ArchiveName(number: number, time: number * Self.day, node: 1, kind: .log)
+      try site.files.createDirectory(FilePath.parent(of: name.path(in: directory.logs)))
+      try site.files.replaceFile(at: name.path(in: directory.logs), with: [])
+    }
+    let newest = ScheduledBackup(number: 5000, time: 12 * Self.day, node: 2)
+    let plan = try #require(BackupRetention(Self.week, backups: [], uploaded: newest))
+    try directory.removeLog(before: plan.firstWithLog, keepingSince: plan.logSince, site.files)
+    #expect(try directory.logNumbers(site.files) == Array(4...12))
   }
 
   @Test("A retention of the log without its interval, or of no time, is rejected")

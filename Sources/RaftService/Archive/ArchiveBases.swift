@@ -42,6 +42,9 @@ final class ArchiveBases: Sendable {
   var isBusy: Bool { self.state.withLock { $0.isBusy } }
   var failure: ArchiveFailure? { self.state.withLock { $0.failure } }
 
+  /// Forgets the last failure, since this server leads no log any more.
+  func forgetFailure() { self.state.withLock { $0.failure = nil } }
+
   /// Forgets all bases, since the directory was emptied or replaced.
   func forgetAll() { self.state.withLock { $0.attempts = [:] } }
 

@@ -10,6 +10,7 @@ struct ArchiveSurvey: Sendable {
   /// The newest complete backup in the directory.
   let newestBackup: ScheduledBackup?
   let hasSoleBackup: Bool
+  let hasUnfinishedBackup: Bool
   /// The files of ends; with an upload, only those of this server.
   let files: EndFiles
   /// `nil` without an upload.
@@ -31,13 +32,15 @@ struct ArchiveSurvey: Sendable {
       else { continue }
       try? files.remove(FilePath.joining(directory.logs, text))
     }
-    let backups: [ScheduledBackup] = try directory.backups(files)
+    let backupNames: [String] = try ArchiveName.names(in: directory.path, files)
+    let backups: [ScheduledBackup] = backupNames.compactMap(ScheduledBackup.init).sorted()
     let complete: [ScheduledBackup] = backups.filter(\.isComplete)
     self.files = try Self.readEnds(among: names, in: directory, known: known, files)
     self.records = try directory.records?.read(files)
     self.number = (backups + (self.records?.uploadedBackups ?? [])).map(\.number).max() ?? 0
     self.newestBackup = complete.last
     self.hasSoleBackup = complete.count == 1
+    self.hasUnfinishedBackup = backupNames.contains { $0.hasSuffix(".partial") }
   }
 
   /// The files from which the archive continues.

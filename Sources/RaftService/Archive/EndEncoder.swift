@@ -40,7 +40,8 @@ struct EndEncoder: Sendable {
     _ ends: [ClusterID: ArchiveSection], leading led: Set<ClusterID>, as name: ArchiveName,
     into table: inout ArchiveTable
   ) {
-    // A reference cannot take a log away. A bucket deletes by age, so no baseline outlasts the next backup.
+    // A table with a baseline cannot say that a log is gone. A bucket deletes old files, so each backup begins a
+    // new baseline.
     let mayRefer: Bool =
       ends.count > Self.sectionCountMin && self.baseline?.name.number == name.number
       && self.logs.allSatisfy { ends[$0] != nil }

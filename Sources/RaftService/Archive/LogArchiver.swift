@@ -5,8 +5,8 @@ import RaftFiles
 
 /// Writes the applied entries of the logs that its server leads to the archive, one file in each round.
 ///
-/// The archive is its only lasting state: each round ends with a *file of ends*, which says how far each log is
-/// archived, and the next round continues from all such files. It finds those of other servers in a shared directory
+/// Each round ends with a *file of ends*, which says how far each log is archived. The next round continues from all
+/// such files, also after a restart. It finds those of other servers in a shared directory
 /// or, with an upload, in ``UploadedEnds``. Files of two servers may overlap, and are equal where they do, so
 /// nothing needs a lock.
 final class LogArchiver: Sendable {
@@ -17,7 +17,7 @@ final class LogArchiver: Sendable {
     var ending: [ArchivedReplica] = []
     /// Whether the server is stopping, so that its followers archive their entries too.
     var isLast: Bool = false
-    /// Kept to begin it early.
+    /// Fulfilled to begin the round before its time.
     let urge = Promise<Void>()
     let end = Promise<Void>()
   }
@@ -30,18 +30,8 @@ final class LogArchiver: Sendable {
     /// The files of ends that are known; they never change.
     var files: EndFiles = [:]
     var encoder = EndEncoder()
-    /// Whether the log since the newest backup fills the volume; see ``BackupCleanup``.
-    var shortage: Shortage?
-    /// The room for a backup like this one; measuring a host's backup takes a call for each group.
-    var reserve: (backup: ScheduledBackup, byteCount: Int)?
-  }
-
-  /// A volume on which only newer backups can make room, by replacing the log before them.
-  private struct Shortage {
-    /// The second backup after a file makes that file unnecessary.
-    let relievingNumber: Int
-    /// Whether that backup exists. The entries that wait are then older than it, and may never fit.
-    var isRelieved: Bool = false
+    /// Since when the logs in its files of ends which no longer belong on this server are known to be gone.
+    var departures: [ClusterID: Instant] = [:]
   }
 
   let interval: Duration
@@ -54,6 +44,7 @@ final class LogArchiver: Sendable {
   private let volume: BackupVolume
   private let progress: ArchiveProgress
   private let bases: ArchiveBases
+  private let space: ArchiveSpace
   private let state = Guarded(State())
 
   init(_ storage: BackupStorage, every interval: Duration, on volume: BackupVolume) {
@@ -67,12 +58,13 @@ final class LogArchiver: Sendable {
     self.clock = volume.clock
     self.volume = volume
     self.progress = ArchiveProgress(ageMax: ageMax, clock: volume.clock)
+    self.space = ArchiveSpace(storage, on: volume)
     self.bases = ArchiveBases(
       storage, pauseMin: interval, on: volume, uploader: self.uploads?.uploader)
   }
 
   /// Whether the archive stands still until there are newer backups.
-  var needsEarlyBackup: Bool { self.state.withLock { $0.shortage?.isRelieved == false } }
+  var needsEarlyBackup: Bool { self.space.needsEarlyBackup }
 
   /// Makes a node keep its entries for the archive; call it before the node runs.
   func attach(_ node: RaftNode<some StateMachine>) {
@@ -126,8 +118,9 @@ final class LogArchiver: Sendable {
     defer { self.state.withLock { $0.isRunning = false } }
     await withDiscardingTaskGroup { tasks in
       tasks.addTask {
-        await self.uploads?.run(on: server) { failure in
+        await self.uploads?.run(on: server) {
           self.releaseUploaded(at: server)
+        } report: { failure in
           self.progress.note(failure, of: .uploading, server.logger)
         }
       }
@@ -177,11 +170,14 @@ final class LogArchiver: Sendable {
     else { return nil }
     let now: Timestamp = self.clock.timestamp()
     self.progress.begin(at: now)
-    // The other servers may be stopping too.
-    let limit: Duration = min(self.interval / 2, round.isLast ? .milliseconds(200) : .seconds(2))
+    // A shutdown or a removal waits for the round, and other servers may be down.
+    let isAwaited: Bool = round.isLast || !round.ending.isEmpty
+    let limit: Duration = min(self.interval / 2, .seconds(2))
+    let fetchLimit: Duration = isAwaited ? min(limit, .milliseconds(200)) : limit
     async let fetched: Void? = self.uploads?.ends.fetch(
-      from: server.archivingPeers, at: server, within: limit)
-    let assigned: Set<UInt64>? = await server.assignedLogs(within: limit)
+      from: server.archivingPeers, at: server, within: fetchLimit)
+    let assigned: Set<UInt64>? = await server.assignedLogs(
+      within: round.isLast ? fetchLimit : limit)
     await fetched
     guard let root = ArchivedReplica(server) else { return nil }
     let ended = Set(round.ending.map(\.cluster))
@@ -195,7 +191,8 @@ final class LogArchiver: Sendable {
     if self.uploads == nil { self.progress.release(replicas, through: ends) }
     let archived = replicas.filter { $0.isLeader || round.isLast && $0.continues(ends[$0.cluster]) }
     guard !archived.isEmpty else {
-      self.state.withLock { $0.shortage = nil }
+      self.space.endShortage()
+      self.bases.forgetFailure()
       return nil
     }
 
@@ -204,10 +201,10 @@ final class LogArchiver: Sendable {
     let number: Int = max(survey.number, self.storage.uploaded?.number ?? 0)
     var name = ArchiveName(number: number, time: now.unixSeconds, node: server.node.id, kind: .log)
     var writer = ArchiveWriter(name, in: directory.logs, table, on: self.volume)
-    writer.reserve = try await self.reserve(in: directory, after: survey)
+    writer.reserve = try await self.space.reserve(in: directory, after: survey)
     writer.table.sections = self.takeFormerLogs(
       from: &ends, replicas: replicas, assigned: assigned, survey.usableFiles, at: server.node.id)
-    let skipsEntries: Bool = self.state.withLock { $0.shortage?.isRelieved == true }
+    let skipsEntries: Bool = self.space.skipsEntries
     let peers = PeerLogs(of: server)
     var obstacle: ArchiveFailure?
     do throws(StorageError) {
@@ -219,6 +216,7 @@ final class LogArchiver: Sendable {
       }
       let log: ArchiveName? = writer.table.sections.isEmpty ? nil : name
       if log != nil { try await writer.finish() }
+      self.space.noteWritten(writer.byteCount)
       self.bases.closeGaps(in: &ends)
       name.kind = .end
       writer = ArchiveWriter(name, in: directory.logs, table, on: self.volume)
@@ -234,12 +232,17 @@ final class LogArchiver: Sendable {
         state.files[name] = table
         state.written = name
         state.encoder = encoder
-        state.shortage = nil
       }
+      self.space.endShortage()
     } catch {
       await writer.abandon()
+      self.state.withLock { $0.departures = [:] }
       guard error.kind == .full else { throw error }
-      await self.makeRoom(for: writer.byteCount, in: directory, after: number, server.logger)
+      if await self.space.makeRoom(
+        for: writer.byteCount, in: directory, after: number, server.logger)
+      {
+        self.state.withLock { $0.next.urge }.fulfill(())
+      }
       throw error
     }
     if self.uploads == nil { self.progress.release(replicas, through: ends) }
@@ -263,12 +266,10 @@ final class LogArchiver: Sendable {
       if state.encoder.baselineName.map({ survey.usableFiles[$0] == nil }) == true {
         state.encoder.reset()
       }
-      if let shortage = state.shortage, survey.number >= shortage.relievingNumber {
-        state.shortage?.isRelieved = true
-      }
       return survey.files.isEmpty
         || state.written.map { known[$0] != nil && survey.files[$0] == nil } == true
     }
+    self.space.noteBackup(numbered: survey.number)
     // The directory was emptied or replaced, and its bases with it.
     if isReplaced { self.bases.forgetAll() }
     return survey
@@ -276,7 +277,8 @@ final class LogArchiver: Sendable {
 
   /// Takes the logs that no longer belong on this server out of the ends, and returns those that it must preserve.
   ///
-  /// The end of a removed group stays known for as long as its entries, so it moves to a file of entries.
+  /// The end of a removed group stays known for as long as its entries, so it moves to a file of entries. It
+  /// also stays among the ends for a while, since the new leader of a group that has moved continues from there.
   private func takeFormerLogs(
     from ends: inout Ends, replicas: [ArchivedReplica], assigned: Set<UInt64>?, _ files: EndFiles,
     at node: NodeID
@@ -285,12 +287,23 @@ final class LogArchiver: Sendable {
     let ownNames: [ArchiveName] = files.keys.filter { $0.node == node && written ?? $0 == $0 }
     let own = Set(ownNames.flatMap { files.resolved($0)?.sections.map(\.cluster) ?? [] })
     let present = Dictionary(replicas.map { ($0.number, $0.cluster) }) { $1 }
-    let former: Ends = ends.filter { cluster, end in
+    let absent: Ends = ends.filter { cluster, end in
       present[end.number].map { $0 != cluster }
         ?? !(assigned?.contains(end.number) ?? own.contains(cluster))
     }
-    for cluster in former.keys { ends[cluster] = nil }
-    return former.values.filter { own.contains($0.cluster) }
+    let now: Instant = self.clock.now()
+    let known: [ClusterID: Instant] = self.state.withLock { $0.departures }
+    var departures: [ClusterID: Instant] = [:]
+    for cluster in absent.keys {
+      let time: Instant = known[cluster] ?? now
+      if own.contains(cluster), now < time + self.ageMax {
+        departures[cluster] = time
+      } else {
+        ends[cluster] = nil
+      }
+    }
+    self.state.withLock { [departures] in $0.departures = departures }
+    return absent.values.filter { own.contains($0.cluster) && known[$0.cluster] == nil }
   }
 
   /// Removes the files of ends that this one replaces, unless an upload or another file needs them.
@@ -299,7 +312,7 @@ final class LogArchiver: Sendable {
   {
     let known: EndFiles = self.state.withLock { $0.files }
     let superseded = Set(name.supersededEnds(among: known.keys.filter { $0 != name }))
-    // In this order, since an uploaded file is recorded before its claim ends.
+    // An upload writes its record before it gives up its claim, so the claim is read first.
     let claimed: [ArchiveName] = [self.uploads?.claimedEnd].compactMap(\.self)
     try await self.volume.run { files in
       let uploaded: [ArchiveName] = try directory.records?.read(files).uploadedEnds ?? []
@@ -308,41 +321,6 @@ final class LogArchiver: Sendable {
       for former in superseded where kept[former] == nil {
         try files.removeIfPresent(former.path(in: directory.logs))
       }
-    }
-  }
-
-  // MARK: A full volume
-
-  /// How many bytes the entries must leave free, so that a newer backup can replace them.
-  ///
-  /// While there are several backups, deleting the oldest makes that room.
-  private func reserve(in directory: BackupDirectory, after survey: ArchiveSurvey)
-    async throws(StorageError) -> Int
-  {
-    guard self.uploads == nil else { return 0 }
-    let needsBackup: Bool = self.needsEarlyBackup
-    guard needsBackup || survey.hasSoleBackup, let backup = survey.newestBackup else { return 0 }
-    if let known = self.state.withLock({ $0.reserve }), known.backup == backup {
-      return known.byteCount
-    }
-    let size: Int = try await self.volume.run { try directory.byteCount(of: backup, $0) }
-    let byteCount: Int = size + size / 8 + 64 << 10
-    self.state.withLock { $0.reserve = (backup, byteCount) }
-    return byteCount
-  }
-
-  private func makeRoom(
-    for byteCount: Int, in directory: BackupDirectory, after number: Int, _ logger: NodeLogger
-  ) async {
-    // The scheduler needs what is free, and deletes for itself.
-    guard !self.needsEarlyBackup else { return }
-    let outcome = await self.storage.makeRoom(in: directory, on: self.volume, logger) {
-      try $0.makeRoomForLog(byteCount: byteCount)
-    }
-    switch outcome {
-    case .deleted: self.state.withLock { $0.next.urge }.fulfill(())
-    case .needsBackups: self.state.withLock { $0.shortage = Shortage(relievingNumber: number + 2) }
-    case .nothingToDelete: break
     }
   }
 }

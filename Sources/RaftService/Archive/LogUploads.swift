@@ -53,8 +53,14 @@ final class LogUploads: Sendable {
     _ = await pass.end.value(within: limit, on: self.volume.clock)
   }
 
-  /// Does a pass whenever one is asked for, and reports its failure or `nil`.
-  func run(on server: RaftServer<some StateMachine>, report: (ArchiveFailure?) -> Void) async {
+  /// Does a pass whenever one is asked for.
+  ///
+  /// - Parameters:
+  ///   - onEnds: Called when ``ends`` may have changed.
+  ///   - report: Called after each pass, with its failure or `nil`.
+  func run(
+    on server: RaftServer<some StateMachine>, onEnds: () -> Void, report: (ArchiveFailure?) -> Void
+  ) async {
     self.state.withLock { $0.isRunning = true }
     defer { self.state.withLock { $0.isRunning = false } }
     while await self.state.withLock({ $0.next.urge }).value() != nil {
@@ -63,12 +69,16 @@ final class LogUploads: Sendable {
       guard let cluster = server.node.metrics.cluster else { continue }
       var failure: ArchiveFailure?
       do {
-        try await self.upload(in: self.storage.directory(of: cluster, at: server.node.id))
+        try await self.upload(in: self.storage.directory(of: cluster, at: server.node.id)) {
+          // The first pass after a start may take long, and the status must not wait for it.
+          if self.ends.setOwn($0) { onEnds() }
+        }
       } catch {
         failure = ArchiveFailure(reason: (error as? StorageError)?.message ?? "\(error)")
       }
       guard !Task.isCancelled else { return }
       let hasNews: Bool = self.ends.setOwn(self.state.withLock { $0.uploaded })
+      onEnds()
       report(failure)
       guard hasNews else { continue }
       // A peer that misses this asks in its next round.
@@ -78,13 +88,15 @@ final class LogUploads: Sendable {
     }
   }
 
-  private func upload(in directory: BackupDirectory) async throws {
+  /// - Parameter begin: Called with the files of ends that are uploaded already.
+  private func upload(in directory: BackupDirectory, begin: (EndFiles) -> Void) async throws {
     guard let records = directory.records else { return }
     let listing: UploadRecords.Listing = try await self.volume.run(records.read)
     self.state.withLock { $0.claimedEnd = listing.pendingEnd }
     defer { self.state.withLock { $0.claimedEnd = nil } }
     let uploaded: EndFiles = try await self.read(listing.uploadedEnds, in: directory)
     self.state.withLock { $0.uploaded = uploaded }
+    begin(uploaded)
     let logs: [ArchiveName] = listing.pendingLogs
     do throws(BackupUploader.Failure) {
       try await self.uploader.upload(logs.map(directory.uploadName)) { position in

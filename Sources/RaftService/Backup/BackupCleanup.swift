@@ -34,7 +34,7 @@ struct BackupCleanup {
     if let outcome = try self.deleteOldestLog(before: backups.last) { return outcome }
     guard self.directory.records == nil else { return try self.deleteOldest(of: backups) }
     guard backups.count > 1 else { return .needsBackups }
-    // A burst of writes must not cost all backups.
+    // Where the log takes more room than a backup, deleting backups would only delay its replacement.
     let logBytes: Int = self.files.usage(of: self.directory.logs).byteCount + byteCount
     let backupBytes: Int = try self.directory.byteCount(of: backups[0], self.files)
     return try logBytes >= backupBytes ? .needsBackups : self.deleteOldest(of: backups)
@@ -56,7 +56,7 @@ struct BackupCleanup {
     }
     let listing: UploadRecords.Listing = try records.read(self.files)
     let pending = Set(listing.pendingLogs)
-    // A later file may be finished, and not be recorded yet.
+    // A file from after the last uploaded end may wait for its upload, and only lack its record yet.
     guard let time = listing.uploadedEnds.map(\.time).max() else { return nil }
     for number in numbers {
       let hasDeleted: Bool = try self.directory.removeEntries(numbered: number, self.files) {

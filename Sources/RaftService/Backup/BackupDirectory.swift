@@ -77,19 +77,28 @@ struct BackupDirectory: Sendable {
   /// Deletes the archived log that the backup with this number has made unnecessary.
   ///
   /// The backup after a file's number may have begun before that file's entries; the next one has not. So
-  /// no clock decides what is deleted.
-  func removeLog(before oldest: Int, _ files: any FileSystem) throws {
+  /// a clock can only keep more files.
+  ///
+  /// - Parameter time: The files from this time on are kept, in seconds since 1970.
+  func removeLog(before oldest: Int, keepingSince time: Int = .max, _ files: any FileSystem) throws
+  {
     let lastNumber: Int = oldest - 2
     // All names begin with their number, and only the few that are old enough need to be parsed.
     let names: [String] = try ArchiveName.names(in: self.logs, files).filter { name in
       Int(name.prefix { $0 != "-" }).map { $0 <= lastNumber } == true
     }
     // A base goes before the entries that follow it.
-    for name in names where (ArchiveName(name) ?? ArchiveName(draft: name)) != nil {
+    for name in names where (ArchiveName(name) ?? ArchiveName(draft: name))?.time ?? .max < time {
       try files.removeIfPresent(FilePath.joining(self.logs, name))
     }
-    for number in names.compactMap(Self.logNumber) {
-      try self.removeEntries(numbered: number, files) { _ in true }
+    for number in names.compactMap(Self.logNumber).sorted() {
+      var hasKeptFile: Bool = false
+      try self.removeEntries(numbered: number, files) { name in
+        hasKeptFile = hasKeptFile || name.time >= time
+        return name.time < time
+      }
+      // The later directories are younger still, and listing them would cost as much as the log is long.
+      if hasKeptFile { break }
     }
   }
 

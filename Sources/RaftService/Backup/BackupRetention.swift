@@ -10,6 +10,8 @@ struct BackupRetention {
   let expired: [ScheduledBackup]
   /// The number of the oldest backup whose log is kept.
   let firstWithLog: Int
+  /// Files of the log from this time on are kept too, since the backup before them may be on another server.
+  let logSince: Int
 
   /// Applies the settings of a schedule; `nil` without any backup.
   ///
@@ -33,20 +35,24 @@ struct BackupRetention {
     }
     var firstWithLog: Int =
       uploaded.map { $0.number - schedule.keptCount + 1 } ?? recent.first?.number ?? 0
+    var logSince: Int = .max
     if let seconds = schedule.logRetention.map({ Int($0.components.seconds) }) {
-      let base: ScheduledBackup? = (dailies + recent).filter { $0.time <= now - seconds }
-        .max { $0.number < $1.number }
-      let countedBase: Int? = uploaded.map {
-        $0.number - (seconds + Self.secondsPerDay) / interval - 1
+      if uploaded == nil {
+        // A backup that a slow clock has dated before the period does not make those before it unnecessary.
+        let base: ScheduledBackup? = (dailies + recent).sorted().filter { $0.time <= newest.time }
+          .prefix { $0.time <= now - seconds }.last
+        firstWithLog = min(firstWithLog, base?.number ?? 0)
+      } else {
+        logSince = now - seconds - Self.secondsPerDay - interval
       }
-      firstWithLog = min(firstWithLog, countedBase ?? base?.number ?? 0)
     }
-    let dailySeconds: Int? = schedule.dailyRetention.map { Int($0.components.seconds) }
-    let keptDailies: [ScheduledBackup] = dailies.filter { [firstWithLog] backup in
-      backup.number >= firstWithLog || dailySeconds.map { backup.time > now - $0 } == true
+    let dailySince: Int = schedule.dailyRetention.map { now - Int($0.components.seconds) } ?? .max
+    let keptDailies: [ScheduledBackup] = dailies.filter { [firstWithLog, logSince] backup in
+      backup.number >= firstWithLog || backup.time >= logSince || backup.time > dailySince
     }
     let kept = Set(recent + keptDailies)
     self.expired = backups.filter { !kept.contains($0) }
     self.firstWithLog = firstWithLog
+    self.logSince = logSince
   }
 }

@@ -119,12 +119,10 @@ final class BackupStorage: Sendable {
       try step(BackupCleanup(directory: directory, files: files, pending: pending))
     }
     guard case .deleted(let what)? = outcome else { return outcome ?? .nothingToDelete }
-    // The copies of uploaded files are no loss.
-    let isLoss: Bool = self.schedule.upload == nil
     logger.log(
-      isLoss ? .warning : .info, "volume of the backups is full",
-      ["directory": directory.path, "deleted": what])
-    if isLoss {
+      .warning, "volume of the backups is full", ["directory": directory.path, "deleted": what])
+    // The copies of uploaded files are no loss.
+    if self.schedule.upload == nil {
       self.state.withLock {
         $0.losses[.deletedForRoom(directory: directory.path)] = self.endOfReport
       }

@@ -66,7 +66,7 @@ final class BackupUploader: Sendable {
 
   private func attempt(_ name: String) async throws(Failure) {
     func failure(_ reason: String) -> Failure {
-      Failure(description: "the upload of \(name) failed: \(reason.prefix(1000))")
+      Failure(description: "the upload of \(name) failed: \(reason.prefix(2000))")
     }
     guard !Task.isCancelled else { throw failure("it was cancelled") }
     let path: String = FilePath.joining(self.root, name)

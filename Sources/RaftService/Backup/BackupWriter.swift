@@ -57,7 +57,7 @@ final class BackupWriter: Sendable {
     }
     self.storage.pending = nil
     self.storage.noteUploaded([backup])
-    // The scheduler's next step repeats this.
+    // If the record cannot be written now, the scheduler writes it in a later step.
     try? await self.volume.run { try records.noteUploaded(backup: backup, $0) }
     server.logger.log(.notice, "backup uploaded", ["path": directory.path(of: backup)])
     return backup
@@ -105,7 +105,7 @@ final class BackupWriter: Sendable {
     } catch let error as HostBackupError where error.incompleteBackup != nil {
       await self.delete(
         incomplete.dropLast(self.schedule.keptCount - 1), in: directory, server.logger)
-      // It has the latest data of its groups. The failure of the others is reported in any case.
+      // The incomplete backup has the latest data of its groups. The attempt has failed in any case.
       self.uploadedNames.withLock { $0 = [] }
       try? await self.upload(next.incomplete, in: directory)
       throw error
@@ -189,8 +189,12 @@ final class BackupWriter: Sendable {
   private func trimLog(
     by retention: BackupRetention, in directory: BackupDirectory, _ logger: NodeLogger
   ) async {
-    let number: Int = retention.firstWithLog
-    do { try await self.volume.run { try directory.removeLog(before: number, $0) } } catch {
+    do {
+      try await self.volume.run {
+        try directory.removeLog(
+          before: retention.firstWithLog, keepingSince: retention.logSince, $0)
+      }
+    } catch {
       logger.log(.warning, "old log archive is not deleted", ["reason": error])
     }
   }
