@@ -29,11 +29,11 @@ struct EndEncoder: Sendable {
   /// The logs in the last table.
   private var logs: [ClusterID] = []
 
-  /// The file that later ones refer to.
-  var baselineName: ArchiveName? { self.baseline?.name }
-
-  /// Lets the next table have all sections.
-  mutating func reset() { self.baseline = nil }
+  /// Whether the file that later ones would refer to is still there.
+  func hasBaseline(among files: EndFiles) -> Bool {
+    guard let baseline else { return false }
+    return files[baseline.name] != nil
+  }
 
   /// Fills the table of the file with this name.
   mutating func encode(

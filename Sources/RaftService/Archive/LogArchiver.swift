@@ -222,7 +222,11 @@ final class LogArchiver: Sendable {
       writer = ArchiveWriter(name, in: directory.logs, table, on: self.volume)
       var encoder: EndEncoder = self.state.withLock { $0.encoder }
       // The last time of a removed group must be exact.
-      if !ended.isEmpty || !server.forwarding.versions.allowsBaselines { encoder.reset() }
+      if !ended.isEmpty || !server.forwarding.versions.allowsBaselines
+        || !encoder.hasBaseline(among: survey.usableFiles)
+      {
+        encoder = EndEncoder()
+      }
       encoder.encode(ends, leading: Set(archived.map(\.cluster)), as: name, into: &writer.table)
       try await writer.finish()
       if let records = directory.records {
@@ -261,14 +265,12 @@ final class LogArchiver: Sendable {
       if hasMissedFile { try directory.records?.forgetMissingFiles(in: directory.logs, files) }
       return try ArchiveSurvey(of: directory, known: known, keepsBases: keepsBases, files)
     }
-    let isReplaced: Bool = self.state.withLock { state in
+    let written: ArchiveName? = self.state.withLock { state in
       state.files = survey.files
-      if state.encoder.baselineName.map({ survey.usableFiles[$0] == nil }) == true {
-        state.encoder.reset()
-      }
-      return survey.files.isEmpty
-        || state.written.map { known[$0] != nil && survey.files[$0] == nil } == true
+      return state.written
     }
+    let isReplaced: Bool =
+      survey.files.isEmpty || written.map { known[$0] != nil && survey.files[$0] == nil } == true
     self.space.noteBackup(numbered: survey.number)
     // The directory was emptied or replaced, and its bases with it.
     if isReplaced { self.bases.forgetAll() }
