@@ -371,7 +371,8 @@ extension Decoder {
         .located(.init(number: 1, servers: [1, 2], restorer: 1, hasLostMajority: false)),
       ]),
       body([
-        GroupReplacement.Call.stage("a", own: 1), .swap("a", number: 2), .discard("a", number: 2),
+        GroupReplacement.Call.stage("a", own: 1, byteCount: 9), .swap("a", number: 2),
+        .discard("a", number: 2),
       ]),
       body([
         GroupReplacement.Response.done, .discarded, .failed(error),

@@ -190,6 +190,51 @@ struct ReplacementTests {
       })
   }
 
+  @Test(
+    "A replay lists a replaced group as removed only if it was that too", arguments: [false, true])
+  func removedSince(isRecreated: Bool) async throws {
+    try await ReplacementSite.run(isArchiving: true) { site in
+      let before: Timestamp = site.cluster.now + .seconds(3)
+      try await site.cluster.advance(by: .seconds(8))
+      try await site.replace()
+      if isRecreated {
+        try await site.cluster[1].removeGroup("a")
+        try await site.cluster[1].createGroup("a")
+      }
+      try await site.replace()
+      try await site.cluster.advance(by: .seconds(8))
+      let backup: ReplayedBackup = try await LogArchive.replay(
+        site.archive.root, until: .time(before), to: site.archive.newPath()
+      ) { _ in Entries() }
+      #expect(backup.removedGroups == (isRecreated ? ["a"] : []))
+    }
+  }
+
+  @Test("A subscriber learns that events are lost, also if its position has a new event")
+  func subscriber() async throws {
+    let site = try ArchiveSite()
+    try await TestCluster.runHosts(
+      machine: { _ in Alarms() },
+      body: { cluster in
+        let path: String = site.newPath()
+        let client: RaftClient<Alarms> = cluster.client(group: "a")
+        try await cluster[1].createGroup("a")
+        try await client.write(Alarms.Ring("kept"))
+        try await cluster[1].backUp(to: path)
+        var events = try await client.events().makeAsyncIterator()
+        try await client.write(Alarms.Ring("undone"))
+        #expect(try await events.next()?.event == "undone")
+        try await cluster[1].replaceGroup("a", restoring: path)
+        for name in ["new", "newer"] { try await client.write(Alarms.Ring(name)) }
+        let error = await #expect(throws: ClusterError.self) { try await events.next() }
+        #expect(error?.kind == .eventsLost)
+        let fresh: EventSequence<String> = try await client.events()
+        try await client.write(Alarms.Ring("next"))
+        #expect(try await fresh.take(1).map(\.event) == ["next"])
+      })
+    withExtendedLifetime(site) {}
+  }
+
   @Test("Backups and the archive ignore a successor, and both histories stay restorable")
   func archive() async throws {
     try await ReplacementSite.run(isArchiving: true) { site in
@@ -213,7 +258,10 @@ struct ReplacementTests {
       #expect(try await site.archive.numbers(until: .time(after), group: "a") == [1, 4])
       for (point, numbers) in [(RestorePoint.time(before), [1, 2]), (.end, [1, 4])] {
         let path: String = site.archive.newPath()
-        try await LogArchive.replay(site.archive.root, until: point, to: path) { _ in Entries() }
+        let backup: ReplayedBackup = try await LogArchive.replay(
+          site.archive.root, until: point, to: path
+        ) { _ in Entries() }
+        #expect(backup.removedGroups == [])
         let file: String = try await HostBackupInfo.file(of: "a", in: path)
         #expect(try await ArchiveSite.load(Entries(), from: file).numbers == numbers)
       }

@@ -30,7 +30,11 @@ extension GroupRegistry {
     package var arriving: [NodeID] = []
     /// The version to which its machine is raised.
     package var machineVersion: Int?
+    /// The ``lineage`` of the group that it replaces; `nil` if it was created.
+    var inheritedLineage: UInt64?
 
+    /// The number with which the name was created; a replacement keeps it, and a removal ends it.
+    package var lineage: UInt64 { self.inheritedLineage ?? self.number }
     package var isBeingRemoved: Bool { self.harmlessCount != nil }
     package var servers: [NodeID] { self.assignments.map(\.server) }
     /// Whether the assigned replicas that were not lost are too few to refill the others.
@@ -38,9 +42,15 @@ extension GroupRegistry {
       !Redundancy(of: self.servers) { !self.lost.contains($0) }.works()
     }
 
+    /// The servers in the order of a successor's replicas, the first of which is filled from the backup.
+    package func servers(preferringAllBut avoided: [NodeID]) -> [NodeID] {
+      self.servers.filter { !avoided.contains($0) } + self.servers.filter(avoided.contains)
+    }
+
     private enum CodingKeys: String, CodingKey {
       case number, leaving, founders, revision, harmlessCount, lost, arriving, machineVersion
       case assignments = "seats"
+      case inheritedLineage
     }
   }
 

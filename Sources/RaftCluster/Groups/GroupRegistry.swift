@@ -209,7 +209,11 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
   {
     let group: Group = try self.group(name)
     guard max(group.number, self.successor(of: name)?.number ?? 0) <= after ?? .max else {
-      throw ClusterError(.invalid, "a later replacement or creation of it has taken over")
+      // The later successor may be the client's own, if that has not learnt its number.
+      throw ClusterError(
+        .invalid,
+        "a later replacement or creation of it has taken over, or a response was lost: repeat if "
+          + "nobody else restores it")
     }
     guard self.predecessor(of: name) == nil else {
       throw ClusterError(
@@ -218,12 +222,11 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     }
     self.putCounterpart(nil, named: name)
     self.lastNumber += 1
-    // The first assigned replica is filled from the backup.
-    let servers: [NodeID] =
-      group.servers.filter { !avoided.contains($0) } + group.servers.filter(avoided.contains)
+    let servers: [NodeID] = group.servers(preferringAllBut: avoided)
     let successor = Group(
       number: self.lastNumber, assignments: servers.map { self.newAssignment(on: $0) },
-      founders: [], revision: self.revision + 1, machineVersion: self.machineVersion)
+      founders: [], revision: self.revision + 1, machineVersion: self.machineVersion,
+      inheritedLineage: group.lineage)
     self.putCounterpart(successor, named: name)
   }
 

@@ -86,8 +86,10 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     if self.point != .end, let end = plan.history.plan(for: .end),
       let latest = try? await self.registry(by: end)
     {
-      removed = plans.map(\.history).filter { (try? latest.group($0.name))?.number != $0.number }
-        .map(\.name)
+      // A replaced group has another number, but lives on.
+      removed = plans.map(\.history.name).filter {
+        (try? latest.group($0))?.lineage != registry.groups[$0]?.lineage
+      }
     }
     let states = try await self.write(
       plans, failures: failures, to: output, version: registry.machineVersion)

@@ -22,6 +22,8 @@ public struct ReplayedBackup: Hashable, Sendable, CustomStringConvertible {
   /// The states, sorted by the names of their groups.
   public let states: [State]
   /// The groups among them that were removed after the point, if all groups were asked for.
+  ///
+  /// A group that was only replaced from a backup is not among them.
   public let removedGroups: [String]
   /// For the end of the archive: the time through which it has the writes of every group.
   public let completeThrough: Timestamp?

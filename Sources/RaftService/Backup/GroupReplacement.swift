@@ -16,7 +16,9 @@ struct GroupReplacement: Sendable {
   /// A request to the server; each can be repeated.
   enum Call: Hashable, Sendable, Codable {
     /// Returns the location of a new successor, or of the client's own if that can still be filled.
-    case stage(String, own: UInt64?)
+    ///
+    /// A new one needs room for a backup of so many bytes.
+    case stage(String, own: UInt64?, byteCount: UInt64)
     /// Gives the name to a filled successor, and waits briefly until the former group cannot serve.
     case swap(String, number: UInt64)
     case discard(String, number: UInt64)
@@ -52,16 +54,19 @@ struct GroupReplacement: Sendable {
     var mayBeSwapped: Bool = false
     do {
       for _ in 0..<Self.roundsMax {
-        let number: UInt64 = try await self.retrying {
-          guard case .staged(let location) = try await self.call(.stage(self.name, own: own)) else {
+        let number: UInt64 = try await self.retrying { state in
+          let request: Call = .stage(self.name, own: own, byteCount: backup.byteCount)
+          guard case .staged(let location) = try await self.call(request) else {
             throw HostBackupClient.unexpected
           }
+          if location.number != own { state.startOver() }
           own = location.number
-          try await self.client.upload(file, backup, of: self.name, on: .of(path), to: location)
+          try await self.client.upload(
+            file, backup, of: self.name, on: .of(path), to: location, continuing: &state)
           return location.number
         }
         self.client.progress?("switching to the restored state")
-        let response: Response = try await self.retrying {
+        let response: Response = try await self.retrying { _ in
           do { return try await self.call(.swap(self.name, number: number)) } catch {
             mayBeSwapped = mayBeSwapped || (error as? ClusterError)?.mayHaveTakenEffect != false
             throw error
@@ -106,12 +111,16 @@ struct GroupReplacement: Sendable {
     return response
   }
 
-  /// Repeats the body after errors that may pass, for the client's limit after the first of them.
-  private func retrying<Value>(_ body: () async throws -> Value) async throws -> Value {
+  /// Repeats the body after errors that may pass, until it has made no progress for the client's limit.
+  private func retrying<Value>(_ body: (inout FillProgress) async throws -> Value) async throws
+    -> Value
+  {
+    var state = FillProgress()
     var deadline: Deadline?
     var backoff = Backoff(from: .milliseconds(10), upTo: .milliseconds(640))
     while true {
-      do { return try await body() } catch let error as ClusterError {
+      do { return try await body(&state) } catch let error as ClusterError {
+        if state.takeAdvance() { deadline = nil }
         let end: Deadline = deadline ?? self.client.clock.deadline(in: self.client.limit)
         deadline = end
         guard ![.invalid, .notFound, .unsupported].contains(error.kind),

@@ -103,7 +103,8 @@ struct HostBackupClient: Sendable {
         throw ClusterError(.invalid, "it was created without the backup: \(Self.replaceAdvice)")
       }
       if let server = try await self.serverWithData(of: group.name, at: location) {
-        return try await self.fill(location, at: server, with: group.backup)
+        var state = FillProgress()
+        return try await self.fill(location, at: server, with: group.backup, &state)
       }
       guard !location.hasLostMajority else {
         throw ClusterError(.invalid, "it has lost its majority: \(Self.replaceAdvice)")
@@ -187,17 +188,20 @@ struct HostBackupClient: Sendable {
     async throws
   {
     let file: String = try await group.verifiedFile(in: directory)
-    try await self.upload(file, group.backup, of: group.name, on: .of(directory), to: location)
+    var state = FillProgress()
+    try await self.upload(
+      file, group.backup, of: group.name, on: .of(directory), to: location, continuing: &state)
   }
 
   /// Fills a group with a verified file, and returns when a majority of its replicas has that state.
   func upload(
     _ path: String, _ backup: BackupInfo, of name: String, on volume: BackupVolume,
-    to location: Location
+    to location: Location, continuing state: inout FillProgress
   ) async throws {
     guard let server = location.restorer else { throw Self.unexpected }
     let size: Int = Int(backup.byteCount)
-    for offset in stride(from: 0, to: size, by: BackupSource.pieceBytes) {
+    state.noteAttempt()
+    for offset in stride(from: state.offset, to: size, by: BackupSource.pieceBytes) {
       let piece = try await volume.run {
         try $0.open(path, .readOnly)
           .read(exactly: min(BackupSource.pieceBytes, size - offset), at: offset)
@@ -206,22 +210,36 @@ struct HostBackupClient: Sendable {
       guard try await self.call(.relay(step, group: location.number, to: server)) == .empty else {
         break
       }
+      state.noteStored(offset..<offset + piece.count)
       if offset > 0 {
         self.progress?("sent \(offset + piece.count) of \(size) bytes of '\(name)'")
       }
     }
-    try await self.fill(location, at: server, with: backup)
+    state.noteSent()
+    do {
+      try await self.fill(location, at: server, with: backup, &state)
+    } catch let error as ClusterError where error.kind == .invalid && state.isResumed {
+      // Pieces are not synced, so only a file that was sent in one attempt shows that the backup is unusable.
+      guard state.deadline?.isOver != true else { throw error }
+      state.startOver()
+      throw ClusterError(.unavailable, error.message)
+    }
   }
 
-  private func fill(_ location: Location, at server: NodeID, with backup: BackupInfo)
-    async throws
-  {
+  private func fill(
+    _ location: Location, at server: NodeID, with backup: BackupInfo, _ state: inout FillProgress
+  ) async throws {
     let step = HostBackupCall.Step.fill(checksum: backup.checksum)
-    let deadline = self.clock.deadline(in: Backup.snapshotLimit(byteCount: backup.byteCount))
+    let deadline: Deadline =
+      state.deadline ?? self.clock.deadline(in: Backup.snapshotLimit(byteCount: backup.byteCount))
+    state.deadline = deadline
     while try await self.call(.relay(step, group: location.number, to: server)) == .filling {
+      state.noteAdvance()
       guard deadline.isOver else { continue }
       throw ClusterError(
-        .invalid, "server \(server) is still restoring it: check its disk, and repeat")
+        .invalid,
+        "server \(server) is still restoring it: check the disks of the group's servers and the rate "
+          + "of snapshots, and repeat")
     }
   }
 

@@ -26,9 +26,10 @@ extension RaftHost {
   ///   - name: A group that exists; it need not have a majority, but most of its servers must run.
   ///   - path: A backup file, or the backup of a host that has a group with this name. Only this server
   ///     needs it.
-  ///   - limit: How long the filling and the switch are each retried after their first failure.
+  ///   - limit: How long the filling and the switch are each retried while they make no progress.
   /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, `unsupported` while a
-  ///   server runs an older release, and `invalid` if the state machine cannot use the backup;
+  ///   server runs an older release, `unavailable` if one lacks room for the backup, and `invalid` if the
+  ///   state machine cannot use it;
   ///   `StorageError` if the backup cannot be read; `CancellationError`. The group is then unchanged, except
   ///   after the kind `outcomeUnknown`, when it has one of the two states.
   public func replaceGroup(
@@ -44,8 +45,10 @@ extension RaftHost {
     let deadline: Deadline = self.clock.deadline(in: Self.replacementStepLimit)
     do throws(ClusterError) {
       switch call {
-      case .stage(let name, let own):
-        return .staged(self.location(of: try await self.stage(name, own: own, until: deadline)))
+      case .stage(let name, let own, let byteCount):
+        let successor: GroupRegistry.Group = try await self.stage(
+          name, own: own, byteCount: byteCount, until: deadline)
+        return .staged(self.location(of: successor))
       case .swap(let name, let number):
         return try await self.swap(name, to: number, until: deadline)
       case .discard(let name, let number):
@@ -63,23 +66,27 @@ extension RaftHost {
       + "start or remove those that are down"
   }
 
-  private func stage(_ name: String, own: UInt64?, until deadline: Deadline)
+  private func stage(_ name: String, own: UInt64?, byteCount: UInt64, until deadline: Deadline)
     async throws(ClusterError) -> GroupRegistry.Group
   {
     let registry: GroupRegistry = try await self.registry.read(within: deadline.remaining) { $0 }
     guard let group = try? registry.group(name) else {
       throw ClusterError(.notFound, "there is no such group: restore it without replacing")
     }
-    try self.checkServers(of: group, named: name, in: registry)
+    try await self.checkServers(of: group, named: name, in: registry)
     if let successor = registry.successor(of: name), successor.number == own,
       self.nodes.present.contains(successor.servers[0])
     {
       return successor
     }
+    let avoided: [NodeID] = self.avoided
+    try self.checkRoom(
+      for: byteCount, on: group.servers(preferringAllBut: avoided),
+      hasSuccessor: registry.successor(of: name) != nil)
     let response: GroupRegistry.Response
     do {
       response = try await self.writeToRegistry(
-        .stage(name, after: own, avoiding: self.avoided), until: deadline)
+        .stage(name, after: own, avoiding: avoided), until: deadline)
     } catch  where error.kind == .unsupported {
       throw ClusterError(
         .unsupported,
@@ -92,10 +99,33 @@ extension RaftHost {
     return successor
   }
 
+  /// Throws if a successor would fill the disk of a server that responds, and so stop the writes of other groups.
+  ///
+  /// A database is built from a stored snapshot, and so takes twice its size. The first server also has the file.
+  private func checkRoom(for byteCount: UInt64, on servers: [NodeID], hasSuccessor: Bool)
+    throws(ClusterError)
+  {
+    let size: Int = min(Int(clamping: byteCount), DiskRoom.bytesMax)
+    let copyCount: Int = Machine.self is any DurableStateMachine.Type ? 2 : 1
+    let heartbeats: [NodeID: HostHeartbeats.Heartbeat] = self.heartbeats.heartbeats
+    let shortages: [String] = servers.sorted().compactMap { id in
+      let room: DiskRoom? = id == self.member.id ? self.disk.room : heartbeats[id]?.room
+      let needed: Int = size * (id == servers.first ? copyCount + 1 : copyCount)
+      guard let room, room.forGrowth < needed else { return nil }
+      return "server \(id) needs room for \(needed) bytes, and has \(room.forGrowth)"
+    }
+    guard !shortages.isEmpty else { return }
+    let remedy: String =
+      hasSuccessor
+      ? "add space, or wait until the copy of an unfinished replacement is deleted"
+      : "add space, or move groups to other servers"
+    throw ClusterError(.unavailable, "\(shortages.joined(separator: "; ")): \(remedy)")
+  }
+
   /// Throws if servers that do not respond would keep the replacement from ending.
   private func checkServers(
     of group: GroupRegistry.Group, named name: String, in registry: GroupRegistry
-  ) throws(ClusterError) {
+  ) async throws(ClusterError) {
     let present: [NodeID] = self.nodes.present
     let all: [NodeID] = group.servers + group.leaving.map(\.server)
     let absent: [NodeID] = all.filter { !present.contains($0) }.sorted()
@@ -107,7 +137,12 @@ extension RaftHost {
     // The removal of a moving group waits for all its servers, and must not halt one that works.
     let voters: [NodeID] = all.filter { !group.arriving.contains($0) }
     let redundancy = Redundancy(of: voters) { present.contains($0) && !group.lost.contains($0) }
-    guard registry.unsettled[name] == nil || absent.isEmpty || !redundancy.works() else {
+    guard registry.unsettled[name] != nil, !absent.isEmpty, redundancy.works() else { return }
+    // Servers that respond may have replicas that cannot work, and the move then never ends.
+    let reports: Reports = await self.reports(
+      of: (group.assignments + group.leaving).filter { present.contains($0.server) },
+      in: group.number)
+    guard !reports.values.contains(where: \.hasMajority) else {
       throw ClusterError(
         .unavailable,
         "it is moving, and the servers \(absent) do not respond: start them, or let the move end")
@@ -119,7 +154,7 @@ extension RaftHost {
   {
     let before: GroupRegistry = try await self.registry.read(within: deadline.remaining) { $0 }
     if let group = before.groups[name], before.successor(of: name)?.number == number {
-      try self.checkServers(of: group, named: name, in: before)
+      try await self.checkServers(of: group, named: name, in: before)
     }
     do {
       if try await self.writeToRegistry(.swap(name, number: number), until: deadline) == .done {

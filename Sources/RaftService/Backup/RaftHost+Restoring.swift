@@ -201,10 +201,31 @@ extension RaftHost {
       return .filling
     }
     self.fills.withLock { if $0[log.group] === outcome { $0[log.group] = nil } }
-    if let failure { throw failure }
+    if let failure {
+      guard (failure as? ClusterError)?.kind == .unavailable, self.isSendingFirstState(server)
+      else {
+        throw failure
+      }
+      // The client asks again at once.
+      await self.clock.sleep(for: .milliseconds(100))
+      return .filling
+    }
     // The restore that has ended may have been that of another client.
     try await Self.requireOrigin(checksum, of: server)
     return .filled
+  }
+
+  /// Whether the replica has restored a backup, and only waits until a majority has received that state.
+  ///
+  /// That takes as long as the transfer of a snapshot, and so may outlast any read.
+  private func isSendingFirstState(_ server: RaftServer<Machine>) -> Bool {
+    let metrics: Metrics = server.node.metrics
+    let present: [NodeID] = self.nodes.present
+    // A restored state has the term 0, and the first commit has a later one.
+    guard metrics.failure == nil, metrics.pause == nil, metrics.applied?.leader.term == 0,
+      let membership = metrics.effectiveMembership.membership
+    else { return false }
+    return Redundancy(ofEach: membership.configurations) { present.contains($0) }.works()
   }
 
   /// Throws if the replica belongs to a group that began with another state than that of this backup.
