@@ -178,6 +178,31 @@ struct RecoverTests {
     }
   }
 
+  @Test("The copy of an unfinished replacement is labelled, and no other")
+  func unfinishedReplacement() async throws {
+    try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 1) { cluster in
+      let host: RaftHost<Sum> = try await cluster.startHosts { _ in Sum() }[0]
+      for name in ["a", "b"] {
+        try await host.createGroup(name, within: Self.limit)
+        try await host.group(name, within: .generous).write(7, within: Self.limit)
+      }
+      await cluster.stopAll()
+      let data: String = "\(cluster.directory)/0/groups"
+      try SystemFileSystem().replaceFile(at: data + "/WITHHELD-2", with: [])
+      let output: String = try await Self.run(
+        [
+          "recover", "--id", "1", "--data", data, "--unsafe", "--last", "2-groups", "--reason", "x",
+        ],
+        until: "copied")
+      #expect(output.contains("2-1 (an unfinished replacement") && !output.contains("1-1 ("))
+      _ = try await cluster.startHosts { _ in Sum() }
+      try await LoopbackSite.until {
+        cluster.count(ofMessage: "set-aside replica is of an unfinished replacement") == 1
+          && cluster.count(ofMessage: "set-aside replica can be restored or discarded") == 1
+      }
+    }
+  }
+
   @Test("The shared log of another cluster is not merged")
   func foreignLog() async throws {
     try await LoopbackCluster<RaftHost<Sum>>.run(addresses: 1) { own in

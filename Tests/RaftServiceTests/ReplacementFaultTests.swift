@@ -1,6 +1,7 @@
 import RaftCluster
 import RaftConcurrency
 import RaftFileStore
+import RaftFiles
 import RaftTesting
 import Testing
 
@@ -137,6 +138,27 @@ struct ReplacementFaultTests {
     }
   }
 
+  @Test("A group that cannot move off a dead server is replaced when that is removed")
+  func stuckMove() async throws {
+    try await ReplacementSite.run(servers: 4) { site in
+      let cluster: ReplacementSite.Cluster = site.cluster
+      try await cluster[1].moveGroup("b", to: [1, 2, 4])
+      try await cluster.leader(of: "a").transferLeadership(to: 3)
+      for id in [1, 2] as [NodeID] {
+        try await cluster[id].group("a").node.switches.isElectionEnabled = false
+      }
+      try await cluster.crash(3)
+      try? await cluster[1].drainServer(3, within: .seconds(5))
+      try #require(try await site.registry().unsettled["a"] != nil)
+      let waiting = await #expect(throws: ClusterError.self) { try await site.replace() }
+      try #require(waiting?.kind == .outcomeUnknown, "\(waiting as Any)")
+      try await cluster[1].removeServer(3)
+      try await site.expectNoLeftovers()
+      #expect(try await site.numbers() == [1])
+      cluster.isCheckedAtEnd = false
+    }
+  }
+
   @Test("A recovery of the registry forgets a successor, whose replicas are then set aside")
   func recovery() async throws {
     try await ReplacementSite.run { site in
@@ -151,6 +173,20 @@ struct ReplacementFaultTests {
       #expect(unknown() == [])
       registry.continueAfterRecovery(at: 1000)
       #expect(unknown() == [successor.number])
+    }
+  }
+
+  @Test("The copy of a successor that is set aside has the mark that FORMATS.md describes")
+  func markedCopy() async throws {
+    try await ReplacementSite.run { site in
+      let earlier: GroupRegistry = try await site.registry()
+      let successor: GroupRegistry.Group = try await site.abandon()
+      let host: RaftHost<Entries> = try site.cluster[successor.servers[0]]
+      #expect(await host.setAsideReplicas(unknownTo: earlier))
+      let copy: String = FilePath.parent(of: host.store.path) + "/set-aside/\(successor.number)-1"
+      let names: [String] = try host.options.fileSystem.names(in: copy)
+      #expect(names.contains("WITHHELD"))
+      site.cluster.isCheckedAtEnd = false
     }
   }
 }

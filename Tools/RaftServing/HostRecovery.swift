@@ -29,13 +29,20 @@ extension HostSalvage {
     self.corruption.isEmpty && self.replicas.allSatisfy { $0.summary.loss == nil }
   }
 
+  /// Why the replica of a group must not be chosen for the end of its log, if that is so.
+  fileprivate func caution(about group: UInt64) -> String? {
+    self.withheld.contains(group) ? "an unfinished replacement, with the state of its backup" : nil
+  }
+
   /// A line for each replica and for each corruption.
   package var table: String {
     let rows = self.replicas.map { log in
       let (vote, purged, last, loss) = log.summary
       return [log.identity?.name ?? "?", "\(log.group)"]
         + [vote?.description, purged?.description, last?.description].map { $0 ?? "none" }
-        + [loss?.message ?? ""]
+        + [
+          [self.caution(about: log.group), loss?.message].compactMap(\.self).joined(separator: "; ")
+        ]
     }
     return TextTable.aligned([["group", "number", "vote", "purged", "last", ""]] + rows, left: 6)
       + self.corruption.map { "corrupt: \($0)\n" }.joined()
@@ -55,6 +62,7 @@ extension HostSalvage {
           writer.member("purged", purged)
           writer.member("last_log_id", last)
           writer.member("loss", loss?.message)
+          writer.member("unfinished_replacement", self.withheld.contains(log.group))
         }
       }
     }
@@ -87,9 +95,13 @@ extension DirectoryRecovery {
 
         """
     } else {
+      let groups: [UInt64] = salvage.groups
       let result = try await salvage.setAside(machine: self.machine)
-      copies = result.copies.map { path, last, loss in
-        "copied through \(last?.description ?? "nothing"): \(path)\(loss.map { ", but \($0)" } ?? "")\n"
+      copies = zip(groups, result.copies).map { group, copy in
+        let caution: String = salvage.caution(about: group).map { " (\($0))" } ?? ""
+        let loss: String = copy.loss.map { ", but \($0)" } ?? ""
+        return
+          "copied through \(copy.last?.description ?? "nothing"): \(copy.path)\(caution)\(loss)\n"
       }
       text += """
         \(copies.joined())The shared log stays in \(result.rest).
@@ -97,7 +109,7 @@ extension DirectoryRecovery {
           \(self.program) recover GROUP ADDRESS
         If that finds no replica, or one that ends before a copy on some host, restore the backup that the
         host makes in that copy, with 'raftctl backup restore --replace'. A database has the rows of entries
-        that its copy lacks, but not their keys.
+        that its copy lacks, but not their keys. Ignore the copy of an unfinished replacement.
 
         """
     }

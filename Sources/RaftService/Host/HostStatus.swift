@@ -122,7 +122,7 @@ extension RaftHost {
       page.gauge(
         "raft_groups_memory_bytes", self.nodes.memory.size - self.nodes.memory.free,
         "Memory of waiting writes and recent entries.")
-      let replicas = self.replicas.all
+      let replicas = self.releasedReplicas
       let problems = replicas.flatMap { $0.server?.node.problems.map(\.kind) ?? [.failed] }
       page.gauge(
         "raft_groups_problems", counting: problems, "Replicas here that have this problem.")
@@ -171,7 +171,8 @@ extension RaftHost {
     var problems: [ServerHealth.Problem] = []
     if self.health.stall != nil { problems.append(.init(.diskStalled, "the disk has stalled")) }
     if let error = self.store.shortage { problems.append(.init(.diskFull, error.message)) }
-    let replicas = self.replicas.all.sorted { $0.log.group < $1.log.group }
+    // A successor has the name of a group that may be well; the replacement reports its failure.
+    let replicas = self.releasedReplicas.sorted { $0.log.group < $1.log.group }
     let found = replicas.flatMap { replica in
       (replica.server?.node.problems ?? []).map { (name: replica.log.identity?.name, problem: $0) }
     }

@@ -37,7 +37,7 @@ final class WithheldReplicas: Sendable {
   func insert(_ number: UInt64) async throws {
     self.numbers.withLock { _ = $0.insert(number) }
     try await self.options.withFiles { files in
-      try files.open(self.path(of: number), .createIfMissing).sync()
+      try files.open(Self.path(of: number, in: self.directory), .createIfMissing).sync()
       try files.syncDirectory(self.directory)
     }
   }
@@ -47,14 +47,15 @@ final class WithheldReplicas: Sendable {
   func remove(_ number: UInt64) async -> Bool {
     guard self.contains(number) else { return false }
     try? await self.options.withFiles { files in
-      try files.remove(self.path(of: number))
+      try files.remove(Self.path(of: number, in: self.directory))
       try files.syncDirectory(self.directory)
     }
     self.numbers.withLock { _ = $0.remove(number) }
     return true
   }
 
-  private func path(of number: UInt64) -> String {
-    FilePath.joining(self.directory, "\(Self.prefix)\(number)")
+  /// The mark of a replica in the directory of a shared log.
+  static func path(of number: UInt64, in directory: String) -> String {
+    FilePath.joining(directory, "\(Self.prefix)\(number)")
   }
 }

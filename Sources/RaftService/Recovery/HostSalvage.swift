@@ -7,6 +7,8 @@ package struct HostSalvage: Sendable {
   package let node: NodeID
   /// The corruption that was skipped.
   package let corruption: [StorageError]
+  /// The numbers of the groups that were being filled to replace others, and had not served on their hosts.
+  package private(set) var withheld: Set<UInt64>
   private let store: SharedStore
   /// The shared logs of other hosts, which supply what this one lacks.
   private var others: [HostSalvage] = []
@@ -19,11 +21,18 @@ package struct HostSalvage: Sendable {
   /// Reads the directory `groups` of a host; blocks, and writes nothing.
   package init(directory: String) throws(StorageError) {
     (self.store, self.node, self.corruption) = try SharedStore.view(directory: directory)
+    self.withheld = Set(self.store.groups.map(\.group)).filter {
+      (try? SystemFileSystem().status(of: WithheldReplicas.path(of: $0, in: directory))) != nil
+    }
   }
 
   /// Adds the directory `groups` of another host of the cluster; blocks.
   package mutating func merge(_ directory: String) throws(StorageError) {
-    self.others.append(try HostSalvage(directory: directory))
+    let other = try HostSalvage(directory: directory)
+    // A group that has served on any host is no unfinished replacement.
+    let served: [UInt64] = [self, other].flatMap { Set($0.groups).subtracting($0.withheld) }
+    self.withheld = self.withheld.union(other.withheld).subtracting(served)
+    self.others.append(other)
     // The ID of the registry's cluster, without its generation.
     let ids = [self.store.path, directory].compactMap {
       try? SystemFileSystem().readFile(at: $0 + "/REGISTRY").prefix(32)
@@ -85,7 +94,9 @@ package struct HostSalvage: Sendable {
   {
     // Without a choice, the host examines the database.
     var position: Result<LogID?, StorageError> = .success(nil)
-    let (last, loss) = try await self.replica(at: path).copy(log, merging: others) { directory in
+    var replica: SetAsideReplica = self.replica(at: path)
+    replica.isWithheld = self.withheld.contains(log.group)
+    let (last, loss) = try await replica.copy(log, merging: others) { directory in
       guard !others.isEmpty else { return nil }
       position = try await Salvage.position(of: machine(directory))
       return try? position.get()
@@ -105,7 +116,7 @@ package struct HostSalvage: Sendable {
 
   /// Sets all replicas aside, so that the host starts without any and makes a backup of each.
   ///
-  /// - Returns: The copy of each group, and where the store is now.
+  /// - Returns: The copy of each of ``groups`` in their order, and where the store is now.
   package func setAside(machine: MakeMachine) async throws -> (copies: [Copy], rest: String) {
     let directory = DataDirectory(path: self.store.path)
     var copies: [Copy] = []

@@ -146,7 +146,8 @@ extension RaftHost {
     guard let (_, _, last, _, id) = candidates.max(by: <),
       let survivor = self.servers.first(where: { $0.id == id })
     else {
-      throw ClusterError(.invalid, "no replica of '\(name)' is intact: remove and restore it")
+      throw ClusterError(
+        .invalid, "no replica of '\(name)' is intact: restore it with --group and --replace")
     }
     let applied: LogID? = reports[id]?.applied
     let recovery = GroupRecovery(
@@ -196,7 +197,8 @@ extension RaftHost {
         guard self.replicas.noteReplacement(of: group.number, waits: true) else { return }
         let reason =
           "the corrupt replica stays until the others are a working majority: start them, with this "
-          + "release. If the majority is lost for good, recover the group, or remove and restore it"
+          + "release. If the majority is lost for good, recover the group, or restore it with "
+          + "--group and --replace"
         return self.logger.log(.error, "waiting for a majority", ["group": name, "reason": reason])
       }
       guard (try? await self.registry.write(.renew(name, assignment))) == .done else { return }

@@ -86,7 +86,9 @@ extension RaftHost {
       let path = try await self.options.withFiles {
         try SetAsideReplica.freePath(for: log.group, beside: self.store.path, $0)
       }
-      let corruption = try await self.setAsideReplica(at: path).copy(log).loss
+      var copy: SetAsideReplica = self.setAsideReplica(at: path)
+      copy.isWithheld = self.replicas.withheld.contains(log.group)
+      let corruption = try await copy.copy(log).loss
       let reason =
         "the registry does not know it"
         + (corruption.map { "; its log is incomplete: \($0)" } ?? "")
@@ -107,9 +109,15 @@ extension RaftHost {
         let copy = self.setAsideReplica(at: "\(self.setAsidePath)/\(name)")
         do {
           if (try? await HostBackupInfo.read(copy.backup)) == nil { try await self.backUp(copy) }
+          let isWithheld: Bool = try await self.options.withFiles {
+            try $0.status(of: copy.withheldFile) != nil
+          }
           for group in try await HostBackupInfo.read(copy.backup).groups {
             self.logger.log(
-              .warning, "set-aside replica can be restored or discarded",
+              .warning,
+              isWithheld
+                ? "set-aside replica is of an unfinished replacement"
+                : "set-aside replica can be restored or discarded",
               ["group": group.name, "backup": copy.backup, "content": group.backup])
           }
         } catch {
