@@ -9,7 +9,7 @@ RUN make dist TRAITS=TLS VERSION="$VERSION"
 FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl libssl3 rclone tini \
   && rm -rf /var/lib/apt/lists/* \
-  && install -d -o 10001 -g 10001 /var/lib/raft-kv /var/lib/raft-kv/backups
+  && install -d -o 10001 -g 10001 /var/lib/raft-kv /var/lib/raft-kv-backups /var/lib/raft-kv-backups/files
 COPY --from=build /src/.build/dist/ /usr/local/bin/
 USER 10001:10001
 # The data lies below the mount point, so that a corrupt directory can be renamed.

@@ -27,7 +27,7 @@ services:
       RAFT_KV_ADVERTISE_API_ADDR: kv1:21001
       RAFT_KV_ADVERTISE_RAFT_ADDR: kv1:22001
     ports: ["127.0.0.1:21001:21001"]
-    volumes: ["kv1:/var/lib/raft-kv"]
+    volumes: ["kv1:/var/lib/raft-kv", "backups1:/var/lib/raft-kv-backups"]
   kv2:
     <<: *server
     environment:
@@ -35,7 +35,7 @@ services:
       RAFT_KV_ADVERTISE_API_ADDR: kv2:21001
       RAFT_KV_ADVERTISE_RAFT_ADDR: kv2:22001
     ports: ["127.0.0.1:21002:21001"]
-    volumes: ["kv2:/var/lib/raft-kv"]
+    volumes: ["kv2:/var/lib/raft-kv", "backups2:/var/lib/raft-kv-backups"]
   kv3:
     <<: *server
     environment:
@@ -43,6 +43,6 @@ services:
       RAFT_KV_ADVERTISE_API_ADDR: kv3:21001
       RAFT_KV_ADVERTISE_RAFT_ADDR: kv3:22001
     ports: ["127.0.0.1:21003:21001"]
-    volumes: ["kv3:/var/lib/raft-kv"]
+    volumes: ["kv3:/var/lib/raft-kv", "backups3:/var/lib/raft-kv-backups"]
 
-volumes: { kv1: {}, kv2: {}, kv3: {} }
+volumes: { kv1: {}, kv2: {}, kv3: {}, backups1: {}, backups2: {}, backups3: {} }

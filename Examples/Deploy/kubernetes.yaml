@@ -63,7 +63,7 @@ spec:
             - |
               rm -rf /var/lib/raft-kv/restore
               # A server must also start on a full volume.
-              mkdir -p /var/lib/raft-kv/backups || true
+              mkdir -p /var/lib/raft-kv-backups/files || true
               [ -z "$RESTORE_FROM" ] || rclone copyto "$RESTORE_FROM" /var/lib/raft-kv/restore
           envFrom: [{ secretRef: { name: raft-kv-backups, optional: true } }]
           resources: { requests: { cpu: 250m, memory: 512Mi } }
@@ -71,7 +71,9 @@ spec:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
-          volumeMounts: [{ name: data, mountPath: /var/lib/raft-kv }]
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/raft-kv }
+            - { name: backups, mountPath: /var/lib/raft-kv-backups }
       containers:
         - name: raft-kv
           image: registry.example/raft-kv:1
@@ -100,9 +102,16 @@ spec:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
-          volumeMounts: [{ name: data, mountPath: /var/lib/raft-kv }]
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/raft-kv }
+            - { name: backups, mountPath: /var/lib/raft-kv-backups }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 1Gi } }
+    # On a volume of their own, the backups cannot fill that of the data.
+    - metadata: { name: backups }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: 25Gi } }
