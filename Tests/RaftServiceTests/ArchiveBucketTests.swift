@@ -147,16 +147,6 @@ struct ArchiveBucketTests {
     #expect(try await self.faults().map { $0.hasPrefix("group 'kept': entry") } == [true])
   }
 
-  @Test("A log that has stopped while the backups go on is a fault")
-  func stalledLog() async throws {
-    let times: [Timestamp] = try await self.site.fill(through: 95)
-    for path in try self.site.paths(of: .log) + self.site.paths(of: .end)
-    where ArchiveName(FilePath.lastComponent(of: path))?.time ?? 0 > times[12].unixSeconds {
-      try self.site.files.remove(path)
-    }
-    #expect(try await self.faults().map { $0.hasPrefix("the last backup follows a gap") } == [true])
-  }
-
   @Test("A former cluster may have lost its last backup, but the present one may not")
   func formerCluster() async throws {
     try await TestCluster.run(Entries(), servers: 1, configure: self.site.configure()) {

@@ -107,6 +107,23 @@ extension ArchiveSite {
     return try ScheduledBackup.all(in: directory, self.files).map { "\(directory)/\($0.name)" }
   }
 
+  /// Takes a log out of all files of ends, and out of the files of entries that are named after a time.
+  func cutLog(_ number: UInt64, after time: Timestamp) throws {
+    let ends: [String] = try self.paths(of: .end)
+    for (path, var table) in zip(ends, try ends.map { try self.files.endTable(at: $0) }) {
+      table.baseline = nil
+      table.sections.removeAll { $0.number == number }
+      try self.files.replaceFile(at: path, with: ArchiveTable.magic + table.encoded)
+    }
+    for path in try self.paths(of: .log)
+    where ArchiveName(FilePath.lastComponent(of: path))?.time ?? 0 > time.unixSeconds {
+      var table: ArchiveTable = try self.files.archiveTable(at: path)
+      let chunks = try self.files.readFile(at: path).dropLast(table.encoded.count)
+      table.sections.removeAll { $0.number == number }
+      try self.files.replaceFile(at: path, with: chunks + table.encoded)
+    }
+  }
+
   /// Copies a file of the archive to a name with other parts.
   func copy(_ path: String, number: Int? = nil, time: Int? = nil, node: NodeID? = nil) async throws
   {

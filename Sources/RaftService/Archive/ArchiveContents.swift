@@ -17,8 +17,8 @@ struct ArchiveContents: Sendable {
   private(set) var backups: [ScheduledBackup] = []
   /// Whether the scheduled backups are directories, as those of hosts are.
   private(set) var hasHostBackups: Bool = false
-  /// The times in the names of the files of entries and of ends, sorted and each once.
-  private(set) var roundTimes: [Int] = []
+  /// For each server, the times in the names of its files of entries and of ends, sorted and each once.
+  private(set) var roundTimes: [NodeID: [Int]] = [:]
 
   init(of directory: String, _ files: any FileSystem) throws {
     let logDirectory: String = ArchiveName.directory(beside: directory)
@@ -36,7 +36,10 @@ struct ArchiveContents: Sendable {
     }
     self.logs = logs.sorted { ($0.time, $0.number, $0.tag) < ($1.time, $1.number, $1.tag) }
     self.bases = names.filter { $0.kind == .base }
-    self.roundTimes = Set((self.logs + names.filter { $0.kind == .end }).map(\.time)).sorted()
+    let rounds: [ArchiveName] = self.logs + names.filter { $0.kind == .end }
+    self.roundTimes = Dictionary(grouping: rounds, by: \.node).mapValues {
+      Set($0.map(\.time)).sorted()
+    }
     self.backups = try ScheduledBackup.all(in: directory, files).sorted {
       ($0.time, $0.number) < ($1.time, $1.number)
     }
@@ -47,7 +50,8 @@ struct ArchiveContents: Sendable {
 
   /// From the earliest to the latest time in any name; `nil` without files.
   var times: ClosedRange<Int>? {
-    let all: [Int] = self.roundTimes + self.bases.map(\.time) + self.backups.map(\.time)
+    let all: [Int] =
+      Array(self.roundTimes.values.joined()) + self.bases.map(\.time) + self.backups.map(\.time)
     guard let first = all.min(), let last = all.max() else { return nil }
     return first...last
   }

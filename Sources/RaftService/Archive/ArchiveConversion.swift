@@ -40,10 +40,12 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
           + self.archive.advice(on: group))
     }
     let named: [ArchivedHistory] = self.archive.histories.filter { $0.name == group ?? "" }
-    if self.point == .end, named.isEmpty, let numbers = self.archive.newestGroups {
-      return try await self.writeWithoutRegistry(numbers, to: output)
+    if self.point == .end, named.isEmpty, let names = self.archive.newestGroups {
+      return try await self.writeWithoutRegistry(names, to: output)
     }
-    let plan = try self.plan(for: group, among: named)
+    let plan: Plan =
+      try await self.archive.emptyPlan(of: group, at: self.point)
+      ?? self.plan(for: group, among: named)
     guard self.archive.isOfHost else {
       let state = try await self.backUp(plan, self.pieces(for: [plan]).pieces, to: output).1
       return ReplayedBackup(
@@ -98,15 +100,15 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   }
 
   /// Writes the end of a host that archives no log, and so no registry, with the groups of its newest backup.
-  private func writeWithoutRegistry(_ numbers: Set<UInt64>, to output: String) async throws
+  private func writeWithoutRegistry(_ names: Set<String>, to output: String) async throws
     -> ReplayedBackup
   {
-    let histories = self.archive.histories.filter { numbers.contains($0.number) }
+    let histories = Dictionary(grouping: self.archive.histories, by: \.name)
     var plans: [Plan] = []
     var failures: [String: String] = [:]
-    for (name, own) in Dictionary(grouping: histories, by: \.name) {
+    for name in names.sorted() {
       do throws(ClusterError) {
-        plans.append(try self.plan(for: name, among: own))
+        plans.append(try self.plan(for: name, among: histories[name] ?? []))
       } catch {
         failures[name] = error.message
       }

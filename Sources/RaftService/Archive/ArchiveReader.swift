@@ -14,6 +14,8 @@ final class ArchiveReader {
     let path: String
     /// The clusters of the groups in its manifest, by their numbers; `nil` without a manifest.
     let clusters: [UInt64: ClusterID?]?
+    /// The names of all groups at its time, also of those that it lacks; `nil` without a manifest.
+    let groupNames: Set<String>?
     /// When it began; `nil` unless a manifest says that it has all groups.
     let completeAt: Timestamp?
     /// The numbers of the groups whose files it has.
@@ -129,11 +131,11 @@ final class ArchiveReader {
     let histories: [ArchivedHistory] = clusters.compactMap(self.history).sorted {
       ($0.name, $0.number, $0.cluster.generation) < ($1.name, $1.number, $1.cluster.generation)
     }
-    let newest: HostBackup? = self.hostBackups.last { $0.completeAt != nil }
+    let newest: HostBackup? = self.hostBackups.last { $0.groupNames != nil }
     return LogArchive(
       directory: self.directory, faults: self.faults, isOfHost: self.isOfHost, volume: self.volume,
       cluster: self.cluster, machine: self.machine ?? "", logFiles: self.logFiles,
-      histories: histories, newestGroups: newest?.clusters.map { Set($0.keys) })
+      histories: histories, newestGroups: newest?.groupNames)
   }
 
   /// Reads the manifests, and the descriptions of the backups that are single files.
@@ -180,6 +182,7 @@ final class ArchiveReader {
     self.hostBackups.append(
       HostBackup(
         name: name, path: path, clusters: info == nil ? nil : clusters,
+        groupNames: info.map { Set($0.groups.map(\.name) + ($0.missing ?? [])) },
         completeAt: info?.missing == nil ? info?.createdAt : nil,
         present: Set(present.filter { info == nil || clusters[$0] != nil })))
   }

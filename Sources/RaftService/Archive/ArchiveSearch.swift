@@ -9,6 +9,9 @@ import RaftCollections
 /// must have a run of entries without a gap that passes the point or ends where the log does. Whatever is not proven,
 /// such as a point that is not in the archive, is left to the caller, who then reads all files.
 ///
+/// The registry does not say exactly when a name passes from one log to another, so nothing is proven near the
+/// replacement or the removal of a group that is asked for.
+///
 /// No file can prove that there is no later one. The end of a log is therefore the latest that any of these has: the
 /// files that are named after its last backup, and each server's newest by their numbers and by their times.
 struct ArchiveSearch {
@@ -17,6 +20,9 @@ struct ArchiveSearch {
 
   /// By how many seconds a file may be named earlier than the backup that its entries follow.
   private static let margin: Int = 5
+
+  /// For how long the log of a group may go on after the registry has dropped the group.
+  private static let overlapMax: Duration = .seconds(5)
 
   let reader: ArchiveReader
 
@@ -28,7 +34,9 @@ struct ArchiveSearch {
     }
     // An index belongs to the newest group with the name.
     let registryPoint: RestorePoint = point.time == nil ? .end : point
-    guard let registry = try await self.registry(at: registryPoint) else { return nil }
+    guard let registry = try await self.steadyRegistry(at: registryPoint, for: group) else {
+      return nil
+    }
     var numbers: Set<UInt64> = registry.numbers(of: group)
     if registryPoint == .end { numbers.formUnion(self.numbers(after: registry, of: group)) }
     guard group == nil || !numbers.isEmpty,
@@ -56,7 +64,9 @@ struct ArchiveSearch {
       last = registry
       numbers.formUnion(self.numbers(after: registry, of: group))
     }
-    guard let first = try await root.registry(at: before), let last else { return nil }
+    guard let last, let first = try await self.steadyRegistry(at: before, for: group) else {
+      return nil
+    }
     numbers.formUnion(first.numbers(of: group))
     // Only their logs have the names of the groups that were created and removed within the range.
     numbers.formUnion(stride(from: first.lastNumber + 1, through: last.lastNumber, by: 1))
@@ -83,6 +93,26 @@ struct ArchiveSearch {
   private func registry(at point: RestorePoint) async throws -> GroupRegistry? {
     guard try await self.prove([0], at: point) else { return nil }
     return try await self.reader.archive(of: [0]).registry(at: point)
+  }
+
+  /// The registry at a point; `nil` unless its groups are the only logs that a name, or any name, has around then.
+  ///
+  /// A successor gets its number long before its name, and the archived registry may end between the two. The log
+  /// of a replaced or removed group ends only after the registry's entry.
+  private func steadyRegistry(at point: RestorePoint, for group: String?) async throws
+    -> GroupRegistry?
+  {
+    guard let registry = try await self.registry(at: point) else { return nil }
+    var earlier: GroupRegistry? = registry
+    if let time = point.time {
+      earlier = try await self.registry(at: .time(time - Self.overlapMax))
+    }
+    guard let earlier, let changes = registry.changes(after: earlier.revision) else { return nil }
+    var recent: Set<UInt64> = Set(changes.filter { $0.name == group ?? $0.name }.map(\.number))
+    for (name, counterpart) in earlier.allCounterparts where name == group ?? name {
+      recent.insert(counterpart.number)
+    }
+    return recent.isSubset(of: registry.numbers(of: group)) ? registry : nil
   }
 
   /// The known groups that were created after the end of the registry's archived log.

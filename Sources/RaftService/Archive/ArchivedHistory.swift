@@ -49,6 +49,8 @@ struct ArchivedHistory: Sendable {
     var completeThrough = Timestamp.epoch
     /// The earliest time that is known of its entries and the one before them.
     var earliestTime: Timestamp?
+    /// Whether its log has no earlier entries, since it begins with entry 0 or with a restored backup.
+    var isFirst: Bool
 
     /// The next entry may have the time of the last one.
     var until: Timestamp { max(self.completeThrough, self.lastTime - .nanoseconds(1)) }
@@ -57,6 +59,7 @@ struct ArchivedHistory: Sendable {
     mutating func extend(by other: Run) -> Bool {
       guard (self.start...self.end).contains(other.start) else { return false }
       if self.firstTime == .epoch { self.firstTime = other.firstTime }
+      self.isFirst = self.isFirst || other.isFirst
       self.completeThrough = Timestamp.completeThrough(
         (self.completeThrough, self.lastTime), (other.completeThrough, other.lastTime))
       (self.end, self.lastTime) = (max(self.end, other.end), max(self.lastTime, other.lastTime))
@@ -91,6 +94,8 @@ struct ArchivedHistory: Sendable {
   private var runs: [Run] = []
   /// The highest index at which a server has stated that the log ends.
   private var statedEnd: LogIndex?
+  /// The latest time through which it was archived as a log, whatever its backups have.
+  private(set) var loggedThrough: Timestamp = .epoch
 
   init(number: UInt64, name: String, cluster: ClusterID) {
     (self.number, self.name, self.cluster) = (number, name, cluster)
@@ -101,11 +106,13 @@ struct ArchivedHistory: Sendable {
       section.previous?.time ?? .epoch, section.firstTime, section.last.time,
     ]
     if section.bytes.isEmpty { self.statedEnd = max(self.statedEnd ?? 0, section.end) }
+    self.loggedThrough = max(self.loggedThrough, section.reach)
     let run = Run(
       start: section.start, end: section.end, firstTime: section.firstTime,
       lastTime: section.last.time,
       completeThrough: section.completeThrough,
-      earliestTime: times.first { $0 != .epoch })
+      earliestTime: times.first { $0 != .epoch },
+      isFirst: section.previous?.isRestoredBackup ?? true)
     if self.runs.isEmpty || !self.runs[self.runs.count - 1].extend(by: run) {
       self.runs.append(run)
     }
@@ -117,7 +124,7 @@ struct ArchivedHistory: Sendable {
     self.runs.append(
       Run(
         start: end, end: end, lastTime: base.mark.time,
-        earliestTime: base.mark.time))
+        earliestTime: base.mark.time, isFirst: base.mark.isRestoredBackup))
   }
 
   /// Joins the runs, after everything is added.
@@ -139,6 +146,15 @@ struct ArchivedHistory: Sendable {
   }
 
   var ranges: [LogArchive.Range] { self.runs.compactMap(self.range) }
+
+  /// The time of its newest state that can be restored, from the log or from a backup; `nil` if that is unknown.
+  var newestTime: Timestamp? {
+    // A group that was never written has no range of times, but its log is known to be complete.
+    let end: [Timestamp] = self.unreachableEnd == nil ? [self.reach] : []
+    let times: [Timestamp] =
+      self.ranges.compactMap(\.times?.upperBound) + self.bases.map(\.createdAt) + end
+    return times.filter { $0 != .epoch }.max()
+  }
 
   /// The last entry that is known to have been archived, if no backup leads to it.
   var unreachableEnd: LogIndex? {
@@ -224,7 +240,7 @@ extension ArchivedHistory {
   /// - Parameter isAtEnd: Whether the last run is known to end where the archived log does.
   func run(covering times: ClosedRange<Timestamp>, isAtEnd: Bool) -> Run? {
     self.runs.first { run in
-      guard run.start == 0 || run.earliestTime.map({ $0 < times.lowerBound }) == true else {
+      guard run.isFirst || run.earliestTime.map({ $0 < times.lowerBound }) == true else {
         return false
       }
       if times.upperBound < run.lastTime { return true }
@@ -235,7 +251,7 @@ extension ArchivedHistory {
 
   /// The last base that the entries after a time lead to without a gap.
   func lastBase(continuing time: Timestamp) -> Base? {
-    let run: Run? = self.runs.last { $0.start == 0 || $0.earliestTime.map { $0 <= time } == true }
+    let run: Run? = self.runs.last { $0.isFirst || $0.earliestTime.map { $0 <= time } == true }
     return run.flatMap { self.bases(in: $0).latest }
   }
 
@@ -246,7 +262,7 @@ extension ArchivedHistory {
     for run in self.runs {
       defer { after = run.until }
       let before: Timestamp? = run.earliestTime
-      guard let last = run.start.previous, after ?? .epoch < times.upperBound,
+      guard !run.isFirst, let last = run.start.previous, after ?? .epoch < times.upperBound,
         before ?? times.lowerBound >= times.lowerBound
       else { continue }
       gaps.append(
@@ -254,6 +270,13 @@ extension ArchivedHistory {
           group: self.number == 0 ? nil : self.name, lastIndex: last, after: after, before: before))
     }
     return gaps
+  }
+}
+
+extension ArchiveMark {
+  /// Whether a restored log begins after it; in any other log, term 0 has only entry 0.
+  fileprivate var isRestoredBackup: Bool {
+    self.logID.leader.term == 0 && self.logID.index.rawValue >= UnsafeRecovery.indexMin
   }
 }
 

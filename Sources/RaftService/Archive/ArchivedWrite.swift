@@ -13,7 +13,7 @@ public struct ArchivedWrite: Hashable, Sendable {
     case timer
     /// A change of a lock or of the replicated configuration.
     case coordination
-    /// The creation or removal of a host's group.
+    /// A request to create, restore, replace or remove a host's group.
     case group
   }
 
@@ -121,6 +121,9 @@ enum ArchivedPayload: Equatable {
     let command: GroupRegistry.Command? = try? reader.decode()
     if case .create(let name, _, _, _, let isRestored)? = command {
       return .groupChange(group: name, operation: isRestored ? "restore" : "create")
+    }
+    if case .swap(let name, _)? = command {
+      return .groupChange(group: name, operation: "replace")
     }
     if case .remove(let name, _)? = command {
       return .groupChange(group: name, operation: "remove")

@@ -1,5 +1,6 @@
 public import Raft
 import RaftCluster
+import RaftCollections
 import RaftFiles
 
 /// What a list of the writes in a ``LogArchive`` may lack.
@@ -26,9 +27,11 @@ public struct ArchiveCoverage: Hashable, Sendable {
 
   /// The gaps, oldest first, and for a host by the names of the groups.
   public let gaps: [Gap]
+  /// The sorted names of a host's groups of which the archive has nothing, so that any write may be missing.
+  public let missingGroups: [String]
   /// The files that are corrupt or foreign, and so left out, with the reasons.
   public let faults: [String]
-  /// The time through which every log is archived; `nil` unless that is before the end of the range.
+  /// The time through which every log in the archive is complete; `nil` unless that is before the end of the range.
   public let completeThrough: Timestamp?
 }
 
@@ -82,18 +85,23 @@ extension LogArchive {
     var merge = ArchiveMerge(archive, times: times, group: group)
     try await merge.run(body)
     let listed: [ArchivedHistory] = archive.histories.filter { $0.name == group ?? $0.name }
-    let reach: Timestamp = try await archive.reach(of: listed, at: times.upperBound)
+    var registry: GroupRegistry?
+    for point in [RestorePoint.time(times.upperBound), .end]
+    where archive.isOfHost && registry == nil {
+      registry = try await archive.registry(at: point)
+    }
+    let known: Set<UInt64> = Set(listed.map(\.number))
+    let missing: Set<UInt64> = registry?.numbers(of: group).subtracting(known) ?? []
+    let reach: Timestamp = archive.reach(of: listed, in: registry)
     return ArchiveCoverage(
-      gaps: listed.flatMap { $0.gaps(within: times) }, faults: archive.faults + merge.faults,
+      gaps: listed.flatMap { $0.gaps(within: times) },
+      missingGroups: registry?.groups.compactMap { missing.contains($1.number) ? $0 : nil } ?? [],
+      faults: archive.faults + merge.faults,
       completeThrough: reach < times.upperBound ? reach : nil)
   }
 
-  /// The time through which all of these logs are archived, except for the groups that were removed by a time.
-  private func reach(of listed: [ArchivedHistory], at time: Timestamp) async throws -> Timestamp {
-    var registry: GroupRegistry?
-    for point in [RestorePoint.time(time), .end] where self.isOfHost && registry == nil {
-      registry = try await self.registry(at: point)
-    }
+  /// The time through which all of these logs are archived, except for the groups that a registry lacks.
+  private func reach(of listed: [ArchivedHistory], in registry: GroupRegistry?) -> Timestamp {
     let numbers: Set<UInt64> = registry?.numbers(of: nil).union([0]) ?? []
     var reaches: [UInt64: Timestamp] = [:]
     for history in self.histories where history.number == 0 { reaches[0] = history.reach }

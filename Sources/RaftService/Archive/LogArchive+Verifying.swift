@@ -1,4 +1,5 @@
 public import Raft
+import RaftCluster
 import RaftFiles
 
 extension LogArchive {
@@ -15,16 +16,38 @@ extension LogArchive {
       try await reader.readAll(of: nil)
       readers.append(reader)
     }
-    return readers.map { reader in
+    var archives: [LogArchive] = []
+    for reader in readers {
       // After a restore, a bucket deletes the former cluster's last backup before the log that follows it.
       let isFormer: Bool = readers.contains { other in
         guard other !== reader, let later = other.contents.times else { return false }
         return reader.contents.times?.upperBound ?? 0 <= later.lowerBound
       }
       var archive: LogArchive = reader.archive()
-      archive.faults += reader.missingFiles + reader.stall(of: archive)
+      archive.liveHistories = try await archive.findLiveHistories()
+      archive.faults += reader.missingFiles + reader.stalls(of: archive)
       archive.faults += reader.unreachableEnds(of: archive, isFormer: isFormer)
-      return archive
+      archives.append(archive)
+    }
+    return archives
+  }
+
+  /// The newest log of each name that has a group at the end of the registry, or else in the newest backup.
+  private func findLiveHistories() async throws(StorageError) -> [ArchivedHistory] {
+    var registry: GroupRegistry?
+    do {
+      if self.isOfHost { registry = try await self.registry(at: .end) }
+    } catch {
+      throw StorageError(.closed, "the task was cancelled")
+    }
+    let newest: [ArchivedHistory] = Dictionary(grouping: self.histories, by: \.name).values
+      .compactMap(\.last).sorted { $0.name < $1.name }
+    return newest.filter { history in
+      guard history.number > 0 else { return true }
+      guard let registry else { return self.newestGroups?.contains(history.name) ?? true }
+      // The archived registry may end before the creation or the replacement of a group.
+      let number: UInt64? = (try? registry.group(history.name))?.number
+      return history.number >= number ?? registry.lastNumber + 1
     }
   }
 }
@@ -57,21 +80,44 @@ extension ArchiveReader {
     }
   }
 
-  /// A fault if the backups go on, but the log has stopped.
-  ///
-  /// It allows what the servers allow: a minute and three intervals, which the last names show.
-  fileprivate func stall(of archive: LogArchive) -> [String] {
-    let times: ArraySlice<Int> = self.contents.roundTimes.suffix(10)
-    let pauses: [Int] = zip(times, times.dropFirst()).map { $1 - $0 }.sorted()
-    guard !pauses.isEmpty, let last = times.last, let backup = self.contents.backups.last,
-      backup.time - last > 60 + 3 * pauses[pauses.count / 2],
-      archive.histories.contains(where: \.endsWithLoneBackup)
+  /// The faults of the logs that have stopped, while their backups go on.
+  fileprivate func stalls(of archive: LogArchive) -> [String] {
+    let rounds: [[Int]] = Array(self.contents.roundTimes.values)
+    guard let firstRound = rounds.compactMap(\.first).min(),
+      let lastRound = rounds.compactMap(\.last).max(), let backup = self.contents.backups.last
     else { return [] }
+    let lagMax: Int = self.lagMax
+    let faults: [String] = archive.liveHistories.compactMap { history in
+      let backups: [Int] = history.bases.map(\.origin.time)
+      guard history.endsWithLoneBackup, let first = backups.min(), let last = backups.max() else {
+        return nil
+      }
+      // A log without any file has been due since both its group and the archive exist.
+      let end: Int =
+        history.loggedThrough == .epoch ? max(first, firstRound) : history.loggedThrough.unixSeconds
+      guard last - end > lagMax else { return nil }
+      return (history.number == 0 ? "" : "group '\(history.name)': ")
+        + "the last backup follows a gap: the log ends \(last - end) seconds before it"
+    }
+    guard !faults.isEmpty, backup.time - lastRound > lagMax else { return faults }
     return [
-      "the last backup follows a gap: the log ends \(backup.time - last) seconds before it; "
+      "the last backup follows a gap: the log ends \(backup.time - lastRound) seconds before it; "
         + "if the log is no longer meant to be archived, delete "
         + ArchiveName.directory(beside: self.directory)
     ]
+  }
+
+  /// By how many seconds a log may be behind its backups: a minute and three intervals, as on the servers.
+  ///
+  /// No file records the interval, and rounds may come early, so it counts as at least ten minutes. A longer one
+  /// shows as a pause that reaches into the last ten minutes of each server's names.
+  private var lagMax: Int {
+    let intervalMin: Int = 600
+    let longestPauses: [Int] = self.contents.roundTimes.values.compactMap { times in
+      let recent: Int = (times.last ?? 0) - intervalMin
+      return zip(times, times.dropFirst()).filter { $1 > recent }.map { $1 - $0 }.max()
+    }
+    return 60 + 3 * max(intervalMin, longestPauses.min() ?? 0)
   }
 
   /// Whether a backup of all groups lacks this one, although it began after the end of its log.

@@ -66,8 +66,12 @@ public struct LogArchive: Sendable {
   let logFiles: [LogFile]
   /// Sorted by their names and then by age, since a name may have had several groups.
   let histories: [ArchivedHistory]
-  /// The numbers of the groups in a host's newest complete backup; `nil` if there is none.
-  let newestGroups: Set<UInt64>?
+  /// The names of the groups at the time of a host's newest backup, even an incomplete one; `nil` if there is none.
+  let newestGroups: Set<String>?
+  /// The logs that are still being written, as opposed to those of removed, replaced or recovered groups.
+  ///
+  /// Only ``verify(_:)`` determines them.
+  var liveHistories: [ArchivedHistory] = []
 
   /// What can be restored, oldest first, and for a host by the names of the groups.
   public var ranges: [Range] { self.histories.flatMap(\.ranges) }
@@ -76,9 +80,13 @@ public struct LogArchive: Sendable {
   package var rangesOfHistories: [[Range]] { self.histories.map(\.ranges) }
 
   /// The time of the newest state that can be restored, from the log or from a backup; `nil` if there is none.
-  public var newestTime: Timestamp? {
-    let backups: [Timestamp] = self.histories.flatMap(\.bases).map(\.createdAt)
-    return (self.ranges.compactMap(\.times?.upperBound) + backups).max()
+  ///
+  /// For a host, it is the earliest such time among its list of groups and the groups that are not removed.
+  public var newestTime: Timestamp? { self.liveHistories.compactMap(\.newestTime).min() }
+
+  /// The names of a host's groups that are not removed, and whose newest state is from before a time.
+  package func groups(olderThan time: Timestamp) -> [String] {
+    self.liveHistories.filter { $0.number > 0 && $0.newestTime ?? time < time }.map(\.name)
   }
 
   /// The directories of the clusters that have an archived log or scheduled backups at a path.
@@ -149,6 +157,16 @@ public struct LogArchive: Sendable {
     let registry: GroupRegistry? = try? await conversion.registry(by: plan)
     try Task.checkCancellation()
     return registry
+  }
+
+  /// The plan for a group that exists at a time, but has no write by then; `nil` in any other case.
+  func emptyPlan(of group: String?, at point: RestorePoint) async throws -> ArchivedHistory.Plan? {
+    guard let group, let time = point.time else { return nil }
+    let named: [ArchivedHistory] = self.histories.filter { $0.name == group }
+    guard named.allSatisfy({ $0.plan(for: point) == nil }),
+      let numbers = try await self.registry(at: point)?.numbers(of: group)
+    else { return nil }
+    return named.first { numbers.contains($0.number) }?.emptyPlan(at: time)
   }
 
   /// The end of an error message, with the ranges of a group or of the server.

@@ -21,6 +21,9 @@ extension Help {
       For a state in SQLite, the log has the changed pages instead of the operations, so a line has no
       name, and can stand for several concurrent writes.
 
+      On a host, the list also has each request to create, restore, replace or remove a group, even one
+      that changed nothing, such as the creation of a group that exists.
+
       Standard error says where the archive has gaps in the range, and where it ends. The exit status is
       1 if a file is faulty, and 3 if there is no such group.
       """,

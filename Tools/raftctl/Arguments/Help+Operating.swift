@@ -275,7 +275,7 @@ extension Help {
     options: [
       Option(
         "max-age", "DURATION",
-        "For the directory of a schedule: fail if the newest state in there is older, as in 10m."),
+        "For the directory of a schedule: fail if any group's newest state is older, as in 10m."),
       tableFormat,
     ],
     text: """

@@ -74,7 +74,7 @@ struct ArchiveSubcommand: Equatable, Sendable {
     return Report(output: line)
   }
 
-  /// Checks an archive, whose newest state must be no older than `ageMax`, if that is given.
+  /// Checks an archive, in which the newest state of each group must be no older than `ageMax`, if that is given.
   static func verify(_ path: String, ageMax: Duration? = nil, format: DirectoryOptions.Format)
     async throws(Failure) -> Report
   {
@@ -85,13 +85,23 @@ struct ArchiveSubcommand: Equatable, Sendable {
     let isIntact = archives.allSatisfy(\.faults.isEmpty) && archives.contains { !$0.ranges.isEmpty }
     let lines = archives.map(format == .json ? Self.json : Self.text)
     var report = Report(output: lines.joined(), code: isIntact ? .done : .failed)
-    if let ageMax, let newest = archives.compactMap(\.newestTime).max(),
-      newest < SystemClock().timestamp() - ageMax
-    {
-      report.note = "nothing recent can be restored: the newest state is of \(newest.dateText)"
+    if let ageMax, let note = Self.staleness(of: archives, at: SystemClock().timestamp() - ageMax) {
+      report.note = note
       report.code = .failed
     }
     return report
+  }
+
+  /// Says what is older than a time in the most recent of the clusters; `nil` if nothing is.
+  private static func staleness(of archives: [LogArchive], at limit: Timestamp) -> String? {
+    guard let archive = archives.max(by: { $0.newestTime ?? .epoch < $1.newestTime ?? .epoch }),
+      let newest = archive.newestTime, newest < limit
+    else { return nil }
+    let groups: [String] = archive.groups(olderThan: limit)
+    let names: [String] = groups.prefix(5).map { "'\($0.printable)'" }
+    let others: String = groups.count > names.count ? " and \(groups.count - names.count) more" : ""
+    let subject: String = names.isEmpty ? "" : " of " + names.joined(separator: ", ") + others
+    return "nothing recent can be restored\(subject): the newest state is of \(newest.dateText)"
   }
 
   private static func text(_ archive: LogArchive) -> String {

@@ -70,7 +70,9 @@ struct WritesSubcommand: Equatable, Sendable {
   }
 
   private static func notes(on coverage: ArchiveCoverage) -> [String] {
-    let all: [String] = coverage.faults.map { "fault: \($0)" } + coverage.gaps.map { "gap: \($0)" }
+    var all: [String] = coverage.faults.map { "fault: \($0)" }
+    all += coverage.missingGroups.map { "gap: '\($0)': the archive has nothing of this group" }
+    all += coverage.gaps.map { "gap: \($0)" }
     var lines: [String] = Array(all.prefix(Self.notesMax))
     if all.count > lines.count {
       lines.append("\(all.count - lines.count) more gaps or faults: see 'raftctl backup verify'")
