@@ -1,4 +1,5 @@
 @testable import Raft
+@testable import RaftCluster
 @testable import RaftCodec
 @testable import RaftService
 
@@ -54,6 +55,28 @@ extension Decoder {
     return [
       .nothing, .entries(chunk.bytes), .ends([Self.endName.text: Self.bytes(of: Self.shortEnds)]),
     ]
+  }
+
+  /// Commands of a registry, an operation with a name, and a command of a session.
+  static var archivedPayloads: [[UInt8]] {
+    let commands: [GroupRegistry.Command] = [
+      .create("a", on: [1], count: 3, avoiding: [], isRestored: false), .swap("a", number: 2),
+      .remove("a", number: nil),
+    ]
+    let named: [String: [String: Int]] = ["order": ["size": 1]]
+    let operation: [UInt8] = [UInt8](encoding: named)
+    let mark: [UInt8] = [0xF5] + Array("SESSION".utf8) + [2]
+    let session: [UInt8] = mark + [UInt8](repeating: 1, count: 24) + operation
+    let enveloped: [[UInt8]] = Self.envelopes.map { Self.bytes(of: $0) + operation }
+    return commands.map { [UInt8](encoding: $0) } + [operation, session] + enveloped
+  }
+
+  /// Describes a payload both as a group's and as a registry's; there is no encoder for the result.
+  static func isArchivedWrite(_ bytes: [UInt8]) -> Bool {
+    let payloads: [ArchivedPayload] = [false, true].map {
+      ArchivedPayload(bytes[...], isOfRegistry: $0)
+    }
+    return payloads.contains { $0 != .other }
   }
 
   /// Also decodes the files or the entries that the response holds.

@@ -40,6 +40,9 @@ extension Decoder {
           Decoder(
             "response", archiveResponses, write: { [UInt8](encoding: $0) },
             read: Self.archiveResponse),
+          Decoder(
+            "payload", corpus: archivedPayloads, memoryMax: 2 * Self.limit,
+            accepts: Self.isArchivedWrite),
         ]),
       Decoder(
         "envelopes", envelopes, write: Self.bytes(of:),
@@ -150,7 +153,7 @@ extension Decoder {
 
   // MARK: Writes
 
-  private static var envelopes: [WriteEnvelope] {
+  static var envelopes: [WriteEnvelope] {
     let key = WriteEnvelope.Key(text: "order-1", fingerprint: 3, lifetime: 4)
     let fence = WriteEnvelope.Fence(name: "job", token: 5)
     return [
@@ -244,7 +247,7 @@ extension Decoder {
     return [nil, ChangeEntry(number: 1, previous: 0), entry]
   }
 
-  private static func bytes(of envelope: WriteEnvelope) -> [UInt8] {
+  static func bytes(of envelope: WriteEnvelope) -> [UInt8] {
     var writer = PayloadWriter()
     envelope.write(to: &writer)
     return writer.bytes
