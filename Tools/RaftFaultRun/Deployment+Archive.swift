@@ -81,9 +81,12 @@ extension Deployment {
     self.report("\(restored) points are restored, and \(compared) of them compared")
   }
 
-  /// The guarantees allow a gap only if a disk is nearly full, or if no reachable replica keeps the entries.
+  /// The guarantees allow a gap on a nearly full disk, and where an entry is skipped, which SQLite never needs.
   private func requireNoGap(in directory: String) async throws {
-    guard self.plan.uses(.keptLog), !self.plan.steps.contains(.fullDisk) else { return }
+    let skipsEntry: Bool = self.plan.steps.contains(.trap) && !self.plan.usesSQLite
+    guard self.plan.uses(.keptLog), !self.plan.steps.contains(.fullDisk), !skipsEntry else {
+      return
+    }
     let archive: LogArchive = try await LogArchive.verify(directory)[0]
     // A recovery or a restore begins a history of its own.
     for ranges in archive.rangesOfHistories where Server.groups.contains(ranges.first?.group ?? "")
