@@ -268,8 +268,7 @@ final class Machines<Server: DeployedServer> {
   /// The real directory of a server, which has its databases.
   func root(of number: Int) throws -> String { "\(try self.cluster.directory)/\(number)" }
 
-  /// The real directory of the scheduled backups, which all servers share.
-  /// The directory that the servers share, or else the bucket.
+  /// The real directory of the scheduled backups that all servers share, or else their bucket.
   var archiveDirectory: String { get throws { "\(try self.cluster.directory)/archive" } }
 
   private func ownBackups(of number: Int) throws -> String {

@@ -13,7 +13,7 @@ public struct BackupUpload: Hashable, Sendable {
     /// It has only ASCII letters, digits, `-`, `.` and `/`. Files that are copied back under these names form a
     /// directory from which ``LogArchive`` restores.
     public let name: String
-    /// The path to read it from. The upload must not change, move or delete the file.
+    /// The path to read it from; the upload must not change, move or delete the file.
     public let path: String
     /// The length of the file.
     public let byteCount: Int

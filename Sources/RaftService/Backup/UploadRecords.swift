@@ -27,7 +27,7 @@ final class UploadRecords: Sendable {
   private static let done: String = ".done"
 
   private let directory: String
-  /// A listing beside a change could miss both the old and the new record. Only threads of the volume take it.
+  /// Keeps a listing from missing both the old and the new record of a change; only the volume's threads take it.
   private let lock = Guarded<Bool>(false)
 
   /// Creates it for the directory of a cluster's backups.
