@@ -37,10 +37,23 @@ evict() {
     k create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" -f - > /dev/null
 }
 
+# Whether a pod is from before the StatefulSet got one of its claims. The controller then recreates no later pod.
+lacks_claim() {
+  local claim claims
+  claims=$(k get pod "$1" -o 'jsonpath={.spec.volumes[*].persistentVolumeClaim.claimName}')
+  for claim in $(field '.spec.volumeClaimTemplates[*].metadata.name'); do
+    [[ " $claims " == *" $claim-$1 "* ]] || return 0
+  done
+  return 1
+}
+
 while pods=$(outdated) || exit; [ -n "$pods" ]; do
   for pod in $pods; do
     uid=$(k get pod "$pod" -o 'jsonpath={.metadata.uid}') || continue
-    evict "$pod" || continue
+    if ! evict "$pod"; then
+      if lacks_claim "$pod"; then break; fi
+      continue
+    fi
     echo "$pod is evicted"
     while [ "$(k get pod "$pod" --ignore-not-found -o 'jsonpath={.metadata.uid}')" = "$uid" ]; do sleep 1; done
     break
