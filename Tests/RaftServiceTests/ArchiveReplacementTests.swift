@@ -47,6 +47,17 @@ struct ArchiveReplacementTests {
     #expect(try await recording.site.states(until: .end, group: "a") == ["a": [1, 4]])
   }
 
+  @Test(
+    "A point before the switch is rejected if the old log lacks it, and never gets the successor")
+  func shortPredecessor() async throws {
+    let recording: Recording = try await Self.record()
+    let histories: [ArchivedHistory] = try await recording.site.archive().histories
+    let predecessor: ArchivedHistory = try #require(histories.first { $0.name == "a" })
+    try recording.site.cutLog(predecessor.number, after: recording.start)
+    let point: RestorePoint = .time(recording.staged + .seconds(1))
+    #expect(await recording.site.error(until: point, group: "a").contains("is not in the archive"))
+  }
+
   @Test("A list has the replacement and the successor's writes, and no gap before them")
   func listing() async throws {
     let recording: Recording = try await Self.record()

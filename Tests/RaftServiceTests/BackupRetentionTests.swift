@@ -116,6 +116,8 @@ struct BackupRetentionTests {
     let plan = try #require(BackupRetention(Self.week, backups: [], uploaded: newest))
     try directory.removeLog(before: plan.firstWithLog, keepingSince: plan.logSince, site.files)
     #expect(try directory.logNumbers(site.files) == Array(4...12))
+    let early = ScheduledBackup(number: 100, time: 400 * Self.day, node: 2)
+    #expect(BackupRetention(Self.week, backups: [], uploaded: early)?.firstWithLog ?? .max < 1)
   }
 
   @Test("A retention of the log without its interval, or of no time, is rejected")

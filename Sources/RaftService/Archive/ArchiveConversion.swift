@@ -39,7 +39,13 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
         "the end is unknown while a file is faulty: move that aside, or name a point; "
           + self.archive.advice(on: group))
     }
-    let named: [ArchivedHistory] = self.archive.histories.filter { $0.name == group ?? "" }
+    var named: [ArchivedHistory] = self.archive.histories.filter { $0.name == group ?? "" }
+    // The range of a successor begins when it is filled, and so before it has the name.
+    if let group, self.time != nil,
+      let successor = try await self.archive.registry(at: self.point)?.successor(of: group)
+    {
+      named.removeAll { $0.number == successor.number }
+    }
     if self.point == .end, named.isEmpty, let names = self.archive.newestGroups {
       return try await self.writeWithoutRegistry(names, to: output)
     }

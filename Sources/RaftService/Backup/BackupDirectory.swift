@@ -91,14 +91,8 @@ struct BackupDirectory: Sendable {
     for name in names where (ArchiveName(name) ?? ArchiveName(draft: name))?.time ?? .max < time {
       try files.removeIfPresent(FilePath.joining(self.logs, name))
     }
-    for number in names.compactMap(Self.logNumber).sorted() {
-      var hasKeptFile: Bool = false
-      try self.removeEntries(numbered: number, files) { name in
-        hasKeptFile = hasKeptFile || name.time >= time
-        return name.time < time
-      }
-      // The later directories are younger still, and listing them would cost as much as the log is long.
-      if hasKeptFile { break }
+    for number in names.compactMap(Self.logNumber) {
+      try self.removeEntries(numbered: number, files) { $0.time < time }
     }
   }
 

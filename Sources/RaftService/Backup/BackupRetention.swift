@@ -43,7 +43,10 @@ struct BackupRetention {
           .prefix { $0.time <= now - seconds }.last
         firstWithLog = min(firstWithLog, base?.number ?? 0)
       } else {
-        logSince = now - seconds - Self.secondsPerDay - interval
+        // Neither a wrong clock nor backups at other intervals may shorten the period, so both must agree.
+        let span: Int = seconds + Self.secondsPerDay + interval
+        firstWithLog = min(firstWithLog, newest.number - span / interval)
+        logSince = now - span
       }
     }
     let dailySince: Int = schedule.dailyRetention.map { now - Int($0.components.seconds) } ?? .max

@@ -139,10 +139,9 @@ extension RaftHost {
     let redundancy = Redundancy(of: voters) { present.contains($0) && !group.lost.contains($0) }
     guard registry.unsettled[name] != nil, !absent.isEmpty, redundancy.works() else { return }
     // Servers that respond may have replicas that cannot work, and the move then never ends.
-    let reports: Reports = await self.reports(
-      of: (group.assignments + group.leaving).filter { present.contains($0.server) },
-      in: group.number)
-    guard !reports.values.contains(where: \.hasMajority) else {
+    let asked = (group.assignments + group.leaving).filter { present.contains($0.server) }
+    let reports: Reports = await self.reports(of: asked, in: group.number)
+    guard reports.count == asked.count, !reports.values.contains(where: \.hasMajority) else {
       throw ClusterError(
         .unavailable,
         "it is moving, and the servers \(absent) do not respond: start them, or let the move end")
@@ -181,14 +180,18 @@ extension RaftHost {
   }
 
   /// Discards the successors that this server fills if their clients are gone, until the task is cancelled.
+  ///
+  /// While the server that fills a successor is down, the next one of its servers does that.
   func discardAbandonedSuccessors() async {
     let id: NodeID = self.member.id
     while !Task.isCancelled {
       let change: Promise<Void> = self.registryChange.withLock { $0 }
-      let own: [(name: String, number: UInt64)]? = try? await self.registry.node.read { registry in
-        registry.allCounterparts.compactMap { name, group in
-          group.servers.first == id ? (name, group.number) : nil
-        }
+      let all: [(String, GroupRegistry.Group)]? = try? await self.registry.node.read { registry in
+        registry.allCounterparts.map { ($0, $1) }
+      }
+      let present: [NodeID] = self.nodes.present
+      let own: [(name: String, number: UInt64)]? = all?.compactMap { name, group in
+        group.servers.first { $0 == id || present.contains($0) } == id ? (name, group.number) : nil
       }
       let now: Instant = self.clock.now()
       let uses: [UInt64: Instant] = self.successorUses.withLock { uses in
@@ -203,7 +206,7 @@ extension RaftHost {
         self.fills.withLock { $0[successor.number] = nil }
         self.logger.log(.warning, "unfinished replacement discarded", ["group": successor.name])
       }
-      if own?.isEmpty == true { _ = await change.value() }
+      if all?.isEmpty == true { _ = await change.value() }
       await self.clock.sleep(for: .seconds(10))
     }
   }

@@ -202,7 +202,12 @@ extension RaftHost {
     }
     self.fills.withLock { if $0[log.group] === outcome { $0[log.group] = nil } }
     if let failure {
-      guard (failure as? ClusterError)?.kind == .unavailable, self.isSendingFirstState(server)
+      // An ordinary restore keeps its group, so its client can give up on many groups soon, and repeat later.
+      let isSuccessor: Bool? = try? await self.registry.node.read { [number = log.group] registry in
+        registry.allCounterparts.values.contains { $0.number == number }
+      }
+      guard (failure as? ClusterError)?.kind == .unavailable, isSuccessor == true,
+        self.isSendingFirstState(server)
       else {
         throw failure
       }
