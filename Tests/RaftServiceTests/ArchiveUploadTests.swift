@@ -165,6 +165,20 @@ struct ArchiveUploadTests {
     }
   }
 
+  @Test(
+    "A bucket that has never taken a file gives no age, and the status names the cause",
+    arguments: [(TestBucket.Mode.fails, "the bucket is down"), (.hangs, "has been running for 4")])
+  func neverUploaded(mode: TestBucket.Mode, cause: String) async throws {
+    self.bucket.set(mode)
+    try await self.run(servers: 1) { cluster in
+      await cluster.clock.sleep(for: .seconds(45))
+      let health: ServerHealth = try await Self.health(of: cluster)[0]
+      let text: String = health.problems.first { $0.kind == "archive_behind" }?.description ?? ""
+      #expect(health.archiveAge == nil && health.lastBackup == nil)
+      #expect(text.hasPrefix("no archived log is known") && text.contains(cause))
+    }
+  }
+
   @Test("Each server trims its own directory, and the numbers rise after the taker is gone")
   func trimming() async throws {
     try await self.run(every: 10, keeping: 2) { cluster in

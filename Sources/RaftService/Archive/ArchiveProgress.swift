@@ -12,7 +12,17 @@ final class ArchiveProgress: Sendable {
     case writing, uploading
   }
 
+  /// What the status says about the archive.
+  struct Summary {
+    /// The seconds for which some replica's log cannot be restored yet.
+    let age: Int
+    /// Whether an archive of the server's own log is known; otherwise the age counts from the server's start.
+    let hasArchive: Bool
+    var failure: ArchiveFailure?
+  }
+
   private struct State {
+    var hasArchive: Bool = false
     /// Through which time the log of each replica here can be restored, or since when it is known.
     var restorable: [ClusterID: Timestamp] = [:]
     /// The earliest of those; `nil` before the first round.
@@ -37,12 +47,13 @@ final class ArchiveProgress: Sendable {
   /// Notes the beginning of a round; the time from the first one on counts as not archived.
   func begin(at now: Timestamp) { self.state.withLock { $0.oldest = $0.oldest ?? now } }
 
-  /// The seconds for which some replica's log cannot be restored yet, and the last failure.
-  func summary(at now: Timestamp) -> (age: Int, failure: ArchiveFailure?)? {
+  /// `nil` before the first round.
+  func summary(at now: Timestamp) -> Summary? {
     self.state.withLock { state in
       state.oldest.map { oldest in
         let age: Int = max(0, Int((now - oldest).components.seconds))
-        return (age, Stage.allCases.compactMap { state.failures[$0] }.first)
+        let failure: ArchiveFailure? = Stage.allCases.compactMap { state.failures[$0] }.first
+        return Summary(age: age, hasArchive: state.hasArchive, failure: failure)
       }
     }
   }
@@ -87,7 +98,11 @@ final class ArchiveProgress: Sendable {
         before: end.end,
         holdingRestUntil: now + (self.ageMax - min(max(time - reach, .zero), self.ageMax)))
     }
+    let hasArchive: Bool = replicas.contains { replica in
+      replica.number == 0 && ends[replica.cluster].map { $0.missingBase == nil } == true
+    }
     self.state.withLock { [restorable] state in
+      state.hasArchive = state.hasArchive || hasArchive
       state.restorable = restorable
       state.oldest = restorable.values.min()
     }

@@ -74,9 +74,11 @@ final class LogArchiver: Sendable {
     }
   }
 
-  /// The seconds for which some replica's log cannot be restored yet, and the last failure.
-  func summary(at now: Timestamp) -> (age: Int, failure: ArchiveFailure?)? {
-    self.progress.summary(at: now).map { ($0.age, $0.failure ?? self.bases.failure) }
+  /// How far the archive is behind, and why; `nil` before the first round.
+  func summary(at now: Timestamp) -> ArchiveProgress.Summary? {
+    guard var summary = self.progress.summary(at: now) else { return nil }
+    summary.failure = summary.failure ?? self.uploads?.delay ?? self.bases.failure
+    return summary
   }
 
   // MARK: Ends of logs

@@ -17,12 +17,17 @@ final class LogUploads: Sendable {
   private struct State {
     var next = Pass()
     var isRunning: Bool = false
+    /// When the present pass began.
+    var passStart: Instant?
     /// The file of ends that the present pass uploads, which must not be deleted.
     var claimedEnd: ArchiveName?
     var hasMissedFile: Bool = false
     /// The uploaded files of ends, so that they are read only once.
     var uploaded: EndFiles = [:]
   }
+
+  /// A pass that takes longer is reported, since a bucket that hangs fails an upload only after minutes.
+  private static let passTimeMax: Duration = .seconds(30)
 
   let uploader: BackupUploader
   let ends: UploadedEnds
@@ -39,6 +44,14 @@ final class LogUploads: Sendable {
   }
 
   var claimedEnd: ArchiveName? { self.state.withLock { $0.claimedEnd } }
+
+  /// Says that the present pass takes long; `nil` if it does not.
+  var delay: ArchiveFailure? {
+    guard let start = self.state.withLock({ $0.passStart }),
+      case let time = self.volume.clock.now() - start, time > Self.passTimeMax
+    else { return nil }
+    return ArchiveFailure(reason: "its upload has been running for \(time.components.seconds) s")
+  }
 
   /// Returns whether a pending file was found missing since the last call.
   func takeMissedFile() -> Bool { self.state.withLock { exchange(&$0.hasMissedFile, with: false) } }
@@ -91,6 +104,8 @@ final class LogUploads: Sendable {
   /// - Parameter begin: Called with the files of ends that are uploaded already.
   private func upload(in directory: BackupDirectory, begin: (EndFiles) -> Void) async throws {
     guard let records = directory.records else { return }
+    self.state.withLock { $0.passStart = self.volume.clock.now() }
+    defer { self.state.withLock { $0.passStart = nil } }
     let listing: UploadRecords.Listing = try await self.volume.run(records.read)
     self.state.withLock { $0.claimedEnd = listing.pendingEnd }
     defer { self.state.withLock { $0.claimedEnd = nil } }

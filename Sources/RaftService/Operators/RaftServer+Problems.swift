@@ -31,11 +31,14 @@ extension RaftServer {
       problems.append(.init(.backupFailing, loss.description, remedy: Remedies.remedy(for: loss)))
     }
     let archive = self.backups?.archiver?.summary(at: self.node.clock.timestamp())
-    if let (age, failure) = archive, let limit = self.backups?.archiver?.ageMax,
-      failure != nil || .seconds(age) > limit
+    if let archive, let limit = self.backups?.archiver?.ageMax,
+      archive.failure != nil || .seconds(archive.age) > limit
     {
-      let text: String = "the archived log ends \(age) s ago" + (failure.map { ": \($0)" } ?? "")
-      let remedy: String? = failure?.isOfOtherHistory == true ? Remedies.otherHistory : nil
+      let state: String =
+        archive.hasArchive
+        ? "the archived log ends \(archive.age) s ago" : "no archived log is known"
+      let text: String = state + (archive.failure.map { ": \($0)" } ?? "")
+      let remedy: String? = archive.failure?.isOfOtherHistory == true ? Remedies.otherHistory : nil
       problems.append(.init(.archiveBehind, text, remedy: remedy))
     }
     let certificates = self.options.transport.security?.provider
@@ -58,7 +61,8 @@ extension RaftServer {
       writeCount: monitor.writeCount,
       failedWriteCount: monitor.failureCounts.values.reduce(0, +),
       lastBackup: backup?.last, backupInterval: backup?.interval, isHost: self.isRegistry,
-      dataBytes: space.dataSize, freeBytes: space.leastFree, archiveAge: archive?.age)
+      dataBytes: space.dataSize, freeBytes: space.leastFree,
+      archiveAge: archive?.hasArchive == true ? archive?.age : nil)
   }
 
   /// What to do about a server that is not ready; `nil` if it lacks a leader.
