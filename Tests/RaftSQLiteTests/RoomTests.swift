@@ -14,7 +14,8 @@ struct RoomTests {
     static let version = 2
     static let operations: Operations<Notes> = [
       "insert": Insert.self, "plan": Plan.self, "add": Add.self, "sweep": Sweep.self,
-      "remove": Remove.self, "clear": Clear.self, "empty": Empty.self,
+      "remove": Remove.self, "clear": Clear.self, "empty": Empty.self, "rewrite": Rewrite.self,
+      "seed": Seed.self,
     ]
     typealias Effect = String
   }
@@ -85,6 +86,21 @@ struct RoomTests {
     func apply(to database: SQLiteDatabase, in step: Step<Notes>) {
       step.cancelEffect(self.name)
       step.cancelTimer(self.name)
+    }
+  }
+
+  /// Adds a note, and an effect with which no snapshot fits.
+  private struct Seed: SQLiteOperation {
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) throws {
+      try database.execute("INSERT INTO notes VALUES (randomblob(3000))")
+      step.perform(String(repeating: "x", count: 600_000))
+    }
+  }
+
+  /// Changes pages, and adds none.
+  private struct Rewrite: SQLiteOperation {
+    func apply(to database: SQLiteDatabase, in step: Step<Notes>) throws {
+      try database.execute("UPDATE notes SET text = randomblob(length(text))")
     }
   }
 
@@ -177,6 +193,18 @@ struct RoomTests {
       }
       #expect((10..<2000).contains(count))
       try await server.write(Empty())
+    }
+  }
+
+  @Test("Updates leave room for a deletion if no snapshot fits")
+  func updates() async throws {
+    try await Self.whileFull(after: Seed(), expecting: []) { cluster in
+      var count: Int = 0
+      while count < 2000, (try? await cluster[1].write(Rewrite(), within: .seconds(1))) != nil {
+        count += 1
+      }
+      #expect((10..<2000).contains(count))
+      try await cluster[1].write(Empty())
     }
   }
 

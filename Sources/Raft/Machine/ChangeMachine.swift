@@ -23,7 +23,7 @@ package protocol ChangeStore: AnyObject, Sendable {
   var takesChanges: Bool { get }
 
   /// Sets what the next change may cost; a command beyond that fails for a lack of space, and a base throws.
-  func limitChange(to room: DiskRoom)
+  func limitChange(to room: DiskRoom, reserveSize: Int)
 
   /// Returns the change that gives all replicas this one's state as their common base.
   func copyBase() throws(StorageError) -> any StateChange
@@ -72,7 +72,7 @@ package typealias WorkScheduler = @Sendable (Duration, @escaping @Sendable () ->
 
 extension ChangeStore {
   package var lastFailure: CommandFailure? { nil }
-  package func limitChange(to room: DiskRoom) {}
+  package func limitChange(to room: DiskRoom, reserveSize: Int) {}
   package func migrationCommand(after correction: String?, accepting digest: String?) -> (
     any Sendable
   )? { nil }

@@ -87,7 +87,7 @@ final class WriteEvaluator {
   func limitChange(to room: DiskRoom) {
     self.isFull = room.forGrowth == 0
     self.takesUpkeep = room.byteCount(for: .upkeep, reserveSize: self.reserveSize) > 0
-    self.store.limitChange(to: room)
+    self.store.limitChange(to: room, reserveSize: self.reserveSize)
     // Only a snapshot with all keys, timers and effects frees the log, and a long one gets no reserve.
     let snapshot = self.applier.stateSize
     let spare = room.forDeletion - snapshot - min(snapshot, self.reserveSize)

@@ -21,7 +21,10 @@ final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
 
   var takesChanges: Bool { self.store.takesChanges == true }
 
-  func limitChange(to room: DiskRoom) { self.store.changes.room = room }
+  func limitChange(to room: DiskRoom, reserveSize: Int) {
+    self.store.changes.room = room
+    self.store.changes.reserveSize = reserveSize
+  }
 
   func copyBase() throws(StorageError) -> any StateChange {
     self.store.conversion == nil ? try self.store.copyBase() : self.store.beginConversion()
@@ -39,7 +42,8 @@ final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
       }
       let result = try evaluator.run(
         context, workLimit: command.workLimit, within: self.store.changes.room,
-        isText: Command.self == SQLCommand.self, under: loan
+        reserveSize: self.store.changes.reserveSize, isText: Command.self == SQLCommand.self,
+        under: loan
       ) { try command.applyWhole(to: $0, in: context) }
       guard loan?.isCancelled != true, self.store.changes.evaluator === evaluator else {
         throw .discarded

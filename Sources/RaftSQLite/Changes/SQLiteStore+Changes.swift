@@ -40,6 +40,8 @@ extension SQLiteStore {
     var lastFailure: CommandFailure?
     /// What the next change may cost.
     var room = DiskRoom.unlimited
+    /// The size of the reserve that the room includes a part of.
+    var reserveSize: Int = 0
     var wasDiskTight = false
     var schedule: WorkScheduler?
     var isUpkeepScheduled = false

@@ -69,18 +69,19 @@ final class Evaluator {
   ///
   /// - Parameters:
   ///   - room: What it may cost, together with the commands since the last change.
+  ///   - reserveSize: The reserve of the disks, of which a command that deletes nothing must leave more.
   ///   - isText: Whether the command consists of SQL alone.
   ///   - loan: Lets the machine go on, except while the command reads its pages.
   func run<Output>(
-    _ context: ApplyContext, workLimit: Int, within room: DiskRoom, isText: Bool = false,
-    under loan: MachineLoan? = nil, _ body: (SQLiteDatabase) throws -> Output
+    _ context: ApplyContext, workLimit: Int, within room: DiskRoom, reserveSize: Int = 0,
+    isText: Bool = false, under loan: MachineLoan? = nil, _ body: (SQLiteDatabase) throws -> Output
   ) throws(StorageError) -> Result<Output, SQLiteError> {
     _ = try self.connect()
     let (database, writeCount) = (self.files.database, self.files.database.writeCount)
     (database.isUndoable, database.loan, database.room) = (true, loan, room)
     defer { (database.isUndoable, database.loan) = (false, nil) }
     func run() throws(StorageError) -> Result<Output, SQLiteError> {
-      try self.runOnConnection(context, workLimit, isText, body)
+      try self.runOnConnection(context, workLimit, reserveSize, isText, body)
     }
     let start = ContinuousClock.now
     let result = if let loan { try loan.withoutMachine(run) } else { try run() }
@@ -97,7 +98,7 @@ final class Evaluator {
   }
 
   private func runOnConnection<Output>(
-    _ context: ApplyContext, _ workLimit: Int, _ isText: Bool,
+    _ context: ApplyContext, _ workLimit: Int, _ reserveSize: Int, _ isText: Bool,
     _ body: (SQLiteDatabase) throws -> Output
   ) throws(StorageError) -> Result<Output, SQLiteError> {
     let (connection, rules) = try self.connect()
@@ -118,6 +119,12 @@ final class Evaluator {
         try self.files.database.checkRoom(for: actions, ofDeletion: rules.hasDeleted)
       }
       try rules.finish(isText: isText)
+      // Updates, and inserts into free pages, fill the log without end, and must leave room for a deletion.
+      if !rules.hasDeleted, !rules.wantsVacuum, !rules.hasVacuumed {
+        let room: DiskRoom = self.files.database.room
+        self.files.database.room.forDeletion = room.byteCount(
+          for: .upkeep, reserveSize: reserveSize)
+      }
       // Most commands write only now, and then cannot fail.
       if self.files.database.writeCount == writeCount, !rules.wantsVacuum,
         self.files.database.hasRoomForCache
