@@ -159,6 +159,23 @@ struct SpaceTests {
     }
   }
 
+  @Test("The room of a follower that cannot take its snapshot does not count")
+  func roomOfStuckFollower() async throws {
+    try await Self.run { cluster in
+      try await cluster.stop(3)
+      for _ in 0..<16 { try await cluster[1].write(String(repeating: "a", count: Self.reserve)) }
+      try cluster[1].node.triggers.buildSnapshot()
+      try await cluster.advance(by: .seconds(1))
+      try cluster[1].node.triggers.purgeLog(through: LogIndex(.max))
+      try await Self.fill([3], leaving: 8 * Self.reserve, in: cluster)
+      try await cluster.start(3, store: Self.store)
+      await cluster.clock.sleep(for: .seconds(10))
+      try await Self.fill([2], in: cluster)
+      #expect(await Self.failure { try await cluster[1].write("second") } == .storageFull)
+      try await cluster[1].write("")
+    }
+  }
+
   @Test("When its own writes have filled the disks, a cluster deletes, and takes writes again")
   func wayOut() async throws {
     try await Self.run { cluster in
