@@ -8,11 +8,11 @@ namespace=${1:-$(kubectl get statefulset "$name" -o 'jsonpath={.metadata.namespa
 k() { kubectl --namespace "$namespace" "$@"; }
 field() { k get statefulset "$name" -o "jsonpath={$1}"; }
 
-# Prints the pods with an earlier template, once the controller has seen the current one.
+# Prints the pods with an earlier template in their order, once the controller has seen the current one.
 outdated() {
   until [ "$(field .status.observedGeneration)" = "$(field .metadata.generation)" ]; do sleep 1; done
   k get pods -l "app=$name,controller-revision-hash!=$(field .status.updateRevision)" \
-    -o 'jsonpath={.items[*].metadata.name}'
+    -o 'jsonpath={.items[*].metadata.name}' | tr ' ' '\n' | sort -V
 }
 
 # The disruption budget counts only pods, so the cluster is asked too: it also knows voters that have none.
@@ -49,7 +49,7 @@ lacks_claim() {
 
 while pods=$(outdated) || exit; [ -n "$pods" ]; do
   for pod in $pods; do
-    uid=$(k get pod "$pod" -o 'jsonpath={.metadata.uid}') || continue
+    uid=$(k get pod "$pod" -o 'jsonpath={.metadata.uid}') || break
     if ! evict "$pod"; then
       if lacks_claim "$pod"; then break; fi
       continue

@@ -77,7 +77,7 @@ final class LogArchiver: Sendable {
   /// How far the archive is behind, and why; `nil` before the first round.
   func summary(at now: Timestamp) -> ArchiveProgress.Summary? {
     guard var summary = self.progress.summary(at: now) else { return nil }
-    summary.failure = summary.failure ?? self.uploads?.delay ?? self.bases.failure
+    summary.failure = summary.failure ?? self.bases.failure ?? self.uploads?.delay
     return summary
   }
 

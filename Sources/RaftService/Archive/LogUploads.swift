@@ -26,7 +26,7 @@ final class LogUploads: Sendable {
     var uploaded: EndFiles = [:]
   }
 
-  /// A pass that takes longer is reported, since a bucket that hangs fails an upload only after minutes.
+  /// A pass that outlasts this and the interval is reported, since an upload that hangs fails only after minutes.
   private static let passTimeMax: Duration = .seconds(30)
 
   let uploader: BackupUploader
@@ -48,7 +48,8 @@ final class LogUploads: Sendable {
   /// Says that the present pass takes long; `nil` if it does not.
   var delay: ArchiveFailure? {
     guard let start = self.state.withLock({ $0.passStart }),
-      case let time = self.volume.clock.now() - start, time > Self.passTimeMax
+      case let time = self.volume.clock.now() - start,
+      time > max(Self.passTimeMax, self.storage.schedule.logInterval ?? .zero)
     else { return nil }
     return ArchiveFailure(reason: "its upload has been running for \(time.components.seconds) s")
   }

@@ -139,9 +139,10 @@ extension RaftHost {
     let redundancy = Redundancy(of: voters) { present.contains($0) && !group.lost.contains($0) }
     guard registry.unsettled[name] != nil, !absent.isEmpty, redundancy.works() else { return }
     // Servers that respond may have replicas that cannot work, and the move then never ends.
-    let asked = (group.assignments + group.leaving).filter { present.contains($0.server) }
-    let reports: Reports = await self.reports(of: asked, in: group.number)
-    guard reports.count == asked.count, !reports.values.contains(where: \.hasMajority) else {
+    let reports: Reports = await self.reports(
+      of: (group.assignments + group.leaving).filter { present.contains($0.server) },
+      in: group.number)
+    guard !reports.values.contains(where: \.hasMajority) else {
       throw ClusterError(
         .unavailable,
         "it is moving, and the servers \(absent) do not respond: start them, or let the move end")
@@ -189,9 +190,14 @@ extension RaftHost {
       let all: [(String, GroupRegistry.Group)]? = try? await self.registry.node.read { registry in
         registry.allCounterparts.map { ($0, $1) }
       }
+      // A server that is cut off cannot tell which others are down.
+      let isConnected: Bool = await self.registry.node.hasLeaderContact
       let present: [NodeID] = self.nodes.present
       let own: [(name: String, number: UInt64)]? = all?.compactMap { name, group in
-        group.servers.first { $0 == id || present.contains($0) } == id ? (name, group.number) : nil
+        let first: NodeID? = group.servers.first {
+          $0 == id || !isConnected || present.contains($0)
+        }
+        return first == id ? (name, group.number) : nil
       }
       let now: Instant = self.clock.now()
       let uses: [UInt64: Instant] = self.successorUses.withLock { uses in
