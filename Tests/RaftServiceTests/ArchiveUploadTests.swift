@@ -148,6 +148,8 @@ struct ArchiveUploadTests {
       await cluster.clock.sleep(for: .seconds(40))
       try await Self.write(31...31, to: cluster)
       #expect(try await self.bucket.site.numbers(until: .end) == Array(1...31))
+      // The log did not go on from an end that the bucket lacks.
+      #expect(try !self.bucket.site.paths(of: .base).isEmpty)
       #expect(self.bucket.names.withLock { $0.count { $0.hasSuffix(".backup") } } == 1)
     }
   }
