@@ -67,7 +67,9 @@ extension Decoder {
     let operation: [UInt8] = [UInt8](encoding: named)
     let mark: [UInt8] = [0xF5] + Array("SESSION".utf8) + [2]
     let session: [UInt8] = mark + [UInt8](repeating: 1, count: 24) + operation
+    // Some envelopes hold no write of the application.
     let enveloped: [[UInt8]] = Self.envelopes.map { Self.bytes(of: $0) + operation }
+      .filter(Self.isArchivedWrite)
     return commands.map { [UInt8](encoding: $0) } + [operation, session] + enveloped
   }
 
