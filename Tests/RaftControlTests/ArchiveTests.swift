@@ -74,6 +74,10 @@ struct ArchiveTests {
       await Self.awaitArchive(of: server, in: backups)
       let ranges = try await Self.run("backup", "verify", backups)
       #expect(ranges.code == .done && ranges.output.contains(", entries 0 to "))
+      // The server counts a round only after it has synced the files that are already visible.
+      while await server.status.health?.archiveAge == nil, !Task.isCancelled {
+        await server.node.clock.sleep(for: .milliseconds(50))
+      }
       let status = try await Self.run("status", server.member.address, "--timeout", "120")
       #expect(status.output.contains("log archived until "))
 
