@@ -38,6 +38,10 @@ package final class Promise<Value: Sendable>: Sendable {
   package func value(within limit: Duration, isForThread: Bool = false) async -> Value? {
     // The clock traps on durations of centuries.
     let limit = min(max(limit, .zero), .seconds(1 << 31))
+    if TestThread.time == nil, let timers = SystemTimers.shared {
+      await self.waiters.wait(atMost: limit, on: timers)
+      return self.current
+    }
     let time = isForThread ? nil : TestThread.time
     _ = await self.race {
       if let time { return await time.pause(for: limit) }
@@ -120,11 +124,30 @@ private struct Waiters: Sendable {
     return await withTaskCancellationHandler {
       await self.wait(as: number, isCancellable: true)
     } onCancel: {
-      self.state.withLock { $0.cancel(number) }?.resume(returning: false)
+      self.cancel(number)
     }
   }
 
-  func wait(as number: Int, isCancellable: Bool) async -> Bool {
+  /// Waits for the release, a cancellation or a timer, which costs a fraction of a race between two tasks.
+  func wait(atMost limit: Duration, on timers: SystemTimers) async {
+    let number = self.nextNumber()
+    var timer: TimerKey?
+    await withTaskCancellationHandler {
+      _ = await self.wait(as: number, isCancellable: true) {
+        timer = timers.add(after: limit) { self.cancel(number) }
+      }
+    } onCancel: {
+      self.cancel(number)
+    }
+    if let timer { timers.remove(timer) }
+  }
+
+  private func cancel(_ number: Int) {
+    self.state.withLock { $0.cancel(number) }?.resume(returning: false)
+  }
+
+  /// - Parameter didBegin: Called once the task is among the waiters, and before it can continue.
+  func wait(as number: Int, isCancellable: Bool, didBegin: () -> Void = {}) async -> Bool {
     let time = TestThread.beginWait()
     defer { time?.endWait() }
     return await withUnsafeContinuation { continuation in
@@ -135,7 +158,7 @@ private struct Waiters: Sendable {
         state.waiting.insert((number, continuation), at: state.index(for: number))
         return nil
       }
-      if let isReleased { continuation.resume(returning: isReleased) }
+      if let isReleased { continuation.resume(returning: isReleased) } else { didBegin() }
     }
   }
 }

@@ -1,5 +1,6 @@
-import RaftConcurrency
 import Testing
+
+@testable import RaftConcurrency
 
 @Suite("The library's executors and timers", .timeLimit(.minutes(30)))
 struct TaskThreadsTests {
@@ -27,6 +28,36 @@ struct TaskThreadsTests {
       group.cancelAll()
       group.addTask { await SystemTimers.sleep(for: .seconds(3600)) }
     }
+  }
+
+  @Test("A timed wait ends with the value, its limit or a cancellation, and leaves no timer")
+  func timedWaits() async throws {
+    let unkept = Promise<Int>()
+    let start = ContinuousClock.now
+    #expect(await unkept.value(within: .milliseconds(5)) == nil)
+    #expect(ContinuousClock.now - start >= .milliseconds(5))
+    #expect(await unkept.value(within: .zero) == nil)
+
+    let cancelled = Task { await unkept.value(within: .seconds(3600)) }
+    cancelled.cancel()
+    #expect(await cancelled.value == nil)
+
+    for number in 0..<2000 {
+      let promise = Promise<Int>()
+      Task { promise.fulfill(number) }
+      #expect(await promise.value(within: .seconds(3600)) == number)
+    }
+    // Other tests have timers too.
+    #expect(try #require(SystemTimers.shared).count < 1000)
+  }
+
+  @Test("A timer fires although an earlier one was cancelled, and that does not")
+  func cancelledTimer() async throws {
+    let fired = Promise<String>()
+    SystemTimers.cancel(
+      try #require(SystemTimers.run(after: .seconds(2)) { fired.fulfill("early") }))
+    SystemTimers.run(after: .milliseconds(2010)) { fired.fulfill("late") }
+    #expect(await fired.wait() == "late")
   }
 
   @Test("An interruption cancels a body that runs or begins later, but no task that has left it")

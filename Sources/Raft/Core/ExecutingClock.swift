@@ -15,14 +15,17 @@ extension ExecutingClock {
 }
 
 extension NodeClock {
+  /// Whether this is the ``SystemClock``; unlike a cast, it costs nothing.
+  package var isSystemClock: Bool { Self.self == SystemClock.self }
+
   /// The executor that each unstructured task of a node or server prefers, unless it needs a certain one.
   package var taskExecutor: (any TaskExecutor)? {
-    self is SystemClock ? TaskThreads.library : self.applicationExecutor
+    self.isSystemClock ? TaskThreads.library : self.applicationExecutor
   }
 
   /// The executor of machines, queries, loggers and whatever else may take long, but must go on.
   package var workExecutor: (any TaskExecutor)? {
-    self is SystemClock ? TaskThreads.work : self.applicationExecutor
+    self.isSystemClock ? TaskThreads.work : self.applicationExecutor
   }
 
   /// The executor of the application's own tasks; outside of tests it is `nil`, for the global pool.
@@ -30,6 +33,6 @@ extension NodeClock {
 
   /// This clock, if it is that of a test.
   package var executing: (any ExecutingClock)? {
-    self is SystemClock ? nil : self as? any ExecutingClock
+    self.isSystemClock ? nil : self as? any ExecutingClock
   }
 }
