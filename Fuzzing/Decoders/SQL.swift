@@ -28,7 +28,9 @@ extension Decoder {
       Self.column(
         "json", [scalars, .list([nil, .map(["a": scalars])])],
         write: { try? SQLValue(encoding: $0).text },
-        read: { try? RowDecoder(columns: ["c"], values: [.text($0)]).decode(Column.self) }),
+        read: {
+          try? RowDecoder(columns: RowColumns(["c"]), values: [.text($0)]).decode(Column.self)
+        }),
     ]
     return [
       Decoder("sql-columns", oneOf: choices), Self.changes, Self.commands, Self.pageRequests,

@@ -101,16 +101,7 @@ extension [UInt8] {
 
   /// The text with these bytes; `nil` unless they are UTF-8.
   func text(in range: Range<Int>) -> String? {
-    self.withUnsafeBufferPointer {
-      // `String(validating:)` costs three times as much. A repair changes only invalid bytes.
-      let bytes = UnsafeBufferPointer(rebasing: $0[range])
-      var text = String(decoding: bytes, as: UTF8.self)
-      let isValid = text.withUTF8 {
-        guard let own = $0.baseAddress, let given = bytes.baseAddress else { return true }
-        return $0.count == bytes.count && memcmp(own, given, bytes.count) == 0
-      }
-      return isValid ? text : nil
-    }
+    self.withUnsafeBytes { String(exactUTF8: UnsafeRawBufferPointer(rebasing: $0[range])) }
   }
 
   /// Continues a hash with these bytes, in the same way on every server.
@@ -122,5 +113,18 @@ extension [UInt8] {
       slot += 1
     }
     return hash
+  }
+}
+
+extension String {
+  /// The text with these bytes; `nil` unless they are UTF-8.
+  package init?(exactUTF8 bytes: UnsafeRawBufferPointer) {
+    // `String(validating:)` costs three times as much. A repair changes only invalid bytes.
+    self.init(decoding: bytes, as: UTF8.self)
+    let isValid: Bool = self.withUTF8 {
+      guard let own = $0.baseAddress, let given = bytes.baseAddress else { return true }
+      return $0.count == bytes.count && memcmp(own, given, bytes.count) == 0
+    }
+    guard isValid else { return nil }
   }
 }

@@ -58,14 +58,22 @@ extension Connection {
     return SQLiteError(.rejected, "temporary objects must be dropped before the command ends")
   }
 
-  /// Copies a row; its columns can share one long value in SQLite, so each counts before the next.
+  /// Copies a row.
+  ///
+  /// Its columns can share one long value in SQLite, so the rules count each long one before the next is copied.
   func values(of statement: OpaquePointer, areKept: Bool) throws(SQLiteError) -> [SQLValue] {
-    var values = try (0..<sqlite3_column_count(statement)).map { index throws(SQLiteError) in
+    let rules: (any StatementRules)? = areKept ? self.rules : nil
+    let count: Int32 = sqlite3_column_count(statement)
+    var values: [SQLValue] = []
+    values.reserveCapacity(Int(count))
+    var uncounted: Int = 0
+    for index in 0..<count {
       let value = SQLValue(sqlite3_column_value(statement, index))
-      guard areKept, let rules else { return value }
-      rules.collect(value.byteCount)
+      values.append(value)
+      uncounted += value.byteCount
+      guard uncounted > 4096 || index == count - 1, let rules else { continue }
+      rules.collect(exchange(&uncounted, with: 0))
       if let verdict = rules.verdict { throw verdict }
-      return value
     }
     if sqlite3_stmt_isexplain(statement) == 1 {
       // An address follows.

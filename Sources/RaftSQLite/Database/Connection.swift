@@ -12,15 +12,16 @@ final class Connection {
     let isLarge: Bool
   }
 
-  /// A statement of the library that each command needs, and that has neither parameters nor rows.
+  /// A statement of the library that each command or query needs, and that has neither parameters nor rows.
   enum Routine: Int, CaseIterable {
-    case begin, forgetChanges, commit
+    case begin, forgetChanges, commit, rollback
 
     fileprivate var text: String {
       switch self {
       case .begin: "BEGIN"
       case .forgetChanges: "DELETE FROM _raft_notes WHERE 0"
       case .commit: "COMMIT"
+      case .rollback: "ROLLBACK"
       }
     }
   }

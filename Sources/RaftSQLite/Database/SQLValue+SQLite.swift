@@ -1,5 +1,6 @@
 #if SQLite
 import CSQLite
+import Raft
 
 extension SQLValue {
   /// Copies a value of SQLite; a text that is not UTF-8 becomes a blob, which keeps its bytes.
@@ -9,7 +10,7 @@ extension SQLValue {
     case SQLITE_FLOAT: self = .real(sqlite3_value_double(value))
     case SQLITE_TEXT:
       let bytes = Self.bytes(of: value)
-      if let text = String(validating: bytes, as: UTF8.self) {
+      if let text = String(exactUTF8: bytes) {
         self = .text(text)
       } else {
         self = Self.isLenient ? .text(String(decoding: bytes, as: UTF8.self)) : .blob(Array(bytes))

@@ -39,7 +39,7 @@ public struct SQLiteDatabase {
     _ = try self.connection.run(sql, under: self.rules) { _ in
       first = nil
     } row: {
-      first = first ?? RowDecoder(columns: $0, values: $1)
+      first = first ?? RowDecoder(columns: RowColumns($0), values: $1)
     }
     guard let first else { return nil }
     do { return try first.decode(type) } catch is DecodingError where first.decodeNil() {
@@ -52,9 +52,14 @@ public struct SQLiteDatabase {
     _ sql: SQL, as type: Row.Type = Row.self, _ body: (Row) throws -> Void
   ) throws {
     try sql.validate()
-    _ = try self.connection.run(sql, under: self.rules) {
+    var known: RowColumns?
+    _ = try self.connection.run(sql, under: self.rules) { _ in
+      known = nil
+    } row: { names, values in
       self.rules?.willDeliverRow()
-      try body(RowDecoder(columns: $0, values: $1).decode(type))
+      let columns: RowColumns = known ?? RowColumns(names)
+      known = columns
+      try body(RowDecoder(columns: columns, values: values).decodeRow(type))
     }
   }
 

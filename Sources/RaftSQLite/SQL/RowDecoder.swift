@@ -4,19 +4,42 @@ import RaftJSON
 
 /// Decodes a row by the names of its columns, or its only column as a value.
 struct RowDecoder: Decoder, SingleValueDecodingContainer {
-  let columns: [String]
+  // With at most three references, it needs no allocation to become an `any Decoder`.
+  let columns: RowColumns
   let values: [SQLValue]
-  var codingPath: [any CodingKey] = []
-  var userInfo: [CodingUserInfoKey: Any] { [:] }
   /// Set while it is open whether the only column is a property of the value, or its JSON.
   var usage: Usage?
+
+  var codingPath: [any CodingKey] { self.columns.codingPath }
+  var userInfo: [CodingUserInfoKey: Any] { [:] }
 
   final class Usage {
     var isRead = false
   }
 
+  /// Decodes the rows of a result.
+  static func decode<Row: Decodable>(_ result: SQLResult, as type: Row.Type) throws -> [Row] {
+    let columns = RowColumns(result.columns)
+    var rows: [Row] = []
+    rows.reserveCapacity(result.rows.count)
+    for values in result.rows {
+      rows.append(try RowDecoder(columns: columns, values: values).decodeRow(type))
+    }
+    return rows
+  }
+
+  /// Decodes the whole row; all rows with these columns must be decoded as one type.
+  func decodeRow<Row: Decodable>(_ type: Row.Type) throws -> Row {
+    guard self.values.count > 1 else { return try self.decode(type) }
+    if self.columns.areProperties { return try Row(from: self) }
+    // Only a type that decodes itself accepts several columns, so the later rows need no test of the type.
+    let row: Row = try self.decode(type)
+    self.columns.areProperties = true
+    return row
+  }
+
   func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
-    guard !self.codingPath.isEmpty else { return KeyedDecodingContainer(Columns(row: self)) }
+    guard !self.codingPath.isEmpty else { return KeyedDecodingContainer(RowContainer(self)) }
     return try self.json(for: [String: Any].self).container(keyedBy: type)
   }
 
@@ -127,53 +150,12 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
   private func mismatch(_ type: Any.Type, _ hint: String? = nil) -> DecodingError {
     let found = self.values.first.map { "\($0)".prefix(60) } ?? ""
     return .mismatch(
-      type, "the column '\(self.columns.first ?? "")' has \(found)", hint, at: self.codingPath)
+      type, "the column '\(self.columns.names.first ?? "")' has \(found)", hint, at: self.codingPath
+    )
   }
 
   private func error(_ reason: String) -> DecodingError {
     .dataCorrupted(.init(codingPath: self.codingPath, debugDescription: reason))
-  }
-
-  private struct Columns<Key: CodingKey>: KeyedDecodingContainerProtocol {
-    let row: RowDecoder
-    var codingPath: [any CodingKey] { [] }
-    var allKeys: [Key] { self.row.columns.compactMap { Key(stringValue: $0) } }
-
-    /// Finds a column; if none has exactly the name, `userID` also matches `user_id`.
-    private func index(of key: Key) -> Int? {
-      func plain(_ name: String) -> String { name.lowercased().filter { $0 != "_" } }
-      return self.row.columns.firstIndex(of: key.stringValue)
-        ?? self.row.columns.firstIndex { plain($0) == plain(key.stringValue) }
-    }
-
-    private func column(_ key: Key) throws -> RowDecoder {
-      guard let index = self.index(of: key) else {
-        let reason = "there is no column '\(key.stringValue)' among \(self.row.columns)"
-        throw DecodingError.keyNotFound(key, .init(codingPath: [], debugDescription: reason))
-      }
-      self.row.usage?.isRead = true
-      return RowDecoder(
-        columns: [self.row.columns[index]], values: [self.row.values[index]], codingPath: [key])
-    }
-
-    func contains(_ key: Key) -> Bool { self.index(of: key) != nil }
-    func decodeNil(forKey key: Key) throws -> Bool { try self.column(key).decodeNil() }
-    func superDecoder() -> any Decoder { self.row }
-    func superDecoder(forKey key: Key) throws -> any Decoder { try self.column(key) }
-
-    func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
-      try self.column(key).decode(type)
-    }
-
-    func nestedContainer<Nested: CodingKey>(keyedBy type: Nested.Type, forKey key: Key) throws
-      -> KeyedDecodingContainer<Nested>
-    {
-      try self.column(key).container(keyedBy: type)
-    }
-
-    func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer {
-      try self.column(key).unkeyedContainer()
-    }
   }
 
   /// The bytes of a blob, as Foundation's `Data` reads them.

@@ -178,7 +178,7 @@ public struct SQLResult: Hashable, Sendable, Codable {
   ///
   /// - Throws: `DecodingError`.
   public func decode<Row: Decodable>(as type: Row.Type = Row.self) throws -> [Row] {
-    try self.rows.map { try RowDecoder(columns: self.columns, values: $0).decode(type) }
+    try RowDecoder.decode(self, as: type)
   }
 }
 #endif

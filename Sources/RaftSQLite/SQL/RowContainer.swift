@@ -1,0 +1,132 @@
+#if SQLite
+/// Gives the properties of a type the columns of a row.
+///
+/// The most common types are taken straight from a column that stores them as they are. Any other value gets a
+/// ``RowDecoder`` of its column, which converts it or describes the mismatch.
+struct RowContainer<Key: CodingKey>: KeyedDecodingContainerProtocol {
+  private let row: RowDecoder
+
+  init(_ row: RowDecoder) { self.row = row }
+
+  var codingPath: [any CodingKey] { [] }
+  var allKeys: [Key] { self.row.columns.names.compactMap { Key(stringValue: $0) } }
+
+  func contains(_ key: Key) -> Bool { self.row.columns.index(of: key.stringValue) != nil }
+  func decodeNil(forKey key: Key) throws -> Bool {
+    self.row.values[try self.index(of: key)].kind == .null
+  }
+  func superDecoder() -> any Decoder { self.row }
+  func superDecoder(forKey key: Key) throws -> any Decoder { try self.column(key) }
+
+  func decode(_: String.Type, forKey key: Key) throws -> String { try self.decodePlain(key) }
+  func decode(_: Int.Type, forKey key: Key) throws -> Int { try self.decodePlain(key) }
+  func decode(_: Int64.Type, forKey key: Key) throws -> Int64 { try self.decodePlain(key) }
+  func decode(_: Double.Type, forKey key: Key) throws -> Double { try self.decodePlain(key) }
+  func decode(_: Bool.Type, forKey key: Key) throws -> Bool { try self.decodePlain(key) }
+
+  func decodeIfPresent(_: String.Type, forKey key: Key) throws -> String? {
+    try self.decodePlainIfPresent(key)
+  }
+
+  func decodeIfPresent(_: Int.Type, forKey key: Key) throws -> Int? {
+    try self.decodePlainIfPresent(key)
+  }
+
+  func decodeIfPresent(_: Int64.Type, forKey key: Key) throws -> Int64? {
+    try self.decodePlainIfPresent(key)
+  }
+
+  func decodeIfPresent(_: Double.Type, forKey key: Key) throws -> Double? {
+    try self.decodePlainIfPresent(key)
+  }
+
+  func decodeIfPresent(_: Bool.Type, forKey key: Key) throws -> Bool? {
+    try self.decodePlainIfPresent(key)
+  }
+
+  func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
+    try self.column(key).decode(type)
+  }
+
+  func nestedContainer<Nested: CodingKey>(keyedBy type: Nested.Type, forKey key: Key) throws
+    -> KeyedDecodingContainer<Nested>
+  {
+    try self.column(key).container(keyedBy: type)
+  }
+
+  func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer {
+    try self.column(key).unkeyedContainer()
+  }
+
+  @inline(__always)
+  private func decodePlain<Value: PlainColumn>(_ key: Key) throws -> Value {
+    try Value(plain: self.row.values[self.index(of: key)]) ?? self.column(key).decode(Value.self)
+  }
+
+  @inline(__always)
+  private func decodePlainIfPresent<Value: PlainColumn>(_ key: Key) throws -> Value? {
+    guard let index = self.row.columns.index(of: key.stringValue) else { return nil }
+    self.row.usage?.isRead = true
+    let stored: SQLValue = self.row.values[index]
+    guard stored.kind != .null else { return nil }
+    return try Value(plain: stored) ?? self.column(key).decode(Value.self)
+  }
+
+  /// Finds the column of a property, and notes that it is read.
+  private func index(of key: Key) throws -> Int {
+    guard let index = self.row.columns.index(of: key.stringValue) else {
+      let reason = "there is no column '\(key.stringValue)' among \(self.row.columns.names)"
+      throw DecodingError.keyNotFound(key, .init(codingPath: [], debugDescription: reason))
+    }
+    self.row.usage?.isRead = true
+    return index
+  }
+
+  private func column(_ key: Key) throws -> RowDecoder {
+    let index: Int = try self.index(of: key)
+    let columns = RowColumns([self.row.columns.names[index]], codingPath: [key])
+    return RowDecoder(columns: columns, values: [self.row.values[index]])
+  }
+}
+
+/// A type that a column usually stores without a conversion.
+private protocol PlainColumn: Decodable {
+  /// `nil` if the value is stored in another way.
+  init?(plain stored: SQLValue)
+}
+
+extension String: PlainColumn {
+  fileprivate init?(plain stored: SQLValue) {
+    guard case .text(let text) = stored else { return nil }
+    self = text
+  }
+}
+
+extension Int: PlainColumn {
+  fileprivate init?(plain stored: SQLValue) {
+    guard case .integer(let number) = stored else { return nil }
+    self.init(exactly: number)
+  }
+}
+
+extension Int64: PlainColumn {
+  fileprivate init?(plain stored: SQLValue) {
+    guard case .integer(let number) = stored else { return nil }
+    self = number
+  }
+}
+
+extension Double: PlainColumn {
+  fileprivate init?(plain stored: SQLValue) {
+    guard case .real(let number) = stored else { return nil }
+    self = number
+  }
+}
+
+extension Bool: PlainColumn {
+  fileprivate init?(plain stored: SQLValue) {
+    guard case .integer(let number) = stored else { return nil }
+    self = number != 0
+  }
+}
+#endif
