@@ -41,7 +41,7 @@ extension Decoder {
         "client-batches",
         oneOf: [
           Decoder(
-            "writes", [ClientBatch(), ClientBatch(writes: [.init(key: "k", command: [1])])],
+            "writes", [ClientBatch(), ClientBatch(parts: [.init(key: "k", payload: [1])])],
             write: { $0.bytes }, read: { try ClientBatch($0) }),
           Decoder(
             "results",
@@ -85,6 +85,7 @@ extension Decoder {
     let actions: [Request.Action] = [
       .greet, .write(key: "k", sentAt: -1, keyLifetime: 2), .query(name: "q", isLocal: true),
       .eventPosition, .events(after: Self.eventPosition), .writes(sentAt: -1, keyLifetime: 2),
+      .queries(isLocal: false), .result(token: 7),
     ]
     return actions.map {
       ClientMessage(

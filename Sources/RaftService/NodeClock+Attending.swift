@@ -19,6 +19,7 @@ extension NodeClock {
     // A task that prefers no executor is the application's, and stays in the global pool.
     let isInPool = withUnsafeCurrentTask { $0?.unownedTaskExecutor == nil }
     let executor = isInPool ? self.applicationExecutor : self.workExecutor
+    if isInPool, executor == nil { return try await work() }
     return try await onExecutor(executor ?? globalConcurrentExecutor, work)
   }
 

@@ -62,6 +62,7 @@ extension RaftServer {
     _ consistency: ReadConsistency, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
+    await self.node.yieldAfterManyReads()
     do { return try await self.node.read(consistency, retryingFor: limit, body) } catch {
       throw self.replica.explained(error)
     }
@@ -78,13 +79,18 @@ extension RaftServer {
       .get()
   }
 
+  /// Waits until the machine is as current as wanted.
+  func reach(_ consistency: ReadConsistency, within limit: Duration) async throws(ClusterError) {
+    do { try await self.node.reach(consistency, retryingFor: limit) } catch {
+      throw self.replica.explained(error)
+    }
+  }
+
   /// The machine's database, once that is as current as wanted; it does not wait for a running command.
   package func durableStore<Store: DurableStore>(
     _ consistency: ReadConsistency, within limit: Duration
   ) async throws(ClusterError) -> Store {
-    do { try await self.node.reach(consistency, retryingFor: limit) } catch {
-      throw self.replica.explained(error)
-    }
+    try await self.reach(consistency, within: limit)
     guard let store = self.node.durableStore as? Store else {
       throw ClusterError(.unsupported, "the machine has no \(Store.self)")
     }

@@ -20,7 +20,7 @@ private struct Recorder: ServiceCaller {
   ) async throws(TransportError) -> [UInt8] {
     let call = try? ClientMessage<ClientRequest>(body)
     if let call, case .writes = call.header.action {
-      let count = (try? ClientBatch(call.payload).writes.count) ?? 0
+      let count = (try? ClientBatch(call.payload).parts.count) ?? 0
       self.batches.withLock { $0.append((address, count)) }
     } else {
       self.greeted.withLock { _ = $0.insert(address) }
@@ -213,7 +213,7 @@ struct ClientBatchTests {
 
   @Test("A batch and its reply have the bytes of version 1")
   func bytes() throws {
-    let batch = ClientBatch(writes: [.init(key: "k", command: [7]), .init(key: nil, command: [])])
+    let batch = ClientBatch(parts: [.init(key: "k", payload: [7]), .init(key: nil, payload: [])])
     let golden = [UInt8](hex: "01 01000000 6b 01000000 07 00 00000000")
     #expect(try batch.bytes == golden && ClientBatch(golden) == batch)
     #expect(throws: (any Error).self) { try ClientBatch(golden.dropLast()) }

@@ -48,6 +48,11 @@ struct ClientFormatTests {
       ClientRequest.Action.query(name: "q", isLocal: true),
       is: "01 bf 657175657279 bf 646e616d65 6171 6769734c6f63616c f5 ff ff")
     try self.expect(
+      ClientRequest.Action.queries(isLocal: false),
+      is: "01 bf 6771756572696573 bf 6769734c6f63616c f4 ff ff")
+    try self.expect(
+      ClientRequest.Action.result(token: 7), is: "01 bf 66726573756c74 bf 65746f6b656e 07 ff ff")
+    try self.expect(
       ClientRequest.Action.eventPosition,
       is: "01 bf 6d6576656e74506f736974696f6e bf ff ff")
     try self.expect(
@@ -68,6 +73,12 @@ struct ClientFormatTests {
       is: """
         01 bf 67636c7573746572 6163 6773657276657273 9f 63613a31 ff 636e6f77 07
         6b6b65794c69666574696d65 08 ff
+        """)
+    try self.expect(
+      ClientGreeting(cluster: "c", servers: [], now: 7, keyLifetime: 8, takesQueryBatches: true),
+      is: """
+        01 bf 67636c7573746572 6163 6773657276657273 9f ff 636e6f77 07 6b6b65794c69666574696d65 08
+        7174616b65735175657279426174636865 73 f5 ff
         """)
     try self.expect(Self.position, is: "01 63372d32")
   }

@@ -122,7 +122,8 @@ struct ClientSurvivalTests {
   func manyQueries() async throws {
     try await TestCluster.run(Till()) { cluster in
       let count = Guarded(0)
-      let route = Route(in: cluster) { address, action in
+      let route = Route(in: cluster) { address, action throws(TransportError) in
+        if case .queries? = action { throw .unsupported("batches") }
         guard case .query(_, isLocal: false)? = action else { return address }
         count.withLock { $0 += 1 }
         await cluster.clock.sleep(for: .seconds(3))
@@ -258,20 +259,25 @@ struct ClientSurvivalTests {
 
   @Test(
     "A query goes on at another server within three seconds if its own ends or stands still",
-    arguments: [false, true], [false, true])
-  func lostServer(isFrozen: Bool, isMapped: Bool) async throws {
+    arguments: [false, true], [(false, false), (false, true), (true, false), (true, true)])
+  func lostServer(isFrozen: Bool, client kind: (isMapped: Bool, isBatched: Bool)) async throws {
     try await TestCluster.run(Till()) { cluster in
       let (lost, own) = (Guarded<String?>(nil), (1...3).map(cluster.address))
-      let peers = isMapped ? ["a:1", "b:1", "c:1"] : own
+      let peers = kind.isMapped ? ["a:1", "b:1", "c:1"] : own
       let route = Route(in: cluster) { address, action throws(TransportError) in
         guard let index = peers.firstIndex(of: address) else { throw .unreachable("no route") }
-        if case .query? = action { lost.withLock { $0 = $0 ?? address } }
+        switch action {
+        case .queries? where !kind.isBatched: throw .unsupported("batches")
+        case .query?, .queries?: lost.withLock { $0 = $0 ?? address }
+        default: break
+        }
         guard lost.withLock({ $0 }) == address else { return own[index] }
         guard isFrozen else { throw .connectionLost("reset") }
         return nil
       }
       let client = try RaftClient<Till>(peers, over: route, clock: cluster.clock)
       #expect(try await client.read(Till.Total(), within: .seconds(3)) == "0")
+      #expect(lost.withLock { $0 } != nil)
     }
   }
 
@@ -320,18 +326,24 @@ struct ClientSurvivalTests {
     }
   }
 
-  @Test("A slow query runs once, and a result that is too large is named")
-  func slowQuery() async throws {
+  @Test(
+    "A slow query runs once, and a result that is too large is named", arguments: [false, true])
+  func slowQuery(isBatched: Bool) async throws {
     try await TestCluster.run(Till()) { cluster in
       let count = Guarded(0)
-      let route = Route(in: cluster) { address, action in
-        guard case .query? = action else { return address }
-        count.withLock { $0 += 1 }
+      let route = Route(in: cluster) { address, action throws(TransportError) in
+        switch action {
+        case .queries? where !isBatched: throw .unsupported("batches")
+        case .query?, .result?: count.withLock { $0 += 1 }
+        default: return address
+        }
         await cluster.clock.sleep(for: .seconds(7))
         return address
       }
       let client = try RaftClient<Till>([cluster.address(1)], over: route, clock: cluster.clock)
-      #expect(try await client.read(Till.Total()) == "0" && count.withLock { $0 } == 1)
+      // The reply to a batch leaves out a long result, as it does that of a slow query.
+      let response: String = try await client.read(Till.Total(padding: 100_000))
+      #expect(response.utf8.count == 100_001 && count.withLock { $0 } == 1)
       await expectError(.tooLarge) {
         _ = try await cluster.client().read(Till.Total(padding: 64 << 20))
       }

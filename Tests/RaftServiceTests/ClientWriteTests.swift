@@ -38,21 +38,21 @@ private struct Reordered: ReplicatedState {
   var items: [String] = []
 }
 
-extension ClientBatch.Write {
+extension ClientBatch.Part {
   fileprivate init<Operation: ReplicatedOperation>(_ operation: Operation, key: String) {
     var writer = PayloadWriter()
     Operation.State.encode(AnyOperation(operation), into: &writer)
-    self.init(key: key, command: writer.bytes)
+    self.init(key: key, payload: writer.bytes)
   }
 }
 
 extension RaftServer {
   /// Serves the writes as one batch, and returns each response, or the error or its kind.
-  fileprivate func serve(_ writes: [ClientBatch.Write]) async throws -> [String] {
+  fileprivate func serve(_ writes: [ClientBatch.Part]) async throws -> [String] {
     let request = ClientRequest(
       target: .init(), action: .writes(sentAt: 0, keyLifetime: self.keyLifetimeForClients),
       nanoseconds: 5_000_000_000, departure: .init(run: 0, time: self.forwarding.now))
-    let call = ClientMessage(header: request, payload: ClientBatch(writes: writes).bytes)
+    let call = ClientMessage(header: request, payload: ClientBatch(parts: writes).bytes)
     let reply = try ClientMessage<ClientReply>(await self.respond(toClient: call.bytes))
     return try ClientBatch.Reply(reply.payload).results.map { result in
       do {
@@ -78,7 +78,7 @@ struct ClientWriteTests {
       try await server.write(Place(item: "first", count: 1), key: "taken")
       let results = try await server.serve([
         .init(Place(item: "a", count: 1), key: "1"),
-        .init(key: "2", command: [1, 2, 3]),
+        .init(key: "2", payload: [1, 2, 3]),
         .init(Place(item: "secret", count: 1), key: "3"),
         .init(Place(item: "negative", count: -1), key: "4"),
         .init(Place(item: "no key", count: 1), key: ""),
@@ -112,10 +112,10 @@ struct ClientWriteTests {
   @Test("A retry is recognized after an upgrade of the server")
   func otherServer() async throws {
     try await TestCluster.run(Orders(), servers: 1) { cluster in
-      let write = ClientBatch.Write(Place(item: "a", count: 1), key: "k")
+      let write = ClientBatch.Part(Place(item: "a", count: 1), key: "k")
       #expect(try await cluster.leader.serve([write]) == ["1"])
       let server = try await cluster.upgrade(1, to: Reordered()).leader
-      let other = ClientBatch.Write(Place(item: "b", count: 1), key: "k")
+      let other = ClientBatch.Part(Place(item: "b", count: 1), key: "k")
       #expect(try await server.serve([write, other]) == ["1", "keyReused"])
       #expect(try await server.read { $0.items } == ["a"])
     }
@@ -129,7 +129,7 @@ struct ClientWriteTests {
       for address in ["0", "1", "2"] {
         let attempt = ClientOutbox.Attempt(
           address: address, sentAt: 0, keyLifetime: 0, start: start, limit: .seconds(1))
-        _ = outbox.add(.init(key: nil, command: []), to: attempt) { attempt, _ in
+        _ = outbox.add(.init(key: nil, payload: []), to: attempt) { attempt, _ in
           sent.withLock { $0.append(attempt.address) }
           await responses[Int(attempt.address) ?? 0].wait()
           return .success(.init(first: []))

@@ -68,7 +68,8 @@ public struct PayloadWriter: Sendable {
     self.buffer.append(ItemLayout.version)
     if self.buffer.appendPlain(value) { return }
     self.buffer.removeLast()
-    guard self.append(value), let type = Value.self as? any Decodable.Type else { return }
+    guard self.append(value), !self.defersReadBack, let type = Value.self as? any Decodable.Type
+    else { return }
     self.readBack(Value.self, from: start) { try $0.check(type) }
   }
 

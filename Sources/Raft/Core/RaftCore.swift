@@ -34,6 +34,8 @@ final class RaftCore: Sendable {
   let withheld = Atomic<UInt8>(0)
   /// Whether this follower has no room for the leader's next entries.
   let isStuckForSpace = Atomic(false)
+  /// Counts the application's reads, so that some of them yield.
+  let readCount = Atomic<UInt>(0)
   /// While the newest snapshot is missing: how many builds had failed before.
   let failuresBeforeLostSnapshot = Guarded<Int?>(nil)
   /// How many snapshots could not be built, how many of them for lack of space, and the last error

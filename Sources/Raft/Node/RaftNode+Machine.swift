@@ -1,4 +1,5 @@
 import RaftConcurrency
+import Synchronization
 
 extension RaftNode {
   /// Calls the body with the machine, between two applied commands, and returns the body's result.
@@ -12,6 +13,7 @@ extension RaftNode {
   public func read<Value: Sendable>(
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ReadError) -> Value {
+    await self.yieldAfterManyReads()
     let box = self.box
     if self.configuration.role == .replica, self.core.worker.enterForReading() {
       defer { self.core.worker.leave() }
@@ -20,6 +22,15 @@ extension RaftNode {
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
       MachineWorker.MachineAccess(lend: { resume(body(box.machine)) }, reject: { resume(nil) })
     }
+  }
+
+  /// Lets other tasks have the thread once in 16 calls.
+  ///
+  /// A read of an idle machine does not suspend, so a loop of reads would keep its thread for good. Yielding at each
+  /// read would cost more than the read.
+  package func yieldAfterManyReads() async {
+    guard self.core.readCount.wrappingAdd(1, ordering: .relaxed).newValue % 16 == 0 else { return }
+    await Task.yield()
   }
 
   /// Reads the machine of a replica; `nil`, without a call of the body, if it stays busy for so long.
@@ -39,9 +50,7 @@ extension RaftNode {
       lend: { if let body = waiting.replace(with: nil) { result.fulfill(body(box.machine)) } },
       reject: { result.fulfill(nil) })
     if !self.core.worker.add(.lend(loan)) { loan.reject() }
-    let clock = self.core.clock
-    let deadline = clock.now().advanced(byNanoseconds: limit.nanoseconds)
-    _ = await result.race { await clock.sleep(until: deadline) }
+    _ = await result.value(within: limit, on: self.core.clock)
     guard result.current != nil || waiting.replace(with: nil) == nil else { return nil }
     if let value = await result.wait() { return value }
     throw try await self.reasonForRejection()

@@ -121,11 +121,15 @@ package final class ResultCoder: Sendable {
     }
   }
 
-  fileprivate func bytes(of response: any Sendable) throws -> [UInt8] {
-    try self.bytes { self.writeResponse(response, &$0) }
+  /// - Parameter readsBack: Whether to throw for a response that cannot be decoded.
+  package func bytes(of response: any Sendable, readsBack: Bool = true) throws -> [UInt8] {
+    try self.bytes { writer in
+      writer.defersReadBack = !readsBack
+      return self.writeResponse(response, &writer)
+    }
   }
 
-  fileprivate func bytes(ofFailure error: any Error) throws -> [UInt8] {
+  package func bytes(ofFailure error: any Error) throws -> [UInt8] {
     try self.bytes { self.writeFailure(error, &$0) }
   }
 
@@ -138,7 +142,7 @@ package final class ResultCoder: Sendable {
   }
 
   /// `nil` if the bytes are those of no result.
-  fileprivate func result(in bytes: [UInt8]) -> Result<any Sendable, any Error>? {
+  package func result(in bytes: [UInt8]) -> Result<any Sendable, any Error>? {
     var reader = PayloadReader(bytes)
     return try? self.read(&reader)
   }

@@ -37,11 +37,13 @@ extension RaftClient {
   private func response<Query: SQLiteQuery>(
     to query: Query, _ consistency: ReadConsistency, _ limit: Duration
   ) async throws -> Query.Response {
-    let bytes = try await self.send(query, consistency, within: limit)
-    guard let response: SQLiteResponse<[UInt8]> = try? bytes.decoded() else {
-      throw ClusterError.undecodable
+    try await self.response(to: query, consistency, within: limit) { bytes in
+      if let result = DirectCoding.operationResult(from: bytes) { return try result.bytes() }
+      guard let response: SQLiteResponse<[UInt8]> = try? bytes.decoded() else {
+        throw ClusterError.undecodable
+      }
+      return try response.get()
     }
-    return try Query.response(in: response.get())
   }
 }
 

@@ -28,6 +28,13 @@ extension Readers {
       (self.seconds, self.run) = (seconds, run)
     }
 
+    /// Forgets what an earlier run, or an earlier query of a batch, has used.
+    func reset() {
+      self.byteCount = 0
+      self.shortage = nil
+      self.hasDelivered = false
+    }
+
     var verdict: SQLiteError? {
       if let shortage { return shortage }
       if self.byteCount > Self.bytesMax {
@@ -99,6 +106,21 @@ extension Readers {
     func proceed() -> Bool {
       !self.isAbandoned.load(ordering: .relaxed) && !self.isInterrupted.load(ordering: .relaxed)
     }
+  }
+}
+
+// The queries of a batch share one job and its transaction.
+extension SQLiteDatabase {
+  /// Gives the next query its own limits of rows and memory.
+  func beginQuery() {
+    (self.rules as? Readers.Job)?.reset()
+    self.connection.resetMemory()
+  }
+
+  /// Whether the last query has met no limit, interruption or failure of the disk; it may have caught the error.
+  var admitsFurtherQueries: Bool {
+    self.connection.failure == nil && !self.connection.isInDoubt && self.rules?.verdict == nil
+      && self.connection.isInTransaction
   }
 }
 #endif

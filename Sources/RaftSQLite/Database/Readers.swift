@@ -19,6 +19,11 @@ final class Readers: Sendable {
     var schemaChanges = 0
   }
 
+  /// Whether a turn keeps its thread after a query.
+  private enum Turn {
+    case goesOn, isOver
+  }
+
   private struct State {
     var waiting = Deque<Job>()
     var running: [(job: Job, reader: Reader)] = []
@@ -106,8 +111,9 @@ final class Readers: Sendable {
 
   private func dispatch(_ state: inout State) {
     let (account, countMax) = (state.host?.account, state.countMax)
+    // Only one turn looks for a query, and starts the next turn when it has one. Quick queries then wake few threads.
     while !state.isPaused,
-      state.turnCount < min(countMax, state.running.count + state.waiting.count)
+      state.turnCount < min(countMax, state.running.count + min(state.waiting.count, 1))
     {
       do {
         state.threads =
@@ -139,8 +145,15 @@ final class Readers: Sendable {
     }
   }
 
-  /// Runs the next query, if one still waits and may run.
+  /// Runs the queries that wait; on a host only the next one, since other databases wait for the thread.
   private func takeTurn() {
+    while let (job, reader) = self.nextQuery() {
+      guard self.run(job, on: reader) == .goesOn else { return }
+    }
+  }
+
+  /// Takes the next query, or ends the turn if none waits and may run.
+  private func nextQuery() -> (job: Job, reader: Reader)? {
     let next = self.state.wait { state -> (job: Job, reader: Reader)?? in
       while state.waiting.first?.isAbandoned.load(ordering: .relaxed) == true {
         state.waiting.removeFirst()
@@ -158,45 +171,47 @@ final class Readers: Sendable {
       }
       state.changeThreadLimit(by: 1)
       state.running.append((job, state.idle.popLast() ?? Reader()))
+      self.dispatch(&state)
       return .some(state.running.last)
     }
-    if let (job, reader) = next ?? nil { self.run(job, on: reader) }
+    return next ?? nil
   }
 
-  private func run(_ job: Job, on reader: Reader) {
-    (job.byteCount, job.shortage) = (0, nil)
+  private func run(_ job: Job, on reader: Reader) -> Turn {
+    job.reset()
     var respond = job.run(Result { try self.begin(job, on: reader) })
     _ = job.reserve(0)
     // The body may have caught it.
     if let failure = reader.connection?.failure { respond = job.run(.failure(failure)) }
     do { try self.layer.index.check() } catch { respond = job.run(.failure(error)) }
     if reader.connection?.isInDoubt == true || job.isOverdue
-      || (try? reader.connection?.runInternal("ROLLBACK")) == nil
+      || (try? reader.connection?.run(.rollback)) == nil
     {
       reader.connection = nil
     }
-    if let budget = self.state.withLock({ $0.host?.account.budget }) {
-      reader.connection?.limitCache(to: budget.cacheBytesShare)
-    }
+    let budget: DatabaseBudget? = self.state.withLock { $0.host?.account.budget }
+    if let budget { reader.connection?.limitCache(to: budget.cacheBytesShare) }
+    let turn: Turn = budget == nil ? .goesOn : .isOver
     self.state.withLock { state in
       state.running.removeAll { $0.job === job }
       state.changeThreadLimit(by: -1)
       state.idle.append(reader)
-      state.turnCount -= 1
+      if turn == .isOver { state.turnCount -= 1 }
       if let failure = state.failure {
-        job.run(.failure(failure))()
+        respond = job.run(.failure(failure))
       } else if job.isInterrupted.exchange(false, ordering: .relaxed) {
         if job.hasDelivered {
-          job.run(.failure(SQLiteError.overtaken))()
+          respond = job.run(.failure(SQLiteError.overtaken))
         } else {
+          respond = {}
           state.waiting.append(job)
         }
-      } else {
-        respond()
       }
       self.dispatch(&state)
     }
     self.state.wake()
+    respond()
+    return turn
   }
 
   private func begin(_ job: Job, on reader: Reader) throws(StorageError) -> SQLiteDatabase {
@@ -213,7 +228,7 @@ final class Readers: Sendable {
       try connection.loadSettings()
     }
     reader.connection = connection
-    try connection.runInternal("BEGIN")
+    try onDisk { try connection.run(.begin) }
     connection.resetMemory()
     return SQLiteDatabase(connection: connection, rules: job)
   }
@@ -308,7 +323,8 @@ final class Readers: Sendable {
     self.state.wake()
   }
 
-  private func interrupt() {
+  /// Ends the running queries, which then begin again.
+  func interrupt() {
     self.state.withLock { state in
       for (job, _) in state.running { job.isInterrupted.store(true, ordering: .relaxed) }
     }

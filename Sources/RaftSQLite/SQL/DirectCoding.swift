@@ -73,7 +73,11 @@ enum DirectCoding {
 
   /// The bytes of the response to an operation that has taken effect.
   static func bytes(of result: OperationResult) -> [UInt8]? {
-    guard let result = try? result.bytes() else { return nil }
+    (try? result.bytes()).map(Self.success(with:))
+  }
+
+  /// The bytes of a response whose output is these bytes.
+  static func success(with result: [UInt8]) -> [UInt8] {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(Self.successStart.count + result.count + 11)
     bytes += Self.successStart
@@ -168,9 +172,7 @@ enum DirectCoding {
     }
 
     mutating func text() -> String? {
-      self.string(ItemLayout.text)?.withUnsafeBufferPointer {
-        String(validating: $0, as: UTF8.self)
-      }
+      self.string(ItemLayout.text)?.withUnsafeBytes { String(exactUTF8: $0) }
     }
 
     mutating func string(_ major: UInt8) -> ArraySlice<UInt8>? {

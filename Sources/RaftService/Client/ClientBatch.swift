@@ -1,31 +1,35 @@
 import Raft
 import RaftCluster
 
-/// The payload of a client's call with several writes; FORMATS.md has the layout.
+/// The payload of a client's call with several writes, or several queries; FORMATS.md has the layout.
 struct ClientBatch: Hashable, Sendable {
-  struct Write: Hashable, Sendable {
+  /// A write or a query.
+  struct Part: Hashable, Sendable {
+    /// The idempotency key of a write, or the name of a query.
     let key: String?
-    let command: [UInt8]
+    let payload: [UInt8]
 
-    var byteCount: Int { 9 + (self.key?.utf8.count ?? 0) + self.command.count }
+    var byteCount: Int { 9 + (self.key?.utf8.count ?? 0) + self.payload.count }
   }
 
   /// The payload of the response.
   struct Reply: Hashable, Sendable {
-    /// The address of the leader; empty if that is the server itself, or unknown.
+    /// For writes, the address of the leader; empty if that is the server itself, or unknown.
     var leader = ""
-    /// The token under which the server holds the results of the further writes; 0 if there are none.
+    /// The token under which the server holds the results of the further writes, or that of the next query; or 0.
     var rest: UInt64 = 0
-    /// In the order of the writes.
+    /// Those of the first parts, in their order.
     var results: [Result<[UInt8], ClusterError>] = []
   }
 
-  /// The most writes in a batch, which counts as one request towards a server's limit.
+  /// The most parts in a batch, which counts as one request towards a server's limit.
   static var countMax: Int { 256 }
-  /// A longer write is sent alone; a server decodes shorter calls on the thread of its sockets.
+  /// A longer write, query or result of a query travels alone.
+  ///
+  /// A server decodes shorter calls on the thread of its sockets.
   static var bytesMax: Int { 60 << 10 }
 
-  var writes: [Write] = []
+  var parts: [Part] = []
 }
 
 extension ClientBatch {
@@ -34,20 +38,20 @@ extension ClientBatch {
   init(_ reader: PayloadReader) throws {
     var reader = reader
     while !reader.isAtEnd {
-      guard self.writes.count < Self.countMax else {
-        throw ClusterError(.invalid, "a batch has at most \(Self.countMax) writes")
+      guard self.parts.count < Self.countMax else {
+        throw ClusterError(.invalid, "a batch has at most \(Self.countMax) writes or queries")
       }
       let key: String? = try reader.readFlag() ? reader.read() : nil
-      self.writes.append(Write(key: key, command: try reader.readCounted()))
+      self.parts.append(Part(key: key, payload: try reader.readCounted()))
     }
   }
 
   var bytes: [UInt8] {
-    var writer = PayloadWriter(capacity: self.writes.reduce(0) { $0 + $1.byteCount })
-    for write in self.writes {
-      writer.write(UInt8(write.key == nil ? 0 : 1))
-      if let key = write.key { writer.write(key) }
-      writer.write(counted: write.command)
+    var writer = PayloadWriter(capacity: self.parts.reduce(0) { $0 + $1.byteCount })
+    for part in self.parts {
+      writer.write(UInt8(part.key == nil ? 0 : 1))
+      if let key = part.key { writer.write(key) }
+      writer.write(counted: part.payload)
     }
     return writer.bytes
   }
@@ -64,7 +68,7 @@ extension ClientBatch.Reply {
   }
 
   var bytes: [UInt8] {
-    var writer = PayloadWriter()
+    var writer = PayloadWriter(capacity: self.results.reduce(64) { $0 + 5 + $1.byteCount })
     writer.write(self.leader)
     writer.write(self.rest)
     for result in self.results {

@@ -148,8 +148,11 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
   private func serve(
     _ call: Call, at replica: RaftServer<Machine>, in cluster: String, within limit: Duration
   ) async throws(ClusterError) -> [UInt8] {
-    // The writes of a batch are checked one by one.
-    if case .writes = call.header.action {} else { try replica.checkLength(of: call.payload.count) }
+    switch call.header.action {
+    // The parts of a batch are checked one by one.
+    case .writes, .queries: break
+    default: try replica.checkLength(of: call.payload.count)
+    }
     switch call.header.action {
     case .greet:
       var greeting = try await replica.greeting(of: cluster, at: self.owner)
@@ -160,11 +163,11 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
       }
       return [UInt8](encoding: greeting)
     case .write(let key, let sentAt, let keyLifetime):
-      let write = ClientBatch.Write(key: key, command: call.payload.bytes)
+      let write = ClientBatch.Part(key: key, payload: call.payload.bytes)
       return try await self.write([write], of: call, at: replica, (sentAt, keyLifetime))[0].get()
     case .writes(let sentAt, let keyLifetime):
       let batch = try self.decode(call.payload, by: ClientBatch.init)
-      let results = await self.write(batch.writes, of: call, at: replica, (sentAt, keyLifetime))
+      let results = await self.write(batch.parts, of: call, at: replica, (sentAt, keyLifetime))
       var reply = self.heldResponses.reply(with: results[...], on: self.clock)
       if case let metrics = replica.node.metrics, let id = metrics.leader, id != metrics.id {
         reply.leader = metrics.effectiveMembership.membership?.member(id)?.address ?? ""
@@ -174,6 +177,10 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     case .rest: throw ClusterError(.outcomeUnknown, "the server no longer holds the response")
     case .query(let name, let isLocal):
       return try await self.query(name, call, at: replica, isLocal ? .local : .linearizable, limit)
+    case .queries(let isLocal):
+      return try await self.queries(call, at: replica, isLocal ? .local : .linearizable, limit)
+        .bytes
+    case .result(let token): return try await self.heldResult(under: token)
     case .eventPosition:
       try self.checkFilters(.subscribe, of: call)
       return [UInt8](encoding: try await replica.replica.application.eventPosition(within: limit))
@@ -187,7 +194,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
 
   /// Writes those of the commands that pass all checks; one that is rejected fails no other.
   private func write(
-    _ writes: [ClientBatch.Write], of call: Call, at replica: RaftServer<Machine>,
+    _ writes: [ClientBatch.Part], of call: Call, at replica: RaftServer<Machine>,
     _ sent: (at: Int64, keyLifetime: Int64)
   ) async -> [Result<[UInt8], ClusterError>] {
     var results = [Result<[UInt8], ClusterError>](repeating: .success([]), count: writes.count)
@@ -195,8 +202,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     let commands = self.decoding(for: replica) {
       writes.map { write in
         Result { () throws(ClusterError) in
-          try replica.checkLength(of: write.command.count)
-          return try self.decode(PayloadReader(write.command), by: Machine.decode)
+          try replica.checkLength(of: write.payload.count)
+          return try self.decode(PayloadReader(write.payload), by: Machine.decode)
         }
       }
     }
@@ -204,7 +211,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
       do throws(ClusterError) {
         let command = try commands[position].get()
         try self.checkFilters(.write(self.machine.operation(command)), of: call)
-        admitted.append(ClientWrite(command, decodedFrom: write.command, key: write.key))
+        admitted.append(ClientWrite(command, decodedFrom: write.payload, key: write.key))
         positions.append(position)
       } catch {
         results[position] = .failure(error)
@@ -224,30 +231,10 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     return results
   }
 
-  // MARK: Queries
-
-  private func query(
-    _ name: String, _ call: Call, at replica: RaftServer<Machine>, _ consistency: ReadConsistency,
-    _ limit: Duration
-  ) async throws(ClusterError) -> [UInt8] {
-    let read = try self.machine.reader(ofQuery: name)
-    let query = try self.decoding(for: replica) { () throws(ClusterError) in
-      try self.decode(call.payload, by: read)
-    }
-    try self.checkFilters(.query(query), of: call)
-    let result = try await self.machine.run(query, named: name, at: replica, consistency, limit)
-    guard case let most = self.options.transport.messageBytesMax, result.count > most - 1024 else {
-      return result
-    }
-    throw ClusterError(
-      .tooLarge,
-      "the result is too large: it has \(result.count) bytes, and a message at most \(most)")
-  }
-
   // MARK: Checks
 
   /// Applies the limits of a client's request to all that the body decodes.
-  private func decoding<Value, Failure>(
+  func decoding<Value, Failure>(
     for replica: RaftServer<Machine>? = nil, _ body: () throws(Failure) -> Value
   ) throws(Failure) -> Value {
     let limits = RequestLimits(
@@ -258,7 +245,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
   }
 
   /// Decodes a command or query, which must have no field that this build would ignore.
-  private func decode<Value>(_ payload: PayloadReader, by read: (PayloadReader) throws -> Value)
+  func decode<Value>(_ payload: PayloadReader, by read: (PayloadReader) throws -> Value)
     throws(ClusterError) -> Value
   {
     do {
@@ -277,7 +264,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     }
   }
 
-  private func checkFilters(_ action: ClientAccess.Action, of call: Call) throws(ClusterError) {
+  func checkFilters(_ action: ClientAccess.Action, of call: Call) throws(ClusterError) {
     var text = "connect"
     switch action {
     case .connect: break

@@ -10,9 +10,13 @@ struct ClientRequest: Hashable, Codable, Sendable {
     case write(key: String?, sentAt: Int64, keyLifetime: Int64)
     /// The same for the writes of a ``ClientBatch``.
     case writes(sentAt: Int64, keyLifetime: Int64)
-    /// Fetches the results that the reply to a batch has left out.
+    /// Fetches the results that the reply to a batch of writes has left out.
     case rest(token: UInt64)
     case query(name: String, isLocal: Bool)
+    /// The same for the queries of a ``ClientBatch``.
+    case queries(isLocal: Bool)
+    /// Waits for the result of the query that the reply to a batch has left out.
+    case result(token: UInt64)
     case eventPosition
     case events(after: EventPosition)
   }
@@ -79,6 +83,8 @@ struct ClientGreeting: Hashable, Codable, Sendable {
   var voters: [String]?
   /// The generation in the cluster's ID, which an unsafe recovery raises.
   var generation: UInt32?
+  /// Releases up to 0.6.0 omit it, and take one query in a call.
+  var takesQueryBatches: Bool?
 }
 
 /// The body of a client's call or of its response; FORMATS.md has the layout.
@@ -86,7 +92,7 @@ struct ClientMessage<Header: Codable & Hashable & Sendable>: Hashable, Sendable 
   var header: Header
   var payload: [UInt8] = []
 
-  var bytes: [UInt8] { [UInt8](encoding: self.header) + self.payload }
+  var bytes: [UInt8] { [UInt8](message: self.header) + self.payload }
 }
 
 extension ClientMessage {

@@ -2,15 +2,16 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 
-/// Collects the concurrent writes of a client to one server into batches.
+/// Collects the concurrent writes of a client to one server into batches, or its queries of one consistency.
 ///
-/// A batch is one attempt of each of its writes, which keep their own keys and retries.
+/// A batch is one attempt of each of its parts, which keep their own keys and retries. Nothing joins a batch that has
+/// left, so a server confirms a batch of queries only after all of them were called.
 final class ClientOutbox: Sendable {
-  /// The header and the time limit of an attempt; a batch has those of its first write.
+  /// The header and the time limit of an attempt; a batch has those of its first part.
   struct Attempt: Sendable {
     let address: String
-    let sentAt: Int64
-    let keyLifetime: Int64
+    var sentAt: Int64 = 0
+    var keyLifetime: Int64 = 0
     let start: Instant
     let limit: Duration
     var departure: ClientRequest.Departure?
@@ -28,11 +29,13 @@ final class ClientOutbox: Sendable {
     }
   }
 
-  /// The results of the first writes of a batch, and those of the others once they are fetched.
+  /// The results of the first parts of a batch, and how to get those of the others.
   struct Results: Sendable {
     let first: [Result<[UInt8], ClusterError>]
     /// One for each further write; its value is `nil` if the result could not be fetched.
     var rest: [Promise<Result<[UInt8], ClusterError>?>] = []
+    /// The token under which the server holds the result of the next query, if that has begun.
+    var token: UInt64?
   }
 
   typealias Outcome = Result<Results, ClientRouter.Failure>
@@ -59,7 +62,7 @@ final class ClientOutbox: Sendable {
     }
   }
 
-  /// While this many batches have no response, the next one waits for further writes.
+  /// While this many batches have no response, the next one waits for further parts.
   private static let inFlightMax = 2
   /// The longest such wait.
   private static let delay = Duration.milliseconds(1)
@@ -72,22 +75,25 @@ final class ClientOutbox: Sendable {
     (self.clock, self.executor) = (clock, executor ?? clock.taskExecutor)
   }
 
-  /// Adds a write to a batch; returns its position there, and what the batch will have as its outcome.
-  func add(_ write: ClientBatch.Write, to attempt: Attempt, sentBy send: @escaping Send)
+  /// The number of batches that have no response yet.
+  var pendingCount: Int { self.state.withLock { $0.inFlight + $0.open.count } }
+
+  /// Adds a part to a batch; returns its position there, and what the batch will have as its outcome.
+  func add(_ part: ClientBatch.Part, to attempt: Attempt, sentBy send: @escaping Send)
     -> (position: Int, outcome: Promise<Outcome>)
   {
-    let size = write.byteCount
+    let size = part.byteCount
     let (position, outcome) = self.state.withLock { state in
       let index =
         state.open.indices.last { index in
           state.open[index].byteCount + size <= ClientBatch.bytesMax
-            && state.open[index].batch.writes.count < ClientBatch.countMax
+            && state.open[index].batch.parts.count < ClientBatch.countMax
             && state.open[index].attempt.covers(attempt)
         } ?? state.open.count
       if index == state.open.count { state.open.append(Open(attempt: attempt)) }
-      state.open[index].batch.writes.append(write)
+      state.open[index].batch.parts.append(part)
       state.open[index].byteCount += size
-      return (state.open[index].batch.writes.count - 1, state.open[index].outcome)
+      return (state.open[index].batch.parts.count - 1, state.open[index].outcome)
     }
     if position == 0 {
       Task.detached(executorPreference: self.executor) { await self.flush(outcome, send) }
@@ -95,7 +101,7 @@ final class ClientOutbox: Sendable {
     return (position, outcome)
   }
 
-  /// Sends a batch with the writes that have joined it while this task was being scheduled, and then
+  /// Sends a batch with the parts that have joined it while this task was being scheduled, and then
   /// each batch that has waited for this response.
   private func flush(_ outcome: Promise<Outcome>, _ send: Send) async {
     let isDelayed = self.state.withLock { state in

@@ -4,7 +4,7 @@ import RaftConcurrency
 import RaftTCPTransport
 import Synchronization
 
-// Finds out whether a server can be reached, and whether it still runs.
+// Finds out whether a server can be reached.
 extension ClientRouter {
   /// How long a request waits for an address that may exist only inside the servers' network.
   private static let unprovenLimit = Duration.milliseconds(200)
@@ -71,7 +71,7 @@ extension ClientRouter {
     return ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
   }
 
-  private func greet(_ address: String, within limit: Duration) async throws(Failure)
+  func greet(_ address: String, within limit: Duration) async throws(Failure)
     -> ServerList.Session
   {
     let session = try await self.requestGreeting(address, within: limit)
@@ -109,53 +109,6 @@ extension ClientRouter {
     Task(executorPreference: self.clock.taskExecutor) {
       guard (try? await self.greet(address, within: Self.firstLimit)) != nil else { return }
       self.servers.withLock { $0.noteReached(leader: address) }
-    }
-  }
-
-  /// Sends a query, and waits for as long as its server responds to greetings.
-  func query(
-    _ action: ClientRequest.Action, _ request: Request, at address: String,
-    _ session: ServerList.Session, within limit: Duration
-  ) async throws(Failure) -> [UInt8] {
-    let (payload, timeout) = (request.payload, request.deadline.remaining)
-    // Behind a balancer, only one connection keeps the query and the greetings at one server.
-    let isDirect = session.greeting.servers.contains(address)
-    let isPinned = !isDirect && self.transport != nil
-    let run = isDirect || isPinned ? session.greeting.run : nil
-    // A server that hangs then costs the time of one attempt.
-    let pause = Self.firstLimit / 2
-    let result = await withTaskGroup(of: Result<[UInt8], Failure>.self) { group in
-      group.addTask {
-        do throws(Failure) {
-          return .success(
-            try await self.send(
-              action, payload, to: address, within: limit, overFrames: isPinned, timeout: timeout))
-        } catch {
-          return .failure(error)
-        }
-      }
-      group.addTask {
-        // On one connection, a greeting waits behind a long result.
-        let greetingLimit =
-          isPinned ? max(Self.firstLimit, limit * 2) : min(max(limit / 2, pause), Self.firstLimit)
-        repeat {
-          await self.clock.sleep(for: pause)
-        } while await self.responds(address, as: run, within: greetingLimit)
-        return .failure(Failure(.timedOut, at: address))
-      }
-      defer { group.cancelAll() }
-      return await group.next()
-    }
-    return try result?.get() ?? []
-  }
-
-  private func responds(_ address: String, as run: UInt64?, within limit: Duration) async -> Bool {
-    guard !Task.isCancelled else { return false }
-    do {
-      let session = try await self.greet(address, within: limit)
-      return run == nil || session.greeting.run == run
-    } catch {
-      return error.cause != .silence
     }
   }
 }

@@ -1,5 +1,6 @@
 import Raft
 import RaftCluster
+import RaftConcurrency
 import RaftPlatform
 
 extension ClientRouter {
@@ -31,7 +32,10 @@ extension ClientRouter {
     private var attemptLimit = ClientRouter.firstLimit
 
     var generatedKey: String?
+    /// Whether its further attempts join no batch.
     var needsOwnCall = false
+    /// What a query holds while it makes calls of its own.
+    var permits: [Permits] = []
     /// The cluster of the write's attempts that are in doubt.
     var cluster: String?
 

@@ -1,5 +1,6 @@
 import Raft
 import RaftCluster
+import RaftConcurrency
 
 /// What clients can do with a type of machine; it is found out once, since casts are slow.
 struct MachineCapabilities<Machine: StateMachine>: Sendable {
@@ -41,36 +42,52 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
     try await database.prepareForCommand(at: replica, within: limit)
   }
 
-  /// The function that decodes the query with this name.
-  func reader(ofQuery name: String) throws(ClusterError) -> (PayloadReader) throws ->
-    any RaftOperation
-  {
-    guard let entry = self.application?.operation(named: name) else { throw self.unknown(name) }
-    return { reader in
-      try entry.checkSender()
-      return try entry.type.decoded(from: reader)
+  func entry(ofQuery name: String) throws(ClusterError) -> ListedOperation {
+    guard let entry = self.application?.operation(named: name) else {
+      throw .unknownQuery(name, of: Machine.self)
     }
+    return entry
   }
 
   /// Runs a query, and returns the bytes of its result.
   func run(
-    _ query: any RaftOperation, named name: String, at replica: RaftServer<Machine>,
-    _ consistency: ReadConsistency, _ limit: Duration
+    _ query: ListedQuery, at replica: RaftServer<Machine>, _ consistency: ReadConsistency,
+    _ limit: Duration
   ) async throws(ClusterError) -> [UInt8] {
-    let result =
-      if let query = query as? any ReplicatedQuery {
-        try await query.respond(at: replica, consistency, within: limit)
-      } else {
-        try await self.database?.respond(
-          to: query, at: replica, consistency, within: limit,
-          workLimit: replica.options.clientWorkLimit)
-      }
-    guard let result else { throw self.unknown(name) }
-    return result
+    if let database {
+      return try await database.respond(to: query, at: replica, consistency, within: limit)
+    }
+    return try await replica.node.clock.inBackground { () throws(ClusterError) in
+      try await replica.respond(to: query, consistency, within: limit)
+    }
   }
 
-  private func unknown(_ query: String) -> ClusterError {
-    ClusterError(.unsupported, "\(self.name) has no query '\(query.prefix(100))'")
+  /// Runs queries as a ``QueryBatch``, and returns what its reply has.
+  func run(
+    _ queries: [ListedQuery], at replica: RaftServer<Machine>, _ consistency: ReadConsistency,
+    _ limit: Duration
+  ) async throws(ClusterError) -> QueryBatch.Results {
+    guard !queries.isEmpty else { return QueryBatch.Results() }
+    let clock: any NodeClock = replica.node.clock
+    let deadline: Deadline = clock.deadline(in: limit)
+    // A replica's state only moves forward, so after this its local reads are as current as wanted.
+    try await replica.reach(consistency, within: limit)
+    // Under a test's clock, queries in memory take no time, and real time would make the run irreproducible.
+    let isTimed: Bool = self.database != nil || clock.executing == nil
+    let batch = QueryBatch(queries, timeSlice: isTimed ? QueryBatch.timeSlice : nil)
+    // The last query may outlast this call.
+    if let database {
+      Task(executorPreference: clock.taskExecutor) {
+        await database.run(batch, at: replica, within: deadline.remaining)
+      }
+    } else {
+      Task(executorPreference: clock.workExecutor) {
+        await replica.run(batch, within: deadline.remaining)
+      }
+    }
+    let results: QueryBatch.Results = try await batch.results.wait().get()
+    // In calls of their own, the queries report what is wrong with the database.
+    return self.database?.isIntact(at: replica) == false ? QueryBatch.Results() : results
   }
 }
 
@@ -96,12 +113,5 @@ extension AnyOperation: OperationCommand {
 extension RaftApplication {
   fileprivate static func operation(named name: String) -> ListedOperation? {
     self.operations.byName[name]
-  }
-}
-
-extension RaftOperation {
-  fileprivate static func decoded(from reader: PayloadReader) throws -> any RaftOperation {
-    var reader = reader
-    return try reader.decode(Self.self)
   }
 }

@@ -12,8 +12,9 @@ import RaftTCPTransport
 /// ```
 ///
 /// The servers need ``ServerOptions/allowsClients``. The client stays with one server, and moves to
-/// another when that fails. It sends concurrent writes in batches, and to the leader if it can reach
-/// that. Create one for each cluster or group, and share it between tasks. See `docs/guide/clients.md`.
+/// another when that fails. It sends concurrent writes and queries in batches, and writes to the leader
+/// if it can reach that. Create one for each cluster or group, and share it between tasks. See
+/// `docs/guide/clients.md`.
 public final class RaftClient<Machine: StateMachine>: Sendable {
   private let router: ClientRouter
   /// `nil` if the transport is the caller's.
@@ -155,21 +156,35 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     _ query: Query, consistency: ReadConsistency = .linearizable,
     within limit: Duration = .seconds(10)
   ) async throws -> Query.Response {
-    try Query.response(in: await self.send(query, consistency, within: limit))
+    try await self.response(to: query, consistency, within: limit) { $0 }
   }
 
-  /// Returns the bytes of a query's result.
-  package func send<Query: RaftOperation>(
-    _ query: Query, _ consistency: ReadConsistency, within limit: Duration
-  ) async throws(ClusterError) -> [UInt8] {
-    guard let name = Query.State.operations.byType[ObjectIdentifier(Query.self)]?.name else {
+  /// Sends a query, and returns its response or throws its error.
+  ///
+  /// - Parameter unwrapResult: Takes the bytes of the query's result out of what the machine has responded.
+  package func response<Query: RaftOperation>(
+    to query: Query, _ consistency: ReadConsistency, within limit: Duration,
+    unwrapping unwrapResult: ([UInt8]) throws -> [UInt8]
+  ) async throws -> Query.Response {
+    guard let entry = Query.State.operations.byType[ObjectIdentifier(Query.self)] else {
       throw ClusterError(.invalid, "\(Query.self) is not listed in \(Query.State.self).operations")
     }
     var writer = PayloadWriter()
     writer.encode(query)
     if let reason = writer.rejection { throw ClusterError(.invalid, reason) }
-    return try await self.router.perform(
-      .read(.query(name: name, isLocal: consistency == .local)), writer.bytes, within: limit)
+    let job = ClientRouter.Job.read(.query(name: entry.name, isLocal: consistency == .local))
+    let deadline: Deadline = self.router.clock.deadline(in: limit)
+    var bytes: [UInt8] = try await self.router.perform(job, writer.bytes, within: limit)
+    var result = entry.results.result(in: try unwrapResult(bytes))
+    if result == nil {
+      // In a call of its own, the server reports if it cannot decode the result either.
+      bytes = try await self.router.perform(
+        job, writer.bytes, within: deadline.remaining, needsOwnCall: true)
+      result = entry.results.result(in: try unwrapResult(bytes))
+    }
+    guard let result else { throw ClusterError.undecodable }
+    let response: any Sendable = try result.get()
+    return unwrap(response, as: Query.Response.self)
   }
 
   // MARK: Events

@@ -17,6 +17,8 @@ extension RaftServer {
     if case .standalone(let lifecycle) = self.role { lifecycle.clients.withLock { $0 = frontend } }
   }
 
+  package var clientWorkLimit: Int { self.options.clientWorkLimit }
+
   func checkLength(of byteCount: Int) throws(ClusterError) {
     guard case let bytesMax = self.node.entryBytesMax, byteCount > bytesMax else { return }
     throw ClusterError(

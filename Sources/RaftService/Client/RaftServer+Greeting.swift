@@ -30,7 +30,8 @@ extension RaftServer {
       run: self.shared.run, time: self.forwarding.now, minority: .max,
       name: owner.options.clusterName ?? "",
       voters: known.filter { voters.contains($0.id) }.map(\.address),
-      generation: owner.node.metrics.cluster?.generation)
+      generation: owner.node.metrics.cluster?.generation,
+      takesQueryBatches: self.options.transport.messageBytesMax >= 2 * HeldResponses.replyBytesMax)
   }
 
   /// With their present addresses, so that a copy which is being moved does not list the original's.

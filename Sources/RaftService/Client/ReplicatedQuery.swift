@@ -40,50 +40,49 @@ extension RaftServer {
   }
 }
 
+// The queries of clients to a state in memory. A result is encoded after the query, while commands can be applied.
+extension RaftServer {
+  /// Returns the bytes of a query's result.
+  func respond(to query: ListedQuery, _ consistency: ReadConsistency, within limit: Duration)
+    async throws(ClusterError) -> [UInt8]
+  {
+    guard let operation = query.operation as? any ReplicatedQuery else {
+      throw query.unknown(to: Machine.self)
+    }
+    return try await operation.respond(to: query, at: self, consistency, within: limit)
+  }
+
+  /// Runs the queries of a batch on the state as it is.
+  func run(_ batch: QueryBatch, within limit: Duration) async {
+    var next: ListedQuery? = batch.begin()
+    while let query = next {
+      do {
+        let bytes: [UInt8] = try await self.respond(to: query, .local, within: limit)
+        next = batch.advance(after: .success(bytes))
+      } catch {
+        next = batch.advance(after: .failure(error))
+      }
+    }
+  }
+}
+
 extension ReplicatedQuery {
   fileprivate func result(on state: State) -> Result<Response, Failure> {
     Result { () throws(Failure) in try self.run(on: state) }
   }
 
-  /// The bytes of the result; `nil` if the server has another machine.
-  func respond(at server: AnyObject, _ consistency: ReadConsistency, within limit: Duration)
-    async throws(ClusterError) -> [UInt8]?
-  {
-    guard let server = server as? RaftServer<State> else { return nil }
-    return try await server.node.clock.inBackground { () throws(ClusterError) in
-      try Self.bytes(of: await server.read(consistency, within: limit) { self.result(on: $0) })
+  fileprivate func respond<Machine>(
+    to query: ListedQuery, at server: RaftServer<Machine>, _ consistency: ReadConsistency,
+    within limit: Duration
+  ) async throws(ClusterError) -> [UInt8] {
+    guard Machine.self == State.self else { throw query.unknown(to: Machine.self) }
+    let server: RaftServer<State> = unwrap(server, as: RaftServer<State>.self)
+    let result: Result<Response, Failure>
+    do {
+      result = try await server.node.read(consistency, retryingFor: limit) { self.result(on: $0) }
+    } catch {
+      throw server.replica.explained(error)
     }
-  }
-}
-
-/// A machine whose queries run beside its commands, and not on the machine itself.
-package protocol DatabaseMachine: SendableMetatype {
-  /// The application that lists its queries.
-  static var queryApplication: (any RaftApplication.Type)? { get }
-
-  /// Waits until the server can bound what a client's command costs.
-  static func prepareForCommand(at server: AnyObject, within limit: Duration)
-    async throws(ClusterError)
-
-  /// The bytes of the result at a server of this machine; `nil` if the operation is none of its queries.
-  static func respond(
-    to query: any RaftOperation, at server: AnyObject, _ consistency: ReadConsistency,
-    within limit: Duration, workLimit: Int
-  ) async throws(ClusterError) -> [UInt8]?
-}
-
-extension RaftOperation {
-  /// The result of a query as a client gets it.
-  package static func bytes(of result: Result<Response, Failure>) throws(ClusterError) -> [UInt8] {
-    guard let bytes = self.resultCoder.bytes(of: result) else {
-      throw ClusterError(.invalid, "the response of \(Self.self) cannot be encoded")
-    }
-    return bytes
-  }
-
-  /// Returns the response in the result of a query, or throws its error.
-  package static func response(in bytes: [UInt8]) throws -> Response {
-    guard let result = self.resultCoder.value(in: bytes) else { throw ClusterError.undecodable }
-    return try result.get()
+    return try query.bytes(of: result)
   }
 }
