@@ -1,12 +1,12 @@
 import RaftFileStore
 import RaftFiles
 import RaftMemoryStore
-import RaftTesting
 import Testing
 
 @testable import Raft
 @testable import RaftCluster
 @testable import RaftService
+@testable import RaftTesting
 
 @Suite("Servers and hosts on full disks")
 struct SpaceTests {
@@ -207,6 +207,43 @@ struct SpaceTests {
       try await cluster[2].backUp(to: path)
       _ = try await BackupInfo.verify(path)
       #expect(try SystemFileSystem().status(of: path)?.size ?? 0 > 2 * Self.reserve)
+    }
+  }
+
+  @Test("A host that has no room for the snapshot of one group still counts for the others")
+  func roomOfHostWithStuckGroup() async throws {
+    try await TestCluster.runHosts { _ in
+      Notes()
+    } configure: { _, options in
+      options.store = Self.store
+      options.registryStore = Self.store
+      options.balancesLeaders = false
+    } body: { hosts in
+      for name in ["small", "large"] {
+        try await hosts[1].createGroup(name)
+        try await hosts[1].group(name).transferLeadership(to: 1)
+      }
+      let small: RaftServer<Notes> = try await hosts[1].group("small")
+      let large: RaftServer<Notes> = try await hosts[1].group("large")
+      try await hosts.stop(3)
+      for _ in 0..<32 { try await large.write(String(repeating: "a", count: Self.reserve)) }
+      large.node.triggers.buildSnapshot()
+      try await hosts.advance(by: .seconds(1))
+      large.node.triggers.purgeLog(through: LogIndex(.max))
+      try await Self.fill([3], leaving: 16 * Self.reserve, in: hosts)
+      try await hosts.site.start(3)
+      await hosts.clock.sleep(for: .seconds(10))
+      try await Self.fill([2], in: hosts)
+      try #require(try await hosts[3].group("large").node.isStuckForSpace)
+      var failures: [ClusterError.Kind] = []
+      for _ in 0..<20 {
+        if let kind = await Self.failure(of: { try await small.write("a") }) {
+          failures.append(kind)
+        }
+        await hosts.clock.sleep(for: .milliseconds(700))
+      }
+      #expect(failures == [])
+      for number in 1...3 { try hosts.disk(number).capacity = nil }
     }
   }
 

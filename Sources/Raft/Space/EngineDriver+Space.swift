@@ -60,8 +60,10 @@ extension EngineDriver {
 
   /// The room for this node's responses; a witness stores too little of a write to be compared with its cost.
   mutating func reportedRoom(of core: RaftCore) -> DiskRoom? {
-    // A follower that cannot catch up commits nothing, however much room it has for smaller writes.
-    guard !self.space.isExhausted, self.space.stuckAfter == nil else { return .zero }
+    guard !self.space.isExhausted else { return .zero }
+    // A follower that cannot catch up commits nothing, however much room it has for smaller writes. On a host
+    // that is true of one group only, whereas the leader's host applies each report to all of its groups.
+    guard self.isHosted || self.space.stuckAfter == nil else { return .zero }
     guard let room = core.disk.room else { return nil }
     return room.forGrowth > 0 && core.configuration.role == .witness ? nil : room
   }
