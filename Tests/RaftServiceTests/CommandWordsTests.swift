@@ -10,6 +10,7 @@ struct CommandWordsTests {
       (#"'/my tools/put' "a b"c '' "it's""#, ["/my tools/put", "a bc", "", "it's"]),
       (#"sh -c 'gzip < "$1" | put' sh %p"#, ["sh", "-c", #"gzip < "$1" | put"#, "sh", "%p"]),
       (#"put a\ b "\"\$1\" \n" '\' \|"#, ["put", "a b", #""$1" \n"#, #"\"#, "|"]),
+      (#"put "\$a\`" \$b\` '$c`' "\\"'$'"#, ["put", "$a`", "$b`", "$c`", #"\$"#]),
       ("put \\\n  %p a~ --b=c '\u{301}'", ["put", "%p", "a~", "--b=c", "\u{301}"]),
     ])
   func split(line: String, words: [String]) throws {
@@ -27,7 +28,13 @@ struct CommandWordsTests {
       (" 'put hunter2 %p' ", "whole command is in quotes"),
       ("gzip %p | put hunter2", "'|' outside quotes: use a script, or sh -c"),
       ("true && put %p hunter2", "'&'"), ("put %p hunter2 2>log", "'>'"),
-      ("put %p; hunter2", "';'"), ("put %p $hunter2/%f", "'$'"), ("put %p ~/hunter2", "'~'"),
+      ("put %p; hunter2", "';'"), ("put %p ~/hunter2", "'~'"),
+      ("put %p $hunter2/%f", "its '$': use a script"),
+      (#"put %p "$hunter2/%f""#, "its '$': use a script"),
+      (#"put %p "'${hunter2}'""#, "its '$': use a script"),
+      (#"put %p "\\$hunter2""#, #"for the character itself, write \$"#),
+      ("put %p `hunter2`/%f", "its '`': use a script"),
+      (#"put %p "`hunter2`/%f""#, "its '`': use a script"),
       ("KEY=hunter2 put %p", "the variable that it sets"),
     ])
   func mistakes(line: String, cause: String) throws {

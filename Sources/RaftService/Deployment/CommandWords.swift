@@ -34,6 +34,12 @@ package struct CommandWords {
     )
   }
 
+  /// The error for a `$` or a backquote, which a shell expands within double quotes too.
+  private static func needsExpansion(_ scalar: Unicode.Scalar) -> ClusterError {
+    let cause: String = Self.needsShell("its '\(scalar)'").message
+    return ClusterError(.invalid, "\(cause); for the character itself, write \\\(scalar)")
+  }
+
   private mutating func nextWord() throws(ClusterError) -> String? {
     var word: String?
     while let scalar: Unicode.Scalar = self.rest.popFirst() {
@@ -45,7 +51,9 @@ package struct CommandWords {
       case "\\":
         let escaped: Unicode.Scalar = self.rest.popFirst() ?? scalar
         if escaped != "\n" { word = (word ?? "") + String(escaped) }
-      case "|", "&", ";", "<", ">", "`", "$":
+      case "$", "`":
+        throw Self.needsExpansion(scalar)
+      case "|", "&", ";", "<", ">":
         throw Self.needsShell("its '\(scalar)' outside quotes")
       case "~" where word == nil:
         throw Self.needsShell("its '~' outside quotes")
@@ -60,6 +68,7 @@ package struct CommandWords {
     var text: String = ""
     while var scalar: Unicode.Scalar = self.rest.popFirst() {
       if scalar == quote { return text }
+      if quote == "\"", scalar == "$" || scalar == "`" { throw Self.needsExpansion(scalar) }
       if scalar == "\\", quote == "\"", let next: Unicode.Scalar = self.rest.first,
         "\"\\$`".unicodeScalars.contains(next)
       {
