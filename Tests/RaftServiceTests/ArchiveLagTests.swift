@@ -85,6 +85,34 @@ struct ArchiveLagTests {
     #expect(archive.groups(olderThan: times[20]) == ["b"])
   }
 
+  @Test("A successor without files is as old as its replacement, and a reused name has no age")
+  func missingSuccessor() async throws {
+    let copy: String = self.site.newPath()
+    let times: [Timestamp] = try await self.site.fillHost(through: 25) { number, host in
+      if number == 2 { try await host.backUp(to: copy) }
+      if number == 4 { try await host.removeGroup("reused") }
+      if number == 15 {
+        try await host.replaceGroup("idle", restoring: copy)
+        try await host.createGroup("reused")
+      }
+      return number == 1 ? ["busy", "idle", "reused"] : ["busy"]
+    }
+    let whole: LogArchive = try await self.site.archive()
+    #expect(whole.groups(olderThan: times[24]) == [])
+    for name in ["idle", "reused"] {
+      let numbers: [UInt64] = whole.histories.filter { $0.name == name }.map(\.number)
+      try #require(numbers.count == 2)
+      try self.site.cutLog(numbers[1], after: .epoch)
+    }
+    for path in try await self.site.backupPaths() { try self.site.files.removeAll(path) }
+    for path in try self.site.paths(of: .base) { try self.site.files.remove(path) }
+    let archive: LogArchive = try await self.site.archive()
+    #expect(archive.faults == [])
+    #expect(archive.groups(olderThan: times[12]) == [])
+    #expect(archive.groups(olderThan: times[20]) == ["idle"])
+    #expect((times[12]...times[15]).contains(archive.newestTime ?? .epoch))
+  }
+
   @Test("A list names the groups of which the archive has nothing")
   func missingGroup() async throws {
     let times: [Timestamp] = try await self.site.fillHost(through: 8) { number, _ in

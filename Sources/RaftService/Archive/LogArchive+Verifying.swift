@@ -45,9 +45,10 @@ extension LogArchive {
     return newest.filter { history in
       guard history.number > 0 else { return true }
       guard let registry else { return self.newestGroups?.contains(history.name) ?? true }
-      // The archived registry may end before the creation or the replacement of a group.
-      let number: UInt64? = (try? registry.group(history.name))?.number
-      return history.number >= number ?? registry.lastNumber + 1
+      // The archived registry may end before the creation or the replacement of a group. The log of a replaced
+      // group ends at its replacement, so it stands for a successor of which nothing is archived yet.
+      let lineage: UInt64? = (try? registry.group(history.name))?.lineage
+      return history.number >= lineage ?? registry.lastNumber + 1
     }
   }
 }
