@@ -19,6 +19,7 @@ extension Decoder {
             "name", [ScheduledBackup(number: 7, time: 1_800_000_000, node: 2)],
             write: { Array($0?.name.utf8 ?? "".utf8) },
             read: { ScheduledBackup(String(decoding: $0, as: UTF8.self)) }),
+          Decoder("listing", [listing], write: { $0?.bytes ?? [] }, read: BackupListing.init),
         ]),
       Decoder(
         "log-archive",
@@ -92,6 +93,10 @@ extension Decoder {
   }
 
   // MARK: Backups
+
+  private static let listing = BackupListing(
+    of: "/backups/1", listed: [ScheduledBackup(number: 1, time: 1_800_003_600, node: 1)],
+    vanished: [ScheduledBackup(number: 7, time: 1_800_000_000, node: 2)])
 
   private struct WholeBackup: Equatable {
     var header: BackupHeader
@@ -352,6 +357,7 @@ extension Decoder {
       body([StateAudit(cluster: nil, suspects: [2])]),
       body([StateAudit.Report(node: 2, digests: [256: 7], isDiverged: true)]),
       body([Self.problems]),
+      body([Self.listing]),
       Decoder(
         "problems", [Self.problems], write: { $0.bytes }, read: { try ProblemRecord($0) }),
       body([Survey(cluster: nil, receiver: 2, groups: [0, 7], available: [1, 3])]),

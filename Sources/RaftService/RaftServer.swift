@@ -137,7 +137,9 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     do {
       try options.checkClusterName()
       let metadata = try options.memberMetadata()
-      self.backups = try options.backups.map { try BackupScheduler($0, clock: options.clock) }
+      self.backups = try options.backups.map {
+        try BackupScheduler($0, clock: options.clock, listingFile: ListingFile(beside: logStore))
+      }
       let (address, peers) = try (options.announcedAddress(), options.peerAddresses())
       let transport = try options.openTransport(for: Machine.self, reportingTo: logger)
       opened = transport

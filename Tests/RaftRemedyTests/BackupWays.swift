@@ -174,6 +174,8 @@ enum BackupWays {
         try await cluster.stop(1)
         try disk.moveClusterAside()
         try await cluster.restart(1)
+        try await cluster.wait { try await cluster.problems.contains { $0.contains("vanished") } }
+        try await cluster.stopAndStart(1)
         try await drill.expectRecovery(of: cluster, with: [1, 2, 13, 14, 15])
         #expect(try await disk.restoredNumbers() == [1, 2, 13, 14, 15, Drill.probe])
       }

@@ -1,43 +1,10 @@
 import RaftCluster
 import RaftConcurrency
 import RaftFiles
-import RaftStoreTesting
 import RaftTesting
 import Testing
 
 @testable import RaftService
-
-/// The real files, of which those below a directory may have only so many bytes.
-private struct SmallVolume: ForwardingFileSystem {
-  private final class SmallFile: ForwardingFile {
-    let base: any File
-    let volume: SmallVolume
-
-    init(base: any File, volume: SmallVolume) {
-      self.base = base
-      self.volume = volume
-    }
-
-    func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(FileError) {
-      guard try self.volume.availableBytes(at: "") >= bytes.count else {
-        throw FileError(.write, self.volume.root, .noSpace)
-      }
-      try self.base.write(bytes, at: offset)
-    }
-  }
-
-  let base: any FileSystem = SystemFileSystem()
-  let root: String
-  let capacity: Int
-
-  func availableBytes(at path: String) throws(FileError) -> Int {
-    max(0, self.capacity - self.base.usage(of: self.root).byteCount)
-  }
-
-  func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
-    SmallFile(base: try self.base.open(path, mode), volume: self)
-  }
-}
 
 @Suite("Which backups are kept")
 struct BackupRetentionTests {

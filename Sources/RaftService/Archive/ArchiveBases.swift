@@ -104,6 +104,8 @@ final class ArchiveBases: Sendable {
       taken: nil, notBefore: self.clock.now(),
       pause: min(pause ?? self.pauseMin, self.storage.schedule.interval))
     let path: String = name.path(in: directory.logs)
+    self.storage.noteBegun(base: name)
+    defer { self.storage.noteEnded(base: name) }
     do {
       let info: BackupInfo = try await replica.backUp(path, self.volume)
       try await self.upload(directory.uploadName(of: name), of: replica)

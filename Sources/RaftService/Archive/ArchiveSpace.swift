@@ -5,13 +5,14 @@ import RaftConcurrency
 ///
 /// The ``BackupCleanup`` never deletes the log since the newest backup. If that log fills the volume, only newer
 /// backups can replace it, and they need room too. So the archiver leaves room for one, and asks for backups early.
-/// With an upload none of that is needed, since uploaded files can be deleted.
+/// With an upload no backups are needed, since uploaded files can be deleted. In both cases, the entries that have
+/// piled up meanwhile may exceed the volume, and the archive then goes on after a gap.
 final class ArchiveSpace: Sendable {
   private enum Shortage: Equatable {
     case none
     /// The archive stands still until there is a backup with this number.
     case awaitingBackup(Int)
-    /// That backup exists. The entries that wait are older than it, and may never fit.
+    /// No more room is to come, and the entries that wait may never fit.
     case relieved
   }
 
@@ -86,9 +87,14 @@ final class ArchiveSpace: Sendable {
     let outcome = await self.storage.makeRoom(in: directory, on: self.volume, logger) {
       try $0.makeRoomForLog(byteCount: byteCount)
     }
-    // The second backup after a file makes that file unnecessary.
-    if outcome == .needsBackups {
-      self.state.withLock { $0.shortage = .awaitingBackup(number + 2) }
+    self.state.withLock { state in
+      switch outcome {
+      // The second backup after a file makes that file unnecessary.
+      case .needsBackups: state.shortage = .awaitingBackup(number + 2)
+      case .needsGap: state.shortage = .relieved
+      case .nothingToDelete: state.shortage = .none
+      case .deleted: break
+      }
     }
     guard case .deleted = outcome else { return false }
     return true

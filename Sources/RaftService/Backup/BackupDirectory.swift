@@ -55,6 +55,16 @@ struct BackupDirectory: Sendable {
     try ScheduledBackup.all(in: self.path, files)
   }
 
+  /// The records of uploads of each server that uses the directory.
+  func allRecords(_ files: any FileSystem) throws -> [NodeID: UploadRecords.Listing] {
+    var listings: [NodeID: UploadRecords.Listing] = [:]
+    for other in try UploadRecords.nodes(in: self.path, files) where other != self.node {
+      listings[other] = try? UploadRecords(in: self.path, of: other).read(files)
+    }
+    listings[self.node] = try self.records?.read(files)
+    return listings
+  }
+
   func byteCount(of backup: ScheduledBackup, _ files: any FileSystem) throws -> Int {
     guard let status = try files.status(of: self.path(of: backup)) else { return 0 }
     return status.kind == .directory

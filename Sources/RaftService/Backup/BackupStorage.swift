@@ -23,7 +23,8 @@ final class BackupStorage: Sendable {
     var directory: BackupDirectory?
     var uploaded: ScheduledBackup?
     var pending: ScheduledBackup?
-    /// The complete backups of the last listing.
+    var pendingBases: Set<ArchiveName> = []
+    /// The complete backups of the last listing, which may be that of the former process.
     var listed: [ScheduledBackup] = []
     /// Those that were there before they vanished.
     var vanished: [ScheduledBackup] = []
@@ -33,18 +34,23 @@ final class BackupStorage: Sendable {
 
   let schedule: BackupSchedule
   private let clock: any NodeClock
+  private let listingFile: ListingFile?
   private let state = Guarded(State())
 
-  init(_ schedule: BackupSchedule, clock: any NodeClock) {
+  init(_ schedule: BackupSchedule, clock: any NodeClock, listingFile: ListingFile? = nil) {
     self.schedule = schedule
     self.clock = clock
+    self.listingFile = listingFile
   }
 
   func directory(of cluster: ClusterID, at node: NodeID) -> BackupDirectory {
     self.state.withLock { state in
       if let known = state.directory, known.cluster == cluster { return known }
       let directory = BackupDirectory(of: cluster, at: node, by: self.schedule)
+      let stored: BackupListing? = self.listingFile?.listing(of: directory.path)
       state = State(directory: directory)
+      state.listed = stored?.listed.compactMap(ScheduledBackup.init) ?? []
+      state.vanished = stored?.vanished.compactMap(ScheduledBackup.init) ?? []
       return directory
     }
   }
@@ -59,6 +65,12 @@ final class BackupStorage: Sendable {
     get { self.state.withLock { $0.pending } }
     set { self.state.withLock { $0.pending = newValue } }
   }
+
+  /// The bases of the archive that this server is writing or uploading.
+  var pendingBases: Set<ArchiveName> { self.state.withLock { $0.pendingBases } }
+
+  func noteBegun(base: ArchiveName) { self.state.withLock { _ = $0.pendingBases.insert(base) } }
+  func noteEnded(base: ArchiveName) { self.state.withLock { _ = $0.pendingBases.remove(base) } }
 
   /// Notes uploaded backups, and returns whether one of them is the newest so far.
   @discardableResult
@@ -97,11 +109,27 @@ final class BackupStorage: Sendable {
       guard let last = former.last, !former.contains(where: backups.contains),
         backups.last?.number ?? 0 <= last.number
       else { return false }
+      // The numbers have begun anew so long ago that these backups would have expired since.
+      guard backups.count(where: { $0.time > last.time }) < self.schedule.keptCount else {
+        return false
+      }
       state.vanished = former
-      state.losses[loss] = self.endOfReport
+      if self.isSoleCopy { state.losses[loss] = self.endOfReport }
       return true
     }
-    if hasVanished { logger.log(.error, "backups have vanished", ["directory": directory.path]) }
+    guard hasVanished else { return }
+    logger.log(
+      self.isSoleCopy ? .error : .warning, "backups have vanished", ["directory": directory.path])
+  }
+
+  /// Lets the next process compare its first listing with the last one of this process.
+  func storeListing() {
+    let listing: BackupListing? = self.state.withLock { state in
+      state.directory.map {
+        BackupListing(of: $0.path, listed: state.listed, vanished: state.vanished)
+      }
+    }
+    if let listing { self.listingFile?.store(listing) }
   }
 
   /// Notes that this server is about to delete backups, which therefore do not vanish.
@@ -114,21 +142,22 @@ final class BackupStorage: Sendable {
     in directory: BackupDirectory, on volume: BackupVolume, _ logger: NodeLogger,
     by step: @escaping @Sendable (BackupCleanup) throws -> BackupCleanup.Outcome
   ) async -> BackupCleanup.Outcome {
-    let pending: ScheduledBackup? = self.pending
     let outcome: BackupCleanup.Outcome? = try? await volume.run { files in
-      try step(BackupCleanup(directory: directory, files: files, pending: pending))
+      try step(BackupCleanup(directory: directory, files: files, storage: self))
     }
     guard case .deleted(let what)? = outcome else { return outcome ?? .nothingToDelete }
     logger.log(
       .warning, "volume of the backups is full", ["directory": directory.path, "deleted": what])
-    // The copies of uploaded files are no loss.
-    if self.schedule.upload == nil {
+    if self.isSoleCopy {
       self.state.withLock {
         $0.losses[.deletedForRoom(directory: directory.path)] = self.endOfReport
       }
     }
     return .deleted(what)
   }
+
+  /// Whether the directory has the only copy of its files; the local copies of uploaded ones are no loss.
+  private var isSoleCopy: Bool { self.schedule.upload == nil }
 
   private var endOfReport: Instant { self.clock.now() + self.schedule.interval }
 }

@@ -6,7 +6,7 @@ import RaftFiles
 /// Writes one scheduled backup, uploads it, and deletes what has expired.
 ///
 /// A backup that is written but not uploaded does not count, and so deletes nothing. It is kept as *pending*, and the
-/// next attempt only continues its upload, until a newer backup is due.
+/// next attempt only continues its upload, until a newer backup is due and has been written.
 final class BackupWriter: Sendable {
   /// The volume was full, and old files were deleted for the next attempt.
   struct RoomWasMade: Error {}
@@ -16,6 +16,8 @@ final class BackupWriter: Sendable {
   private let uploader: BackupUploader?
   /// The files of the pending backup that are uploaded; a host's backup may have thousands.
   private let uploadedNames = Guarded<Set<String>>([])
+  /// When the pending backup began, or a newer one has last failed to fit, in seconds since 1970.
+  private let pendingSince = Guarded<Int>(0)
 
   private var schedule: BackupSchedule { self.storage.schedule }
 
@@ -34,19 +36,7 @@ final class BackupWriter: Sendable {
     async throws -> ScheduledBackup
   {
     try await self.volume.run { try directory.prepare(withLogs: false, $0) }
-    if let pending = self.storage.pending,
-      !(.zero..<self.schedule.interval).contains(.seconds(time - pending.time))
-    {
-      self.storage.pending = nil
-      await self.delete([pending], in: directory, server.logger)
-    }
-    let backup: ScheduledBackup
-    if let pending = self.storage.pending {
-      backup = pending
-    } else {
-      backup = try await self.write(of: server, in: directory, at: time)
-      self.uploadedNames.withLock { $0 = [] }
-    }
+    let backup: ScheduledBackup = try await self.nextBackup(of: server, in: directory, at: time)
     guard let records = directory.records else { return backup }
     self.storage.pending = backup
     do { try await self.upload(backup, in: directory) } catch let failure as BackupUploader.Failure
@@ -83,12 +73,35 @@ final class BackupWriter: Sendable {
     return BackupRetention(self.schedule, backups: backups.filter(\.isComplete), uploaded: uploaded)
   }
 
-  private func write(
+  /// Writes a backup, unless the pending one is recent, or the volume has no room for another.
+  private func nextBackup(
     of server: RaftServer<some StateMachine>, in directory: BackupDirectory, at time: Int
+  ) async throws -> ScheduledBackup {
+    let pending: ScheduledBackup? = self.storage.pending
+    let age: Duration = .seconds(time - self.pendingSince.withLock { $0 })
+    if let pending, (.zero..<self.schedule.interval).contains(age) { return pending }
+    let backup: ScheduledBackup
+    do {
+      backup = try await self.write(of: server, in: directory, at: time, replacing: pending)
+    } catch let error as StorageError where error.kind == .full {
+      guard let pending else { throw error }
+      self.pendingSince.withLock { $0 = time }
+      return pending
+    }
+    self.pendingSince.withLock { $0 = time }
+    self.uploadedNames.withLock { $0 = [] }
+    if let pending { await self.delete([pending], in: directory, server.logger) }
+    return backup
+  }
+
+  /// The new backup takes the number of the pending one, so that an outage of the upload expires no log.
+  private func write(
+    of server: RaftServer<some StateMachine>, in directory: BackupDirectory, at time: Int,
+    replacing pending: ScheduledBackup?
   ) async throws -> ScheduledBackup {
     let former: [ScheduledBackup] = try await self.volume.run { files in
       try? ScheduledBackup.removeDrafts(of: nil, in: directory.path, files)
-      return try directory.backups(files)
+      return try directory.backups(files).filter { $0 != pending }
     }
     // An operator may have deleted old backups to make room.
     if let retention = self.retention(of: former) {
@@ -110,12 +123,7 @@ final class BackupWriter: Sendable {
       try? await self.upload(next.incomplete, in: directory)
       throw error
     } catch let error as StorageError where error.kind == .full {
-      // Incomplete backups make room, but the newest has the latest data of its groups.
-      if let oldest = incomplete.dropLast().first {
-        await self.delete([oldest], in: directory, server.logger)
-        throw error
-      }
-      let newest: ScheduledBackup? = former.last(where: \.isComplete)
+      let newest: ScheduledBackup? = former.last(where: \.isComplete) ?? former.last
       guard await self.makeRoom(forOneLike: newest, in: directory, server.logger) else {
         throw error
       }
@@ -154,12 +162,9 @@ final class BackupWriter: Sendable {
   }
 
   /// Deletes old files until such a backup would fit, and returns whether there were any.
-  ///
-  /// A schedule with backups alone cannot fill its volume by a burst of writes, and keeps all that it has.
   private func makeRoom(
     forOneLike backup: ScheduledBackup?, in directory: BackupDirectory, _ logger: NodeLogger
   ) async -> Bool {
-    guard self.schedule.logInterval != nil || self.uploader != nil else { return false }
     let byteCount: Int? = try? await self.volume.run { files in
       try backup.map { try directory.byteCount(of: $0, files) }
     }

@@ -35,6 +35,13 @@ final class UploadRecords: Sendable {
     self.directory = FilePath.joining(backups, "uploads/node\(node.rawValue)")
   }
 
+  /// The servers that have records in the directory of a cluster's backups.
+  static func nodes(in backups: String, _ files: any FileSystem) throws -> [NodeID] {
+    try ArchiveName.names(in: FilePath.joining(backups, "uploads"), files).compactMap { name in
+      UInt64(name.trimmingPrefix("node")).map { NodeID($0) }
+    }
+  }
+
   /// Creates the directory of the records, in that of the cluster.
   func prepare(_ files: any FileSystem) throws {
     guard files.lacks(self.directory) else { return }

@@ -19,7 +19,8 @@ enum Remedies {
   /// For `archive_behind` if the archive continues another history than the log.
   static let otherHistory: String =
     "Stop the servers, move the cluster's directory of backups aside, also where it is uploaded to, and "
-    + "start them. Keep that directory: it has writes that the cluster lacks."
+    + "start them. Keep that directory: it has writes that the cluster lacks. The status can then report "
+    + "its backups as vanished, for one interval or until a restart."
 
   /// For backups that a server no longer has.
   static func remedy(for loss: BackupLoss) -> String {
