@@ -197,7 +197,7 @@ extension RaftServer {
       await self.backups?.archiver?.archiveLastEntries(before: deadline)
     }
     await self.replica.stop()
-    await self.backups?.archiver?.finishUploads(before: deadline)
+    await self.backups?.archiver?.finishUploads(before: deadline, self.logger)
   }
 
   /// Runs the library's own tasks beside the node.

@@ -218,6 +218,7 @@ struct ArchiveUploadTests {
       let start: Timestamp = cluster.now
       try await cluster.stop(leader)
       #expect(cluster.now <= start + .seconds(11))
+      #expect(cluster.count(ofMessage: "log is not archived") == 1)
       try await cluster.restart(leader)
     }
   }

@@ -98,8 +98,12 @@ final class LogArchiver: Sendable {
   }
 
   /// Uploads the files that are left, unless that fails; the next start uploads the rest.
-  func finishUploads(before deadline: Deadline) async {
-    await self.uploads?.finish(within: max(deadline.remaining, .seconds(1)))
+  func finishUploads(before deadline: Deadline, _ logger: NodeLogger) async {
+    guard await self.uploads?.finish(within: max(deadline.remaining, .seconds(1))) == false else {
+      return
+    }
+    let failure = ArchiveFailure(reason: "the server stops before its last upload has ended")
+    self.progress.note(failure, of: .uploading, logger)
   }
 
   private func awaitRound(within limit: Duration, preparing prepare: (inout Round) -> Void) async {

@@ -60,11 +60,11 @@ final class LogUploads: Sendable {
   /// Asks for a pass.
   func urge() { self.state.withLock { $0.next.urge }.fulfill(()) }
 
-  /// Waits for a whole pass that begins after the call.
-  func finish(within limit: Duration) async {
-    guard let pass = self.state.withLock({ $0.isRunning ? $0.next : nil }) else { return }
+  /// Waits for a whole pass that begins after the call; `false` if that has not ended in time.
+  func finish(within limit: Duration) async -> Bool {
+    guard let pass = self.state.withLock({ $0.isRunning ? $0.next : nil }) else { return true }
     pass.urge.fulfill(())
-    _ = await pass.end.value(within: limit, on: self.volume.clock)
+    return await pass.end.value(within: limit, on: self.volume.clock) != nil
   }
 
   /// Does a pass whenever one is asked for.
