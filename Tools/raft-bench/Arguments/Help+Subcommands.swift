@@ -49,7 +49,10 @@ extension Help {
     Option("clients", "LIST", "The numbers of calls in flight to measure. Default: 4,256."),
     Option("seconds", "N", "The length of each measurement. Default: 4."),
     Option("value-bytes", "N", "The size of a value. Default: 256."),
-    Option("keys", "N", "The number of keys in the dictionary. Default: 100k."),
+    Option("keys", "N", "The number of keys. Default: 100k; the rows that read have at most 10k."),
+    Option(
+      "via", "leader|follower",
+      "The server at which a client reads, also one of etcd. Default: leader."),
     Option("groups", "N", "The number of groups in the rows that have some. Default: 1000."),
     Option(
       "archive", "DIR", "Also measure with the log archived each second; its files stay in DIR."),
@@ -62,11 +65,13 @@ extension Help {
   static let embedded = Help(
     summary: "Measures the calls of an application on durable servers with default options.",
     options: Self.embeddedLoad + [
-      Option("calls", "LIST", "The rows to measure. Default: all."),
+      Option(
+        "calls", "LIST", "The rows to measure. Default: all; those of etcd if it is installed."),
       Option("rounds", "N", "Report the medians of N alternating runs. Default: 3."),
       Option("libraft", "PATH", "Also measure this program, built from .ci/programs/libraft.c."),
       Option("plot", "FILE", "Draw the rates of the main rows as SVG."),
       Option("directory", "DIR", "Where temporary data goes. Default: the working directory."),
+      Option("first-port", "PORT", "Use six loopback ports from this one on. Default: free ones."),
       Option(
         "operations", "N",
         "Instead, make N calls at one server, on its thread and with a slowed clock, for counting "
@@ -76,25 +81,44 @@ extension Help {
     text: """
       Three processes replicate a dictionary or a table, and tasks in the first one each make one
       call after another. Each run has a new cluster. CPU and sleeps are those of all servers, and
-      allocations those of the first. The rows are:
+      allocations those of the first. The rows that write are:
 
-        operation      RaftServer.write of a ReplicatedOperation at the leader
-        key            the same with a new idempotency key each time
-        follower       the same at a follower
-        event          an operation that publishes its key
-        subscriber     the same with one subscriber at the leader
-        client         an operation through a RaftClient in the leader's process
-        query          a linearizable query through such a client; it counts as a write
-        groups         operations on random groups of a RaftHost
-        sql            a SQLiteOperation that inserts a row; it needs the trait SQLite
-        sql-groups     the same on random groups
-        write          RaftServer.write of a plain Codable command
-        node           RaftNode.write of that command
-        batch          commands of raw bytes, all in one call of RaftServer.write(contentsOf:)
-        libraft        the load of the row batch, on libraft
-        libraft-calls  raw bytes on libraft, with one call for each write
+        operation        RaftServer.write of a ReplicatedOperation at the leader
+        key              the same with a new idempotency key each time
+        follower         the same at a follower
+        event            an operation that publishes its key
+        subscriber       the same with one subscriber at the leader
+        client           an operation through a RaftClient in the leader's process
+        groups           operations on random groups of a RaftHost
+        sql              a SQLiteOperation that inserts a row; it needs the trait SQLite
+        sql-groups       the same on random groups
+        write            RaftServer.write of a plain Codable command
+        node             RaftNode.write of that command
+        batch            commands of raw bytes, all in one call of RaftServer.write(contentsOf:)
+        libraft          the load of the row batch, on libraft
+        libraft-calls    raw bytes on libraft, with one call for each write
+
+      All reads are linearizable, and a wrong result ends the run. In the names of the figures, each
+      call counts as a write. The rows that read are:
+
+        query            RaftClient.read of a ReplicatedQuery, in the leader's process
+        mix              nine such reads to one RaftClient.write
+        server-query     RaftServer.read of that query at the leader
+        sql-row          RaftServer.read of one row by its primary key; it needs the trait SQLite
+        sql-row-client   the same through a RaftClient
+        sql-list         RaftServer.read of 100 rows
+        sql-list-client  the same through a RaftClient
+        etcd-range       the load of the row query, as Range over gRPC on three servers of etcd
+        etcd-mix         the load of the row mix, as Range and Put
+
+      etcd's callers run in the measuring process, on up to four connections. CPU includes them,
+      and clientCPUMicroseconds is their part of it.
       """,
-    examples: ["raft-bench embedded --clients 1,64,256"])
+    examples: [
+      "raft-bench embedded --clients 1,64,256",
+      "raft-bench embedded --calls query,etcd-range,mix,etcd-mix --clients 1,64,256",
+      "raft-bench embedded --calls query,etcd-range --via follower",
+    ])
 
   static let state = Help(
     summary: "Measures three servers with a large state in SQLite.",

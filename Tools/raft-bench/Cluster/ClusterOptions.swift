@@ -41,8 +41,10 @@ struct ClusterOptions: Sendable {
   var overload: Int?
   /// Where the plot goes.
   var plot: String?
+  let ports: ServerPorts
 
   init(_ arguments: Arguments) throws {
+    self.ports = try ServerPorts(arguments)
     self.servers = try arguments.magnitude("servers", in: 1...9) ?? self.servers
     self.rounds = try arguments.magnitude("rounds", in: 1...1000) ?? self.rounds
     self.seconds = try arguments.magnitude("seconds", in: 1...3600) ?? self.seconds

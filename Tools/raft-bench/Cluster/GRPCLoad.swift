@@ -30,7 +30,7 @@ struct GRPCLoad: Sendable {
       self.program, "--verbose", "--clients=\(connections)", "--max-concurrent-streams=\(streams)",
       "--duration=\(plan.limit.components.seconds)", "--data=\(message)", "--log-file=\(times)",
       "--header=content-type: application/grpc", "--header=te: trailers",
-      "http://\(plan.servers[0])/etcdserverpb.KV/\(plan.reads > 0 ? "Range" : "Put")",
+      "http://\(plan.servers[0])\(plan.reads > 0 ? EtcdMessage.rangePath : EtcdMessage.putPath)",
     ]
     let before = Self.timeOfChildren
     let child = try await ChildProcess.start(
@@ -96,18 +96,11 @@ struct GRPCLoad: Sendable {
 
   /// A framed `PutRequest`, or without a value a `RangeRequest`.
   static func message(valueBytes: Int?) -> [UInt8] {
-    // Field 1: the key that ``RequestBytes`` has for the number 0.
-    var body: [UInt8] = [0x0A, 6, 0, 0, 0, 0, 0, 0]
-    if let valueBytes {
-      body.append(0x12)
-      var rest = valueBytes
-      while rest >= 0x80 {
-        body.append(UInt8(rest & 0x7F | 0x80))
-        rest >>= 7
-      }
-      body += [UInt8(rest)] + [UInt8](repeating: UInt8(ascii: "x"), count: valueBytes)
-    }
-    return [0] + withUnsafeBytes(of: UInt32(body.count).bigEndian) { Array($0) } + body
+    // The key that ``RequestBytes`` has for the number 0.
+    let key = [UInt8](repeating: 0, count: 6)
+    guard let valueBytes else { return GRPCSession.prefixed(EtcdMessage.range(key: key)) }
+    let value = [UInt8](repeating: UInt8(ascii: "x"), count: valueBytes)
+    return GRPCSession.prefixed(EtcdMessage.put(key: key, value: value))
   }
 
   /// The processor time of all child processes that have ended, in nanoseconds.

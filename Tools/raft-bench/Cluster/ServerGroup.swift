@@ -33,7 +33,7 @@ struct ServerGroup: Sendable {
     configuration.security = self.security
     self.http = HTTPClient(on: loop, configuration)
     self.locations = try (1...options.servers).map { id throws(Failure) in
-      try ServerLocation(data: "\(directory)/\(system.rawValue)-\(id)")
+      try options.ports.location(of: id - 1, data: "\(directory)/\(system.rawValue)-\(id)")
     }
     self.peers = try self.locations.enumerated().map { number, location throws(Failure) in
       // All senders share one port for each receiver.

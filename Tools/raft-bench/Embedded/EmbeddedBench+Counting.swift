@@ -18,6 +18,7 @@ extension EmbeddedBench {
     (options.clock, options.logger) = (SlowClock(divisor: 1000), .standardError(level: .error))
     options.allowsClients = true
     let (load, empty) = (Workload(self.options), BenchMachine.Command(byteCount: 0))
+    let reads = ReadLoad(call, self.options)
     @Sendable func repeating(size: Int = 1, _ call: @escaping @Sendable (Int) async throws -> Void)
       async throws -> Figures
     {
@@ -37,26 +38,31 @@ extension EmbeddedBench {
           try await server.write(contentsOf: Array(repeating: empty, count: clients))
         }
       }
-    case .operation, .key, .client, .query:
+    case .operation, .key, .client:
       let server = try await RaftServer(
         id: 1, machine: OperatedMap(), logStore: MemoryLogStore(),
         snapshotStore: MemorySnapshotStore(), options: options)
       return try await Self.running(server) {
         try await server.write(load.put(0))
-        guard call == .client || call == .query else {
+        guard call == .client else {
           return try await repeating {
             try await server.write(load.put($0), key: call == .key ? "request-\($0)" : nil)
           }
         }
-        let client = try RaftClient<OperatedMap>(
-          [server.member.address], over: TCPTransport(for: OperatedMap.self),
-          clock: SlowClock(divisor: 1000))
-        guard call == .query else {
-          return try await repeating { try await client.write(load.put($0)) }
+        let client = try Self.client(of: server)
+        return try await repeating { try await client.write(load.put($0)) }
+      }
+    case .query, .mix, .serverQuery:
+      let server = try await RaftServer(
+        id: 1, machine: OperatedMap(), logStore: MemoryLogStore(),
+        snapshotStore: MemorySnapshotStore(), options: options)
+      return try await Self.running(server) {
+        try await reads.fill(server)
+        guard call != .serverQuery else {
+          return try await repeating { try await reads.call($0, at: server) }
         }
-        return try await repeating { _ in
-          _ = try await client.read(OperatedMap.Get(key: load.key(0)))
-        }
+        let client = try Self.client(of: server)
+        return try await repeating { try await reads.call($0, through: client) }
       }
     case .groups:
       return try await Self.inGroup {
@@ -74,6 +80,18 @@ extension EmbeddedBench {
         try await server.write(Table.Migrate(), within: .seconds(60))
         return try await repeating { try await server.write(load.insert($0)) }
       }
+    case .sqlRow, .sqlRowClient, .sqlList, .sqlListClient:
+      let server = try await RaftServer(
+        id: 1, machine: Table.Machine(in: directory), logStore: MemoryLogStore(),
+        snapshotStore: MemorySnapshotStore(), options: options)
+      return try await Self.running(server) {
+        try await reads.fill(server)
+        guard call == .sqlRowClient || call == .sqlListClient else {
+          return try await repeating { try await reads.call($0, at: server) }
+        }
+        let client = try Self.client(of: server)
+        return try await repeating { try await reads.call($0, through: client) }
+      }
     case .sqlGroups:
       return try await Self.inGroup {
         try await RaftHost(
@@ -84,9 +102,16 @@ extension EmbeddedBench {
         return try await repeating { try await host.group("g").write(load.insert($0)) }
       }
     #endif
-    case .follower, .event, .subscriber, .node, .libraft, .libraftCalls:
+    case .follower, .event, .subscriber, .node, .libraft, .libraftCalls, .etcdRange, .etcdMix:
       throw BenchFailure("--operations does not count the row \(call.rawValue)")
     }
+  }
+
+  private static func client<Machine>(of server: RaftServer<Machine>) throws -> RaftClient<Machine>
+  {
+    try RaftClient(
+      [server.member.address], over: TCPTransport(for: Machine.self),
+      clock: SlowClock(divisor: 1000))
   }
 
   /// A host has no stores in memory, and needs a running clock to create its group.

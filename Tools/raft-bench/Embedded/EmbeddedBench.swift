@@ -7,18 +7,27 @@ import RaftServing
 import RaftSockets
 import Synchronization
 
-/// Measures the calls of an application that embeds a server, beside libraft.
+/// Measures the calls of an application that embeds a server, beside libraft and etcd.
 struct EmbeddedBench: Sendable {
   enum Call: String, CaseIterable {
-    case operation, key, follower, event, subscriber, client, query, groups
+    case operation, key, follower, event, subscriber, client, query, mix
+    case serverQuery = "server-query"
+    case groups
     #if SQLite
     case sql
     case sqlGroups = "sql-groups"
+    case sqlRow = "sql-row"
+    case sqlRowClient = "sql-row-client"
+    case sqlList = "sql-list"
+    case sqlListClient = "sql-list-client"
     #endif
     case write, node, batch, libraft
     case libraftCalls = "libraft-calls"
+    case etcdRange = "etcd-range"
+    case etcdMix = "etcd-mix"
 
     var isOfLibraft: Bool { self == .libraft || self == .libraftCalls }
+    var isOfEtcd: Bool { self == .etcdRange || self == .etcdMix }
   }
 
   private typealias Row = (system: String, figures: Figures)
@@ -26,6 +35,7 @@ struct EmbeddedBench: Sendable {
   let options: ClusterOptions
   private let calls: [Call]
   private let groupCount: Int
+  private let via: ReadLoad.Target
   /// The program that `.ci/programs/libraft.c` was compiled to.
   private let libraft: String?
   /// The directory to which each call is also measured with an archived log.
@@ -39,17 +49,30 @@ struct EmbeddedBench: Sendable {
     self.options = try Self.options(in: arguments)
     self.operations = try arguments.magnitude("operations", in: 1...10_000_000_000)
     self.groupCount = try Self.groupCount(in: arguments)
+    self.via = try arguments.choice("via") ?? .leader
     (self.libraft, self.archive) = (arguments.value("libraft"), arguments.value("archive"))
     self.upload = arguments.value("upload")
     _ = try Self.schedule(in: arguments)
-    let all = Call.allCases.filter { !$0.isOfLibraft || arguments.has("libraft") }
-    self.calls =
-      try arguments.value("calls")?.split(separator: ",", omittingEmptySubsequences: false)
-      .map { try arguments.choice(String($0), for: "calls") }
-      ?? (self.operations == nil ? all : [.write])
-    guard self.calls.allSatisfy(all.contains) else {
+    self.calls = try Self.calls(in: arguments, hasEtcd: ServerSystem.etcd.isInstalled)
+  }
+
+  /// The rows to measure; by default, all that this machine can.
+  static func calls(in arguments: Arguments, hasEtcd: Bool) throws -> [Call] {
+    let hasLibraft: Bool = arguments.has("libraft")
+    guard let list = arguments.value("calls") else {
+      guard !arguments.has("operations") else { return [.write] }
+      return Call.allCases.filter { (hasLibraft || !$0.isOfLibraft) && (hasEtcd || !$0.isOfEtcd) }
+    }
+    let calls: [Call] = try list.split(separator: ",", omittingEmptySubsequences: false).map {
+      try arguments.choice(String($0), for: "calls")
+    }
+    guard hasLibraft || !calls.contains(where: \.isOfLibraft) else {
       throw arguments.error("the rows of libraft need --libraft")
     }
+    guard hasEtcd || !calls.contains(where: \.isOfEtcd) else {
+      throw arguments.error("the rows of etcd need the program etcd on the PATH")
+    }
+    return calls
   }
 
   static func options(in arguments: Arguments) throws -> ClusterOptions {
@@ -64,10 +87,10 @@ struct EmbeddedBench: Sendable {
   }
 
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    try await self.options.inDirectory(until: stop) { directory, _ throws(Failure) in
+    try await self.options.inDirectory(until: stop) { directory, loop throws(Failure) in
       var rows: [Row] = []
       for clients in self.options.clients {
-        rows += try await outcome { try await self.rows(clients, in: directory) }.get()
+        rows += try await outcome { try await self.rows(clients, in: directory, on: loop) }.get()
       }
       if let plot = self.options.plot, !Output.write(Chart.svg([self.chart(rows)]), toFile: plot) {
         throw Failure(.unusable, "'\(plot)' could not be written: \(systemMessage(errno))")
@@ -92,10 +115,11 @@ struct EmbeddedBench: Sendable {
   }
 
   /// The medians of alternating runs.
-  private func rows(_ clients: Int, in directory: String) async throws -> [Row] {
+  private func rows(_ clients: Int, in directory: String, on loop: EventLoop) async throws -> [Row]
+  {
     let kinds = self.calls.flatMap { call -> [(call: Call, archive: String?)] in
       [(call, nil)]
-        + (self.archive == nil || call.isOfLibraft || self.operations != nil
+        + (self.archive == nil || call.isOfLibraft || call.isOfEtcd || self.operations != nil
           ? [] : [(call, self.archive)])
     }
     var runs = kinds.map { _ in [Figures]() }
@@ -106,6 +130,10 @@ struct EmbeddedBench: Sendable {
         defer { data.remove() }
         if let operations {
           runs[index].append(try await self.count(operations, of: call, clients, in: data.path))
+        } else if call.isOfEtcd {
+          let reads = EtcdReads(
+            load: ReadLoad(call, self.options), options: self.options, via: self.via, loop: loop)
+          runs[index].append(try await reads.measure(clients: clients, in: data.path))
         } else {
           runs[index].append(
             try await self.measure(call, clients, in: data.path, archivingTo: archive))
@@ -128,18 +156,23 @@ struct EmbeddedBench: Sendable {
     _ call: Call, _ clients: Int, in directory: String, archivingTo archive: String?
   ) async throws -> Figures {
     let servers = ServerList<Int>()
-    let locations = try (1...3).map { try ServerLocation(data: "\(directory)/\($0)") }
+    let locations = try (1...3).map {
+      try self.options.ports.location(of: $0 - 1, data: "\(directory)/\($0)")
+    }
     let program = try (call.isOfLibraft ? self.libraft : nil) ?? CurrentExecutable.path()
-    let command =
+    var command =
       [
         program, "serve-embedded", "--call", call.rawValue, "--parent", "\(getpid())",
         "--peers", locations.map { "\($0.raft)" }.joined(separator: ","), "--clients", "\(clients)",
         "--seconds", "\(self.options.seconds)", "--keys", "\(self.options.keys)",
         "--value-bytes", "\(self.options.valueBytes)", "--groups", "\(self.groupCount)",
       ] + (archive.map { ["--archive", $0] + (self.upload.map { ["--upload", $0] } ?? []) } ?? [])
+    if !call.isOfLibraft { command += ["--via", self.via.rawValue] }
     for (id, location) in zip(1..., locations) {
       servers.add(
-        ServerProcess(id, at: location) { command + ["--id", "\(id)", "--data", $0.data] })
+        ServerProcess(id, at: location) { [command] in
+          command + ["--id", "\(id)", "--data", $0.data]
+        })
     }
     let result = await outcome { try await self.figures(of: servers) }
     await servers.killAll()
@@ -226,5 +259,5 @@ struct EmbeddedBench: Sendable {
 }
 
 extension Figures {
-  fileprivate subscript(name: String) -> Double { self.first { $0.name == name }?.value ?? 0 }
+  subscript(name: String) -> Double { self.first { $0.name == name }?.value ?? 0 }
 }

@@ -44,7 +44,7 @@ struct OperatedMap: ReplicatedState {
 }
 
 #if SQLite
-/// A table in SQLite, to which each operation adds a row.
+/// A table in SQLite, to which each measured write adds a row.
 enum Table: SQLiteApplication {
   struct Insert: SQLiteOperation {
     var key: String
@@ -62,7 +62,52 @@ enum Table: SQLiteApplication {
     }
   }
 
-  static let operations: Operations<Table> = ["insert": Insert.self, "migrate": Migrate.self]
+  /// Adds the rows from 0 up to `count`.
+  struct Fill: SQLiteOperation {
+    var count: Int
+    var value: String
+
+    func apply(to database: SQLiteDatabase, in step: Step<Table>) throws {
+      try database.execute(
+        """
+        WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i + 1 < \(self.count))
+        INSERT INTO t SELECT i, 'k' || i, \(self.value) FROM n
+        """)
+    }
+  }
+
+  struct Row: Codable {
+    var id: Int
+    var key: String
+    var value: String
+  }
+
+  struct Get: SQLiteQuery {
+    typealias State = Table
+
+    var id: Int
+
+    func run(on database: SQLiteDatabase) throws -> Row? {
+      try database.queryFirst("SELECT id, key, value FROM t WHERE id = \(self.id)")
+    }
+  }
+
+  struct List: SQLiteQuery {
+    typealias State = Table
+
+    var first: Int
+    var count: Int
+
+    func run(on database: SQLiteDatabase) throws -> [Row] {
+      try database.query(
+        "SELECT id, key, value FROM t WHERE id >= \(self.first) ORDER BY id LIMIT \(self.count)")
+    }
+  }
+
+  static let operations: Operations<Table> = [
+    "insert": Insert.self, "migrate": Migrate.self, "fill": Fill.self, "get": Get.self,
+    "list": List.self,
+  ]
 }
 #endif
 

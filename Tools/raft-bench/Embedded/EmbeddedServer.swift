@@ -27,6 +27,7 @@ struct EmbeddedServer: Sendable {
   private let call: EmbeddedBench.Call
   private let options: ClusterOptions
   private let groupCount: Int
+  private let via: ReadLoad.Target
   private let backups: BackupSchedule?
   private let parent: Int32?
 
@@ -39,6 +40,7 @@ struct EmbeddedServer: Sendable {
     self.call = try arguments.choice("call") ?? .write
     self.options = try EmbeddedBench.options(in: arguments)
     self.groupCount = try EmbeddedBench.groupCount(in: arguments)
+    self.via = try arguments.choice("via") ?? .leader
     self.backups = try EmbeddedBench.schedule(in: arguments)
     self.parent = try arguments.number("parent", in: 1...Int32.max)
   }
@@ -52,6 +54,11 @@ struct EmbeddedServer: Sendable {
   }
 
   private var address: String { self.peers[self.id - 1] }
+
+  /// The only address that a reading client gets, since it would otherwise stay with a random server.
+  private var readAddresses: [String] {
+    Array(self.peers.prefix(self.via == .leader ? 1 : 2).suffix(1))
+  }
 
   // Each server is created where its machine is known, as in an application.
   private func serve() async throws {
@@ -68,7 +75,7 @@ struct EmbeddedServer: Sendable {
           load.put(number, publishes: publishes), key: self.call == .key ? "request-\(number)" : nil
         )
       }
-    case .client, .query: try await self.serveClient(load)
+    case .client, .query, .mix, .serverQuery: try await self.serveMap(load)
     case .groups:
       let host = try await RaftHost(at: self.address, in: self.data, peers: self.peers) { _ in
         OperatedMap()
@@ -101,6 +108,7 @@ struct EmbeddedServer: Sendable {
       } write: {
         try await $0.write(load.insert($1))
       }
+    case .sqlRow, .sqlRowClient, .sqlList, .sqlListClient: try await self.serveTable()
     #endif
     case .write, .node:
       let server = try await RaftServer(
@@ -124,29 +132,50 @@ struct EmbeddedServer: Sendable {
           })
       }
     case .libraft, .libraftCalls: throw BenchFailure("the servers of libraft are another program")
+    case .etcdRange, .etcdMix: throw BenchFailure("the servers of etcd are another program")
     }
   }
 
-  private func serveClient(_ load: Workload) async throws {
+  private func serveMap(_ load: Workload) async throws {
     let server = try await RaftServer(
       OperatedMap(), at: self.address, in: self.data, peers: self.peers
     ) { ($0.allowsClients, $0.backups) = (true, self.backups) }
     guard self.id == 1 else { return try await server.run() }
-    let client = try RaftClient<OperatedMap>(self.peers)
-    guard self.call == .query else {
+    guard self.call != .client else {
+      let client = try RaftClient<OperatedMap>(self.peers)
       return try await self.run(server) { try await client.write(load.put($0)) }
     }
-    let keyCount = min(self.options.keys, 10_000)
-    try await self.run(server) {
-      guard try await client.read(OperatedMap.Get(key: load.key($0 % keyCount))) != nil else {
-        throw BenchFailure("a query has missed a write")
-      }
+    let reads = ReadLoad(self.call, self.options)
+    let client: RaftClient<OperatedMap>? =
+      self.call == .serverQuery ? nil : try RaftClient(self.readAddresses)
+    try await self.run(server) { number in
+      guard let client else { return try await reads.call(number, at: server) }
+      try await reads.call(number, through: client)
     } after: {
-      _ = try await EmbeddedBench.load(clients: 256, while: { $0 < keyCount }) {
-        try await server.write(load.put($0))
-      }
+      try await reads.fill(server)
     }
   }
+
+  #if SQLite
+  private func serveTable() async throws {
+    let server = try await RaftServer(
+      Table.Machine(in: self.data), at: self.address, in: self.data, peers: self.peers
+    ) { options in
+      options.allowsClients = true
+      options.backups = self.backups
+    }
+    guard self.id == 1 else { return try await server.run() }
+    let reads = ReadLoad(self.call, self.options)
+    let client: RaftClient<Table.Machine>? =
+      self.call == .sqlRow || self.call == .sqlList ? nil : try RaftClient(self.readAddresses)
+    try await self.run(server) { number in
+      guard let client else { return try await reads.call(number, at: server) }
+      try await reads.call(number, through: client)
+    } after: {
+      try await reads.fill(server)
+    }
+  }
+  #endif
 
   /// Reads all events; a subscriber that falls behind spoils the figures, and so ends the server.
   private static func subscribe(at server: RaftServer<OperatedMap>) {

@@ -32,7 +32,9 @@ struct ScaleCluster: ScaleWorkload {
   {
     self.http = http
     let program = try CurrentExecutable.path()
-    let locations = try (0..<3).map { try options.location(of: $0, data: "\(directory)/\($0 + 1)") }
+    let locations = try (0..<3).map {
+      try options.ports.location(of: $0, data: "\(directory)/\($0 + 1)")
+    }
     let peers = locations.map { "\($0.raft)" }.joined(separator: ",")
     for (id, location) in zip(1..., locations) {
       let command: [String] = [

@@ -1,6 +1,5 @@
 import RaftCommandLine
 import RaftServing
-import RaftSockets
 
 /// What `raft-bench scale` measures.
 struct ScaleOptions: Sendable {
@@ -18,8 +17,7 @@ struct ScaleOptions: Sendable {
   let timerSeconds: Int
   let directory: String
   let format: OutputFormat
-  /// `nil` for free ports.
-  private let firstPort: UInt16?
+  let ports: ServerPorts
 
   init(_ arguments: Arguments) throws {
     let subjects: [ScaleCase.Subject] = try Self.choices("only", in: arguments)
@@ -38,14 +36,7 @@ struct ScaleOptions: Sendable {
     self.timerSeconds = try arguments.number("interval", in: 1...200) ?? 30
     self.directory = arguments.value("directory") ?? "."
     self.format = try arguments.choice("format") ?? .text
-    self.firstPort = try arguments.number("first-port", in: 1...UInt16.max - 5)
-  }
-
-  /// The addresses of the server with this index, from 0 to 2.
-  func location(of index: Int, data: String) throws(Failure) -> ServerLocation {
-    guard let firstPort else { return try ServerLocation(data: data) }
-    let port = firstPort + 2 * UInt16(index)
-    return ServerLocation(api: .loopback(port: port), raft: .loopback(port: port + 1), data: data)
+    self.ports = try ServerPorts(arguments)
   }
 
   /// The values that an option lists, or all values without it.
