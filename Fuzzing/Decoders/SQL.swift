@@ -29,7 +29,7 @@ extension Decoder {
         "json", [scalars, .list([nil, .map(["a": scalars])])],
         write: { try? SQLValue(encoding: $0).text },
         read: {
-          try? RowDecoder(columns: RowColumns(["c"]), values: [.text($0)]).decode(Column.self)
+          try? RowDecoder(columns: ["c"], values: [.text($0)]).decode(Column.self)
         }),
     ]
     return [

@@ -58,28 +58,42 @@ extension Connection {
     return SQLiteError(.rejected, "temporary objects must be dropped before the command ends")
   }
 
-  /// Copies a row.
+  /// Passes on the rows of a statement whose first step has had this result, and returns that of its last step.
   ///
-  /// Its columns can share one long value in SQLite, so the rules count each long one before the next is copied.
-  func values(of statement: OpaquePointer, areKept: Bool) throws(SQLiteError) -> [SQLValue] {
-    let rules: (any StatementRules)? = areKept ? self.rules : nil
+  /// - Parameter areKept: Whether the rules count the memory of the rows.
+  func readRows(
+    of statement: OpaquePointer, after firstCode: Int32, areKept: Bool,
+    _ body: ([SQLValue]) throws -> Void
+  ) throws -> Int32 {
+    let rules: (any StatementRules)? = self.rules
     let count: Int32 = sqlite3_column_count(statement)
+    let isExplanation: Bool = sqlite3_stmt_isexplain(statement) == 1
+    var code: Int32 = firstCode
     var values: [SQLValue] = []
-    values.reserveCapacity(Int(count))
-    var uncounted: Int = 0
-    for index in 0..<count {
-      let value = SQLValue(sqlite3_column_value(statement, index))
-      values.append(value)
-      uncounted += value.byteCount
-      guard uncounted > 4096 || index == count - 1, let rules else { continue }
-      rules.collect(exchange(&uncounted, with: 0))
-      if let verdict = rules.verdict { throw verdict }
+    while code == SQLITE_ROW {
+      values.removeAll(keepingCapacity: true)
+      values.reserveCapacity(Int(count))
+      var uncounted: Int = 0
+      for index in 0..<count {
+        let value = SQLValue(sqlite3_column_value(statement, index))
+        uncounted += value.byteCount
+        values.append(value)
+        // Columns can share one long value in SQLite, so each long one counts before the next is copied.
+        guard areKept, uncounted > 4096 else { continue }
+        rules?.collect(exchange(&uncounted, with: 0))
+        if let verdict = rules?.verdict { throw verdict }
+      }
+      if areKept { rules?.collect(uncounted) }
+      if isExplanation {
+        // An address follows.
+        values = values.map { $0.text?.hasPrefix("vtab:") == true ? .text("vtab") : $0 }
+      }
+      try body(values)
+      if let failure { throw failure }
+      if let verdict = rules?.verdict { throw verdict }
+      code = sqlite3_step(statement)
     }
-    if sqlite3_stmt_isexplain(statement) == 1 {
-      // An address follows.
-      values = values.map { $0.text?.hasPrefix("vtab:") == true ? .text("vtab") : $0 }
-    }
-    return values
+    return code
   }
 
   /// Runs a `VACUUM`, which attaches a temporary database through the connection's file system.

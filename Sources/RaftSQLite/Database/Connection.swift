@@ -315,10 +315,8 @@ final class Connection {
       if rules != nil {
         result.columns = indices.map { sqlite3_column_name(pointer, $0).map(String.init) ?? "" }
       }
-      while code == SQLITE_ROW {
-        try row(result.columns, self.values(of: pointer, areKept: keepsRows))
-        if let error = self.failure ?? rules?.verdict as (any Error)? { throw error }
-        code = sqlite3_step(pointer)
+      code = try self.readRows(of: pointer, after: code, areKept: keepsRows) {
+        [columns = result.columns] in try row(columns, $0)
       }
       guard code == SQLITE_DONE else { throw self.error(code) }
       if sqlite3_total_changes(self.handle) != total, sqlite3_stmt_readonly(pointer) == 0 {

@@ -16,12 +16,12 @@ extension Readers {
     let isPaced = Readers.isPaced.get()
     let isAbandoned = Atomic(false)
     let isInterrupted = Atomic(false)
-    var byteCount = 0
+    @exclusivity(unchecked) private var byteCount = 0
     /// Whether rows may have left the query, which must then not begin again.
     private(set) var hasDelivered = false
     private var share = 0
     /// What the query has run out of; SQLite may have ended its transaction then.
-    var shortage: SQLiteError?
+    @exclusivity(unchecked) var shortage: SQLiteError?
 
     init(seconds: Int, _ run: @escaping @Sendable (Result<SQLiteDatabase, any Error>) -> () -> Void)
     {

@@ -27,7 +27,15 @@ public struct SQLiteDatabase {
 
   /// Runs a statement, and decodes its rows as ``SQLResult/decode(as:)`` does.
   public func query<Row: Decodable>(_ sql: SQL, as type: Row.Type = Row.self) throws -> [Row] {
-    try self.execute(sql).decode(as: type)
+    try sql.validate()
+    // One array for all rows saves an allocation for each.
+    var values: [SQLValue] = []
+    let result: SQLResult = try self.connection.run(sql, under: self.rules, keepsRows: true) { _ in
+      values = []
+    } row: { _, row in
+      values += row
+    }
+    return try RowTable(columns: result.columns, values: values).decodeRows(as: type)
   }
 
   /// Runs a statement to its end, and decodes its first row; `nil` if there is none.
@@ -39,10 +47,10 @@ public struct SQLiteDatabase {
     _ = try self.connection.run(sql, under: self.rules) { _ in
       first = nil
     } row: {
-      first = first ?? RowDecoder(columns: RowColumns($0), values: $1)
+      first = first ?? RowDecoder(columns: $0, values: $1)
     }
     guard let first else { return nil }
-    do { return try first.decode(type) } catch is DecodingError where first.decodeNil() {
+    do { return try first.decodeRow(type) } catch is DecodingError where first.decodeNil() {
       return nil
     }
   }
@@ -52,14 +60,15 @@ public struct SQLiteDatabase {
     _ sql: SQL, as type: Row.Type = Row.self, _ body: (Row) throws -> Void
   ) throws {
     try sql.validate()
-    var known: RowColumns?
-    _ = try self.connection.run(sql, under: self.rules) { _ in
-      known = nil
-    } row: { names, values in
+    var table = RowTable(columns: [], values: [])
+    _ = try self.connection.run(sql, under: self.rules) { names, values in
       self.rules?.willDeliverRow()
-      let columns: RowColumns = known ?? RowColumns(names)
-      known = columns
-      try body(RowDecoder(columns: columns, values: values).decodeRow(type))
+      // The table remembers the columns of the properties, unless a decoded value still reads its row.
+      if !isKnownUniquelyReferenced(&table) || table.names != names {
+        table = RowTable(columns: names, values: [])
+      }
+      table.values = values
+      try body(RowDecoder(table, range: values.indices).decodeRow(type))
     }
   }
 

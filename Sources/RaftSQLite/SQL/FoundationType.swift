@@ -63,7 +63,7 @@ enum FoundationType {
     switch (self, stored) {
     case (.date, .text(let text)):
       return DateText.seconds(of: text).flatMap {
-        try? Value(from: RowDecoder(columns: RowColumns([]), values: [.real($0)]))
+        try? Value(from: RowDecoder(columns: [], values: [.real($0)]))
       }
     case (.data, .blob(let bytes)):
       return (type as? any RangeReplaceableCollection<UInt8>.Type)?.init(bytes) as? Value

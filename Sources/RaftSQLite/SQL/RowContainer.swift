@@ -9,11 +9,11 @@ struct RowContainer<Key: CodingKey>: KeyedDecodingContainerProtocol {
   init(_ row: RowDecoder) { self.row = row }
 
   var codingPath: [any CodingKey] { [] }
-  var allKeys: [Key] { self.row.columns.names.compactMap { Key(stringValue: $0) } }
+  var allKeys: [Key] { self.row.table.names.compactMap { Key(stringValue: $0) } }
 
-  func contains(_ key: Key) -> Bool { self.row.columns.index(of: key.stringValue) != nil }
+  func contains(_ key: Key) -> Bool { self.row.table.index(of: key.stringValue) != nil }
   func decodeNil(forKey key: Key) throws -> Bool {
-    self.row.values[try self.index(of: key)].kind == .null
+    try self.value(at: self.index(of: key)).kind == .null
   }
   func superDecoder() -> any Decoder { self.row }
   func superDecoder(forKey key: Key) throws -> any Decoder { try self.column(key) }
@@ -60,32 +60,41 @@ struct RowContainer<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
   @inline(__always)
   private func decodePlain<Value: PlainColumn>(_ key: Key) throws -> Value {
-    try Value(plain: self.row.values[self.index(of: key)]) ?? self.column(key).decode(Value.self)
+    try Value(plain: self.value(at: self.index(of: key))) ?? self.column(key).decode(Value.self)
   }
 
   @inline(__always)
   private func decodePlainIfPresent<Value: PlainColumn>(_ key: Key) throws -> Value? {
-    guard let index = self.row.columns.index(of: key.stringValue) else { return nil }
-    self.row.usage?.isRead = true
-    let stored: SQLValue = self.row.values[index]
+    guard let index = self.row.table.index(of: key.stringValue) else { return nil }
+    self.row.table.isRead = true
+    let stored: SQLValue = self.value(at: index)
     guard stored.kind != .null else { return nil }
     return try Value(plain: stored) ?? self.column(key).decode(Value.self)
   }
 
   /// Finds the column of a property, and notes that it is read.
+  @inline(__always)
   private func index(of key: Key) throws -> Int {
-    guard let index = self.row.columns.index(of: key.stringValue) else {
-      let reason = "there is no column '\(key.stringValue)' among \(self.row.columns.names)"
-      throw DecodingError.keyNotFound(key, .init(codingPath: [], debugDescription: reason))
-    }
-    self.row.usage?.isRead = true
+    guard let index = self.row.table.index(of: key.stringValue) else { throw self.missing(key) }
+    self.row.table.isRead = true
     return index
+  }
+
+  private func missing(_ key: Key) -> DecodingError {
+    let reason = "there is no column '\(key.stringValue)' among \(self.row.table.names)"
+    return .keyNotFound(key, .init(codingPath: [], debugDescription: reason))
   }
 
   private func column(_ key: Key) throws -> RowDecoder {
     let index: Int = try self.index(of: key)
-    let columns = RowColumns([self.row.columns.names[index]], codingPath: [key])
-    return RowDecoder(columns: columns, values: [self.row.values[index]])
+    return RowDecoder(
+      columns: [self.row.table.names[index]], values: [self.value(at: index)], codingPath: [key])
+  }
+
+  @inline(__always)
+  private func value(at index: Int) -> SQLValue {
+    precondition(index < self.row.range.count, "a row has fewer values than columns")
+    return self.row.table.values[self.row.range.lowerBound + index]
   }
 }
 

@@ -4,38 +4,28 @@ import RaftJSON
 
 /// Decodes a row by the names of its columns, or its only column as a value.
 struct RowDecoder: Decoder, SingleValueDecodingContainer {
-  // With at most three references, it needs no allocation to become an `any Decoder`.
-  let columns: RowColumns
-  let values: [SQLValue]
-  /// Set while it is open whether the only column is a property of the value, or its JSON.
-  var usage: Usage?
+  // With at most three words, it needs no allocation to become an `any Decoder`.
+  let table: RowTable
+  /// Where the row is among the table's values.
+  let range: Range<Int>
 
-  var codingPath: [any CodingKey] { self.columns.codingPath }
+  var codingPath: [any CodingKey] { self.table.codingPath }
   var userInfo: [CodingUserInfoKey: Any] { [:] }
 
-  final class Usage {
-    var isRead = false
+  init(_ table: RowTable, range: Range<Int>) {
+    self.table = table
+    self.range = range
   }
 
-  /// Decodes the rows of a result.
-  static func decode<Row: Decodable>(_ result: SQLResult, as type: Row.Type) throws -> [Row] {
-    let columns = RowColumns(result.columns)
-    var rows: [Row] = []
-    rows.reserveCapacity(result.rows.count)
-    for values in result.rows {
-      rows.append(try RowDecoder(columns: columns, values: values).decodeRow(type))
-    }
-    return rows
+  init(columns: [String], values: [SQLValue], codingPath: [any CodingKey] = []) {
+    self.init(
+      RowTable(columns: columns, values: values, codingPath: codingPath), range: values.indices)
   }
 
-  /// Decodes the whole row; all rows with these columns must be decoded as one type.
+  /// Decodes the whole row.
   func decodeRow<Row: Decodable>(_ type: Row.Type) throws -> Row {
-    guard self.values.count > 1 else { return try self.decode(type) }
-    if self.columns.areProperties { return try Row(from: self) }
-    // Only a type that decodes itself accepts several columns, so the later rows need no test of the type.
-    let row: Row = try self.decode(type)
-    self.columns.areProperties = true
-    return row
+    // Several columns can only be properties, so the slow tests of the type are left out.
+    try self.range.count > 1 ? Row(from: self) : self.decode(type)
   }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
@@ -50,7 +40,7 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
 
   func singleValueContainer() -> any SingleValueDecodingContainer { self }
 
-  func decodeNil() -> Bool { self.values == [.null] }
+  func decodeNil() -> Bool { self.onlyValue?.kind == .null }
 
   func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
     let found: Any?
@@ -74,7 +64,7 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
       case .real(let number): found = integer.init(exactly: number)
       case .null, .text, .blob: found = nil
       }
-    } else if type == Timestamp.self, !SQLValue.isLenient, self.values.count == 1,
+    } else if type == Timestamp.self, !SQLValue.isLenient, self.range.count == 1,
       let text = try self.value.text
     {
       found = DateText.timestamp(of: text)
@@ -109,24 +99,29 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
 
   /// Decodes properties from columns; from the JSON in the only column if that is no property.
   private func decodeParts<Value: Decodable>(_ type: Value.Type) throws -> Value {
-    guard self.codingPath.isEmpty, self.usage == nil, self.values.count == 1,
-      self.values[0].text?.utf8.first(where: { $0 > UInt8(ascii: " ") }) == UInt8(ascii: "{")
+    guard self.codingPath.isEmpty, !self.table.isOnTrial,
+      self.onlyValue?.text?.utf8.first(where: { $0 > UInt8(ascii: " ") }) == UInt8(ascii: "{")
     else { return try Value(from: self) }
-    var row = self
-    row.usage = Usage()
-    let result = Result { try Value(from: row) }
-    guard row.usage?.isRead == false else { return try result.get() }
+    let trial = RowDecoder(columns: self.table.names, values: [try self.value])
+    trial.table.isOnTrial = true
+    let result = Result { try Value(from: trial) }
+    guard !trial.table.isRead else { return try result.get() }
     if SQLValue.isLenient, case .success(let value) = result { return value }
     return try self.json(for: type).decode(type)
   }
 
+  /// `nil` unless the row has one column.
+  private var onlyValue: SQLValue? {
+    self.range.count == 1 ? self.table.values[self.range.lowerBound] : nil
+  }
+
   private var value: SQLValue {
     get throws {
-      guard self.values.count == 1 else {
-        throw self.error("one column is expected, not \(self.values.count)")
+      guard let value = self.onlyValue else {
+        throw self.error("one column is expected, not \(self.range.count)")
       }
-      self.usage?.isRead = true
-      return self.values[0]
+      self.table.isRead = true
+      return value
     }
   }
 
@@ -148,9 +143,9 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
   }
 
   private func mismatch(_ type: Any.Type, _ hint: String? = nil) -> DecodingError {
-    let found = self.values.first.map { "\($0)".prefix(60) } ?? ""
+    let found = self.table.values[self.range].first.map { "\($0)".prefix(60) } ?? ""
     return .mismatch(
-      type, "the column '\(self.columns.names.first ?? "")' has \(found)", hint, at: self.codingPath
+      type, "the column '\(self.table.names.first ?? "")' has \(found)", hint, at: self.codingPath
     )
   }
 

@@ -178,7 +178,12 @@ public struct SQLResult: Hashable, Sendable, Codable {
   ///
   /// - Throws: `DecodingError`.
   public func decode<Row: Decodable>(as type: Row.Type = Row.self) throws -> [Row] {
-    try RowDecoder.decode(self, as: type)
+    let table = RowTable(columns: self.columns, values: Array(self.rows.joined()))
+    var end: Int = 0
+    return try self.rows.map { row in
+      end += row.count
+      return try RowDecoder(table, range: end - row.count..<end).decodeRow(type)
+    }
   }
 }
 #endif

@@ -1,9 +1,10 @@
 #if SQLite
-/// The names of a result's columns, and what decoding its first row has found out about them.
+/// The rows that ``RowDecoder``s read, and the columns that their properties have matched.
 ///
-/// Each row is asked for the same properties in the same order. So a column is searched once, and afterwards is the
-/// next one in a list. One thread uses the object.
-final class RowColumns {
+/// Swift copies a decoder's container for each property, so that refers only to this object. Each row is asked for the
+/// same properties in the same order, so a column is searched once, and afterwards is the next one in a list. One thread
+/// uses the object.
+final class RowTable {
   private struct Property {
     let name: String
     /// `nil` if no column matches.
@@ -11,17 +12,34 @@ final class RowColumns {
   }
 
   let names: [String]
-  /// Empty for a whole row; the key of the property for one of its columns.
+  /// Empty for whole rows; the key of the property for one of their columns.
   let codingPath: [any CodingKey]
-  /// Whether the rows are known to be of a type that takes its properties from the columns.
-  @exclusivity(unchecked) var areProperties: Bool = false
+  /// The values of all rows, one row after the other.
+  @exclusivity(unchecked) var values: [SQLValue]
+  /// Set while it is open whether the only column is a property of the value, or its JSON.
+  @exclusivity(unchecked) var isOnTrial: Bool = false
+  /// Whether a decoder has asked for a value.
+  @exclusivity(unchecked) var isRead: Bool = false
   @exclusivity(unchecked) private var properties: [Property] = []
   /// The position in that list of the property that was found last.
   @exclusivity(unchecked) private var last: Int = 0
 
-  init(_ names: [String], codingPath: [any CodingKey] = []) {
+  init(columns names: [String], values: [SQLValue], codingPath: [any CodingKey] = []) {
     self.names = names
+    self.values = values
     self.codingPath = codingPath
+  }
+
+  /// Decodes all rows, each of which has a value for each column.
+  func decodeRows<Row: Decodable>(as type: Row.Type) throws -> [Row] {
+    let width: Int = self.names.count
+    guard width > 0 else { return [] }
+    var rows: [Row] = []
+    rows.reserveCapacity(self.values.count / width)
+    for start in stride(from: 0, to: self.values.count, by: width) {
+      rows.append(try RowDecoder(self, range: start..<start + width).decodeRow(type))
+    }
+    return rows
   }
 
   /// Finds the column of a property; if none has exactly the name, `userID` also matches `user_id`.
