@@ -117,12 +117,14 @@ struct Fire {
     let client = try RaftClient<Machine>(peers)
     switch words[3] {
     case "write":
+      async let reading: Void = Self.read(with: client, until: "\(work)/enough")
       for number in 1... {
         guard access("\(work)/enough", F_OK) != 0 else { break }
         try await client.write(Add(name: "\(name)-\(number)"), within: .seconds(60))
         Self.append("\(name)-\(number)", to: "\(work)/acknowledged")
         try await Task.sleep(for: .milliseconds(30))
       }
+      try await reading
     case "subscribe":
       for try await (event, _) in client.events(after: .start) {
         Self.append(event, to: "\(work)/events-\(name)")
@@ -131,6 +133,20 @@ struct Fire {
       for line in try await client.read(List(), within: .seconds(60)) { print(line) }
     }
     await client.close()
+  }
+
+  /// Sends concurrent queries until the file exists; the list only grows, so none may lack a line of an earlier one.
+  static func read(with client: RaftClient<Machine>, until path: String) async throws {
+    var known: [String] = []
+    while access(path, F_OK) != 0 {
+      let lists: [[String]] = try await withThrowingTaskGroup(of: [String].self) { group in
+        for _ in 0..<4 { group.addTask { try await client.read(List(), within: .seconds(60)) } }
+        return try await group.reduce(into: []) { $0.append($1) }
+      }
+      precondition(lists.allSatisfy { $0.starts(with: known) }, "a query has missed a write")
+      known = lists.max { $0.count < $1.count } ?? known
+      try await Task.sleep(for: .milliseconds(100))
+    }
   }
 
   static func serve(_ id: String, at address: String, api: String, in work: String, peers: [String])
