@@ -72,6 +72,8 @@ private struct Tap: ServiceCaller {
   var changeReply: @Sendable (Call, [UInt8]) async -> [UInt8] = { $1 }
   let batchSizes = Guarded<[Int]>([])
   let longestBatchReply = Guarded<Int>(0)
+  /// The errors in the replies to calls that fetch a result.
+  let errorCount = Guarded<Int>(0)
 
   func call(
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
@@ -82,6 +84,11 @@ private struct Tap: ServiceCaller {
       let count: Int = (try? ClientBatch(call.payload).parts.count) ?? 0
       self.batchSizes.withLock { $0.append(count) }
       self.longestBatchReply.withLock { $0 = max($0, reply.count) }
+    }
+    if case .result = call.header.action,
+      (try? ClientMessage<ClientReply>(reply))?.header.error != nil
+    {
+      self.errorCount.withLock { $0 += 1 }
     }
     return await self.changeReply(call, reply)
   }
@@ -191,7 +198,7 @@ struct ClientQueryTests {
       let fetch = ClientRequest.Action.result(token: try #require(reply?.rest))
       let result = OperationResult(encoded: try await call(fetch).payload)
       #expect(try result.get(as: Library.Wait.self) == "slow")
-      #expect(try await call(fetch).header.error?.kind == .unavailable)
+      #expect(try await call(fetch) == ClientMessage(header: ClientReply()))
       #expect(Library.runCounts.withLock { $0["slow"] == 1 && $0["behind"] == nil })
     }
   }
@@ -216,7 +223,7 @@ struct ClientQueryTests {
     }
   }
 
-  @Test("A result that the server no longer holds is read again")
+  @Test("A result that the server no longer holds is read again, which is no failure of the server")
   func lostResult() async throws {
     try await self.withClient { _ in
     } changeReply: { call, reply in
@@ -227,9 +234,10 @@ struct ClientQueryTests {
       batch.rest = ~batch.rest
       message.payload = batch.bytes
       return message.bytes
-    } body: { client, _, _ in
+    } body: { client, _, tap in
       try await self.readTexts(of: [100_000], named: "lost ", by: client)
       #expect(Library.runCounts.withLock { $0["lost 100000", default: 0] } >= 2)
+      #expect(tap.errorCount.withLock { $0 } == 0)
     }
   }
 

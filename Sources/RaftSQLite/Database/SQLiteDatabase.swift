@@ -30,12 +30,15 @@ public struct SQLiteDatabase {
     try sql.validate()
     // One array for all rows saves an allocation for each.
     var values: [SQLValue] = []
+    var width: Int = 0
     let result: SQLResult = try self.connection.run(sql, under: self.rules, keepsRows: true) { _ in
       values = []
     } row: { _, row in
       values += row
+      width = row.count
     }
-    return try RowTable(columns: result.columns, values: values).decodeRows(as: type)
+    return try RowTable(columns: result.columns, values: values).decodeRows(
+      ofWidth: width, as: type)
   }
 
   /// Runs a statement to its end, and decodes its first row; `nil` if there is none.

@@ -22,10 +22,14 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
       RowTable(columns: columns, values: values, codingPath: codingPath), range: values.indices)
   }
 
-  /// Decodes the whole row.
+  /// Decodes the whole row; all rows of a table must be decoded as one type.
   func decodeRow<Row: Decodable>(_ type: Row.Type) throws -> Row {
-    // Several columns can only be properties, so the slow tests of the type are left out.
-    try self.range.count > 1 ? Row(from: self) : self.decode(type)
+    guard self.range.count > 1 else { return try self.decode(type) }
+    if self.table.hasProperties { return try Row(from: self) }
+    // Only a type with properties accepts several columns, so later rows are spared the slow tests of the type.
+    let row: Row = try self.decode(type)
+    self.table.hasProperties = true
+    return row
   }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {

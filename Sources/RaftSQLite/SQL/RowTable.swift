@@ -16,6 +16,8 @@ final class RowTable {
   let codingPath: [any CodingKey]
   /// The values of all rows, one row after the other.
   @exclusivity(unchecked) var values: [SQLValue]
+  /// Whether the rows are known to be of a type that takes its properties from the columns.
+  @exclusivity(unchecked) var hasProperties: Bool = false
   /// Set while it is open whether the only column is a property of the value, or its JSON.
   @exclusivity(unchecked) var isOnTrial: Bool = false
   /// Whether a decoder has asked for a value.
@@ -30,9 +32,8 @@ final class RowTable {
     self.codingPath = codingPath
   }
 
-  /// Decodes all rows, each of which has a value for each column.
-  func decodeRows<Row: Decodable>(as type: Row.Type) throws -> [Row] {
-    let width: Int = self.names.count
+  /// Decodes all rows, each of which has this many values.
+  func decodeRows<Row: Decodable>(ofWidth width: Int, as type: Row.Type) throws -> [Row] {
     guard width > 0 else { return [] }
     var rows: [Row] = []
     rows.reserveCapacity(self.values.count / width)

@@ -40,11 +40,11 @@ extension ClientFrontend {
     return reply
   }
 
-  /// Waits for the result that the reply to a batch has left out, and returns its bytes.
+  /// Waits for the result that the reply to a batch has left out, and returns its bytes; none if it is not held.
+  ///
+  /// That is no failure of the server: a balancer may have given the call to another one.
   func heldResult(under token: UInt64) async throws(ClusterError) -> [UInt8] {
-    guard let outcome = await self.heldResponses.takeResult(token)?.value() else {
-      throw ClusterError(.unavailable, "the server no longer holds the result")
-    }
+    guard let outcome = await self.heldResponses.takeResult(token)?.value() else { return [] }
     return try self.checked(outcome.get())
   }
 

@@ -9,7 +9,7 @@ extension ClientRouter {
   /// Further queries get calls of their own, so that batches do not pile up at a server that hangs.
   private static let pendingQueryBatchesMax: Int = 16
 
-  /// Makes an attempt; `nil` if the query has not run, and needs a call of its own.
+  /// Makes an attempt; `nil` if the query has no result, and needs a call of its own.
   func attempt(
     query name: String, isLocal: Bool, _ request: inout Request, at address: String,
     _ session: ServerList.Session, within limit: Duration
@@ -38,8 +38,9 @@ extension ClientRouter {
     do { try await self.acquireConnection(for: &request, isLocal: isLocal) } catch {
       throw Failure(cause: .final, error: error)
     }
-    return try await self.call(
+    let held: [UInt8] = try await self.call(
       .result(token: token), [], at: address, session, within: limit, until: request.deadline)
+    return held.isEmpty ? nil : held
   }
 
   /// Waits until a query may make calls of its own; the caller releases the request's permits.

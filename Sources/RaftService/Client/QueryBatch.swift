@@ -9,7 +9,7 @@ import RaftConcurrency
 /// ``timeSlice`` at the latest, with the results so far. The query that is running goes on, and its caller fetches the
 /// result. The client sends the queries that have not begun in calls of their own.
 ///
-/// A batch therefore delays a query by at most one time slice and a round trip, and no query runs twice.
+/// A batch therefore delays a query by at most one time slice and a round trip, and drops no work that has begun.
 package final class QueryBatch: Sendable {
   /// The bytes of a query's result, or the error of its call.
   package typealias Outcome = Result<[UInt8], ClusterError>

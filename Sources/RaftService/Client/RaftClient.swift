@@ -176,7 +176,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     let deadline: Deadline = self.router.clock.deadline(in: limit)
     var bytes: [UInt8] = try await self.router.perform(job, writer.bytes, within: limit)
     var result = entry.results.result(in: try unwrapResult(bytes))
-    if result == nil {
+    if result == nil, !deadline.isOver {
       // In a call of its own, the server reports if it cannot decode the result either.
       bytes = try await self.router.perform(
         job, writer.bytes, within: deadline.remaining, needsOwnCall: true)
