@@ -13,6 +13,32 @@ struct ArchiveUploadTests {
   private typealias Cluster = TestCluster<RaftServer<Entries>>
   private typealias HostCluster = TestCluster<RaftHost<Entries>>
 
+  /// A transport on which the calls between archivers time out, once it has a clock.
+  private struct SilentArchivers: ServerTransport {
+    let base: any ServerTransport
+    let clock: @Sendable () -> (any NodeClock)?
+
+    var executor: any TaskExecutor { self.base.executor }
+
+    func connection(to member: Member) -> any PeerConnection { self.base.connection(to: member) }
+
+    func serve(_ endpoint: ServerEndpoint, at address: String) async throws -> String {
+      try await self.base.serve(endpoint, at: address)
+    }
+
+    func call(
+      _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
+    ) async throws(TransportError) -> [UInt8] {
+      if name == Calls.archive.name, let clock = self.clock() {
+        await clock.sleep(for: limit)
+        throw .timedOut
+      }
+      return try await self.base.call(name, body, at: address, member: member, within: limit)
+    }
+
+    func close() async { await self.base.close() }
+  }
+
   private let bucket: TestBucket
 
   init() throws { self.bucket = try TestBucket() }
@@ -221,6 +247,39 @@ struct ArchiveUploadTests {
       #expect(cluster.count(ofMessage: "log is not archived") == 1)
       try await cluster.restart(leader)
     }
+  }
+
+  @Test("The last upload has ended in time although the peers do not respond to the news")
+  func silentPeers() async throws {
+    let clock = Guarded<(any NodeClock)?>(nil)
+    self.bucket.set(.hangs)
+    try await TestCluster.run(
+      Entries(),
+      configure: { [bucket] id, options in
+        options.backups = bucket.schedule(of: id)
+        guard let make = options.makeTransport else { return }
+        options.makeTransport = { SilentArchivers(base: try make()) { clock.withLock { $0 } } }
+      },
+      body: { cluster in
+        try await Self.write(1...2, to: cluster)
+        clock.withLock { $0 = cluster.clock }
+        let server: RaftServer<Entries> = try await cluster[cluster.id(of: .leader)]
+        // The server's own uploads hang, so the only pass of these ones finds files that wait.
+        let other = try TestBucket()
+        let schedule: BackupSchedule = self.bucket.schedule(of: server.node.id)
+        let uploads = LogUploads(
+          try #require(other.schedule(of: server.node.id).upload),
+          BackupStorage(schedule, clock: cluster.clock),
+          on: BackupVolume(directory: schedule.directory, clock: cluster.clock),
+          ageMax: .seconds(60))
+        let task = cluster.task { await uploads.run(on: server, onEnds: {}, report: { _ in }) }
+        defer { task.cancel() }
+        await cluster.clock.sleep(for: .milliseconds(1))
+        let start: Timestamp = cluster.now
+        #expect(await uploads.finish(within: .milliseconds(100)))
+        #expect(cluster.now >= start + .milliseconds(100))
+        #expect(other.names.withLock { $0.last?.hasSuffix(".end") } == true)
+      })
   }
 
   @Test("Hosts upload all groups, with the manifest last, and their last writes at a stop")

@@ -171,6 +171,79 @@ struct FullVolumeTests {
     }
   }
 
+  @Test("A backup that can never fit fails, although there is always more uploaded log to delete")
+  func outgrownVolume() async throws {
+    let schedule: BackupSchedule = self.bucket.schedule(of: 1, every: 100)
+    try await self.run(schedule) { cluster, scheduler, volume in
+      await cluster.clock.sleep(for: .seconds(10))
+      for number in 0..<4000 { try await cluster[1].write(1 << 40 + number) }
+      await cluster.clock.sleep(for: .seconds(5))
+      volume.leave(free: 24 << 10 - self.files.usage(of: schedule.directory).byteCount)
+      var hasYielded: Bool = false
+      for _ in 0..<200 {
+        try await cluster[1].write(1)
+        await cluster.clock.sleep(for: .seconds(1))
+        hasYielded = hasYielded || scheduler.report.hasFailed == true
+      }
+      #expect(hasYielded && scheduler.summary(at: cluster.now).failure != nil)
+      #expect(cluster.count(ofMessage: "backup failed") == 2)
+      #expect(cluster.count(ofMessage: "backup taken") == 1)
+      #expect(scheduler.archiver?.summary(at: cluster.now)?.failure == nil)
+      volume.leave(free: 1 << 20)
+      await cluster.clock.sleep(for: .seconds(50))
+      #expect(cluster.count(ofMessage: "backup taken") == 2)
+    }
+  }
+
+  @Test("Old backups make room for a round whose entries fit, but whose file of ends does not")
+  func noRoomForEnds() async throws {
+    let schedule: BackupSchedule = self.bucket.schedule(of: 1, every: 30)
+    try await self.run(schedule) { cluster, scheduler, volume in
+      for _ in 0..<500 { try await cluster[1].write(1) }
+      await cluster.clock.sleep(for: .milliseconds(100_500))
+      try await cluster[1].write(2)
+      await cluster.clock.sleep(for: .seconds(2))
+      let id: ClusterID = try #require(try cluster[1].node.metrics.cluster)
+      let logs: String = BackupDirectory(of: id, at: 1, by: schedule).logs
+      let paths: [String] = self.bucket.localNames(of: 1, ending: ".log").compactMap {
+        ArchiveName($0)?.path(in: logs)
+      }
+      let byteCount: Int = try self.files.readFile(at: #require(paths.last)).count
+      for path in paths { try self.files.remove(path) }
+      volume.leave(free: byteCount + 16)
+      try await cluster[1].write(3)
+      await cluster.clock.sleep(for: .seconds(5))
+      #expect((1...3).contains(cluster.count(ofMessage: "volume of the backups is full")))
+      #expect(scheduler.archiver?.summary(at: cluster.now)?.failure == nil)
+      #expect(try await self.site.numbers(until: .end).suffix(2) == [2, 3])
+    }
+  }
+
+  @Test("A host uploads its pending backup although a broken group fails all newer ones")
+  func pendingBackupOfHost() async throws {
+    self.bucket.set(.fails)
+    try await Hosts.with(1) { hosts in
+      try await hosts[1].createGroup("well")
+      var schedule: BackupSchedule = self.bucket.schedule(of: 1, every: 100)
+      schedule.logInterval = nil
+      let scheduler = try BackupScheduler(schedule, clock: hosts.clock)
+      let tasks = Self.start(scheduler, on: try hosts[1].registry, in: hosts)
+      defer { for task in tasks { task.cancel() } }
+      await hosts.clock.sleep(for: .seconds(20))
+      try await hosts[1].createGroup("broken at 1")
+      await hosts.clock.sleep(for: .seconds(125))
+      let incomplete: [String] = self.bucket.localNames(of: 1, ending: ".incomplete")
+      try #require(!incomplete.isEmpty)
+      self.bucket.set(.works)
+      await hosts.clock.sleep(for: .seconds(150))
+      #expect(self.bucket.names.withLock { $0.count { $0.hasSuffix(".backup/manifest") } } == 1)
+      // It has later data than the complete backup with the same number.
+      #expect(self.bucket.localNames(of: 1, ending: ".incomplete").starts(with: incomplete))
+      #expect(scheduler.summary(at: hosts.now).failure?.contains("broken at 1") == true)
+      try await hosts[1].removeGroup("broken at 1")
+    }
+  }
+
   @Test(
     "In a shared directory, all that is uploaded or left over can be deleted, and nothing that waits",
     arguments: [false, true])

@@ -188,6 +188,21 @@ struct VanishedBackupsTests {
       })
   }
 
+  @Test("A pending backup that another server replaces in a shared directory has not vanished")
+  func replacedPending() async throws {
+    try await self.run { cluster in
+      let storage = BackupStorage(self.bucket.schedule(of: 1), clock: cluster.clock)
+      let directory: BackupDirectory = storage.directory(of: ClusterID(high: 1, low: 2), at: 1)
+      for time in [10, 40] {
+        let pending = ScheduledBackup(number: 1, time: time, node: 2)
+        storage.noteListing([pending], of: directory, try cluster[1].logger)
+      }
+      #expect(cluster.count(ofMessage: Self.message) == 0)
+      storage.noteListing([], of: directory, try cluster[1].logger)
+      #expect(cluster.count(ofMessage: Self.message) == 1)
+    }
+  }
+
   @Test("A listing that cannot be stored fails no backup, and is stored later")
   func failingDisk() async throws {
     try await self.run(every: 30, keeping: 24) { cluster in

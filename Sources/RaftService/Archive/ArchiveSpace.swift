@@ -77,7 +77,7 @@ final class ArchiveSpace: Sendable {
   /// Deletes old files or asks for backups, and returns whether another round should follow at once.
   ///
   /// - Parameters:
-  ///   - byteCount: The length at which a file has failed.
+  ///   - byteCount: The length at which a file has failed, plus that of a file that must be written again with it.
   ///   - number: The number in the name of that file.
   func makeRoom(
     for byteCount: Int, in directory: BackupDirectory, after number: Int, _ logger: NodeLogger

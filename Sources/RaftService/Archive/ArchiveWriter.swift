@@ -52,6 +52,11 @@ struct ArchiveWriter {
     }
   }
 
+  /// Removes the file after it was finished.
+  func removeFinished() async {
+    try? await self.volume.run { [path] in try $0.remove(path) }
+  }
+
   private mutating func flush() async throws(StorageError) {
     if self.reserve > 0 {
       let directory: String = FilePath.parent(of: self.draft)

@@ -213,6 +213,8 @@ final class LogArchiver: Sendable {
     let skipsEntries: Bool = self.space.skipsEntries
     let peers = PeerLogs(of: server)
     var obstacle: ArchiveFailure?
+    // The finished file of entries, while it is certain to lack the record that its upload needs.
+    var unrecorded: ArchiveWriter?
     do throws(StorageError) {
       for replica in archived {
         let reason: String? = try await replica.archive(
@@ -221,7 +223,10 @@ final class LogArchiver: Sendable {
         obstacle = obstacle ?? reason.map { ArchiveFailure(reason: $0, group: replica.group) }
       }
       let log: ArchiveName? = writer.table.sections.isEmpty ? nil : name
-      if log != nil { try await writer.finish() }
+      if log != nil {
+        try await writer.finish()
+        if directory.records != nil { unrecorded = writer }
+      }
       self.space.noteWritten(writer.byteCount)
       self.bases.closeGaps(in: &ends)
       name.kind = .end
@@ -236,6 +241,7 @@ final class LogArchiver: Sendable {
       encoder.encode(ends, leading: Set(archived.map(\.cluster)), as: name, into: &writer.table)
       try await writer.finish()
       if let records = directory.records {
+        unrecorded = nil
         try await self.volume.run { [name] in try records.notePending(log: log, end: name, $0) }
       }
       self.state.withLock { [name, encoder, table = writer.table] state in
@@ -248,9 +254,10 @@ final class LogArchiver: Sendable {
       await writer.abandon()
       self.state.withLock { $0.departures = [:] }
       guard error.kind == .full else { throw error }
-      if await self.space.makeRoom(
-        for: writer.byteCount, in: directory, after: number, server.logger)
-      {
+      // The next round writes that file again, so the cleanup must not count its deletion as room.
+      await unrecorded?.removeFinished()
+      let byteCount: Int = writer.byteCount + (unrecorded?.byteCount ?? 0)
+      if await self.space.makeRoom(for: byteCount, in: directory, after: number, server.logger) {
         self.state.withLock { $0.next.urge }.fulfill(())
       }
       throw error

@@ -11,6 +11,8 @@ final class LogUploads: Sendable {
   /// A request for a pass, and its end.
   private struct Pass {
     let urge = Promise<Void>()
+    /// Fulfilled before the peers are told.
+    let endOfUploads = Promise<Void>()
     let end = Promise<Void>()
   }
 
@@ -60,11 +62,12 @@ final class LogUploads: Sendable {
   /// Asks for a pass.
   func urge() { self.state.withLock { $0.next.urge }.fulfill(()) }
 
-  /// Waits for a whole pass that begins after the call; `false` if that has not ended in time.
+  /// Waits for a whole pass that begins after the call; `false` if its uploads have not ended in time.
   func finish(within limit: Duration) async -> Bool {
     guard let pass = self.state.withLock({ $0.isRunning ? $0.next : nil }) else { return true }
     pass.urge.fulfill(())
     return await pass.end.value(within: limit, on: self.volume.clock) != nil
+      || pass.endOfUploads.current != nil
   }
 
   /// Does a pass whenever one is asked for.
@@ -94,6 +97,7 @@ final class LogUploads: Sendable {
       let hasNews: Bool = self.ends.setOwn(self.state.withLock { $0.uploaded })
       onEnds()
       report(failure)
+      pass.endOfUploads.fulfill(())
       guard hasNews else { continue }
       // A peer that misses this asks in its next round.
       _ = await server.askArchivers(of: server.archivingPeers, within: .milliseconds(500)) { _ in

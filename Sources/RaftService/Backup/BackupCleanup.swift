@@ -102,7 +102,7 @@ struct BackupCleanup {
   /// Deletes the oldest entries that wait for no upload, or else this server's bases; `nil` if there are none.
   ///
   /// - Parameter isBetweenRounds: Whether this server writes no entries now. A file of its own without a record
-  ///   is then left over from a round that has failed, and is never uploaded.
+  ///   is then left over from a round that was cut short, and is never uploaded.
   private func deleteUploadedLog(isBetweenRounds: Bool) throws -> Outcome? {
     // For each server that has uploaded an end: the time of that end, and the files that wait.
     var uploads: [NodeID: (time: Int, pending: Set<ArchiveName>)] = [:]

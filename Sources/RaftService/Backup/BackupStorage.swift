@@ -109,6 +109,8 @@ final class BackupStorage: Sendable {
       guard let last = former.last, !former.contains(where: backups.contains),
         backups.last?.number ?? 0 <= last.number
       else { return false }
+      // A backup that waits for its upload is replaced under the same number, possibly by another server.
+      guard self.isSoleCopy || !backups.contains(where: { last < $0 }) else { return false }
       // The numbers have begun anew so long ago that these backups would have expired since.
       guard backups.count(where: { $0.time > last.time }) < self.schedule.keptCount else {
         return false

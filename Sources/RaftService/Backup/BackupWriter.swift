@@ -11,13 +11,20 @@ final class BackupWriter: Sendable {
   /// The volume was full, and old files were deleted for the next attempt.
   struct RoomWasMade: Error {}
 
+  /// How many attempts in a row may end with ``RoomWasMade``; the next one fails.
+  ///
+  /// Each upload of the log leaves more to delete, also when no deletion can ever make the backup fit.
+  private static let retryCountMax: Int = 3
+
   private let storage: BackupStorage
   private let volume: BackupVolume
   private let uploader: BackupUploader?
   /// The files of the pending backup that are uploaded; a host's backup may have thousands.
   private let uploadedNames = Guarded<Set<String>>([])
-  /// When the pending backup began, or a newer one has last failed to fit, in seconds since 1970.
+  /// When the pending backup began, or a newer one has last failed, in seconds since 1970.
   private let pendingSince = Guarded<Int>(0)
+  /// How many attempts in a row have ended with ``RoomWasMade``.
+  private let retryCount = Guarded<Int>(0)
 
   private var schedule: BackupSchedule { self.storage.schedule }
 
@@ -60,8 +67,8 @@ final class BackupWriter: Sendable {
     else { return }
     // A complete backup replaces the incomplete ones before it.
     let newest: ScheduledBackup? = self.storage.uploaded ?? backups.last(where: \.isComplete)
-    let replaced: [ScheduledBackup] = backups.filter {
-      !$0.isComplete && $0.number <= newest?.number ?? 0
+    let replaced: [ScheduledBackup] = backups.filter { backup in
+      !backup.isComplete && newest.map { backup < $0 } == true
     }
     await self.delete(retention.expired + replaced, in: directory, logger)
     await self.trimLog(by: retention, in: directory, logger)
@@ -83,9 +90,10 @@ final class BackupWriter: Sendable {
     let backup: ScheduledBackup
     do {
       backup = try await self.write(of: server, in: directory, at: time, replacing: pending)
-    } catch let error as StorageError where error.kind == .full {
-      guard let pending else { throw error }
+    } catch let error where !(error is RoomWasMade) {
+      // Newer backups may go on failing, so the pending one gets another interval for its upload.
       self.pendingSince.withLock { $0 = time }
+      guard let pending, (error as? StorageError)?.kind == .full else { throw error }
       return pending
     }
     self.pendingSince.withLock { $0 = time }
@@ -110,6 +118,7 @@ final class BackupWriter: Sendable {
     let lastNumber: Int = max(former.last?.number ?? 0, self.storage.uploaded?.number ?? 0)
     let next = ScheduledBackup(number: lastNumber + 1, time: time, node: server.node.id)
     let incomplete: [ScheduledBackup] = former.filter { !$0.isComplete }
+    let retryCount: Int = self.retryCount.withLock { exchange(&$0, with: 0) }
     do {
       let content: String = try await self.write(next, of: server, in: directory)
       server.logger.log(
@@ -124,9 +133,9 @@ final class BackupWriter: Sendable {
       throw error
     } catch let error as StorageError where error.kind == .full {
       let newest: ScheduledBackup? = former.last(where: \.isComplete) ?? former.last
-      guard await self.makeRoom(forOneLike: newest, in: directory, server.logger) else {
-        throw error
-      }
+      let hasDeleted: Bool = await self.makeRoom(forOneLike: newest, in: directory, server.logger)
+      guard hasDeleted, retryCount < Self.retryCountMax else { throw error }
+      self.retryCount.withLock { $0 = retryCount + 1 }
       throw RoomWasMade()
     }
   }
