@@ -10,6 +10,8 @@ package final class ThreadPool: TaskExecutor {
     /// The waiting jobs: the next one is the last of `early`, or else the first of `late`.
     var early: [WorkerThread.Job] = []
     var late: [WorkerThread.Job] = []
+
+    var hasJobs: Bool { !self.early.isEmpty || !self.late.isEmpty }
   }
 
   private let name: String
@@ -46,10 +48,16 @@ package final class ThreadPool: TaskExecutor {
 
   /// Allows more threads, up to 128, or fewer again; a job that takes long can thus replace its own.
   package func changeLimit(by count: Int) {
-    self.state.withLock { $0.threadsMax += count }
+    let needsThread: Bool = self.state.withLock { state in
+      state.threadsMax += count
+      return count > 0 ? state.hasJobs : state.threadCount > state.threadsMax
+    }
     // This starts a thread for the jobs that wait, or ends one.
-    self.submit {}
+    if needsThread { self.submit {} }
   }
+
+  /// Whether jobs wait, and all threads are busy.
+  package var isSaturated: Bool { self.state.withLock { $0.hasJobs && $0.idle.isEmpty } }
 
   /// Ends the threads that have no job, but for one.
   package func endSpareThreads() {

@@ -121,7 +121,7 @@ final class Readers: Sendable {
           ?? ThreadPool(named: "raft-query", threadsMax: countMax)
         state.turnCount += 1
         state.threads?.submit {
-          if let account { account.query(self.takeTurn) } else { self.takeTurn() }
+          if let account { account.query { self.takeTurn() } } else { self.takeTurn() }
         }
       } catch {
         state.waiting.popFirst()?.run(.failure(StorageError(.io, "\(error)")))()
@@ -137,7 +137,7 @@ final class Readers: Sendable {
     threads.submit {
       // Until now it must not stand in for a turn that may get its thread sooner.
       self.state.withLock { $0.turnCount += 1 }
-      account.query(self.takeTurn)
+      account.query { self.takeTurn(isSpare: true) }
       self.state.withLock { state in
         state.hasSpareTurn = false
         self.addSpareTurn(&state)
@@ -145,10 +145,10 @@ final class Readers: Sendable {
     }
   }
 
-  /// Runs the queries that wait; on a host only the next one, since other databases wait for the thread.
-  private func takeTurn() {
+  /// Runs the queries that wait, until other databases of a host need the thread.
+  private func takeTurn(isSpare: Bool = false) {
     while let (job, reader) = self.nextQuery() {
-      guard self.run(job, on: reader) == .goesOn else { return }
+      guard self.run(job, on: reader, isSpare: isSpare) == .goesOn else { return }
     }
   }
 
@@ -177,7 +177,7 @@ final class Readers: Sendable {
     return next ?? nil
   }
 
-  private func run(_ job: Job, on reader: Reader) -> Turn {
+  private func run(_ job: Job, on reader: Reader, isSpare: Bool) -> Turn {
     job.reset()
     var respond = job.run(Result { try self.begin(job, on: reader) })
     _ = job.reserve(0)
@@ -191,12 +191,12 @@ final class Readers: Sendable {
     }
     let budget: DatabaseBudget? = self.state.withLock { $0.host?.account.budget }
     if let budget { reader.connection?.limitCache(to: budget.cacheBytesShare) }
-    let turn: Turn = budget == nil ? .goesOn : .isOver
-    self.state.withLock { state in
+    let turn: Turn = self.state.withLock { state in
       state.running.removeAll { $0.job === job }
       state.changeThreadLimit(by: -1)
       state.idle.append(reader)
-      if turn == .isOver { state.turnCount -= 1 }
+      let isThreadNeeded: Bool = isSpare || budget != nil && state.threads?.isSaturated != false
+      if isThreadNeeded { state.turnCount -= 1 }
       if let failure = state.failure {
         respond = job.run(.failure(failure))
       } else if job.isInterrupted.exchange(false, ordering: .relaxed) {
@@ -208,6 +208,7 @@ final class Readers: Sendable {
         }
       }
       self.dispatch(&state)
+      return isThreadNeeded ? .isOver : .goesOn
     }
     self.state.wake()
     respond()
