@@ -41,6 +41,18 @@ struct FaultRunTests {
   }
 
   @Test(
+    "Concurrent queries of a client are linearizable behind a balancer, in memory and on SQLite",
+    arguments: [(true, true), (false, false), (true, false), (false, true)].sampled(oneIn: 2))
+  func bursts(hosts: Bool, sqlite: Bool) async {
+    let features: Features = [.clients, .latency, .balancer]
+    let report: String = await Self.run(
+      [.isolation, .pause, .powerCutInWrite],
+      with: features + (hosts ? [.hosts] : []) + (sqlite ? [.sqlite] : []))
+    #expect(
+      report.contains("bursts have ended: ") && !report.contains("bursts have ended: 0 plain"))
+  }
+
+  @Test(
     "Two servers serve while the third is faulty",
     arguments: TestDepth.cases(
       [FaultStep.isolation, .pause, .fullDisk, .hangingDisk], sample: [.isolation]))

@@ -154,6 +154,9 @@ final class Deployment<Server: DeployedServer> {
     try await self.requireService()
     for load in self.loads { load.state.withLock { $0.isWriting = false } }
     for task in self.requests { try await self.cluster.wait(for: task) }
+    if self.plan.uses(.clients) {
+      self.report("the queries of bursts have ended: \(self.loads[0].probeSummary)")
+    }
     let journals = try await self.finalJournals()
     if self.plan.uses(.archive) { try await self.requireArchive() }
     if let backup = self.backup.withLock({ $0 }) { try await self.restore(backup, of: journals) }
@@ -207,7 +210,8 @@ final class Deployment<Server: DeployedServer> {
   /// Lets time pass after some requests have begun, so that faults meet them.
   func beginRequests(for time: Duration) async {
     let (load, access) = (self.loads[0], self.accesses[0])
-    for _ in 0..<2 { self.requests.append(self.cluster.task { await load.request(access) }) }
+    self.requests.append(self.cluster.task { await load.request(access) })
+    self.requests.append(self.cluster.task { await load.request(access, burstingOneIn: 3) })
     await self.cluster.clock.sleep(for: time)
   }
 

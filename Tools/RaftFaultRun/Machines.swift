@@ -97,7 +97,8 @@ final class Machines<Server: DeployedServer> {
 
   /// A client that also lists the address at which a copy may run later.
   func client(of group: String) -> RaftClient<Server.Machine> {
-    let (clock, transport) = (self.cluster.clock, self.outsider())
+    let clock: any NodeClock = self.cluster.clock
+    let transport = ReturnPath(base: self.outsider(), clock: clock, conditions: self.network)
     let addresses = (Array(1...self.plan.serverCount) + [Self.firstCopy]).map(self.cluster.address)
     let group = group.isEmpty ? nil : group
     guard self.plan.uses(.balancer) else {

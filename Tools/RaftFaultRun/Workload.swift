@@ -27,13 +27,15 @@ final class Workload<Machine: JournalMachine>: Sendable {
     var mayMeetTimeJump = false
     /// The addresses of the servers whose jobs run under the lock and are not cancelled, by their tokens.
     var holders: [UInt64: String] = [:]
+    /// How many queries of bursts have had an outcome.
+    var probeCounts: [Probe.Form: Int] = [:]
   }
 
   let group: String
   let history = Guarded(FaultRun.emptyHistory)
   let receiver: JobReceiver
   let state: Guarded<State>
-  private let plan: FaultRun
+  let plan: FaultRun
   /// An idle group must have the time to become quiescent.
   private var isIdle: Bool { self.group == "idle" }
 
@@ -43,7 +45,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
     if !plan.uses(.effects) { self.history.withLock { $0.lastOptionalEffect = .max } }
   }
 
-  private func draw<Value: Sendable>(_ body: (inout SeededGenerator) -> Value) -> Value {
+  func draw<Value: Sendable>(_ body: (inout SeededGenerator) -> Value) -> Value {
     self.state.withLock { body(&$0.random) }
   }
 
@@ -57,7 +59,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
   func run(_ access: Access) async {
     await withDiscardingTaskGroup { group in
       while self.state.withLock({ $0.isWriting }), !Task.isCancelled {
-        group.addTask { await self.request(access) }
+        group.addTask { await self.request(access, burstingOneIn: 16) }
         if self.hasJobs { group.addTask { await self.requestJob(access) } }
         await access.clock.sleep(for: self.draw { $0.time(upTo: self.isIdle ? 8000 : 1000) })
       }
@@ -251,13 +253,19 @@ final class Workload<Machine: JournalMachine>: Sendable {
         $0.reads.formUnion(entries)
         $0.highestSeen = max($0.highestSeen, last.number)
       }
-    } catch let error as ClusterError where self.mayPass(error) {
-      // A client goes on to other servers for ten seconds.
-      guard isOfClient, access.clock.now() < start + .seconds(9), !Task.isCancelled else { return }
-      self.fail("query given up: \(error)")
     } catch {
-      if !Task.isCancelled { self.fail("false error: a read: \(error)") }
+      self.check(readError: error, isOfClient: isOfClient, after: access.clock.now() - start)
     }
+  }
+
+  /// Fails unless faults can make a read end with this error after this time.
+  func check(readError error: any Error, isOfClient: Bool, after time: Duration) {
+    guard !Task.isCancelled else { return }
+    guard let error = error as? ClusterError, self.mayPass(error) else {
+      return self.fail("false error: a read: \(error)")
+    }
+    // A client goes on to other servers for ten seconds.
+    if isOfClient, time < .seconds(9) { self.fail("query given up: \(error)") }
   }
 
   /// Follows the events until the task is cancelled; it changes its server only after an error.

@@ -99,6 +99,7 @@ where Event == JournalEntry, Effect == JournalEntry {
   static func entries(
     _ numbers: ClosedRange<Int>, by client: RaftClient<Self>, _ consistency: ReadConsistency
   ) async throws -> [JournalEntry]
+  static func reading(of probe: Probe, by client: RaftClient<Self>) async throws -> Probe.Reading
 }
 
 package struct Journal: ReplicatedState, JournalMachine {
@@ -165,10 +166,18 @@ package struct Journal: ReplicatedState, JournalMachine {
     }
   }
 
+  struct Inspect: ReplicatedQuery {
+    let probe: Probe
+
+    func run(on journal: Journal) throws(Probe.Failure) -> Probe.Reading {
+      try self.probe.result(with: Array(journal.entries.dropFirst(self.probe.first - 1)))
+    }
+  }
+
   package static let version = 2
   package static let operations: Operations<Journal> = [
     "append": Append.self, "read": Read.self, "ballast": Ballast.self, "note": Note.self,
-    "records": Records.self, "risk": Risk.self,
+    "records": Records.self, "risk": Risk.self, "inspect": Inspect.self,
   ]
   var entries: [JournalEntry] = []
   var records: [JobRecord] = []
@@ -221,5 +230,11 @@ package struct Journal: ReplicatedState, JournalMachine {
     _ numbers: ClosedRange<Int>, by client: RaftClient<Self>, _ consistency: ReadConsistency
   ) async throws -> [JournalEntry] {
     try await client.read(Read(numbers: numbers), consistency: consistency)
+  }
+
+  package static func reading(of probe: Probe, by client: RaftClient<Self>) async throws
+    -> Probe.Reading
+  {
+    try await client.read(Inspect(probe: probe))
   }
 }

@@ -99,10 +99,21 @@ package enum SQLiteJournal: SQLiteApplication {
     }
   }
 
+  struct Inspect: SQLiteQuery {
+    typealias State = SQLiteJournal
+    typealias Failure = Probe.Failure
+
+    let probe: Probe
+
+    func run(on database: SQLiteDatabase) throws -> Probe.Reading {
+      try self.probe.result(with: Read(first: self.probe.first, last: .max).run(on: database))
+    }
+  }
+
   package static let version = 2
   package static let operations: Operations<Self> = [
     "append": Append.self, "read": Read.self, "ballast": Ballast.self, "obstacle": Obstacle.self,
-    "note": Note.self, "records": Records.self, "risk": Risk.self,
+    "note": Note.self, "records": Records.self, "risk": Risk.self, "inspect": Inspect.self,
   ]
   private static let schema = [
     """
@@ -190,6 +201,12 @@ extension SQLiteMachine<AnyOperation<SQLiteJournal>>: JournalMachine {
   ) async throws -> [JournalEntry] {
     let query = SQLiteJournal.Read(first: numbers.lowerBound, last: numbers.upperBound)
     return try await client.read(query, consistency: consistency)
+  }
+
+  package static func reading(of probe: Probe, by client: RaftClient<SQLiteJournal.Machine>)
+    async throws -> Probe.Reading
+  {
+    try await client.read(SQLiteJournal.Inspect(probe: probe))
   }
 }
 #endif
