@@ -59,7 +59,7 @@ final class Workload<Machine: JournalMachine>: Sendable {
   func run(_ access: Access) async {
     await withDiscardingTaskGroup { group in
       while self.state.withLock({ $0.isWriting }), !Task.isCancelled {
-        group.addTask { await self.request(access, burstingOneIn: 16) }
+        group.addTask { await self.request(access, burstingOneIn: 24) }
         if self.hasJobs { group.addTask { await self.requestJob(access) } }
         await access.clock.sleep(for: self.draw { $0.time(upTo: self.isIdle ? 8000 : 1000) })
       }
