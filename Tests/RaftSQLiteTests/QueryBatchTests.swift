@@ -148,6 +148,33 @@ struct QueryBatchTests {
     }
   }
 
+  @Test("A query shares no transaction that began before its call")
+  func sharedTransaction() async throws {
+    try await self.withServer { server in
+      let count: SQL = "SELECT count(*) FROM t"
+      try await withThrowingTaskGroup(of: Int?.self) { group in
+        defer { Tables.release("shared") }
+        // These have read the table, and hold all threads.
+        for _ in 0..<8 {
+          group.addTask {
+            try await server.query(within: Self.limit) { database in
+              defer { _ = Tables.Wait(id: "shared").run(on: database) }
+              return try database.queryFirst(count)
+            }
+          }
+        }
+        try await LoopbackSite.until { Tables.begun.withLock { $0.count { $0 == "shared" } } == 8 }
+        try await server.write(Tables.Run(sql: "INSERT INTO t VALUES (1)"), within: Self.limit)
+        group.addTask { try await server.queryFirst(count, within: Self.limit) }
+        let readers: Readers = try #require(server.node.durableStore as? SQLiteStore).readers
+        try await LoopbackSite.until { readers.waitingCount == 1 }
+        Tables.release("shared")
+        let total: Int = try await group.reduce(0) { $0 + ($1 ?? 0) }
+        #expect(total == 1)
+      }
+    }
+  }
+
   @Test("No result leaves if the index of the write-ahead log has lost content")
   func lostIndex() async throws {
     try await self.withServer { server in

@@ -13,6 +13,8 @@ extension Readers {
     /// Runs the query, and returns what gives its caller the result.
     let run: @Sendable (Result<SQLiteDatabase, any Error>) -> () -> Void
     let seconds: Int
+    /// Its position in the order of arrival.
+    var number: UInt64 = 0
     let isPaced = Readers.isPaced.get()
     let isAbandoned = Atomic(false)
     let isInterrupted = Atomic(false)
@@ -109,7 +111,7 @@ extension Readers {
   }
 }
 
-// The queries of a batch share one job and its transaction.
+// Several queries can share a transaction, and those of a batch also share their job.
 extension SQLiteDatabase {
   /// Gives the next query its own limits of rows and memory.
   func beginQuery() {

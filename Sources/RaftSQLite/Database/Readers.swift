@@ -17,6 +17,8 @@ final class Readers: Sendable {
     var connection: Connection?
     /// The number of schema changes before the connection was opened.
     var schemaChanges = 0
+    /// The number of the last job that had arrived before the transaction began.
+    var lastJobNumber: UInt64 = 0
   }
 
   /// Whether a turn keeps its thread after a query.
@@ -38,8 +40,25 @@ final class Readers: Sendable {
     /// Whether a turn has asked for the sleeping database, and has not got it yet.
     var isWanted = false
     var failure: StorageError?
+    var lastJobNumber: UInt64 = 0
 
     var countMax: Int { self.host == nil ? 8 : DatabaseBudget.queriesMax.database }
+
+    /// Whether other databases of a host wait for a thread.
+    var isThreadNeeded: Bool { self.host != nil && self.threads?.isSaturated != false }
+
+    /// Replaces a query that has ended by the next one, if that may use the same transaction.
+    ///
+    /// A job sees all that was applied before it arrived, so it must have arrived before the transaction began.
+    mutating func takeSuccessor(of job: Job, on reader: Reader, isSpare: Bool) -> Job? {
+      guard let next = self.waiting.first, next.number <= reader.lastJobNumber, next.proceed(),
+        job.proceed(), !self.isPaused, self.failure == nil, !isSpare, !self.isThreadNeeded,
+        let index = self.running.firstIndex(where: { $0.job === job })
+      else { return nil }
+      self.waiting.removeFirst()
+      self.running[index].job = next
+      return next
+    }
 
     /// Only one query of each database counts towards a host's limit.
     func changeThreadLimit(by count: Int) {
@@ -73,6 +92,9 @@ final class Readers: Sendable {
     (self.path, self.layer, self.extensions) = (path, layer, extensions)
   }
 
+  /// The number of queries that wait for a turn.
+  var waitingCount: Int { self.state.withLock { $0.waiting.count } }
+
   /// Runs the body in a read transaction; again, if the writer interrupts it before it delivers a row.
   func query<Value: Sendable>(
     within limit: Duration, _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
@@ -87,6 +109,8 @@ final class Readers: Sendable {
       guard state.waiting.count < Self.waitingMax else {
         throw SQLiteError(.limit, "\(Self.waitingMax) queries are waiting")
       }
+      state.lastJobNumber += 1
+      job.number = state.lastJobNumber
       state.waiting.append(job)
       self.dispatch(&state)
       return state.host != nil
@@ -170,20 +194,40 @@ final class Readers: Sendable {
         return .some(nil)
       }
       state.changeThreadLimit(by: 1)
-      state.running.append((job, state.idle.popLast() ?? Reader()))
+      let reader: Reader = state.idle.popLast() ?? Reader()
+      reader.lastJobNumber = state.lastJobNumber
+      state.running.append((job, reader))
       self.dispatch(&state)
       return .some(state.running.last)
     }
     return next ?? nil
   }
 
-  private func run(_ job: Job, on reader: Reader, isSpare: Bool) -> Turn {
-    job.reset()
-    var respond = job.run(Result { try self.begin(job, on: reader) })
-    _ = job.reserve(0)
-    // The body may have caught it.
-    if let failure = reader.connection?.failure { respond = job.run(.failure(failure)) }
-    do { try self.layer.index.check() } catch { respond = job.run(.failure(error)) }
+  /// Runs a query, and in its transaction those that were already waiting when that began.
+  private func run(_ first: Job, on reader: Reader, isSpare: Bool) -> Turn {
+    var job: Job = first
+    var database: Result<Connection, any Error> = Result { try self.begin(job, on: reader) }
+    var respond: () -> Void
+    while true {
+      job.reset()
+      reader.connection?.resetMemory()
+      respond = job.run(database.map { SQLiteDatabase(connection: $0, rules: job) })
+      _ = job.reserve(0)
+      do {
+        try self.layer.index.check()
+        // The body may have caught it.
+        if let failure = reader.connection?.failure { throw failure }
+      } catch {
+        database = .failure(error)
+        respond = job.run(.failure(error))
+      }
+      guard case .success(let connection) = database,
+        SQLiteDatabase(connection: connection, rules: job).admitsFurtherQueries,
+        let next = self.state.withLock({ $0.takeSuccessor(of: job, on: reader, isSpare: isSpare) })
+      else { break }
+      respond()
+      job = next
+    }
     if reader.connection?.isInDoubt == true || job.isOverdue
       || (try? reader.connection?.run(.rollback)) == nil
     {
@@ -195,7 +239,7 @@ final class Readers: Sendable {
       state.running.removeAll { $0.job === job }
       state.changeThreadLimit(by: -1)
       state.idle.append(reader)
-      let isThreadNeeded: Bool = isSpare || budget != nil && state.threads?.isSaturated != false
+      let isThreadNeeded: Bool = isSpare || state.isThreadNeeded
       if isThreadNeeded { state.turnCount -= 1 }
       if let failure = state.failure {
         respond = job.run(.failure(failure))
@@ -215,7 +259,7 @@ final class Readers: Sendable {
     return turn
   }
 
-  private func begin(_ job: Job, on reader: Reader) throws(StorageError) -> SQLiteDatabase {
+  private func begin(_ job: Job, on reader: Reader) throws(StorageError) -> Connection {
     try self.buffer.withLock { $0 }?.flush(isForQuery: !job.isPaced)
     let changes = self.schemaChanges.load(ordering: .acquiring)
     if exchange(&reader.schemaChanges, with: changes) != changes { reader.connection = nil }
@@ -230,8 +274,7 @@ final class Readers: Sendable {
     }
     reader.connection = connection
     try onDisk { try connection.run(.begin) }
-    connection.resetMemory()
-    return SQLiteDatabase(connection: connection, rules: job)
+    return connection
   }
 
   /// Waits until queries see all writes that have their responses; `false` after the limit.
