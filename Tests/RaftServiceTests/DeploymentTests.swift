@@ -1,9 +1,10 @@
 import RaftConcurrency
 import RaftHTTP
-import RaftService
 import RaftServing
 import TestPace
 import Testing
+
+@testable import RaftService
 
 @Suite("Settings from the environment")
 struct ServerEnvironmentTests {
@@ -57,6 +58,44 @@ struct ServerEnvironmentTests {
     #expect(warnings.withLock { $0 } == 0)
   }
 
+  private static func hostOptions(_ variables: [String: String]) throws -> RaftHostOptions {
+    let environment: ServerEnvironment = try Self.read(variables)
+    return try RaftHostOptions("a:1", "/data", peers: environment.peers, environment.configure)
+  }
+
+  @Test("A host gets the variables of a server and its own, and keeps the other defaults")
+  func host() throws {
+    let options: RaftHostOptions = try Self.hostOptions([
+      "RAFT_ZONE": "west", "RAFT_REPLICA_COUNT": "5\r", "RAFT_MEMORY_BYTES_MAX": "1GiB",
+      "RAFT_LOG_BYTES_MAX": "128MiB", "RAFT_OPEN_DATABASES_MAX": "100",
+    ])
+    #expect(options.server.zone == "west" && options.replicaCount == 5)
+    #expect(options.memoryBytesMax == 1 << 30 && options.logBytesMax == 128 << 20)
+    #expect(options.openDatabasesMax == 100)
+    let plain: RaftHostOptions = try Self.hostOptions([:])
+    #expect(!plain.hasChosenReplicaCount && plain.memoryBytesMax == 256 << 20)
+  }
+
+  @Test(
+    "A size is read as people write it",
+    arguments: [
+      ("536870912", 1 << 29), ("512Mi", 1 << 29), ("512 mib\r", 1 << 29), ("0.5GiB", 1 << 29),
+      ("2GB", 2_000_000_000), ("500M", 500_000_000), ("1000B", 1000),
+    ])
+  func size(text: String, byteCount: Int) throws {
+    #expect(try Self.hostOptions(["RAFT_LOG_BYTES_MAX": text]).logBytesMax == byteCount)
+  }
+
+  @Test("The options of a server report a variable that only a host has")
+  func hostVariableAtServer() throws {
+    let names: Guarded<[String?]> = Guarded([])
+    var options: ServerOptions = ServerOptions(address: "a:1")
+    options.logger = NodeLogger { record in names.withLock { $0.append(record.fields["name"]) } }
+    let configure = try Self.read(["RAFT_REPLICA_COUNT": "5", "RAFT_ZONE": "a"]).configure
+    configure(&options)
+    #expect(names.withLock { $0 } == ["RAFT_REPLICA_COUNT"])
+  }
+
   @Test("A retention of the log needs its interval")
   func retentionWithoutLog() {
     let error: ClusterError? = #expect(throws: ClusterError.self) {
@@ -104,6 +143,10 @@ struct ServerEnvironmentTests {
       ("RAFT_BACKUP_COMMAND", "\"cp %p /a\"", "RAFT_BACKUP_COMMAND cannot be used: the whole"),
       ("RAFT_BACKUP_DAILY_RETENTION", "4w", "RAFT_BACKUP_DIRECTORY is not set"),
       ("RAFT_BACKUP_LOG_RETENTION", "7", "such as 7d"),
+      ("RAFT_REPLICA_COUNT", "0", "RAFT_REPLICA_COUNT must be a number from 1 on"),
+      ("RAFT_MEMORY_BYTES_MAX", "1,5GB", "such as 512MiB"),
+      ("RAFT_MEMORY_BYTES_MAX", "99999999999TiB", "such as 512MiB"),
+      ("RAFT_LOG_BYTES_MAX", "-1", "such as 512MiB"),
       ("RAFT_BACKUPS_KEPT", "3", "RAFT_BACKUP_DIRECTORY is not set"), ("RAFT_ID", "-1", "a number"),
     ])
   func mistakes(name: String, value: String, expected: String) {

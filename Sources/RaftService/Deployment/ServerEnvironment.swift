@@ -1,6 +1,5 @@
 public import Raft
 import RaftCluster
-import RaftPlatform
 import RaftSockets
 import RaftTCPTransport
 
@@ -17,7 +16,7 @@ import RaftTLS
 ///   peers: environment.peers, configure: environment.configure)
 /// ```
 ///
-/// `docs/operating/deploying.md` lists the variables.
+/// The same arguments fit a ``RaftHost``. `docs/operating/deploying.md` lists the variables.
 public struct ServerEnvironment: Sendable {
   /// The `host:port` to listen at for other servers, from `RAFT_ADDRESS`.
   public let address: String
@@ -30,6 +29,7 @@ public struct ServerEnvironment: Sendable {
   /// The `host:port` for ``RaftServer/serveProbesAndMetrics(at:)``, if `RAFT_PROBE_ADDRESS` gives one.
   public let probeAddress: String?
   private let change: @Sendable (inout ServerOptions) -> Void
+  private let host: HostVariables
 
   /// Reads the variables, and the certificates that they name.
   ///
@@ -60,6 +60,7 @@ public struct ServerEnvironment: Sendable {
     let delay = try reader.value("SHUTDOWN_DELAY", VariableReader.duration)
     let level: NodeLogger.Level? = try reader.choice("LOG_LEVEL")
     let format: NodeLogger.Format? = try reader.choice("LOG_FORMAT")
+    self.host = try HostVariables(&reader)
     self.change = { [unknown = reader.unknownNames, quoted = reader.quotedNames] options in
       options.advertisedAddress = advertised ?? options.advertisedAddress
       options.clusterName = name ?? options.clusterName
@@ -79,9 +80,21 @@ public struct ServerEnvironment: Sendable {
     }
   }
 
-  /// Sets the options that have a variable, and leaves the others; a host passes its `server` options.
+  /// Sets the options of a server that have a variable, and leaves the others.
+  ///
+  /// A variable that only a host has causes a warning.
   public func configure(_ options: inout ServerOptions) {
     self.change(&options)
+    for name in self.host.names {
+      options.logger.log(.warning, "variable applies only to RaftHostOptions", ["name": name])
+    }
+  }
+
+  /// Sets the options of a host that have a variable, including its `server` options, and leaves the others.
+  @_disfavoredOverload  // Without a type to go by, `environment.configure` is the function for a server.
+  public func configure(_ options: inout RaftHostOptions) {
+    self.change(&options.server)
+    self.host.apply(to: &options)
   }
 
   private static func backups(_ reader: inout VariableReader) throws(ClusterError)
@@ -135,118 +148,5 @@ public struct ServerEnvironment: Sendable {
     #else
     throw reader.error("TLS", "names \(directory), but the program was built without the trait TLS")
     #endif
-  }
-}
-
-/// Reads the variables with a prefix, and remembers which were asked for.
-private struct VariableReader {
-  /// What a value must be, in words, and how it is read.
-  typealias Syntax<Value> = (name: String, read: @Sendable (String) -> Value?)
-
-  static let text: Syntax<String> = ("text", { $0 })
-  /// With quotes, an absolute path would be created below the working directory, and not on its volume.
-  static let directory: Syntax<String> = (
-    "a path without quotes around it", { Self.isQuoted($0) && access($0, F_OK) != 0 ? nil : $0 }
-  )
-  static let number: Syntax<UInt64> = ("a number", { UInt64($0) })
-  static let duration: Syntax<Duration> = ("a time such as 30s or 2h", { Duration(spelled: $0) })
-  static let period: Syntax<Duration> = ("a time such as 7d or 4w", Self.duration.read)
-  static let flag: Syntax<Bool> = (
-    "true or false",
-    {
-      ["true": true, "1": true, "yes": true, "false": false, "0": false, "no": false][
-        $0.lowercased()]
-    }
-  )
-  static let address: Syntax<String> = (
-    "HOST:PORT", { (try? SocketAddress(parsing: $0)) == nil ? nil : $0 }
-  )
-  static let list: Syntax<[String]> = (
-    "a list with commas", { $0.split { $0 == "," || $0.isWhitespace }.map(String.init) }
-  )
-  static let addresses: Syntax<[String]> = (
-    "a list of HOST:PORT with commas",
-    { Self.list.read($0).flatMap { $0.allSatisfy { Self.address.read($0) != nil } ? $0 : nil } }
-  )
-
-  private let prefix: String
-  private var unread: [String: String] = [:]
-  /// The variables that were accepted with quotes around their value.
-  private(set) var quotedNames: [String] = []
-
-  init(_ prefix: String, _ variables: [String: String]?) {
-    self.prefix = prefix
-    self.unread = (variables ?? Self.processVariables).filter { $0.key.hasPrefix(prefix) }
-  }
-
-  /// Whether a value has the quotes that a shell would have removed, and that `docker run --env-file` keeps.
-  private static func isQuoted(_ text: String) -> Bool {
-    text.count > 1 && text.first == text.last && (text.first == "\"" || text.first == "'")
-  }
-
-  private static var processVariables: [String: String] {
-    var (variables, index): ([String: String], Int) = ([:], 0)
-    while let entry = environ[index] {
-      let parts = String(cString: entry).split(
-        separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-      if parts.count == 2 { variables[String(parts[0])] = String(parts[1]) }
-      index += 1
-    }
-    return variables
-  }
-
-  /// The names that nobody has asked for, except those that Kubernetes sets for a service.
-  var unknownNames: [String] {
-    self.unread.keys.filter {
-      !self.prefix.isEmpty && !$0.hasSuffix("_SERVICE_HOST")
-        && !$0.split(separator: "_").contains("PORT")
-    }.sorted()
-  }
-
-  func error(_ name: String, _ problem: String) -> ClusterError {
-    ClusterError(.invalid, "\(self.prefix)\(name) \(problem)")
-  }
-
-  mutating func value<Value>(_ name: String, _ syntax: Syntax<Value>) throws(ClusterError) -> Value?
-  {
-    guard
-      var text = self.unread.removeValue(forKey: self.prefix + name)?.drop(while: \.isWhitespace)
-    else { return nil }
-    // A file from Windows leaves a carriage return.
-    while text.last?.isWhitespace == true { text.removeLast() }
-    guard !text.isEmpty else { throw self.error(name, "is empty: give it a value, or unset it") }
-    guard let value = syntax.read(String(text)) else {
-      throw self.error(name, "must be \(syntax.name), not '\(text.prefix(200))'")
-    }
-    if Self.isQuoted(String(text)) { self.quotedNames.append(self.prefix + name) }
-    return value
-  }
-
-  /// Reads a command, which no error repeats, since it may hold secrets.
-  mutating func upload(_ name: String) throws(ClusterError) -> BackupUpload? {
-    guard let line: String = try self.value(name, Self.text) else { return nil }
-    // The quotes of a command only group its words.
-    self.quotedNames.removeAll { [prefix] in $0 == prefix + name }
-    do {
-      return try BackupUpload(commandLine: line)
-    } catch {
-      throw self.error(name, "cannot be used: \(error.message)")
-    }
-  }
-
-  mutating func required<Value>(_ name: String, _ syntax: Syntax<Value>) throws(ClusterError)
-    -> Value
-  {
-    guard let value = try self.value(name, syntax) else { throw self.error(name, "is not set") }
-    return value
-  }
-
-  mutating func choice<Choice: RawRepresentable<String> & CaseIterable & SendableMetatype>(
-    _ name: String
-  )
-    throws(ClusterError) -> Choice?
-  {
-    let words = Choice.allCases.map(\.rawValue).joined(separator: " or ")
-    return try self.value(name, (words, { Choice(rawValue: $0.lowercased()) }))
   }
 }
