@@ -14,8 +14,11 @@ extension Help {
   private static let selecting: [Option] = [
     Option("queue", "NAME", "Only the effects of this queue; leave out the name of the group."),
     Option("name", "NAME", "Only the effects that the application has given this name."),
-    Option("all-groups", nil, "All groups of a cluster of hosts, wherever their replicas are."),
+    allGroups,
   ]
+
+  private static let allGroups = Option(
+    "all-groups", nil, "All groups of a cluster of hosts, wherever their replicas are.")
 
   private static let changingEffects: [Option] =
     ([
@@ -121,18 +124,26 @@ extension Help {
   static let query = Help(
     summary: "Runs a SQL statement that only reads, on a state in SQLite.",
     operands: ["SQL", "ADDR"],
-    options: listing("How many rows are shown; at most 100k. Default: 100."),
+    options: [allGroups.commandLineOnly]
+      + listing("How many rows are shown of each group; at most 100k. Default: 100."),
     text: """
       Any member takes the request, and the rows have every write that was acknowledged before. The
       statement has the limits of a client's query, and ends at the timeout. The output says if there
       are more rows than the limit, or than fit into 4 MiB. A table shows 300 characters of a value.
       JSON has all of it, and a blob as {"hex": DIGITS}.
 
+      --all-groups wakes every group, and shows the rows in the order of the groups' names. The first
+      column is "group", with underscores appended if the statement has that name too. The timeout is
+      for each group, and each has an equal share of 32 MiB. Groups that fail, are removed meanwhile,
+      or have other columns than most are named, and the exit status is then 1. In JSON, "groups" has
+      the "name", "count", "truncated" and "error" of each, and "columns" and "rows" if those differ.
+
       \(access)
       """,
     examples: [
       "raftctl query 'SELECT name FROM sqlite_master' 10.0.0.1:7000",
       "raftctl query 'SELECT * FROM orders' a:7000 --group acme --format json",
+      "raftctl query 'SELECT count(*) FROM orders' a:7000 --all-groups",
     ])
 
   static let migrate = Help(

@@ -15,6 +15,7 @@ enum Invocation: Command, Equatable {
   case groups(GroupsSubcommand)
   case state(StateSubcommand)
   case application(ApplicationSubcommand)
+  case queryAllGroups(AllGroupsQuery)
   case effects(EffectsSubcommand)
   case changeGivenUp(GivenUpSubcommand)
   case repairMigrations(MigrationRepairSubcommand)
@@ -63,7 +64,9 @@ enum Invocation: Command, Equatable {
         ?? .application(.init(.removeEffect, $0))
     },
     .init("effects", .effects) { try .effects(EffectsSubcommand($0)) },
-    .init("query", .query) { try .application(.init(.query, $0)) },
+    .init("query", .query) {
+      try AllGroupsQuery($0).map(Self.queryAllGroups) ?? .application(.init(.query, $0))
+    },
     .init("migrate repair", .repairMigrations) {
       try .repairMigrations(MigrationRepairSubcommand($0))
     },
@@ -157,6 +160,7 @@ enum Invocation: Command, Equatable {
     case .groups(let subcommand): try await subcommand.show()
     case .state(let subcommand): try await subcommand.show(until: stop)
     case .application(let subcommand): try await subcommand.perform()
+    case .queryAllGroups(let subcommand): try await subcommand.perform()
     case .effects(let subcommand): try await subcommand.list()
     case .changeGivenUp(let subcommand): try await subcommand.perform()
     case .repairMigrations(let subcommand): try await subcommand.perform()

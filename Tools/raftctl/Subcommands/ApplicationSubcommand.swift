@@ -120,7 +120,7 @@ struct ApplicationSubcommand: Equatable, Sendable {
     guard self.options.format == .json else {
       let count = result.rows.count
       let table: String = ApplicationText.table(
-        result.columns, result.rows.map { $0.map(Self.text) },
+        result.columns, result.rows.map { $0.map(\.text) },
         result.isTruncated ? "more than \(counted(count, "row"))" : counted(count, "row"),
         isTruncated: result.isTruncated, isAtLimit: count == self.limit)
       return Report(output: table)
@@ -128,31 +128,10 @@ struct ApplicationSubcommand: Equatable, Sendable {
     let json = JSONWriter.line { writer in
       writer.member("columns", result.columns)
       writer.member("rows") { writer in
-        writer.array(result.rows) { writer, row in writer.array(row) { Self.write($1, to: &$0) } }
+        writer.array(result.rows) { writer, row in writer.array(row) { $1.write(to: &$0) } }
       }
       writer.member("truncated", result.isTruncated)
     }
     return Report(output: json)
-  }
-
-  private static func write(_ value: QueryRows.Value, to writer: inout JSONWriter) {
-    switch value {
-    case .null: writer.null()
-    case .integer(let number): writer.number(number)
-    case .real(let real):
-      if let number = JSONNumber(real) { writer.number(number) } else { writer.string("\(real)") }
-    case .text(let text): writer.string(text)
-    case .blob(let bytes): writer.object { $0.member("hex", EntryLine.hexadecimal(bytes)) }
-    }
-  }
-
-  private static func text(of value: QueryRows.Value) -> String {
-    switch value {
-    case .null: "NULL"
-    case .integer(let number): "\(number)"
-    case .real(let number): "\(number)"
-    case .text(let text): text
-    case .blob(let bytes): "x'\(EntryLine.hexadecimal(bytes.prefix(ApplicationText.cellMax)))'"
-    }
   }
 }

@@ -50,7 +50,13 @@ enum GroupChoice: Equatable, Sendable {
   static func mapAll<Value: Sendable>(
     at client: OperatorClient, _ body: @escaping @Sendable (String) async -> Value?
   ) async throws(ClusterError) -> [Value] {
-    let names: [String] = try await client.groupNames()
+    await Self.map(try await client.groupNames(), body)
+  }
+
+  /// The same for these groups.
+  static func map<Value: Sendable>(
+    _ names: [String], _ body: @escaping @Sendable (String) async -> Value?
+  ) async -> [Value] {
     let results = Guarded([Value?](repeating: nil, count: names.count))
     await Array(names.indices).forEach(atOnce: Self.groupsAtOnce) { index in
       let result: Value? = await body(names[index])
