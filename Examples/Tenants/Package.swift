@@ -6,7 +6,7 @@ import PackageDescription
 let package = Package(
   name: "Tenants",
   platforms: [.macOS(.v15)],
-  dependencies: [.package(name: "swift-raft", path: "../..", traits: ["SQLite"])],
+  dependencies: [.package(name: "swift-raft", path: "../..", traits: ["SQLite", "TLS"])],
   targets: [
     .executableTarget(
       name: "tenants",

@@ -1,20 +1,49 @@
 import RaftHTTP
 import RaftSQLite
 
+#if canImport(Darwin)
+import Darwin
+#elseif canImport(Musl)
+@preconcurrency import Musl
+#else
+@preconcurrency import Glibc
+#endif
+
 /// Keeps the notes of each tenant for 30 days, in a database of its own.
 ///
-/// The argument is the number of the server, 1 to 4.
+/// The argument is the address of the API, and the other settings come from the environment. For a trial on one
+/// machine, it is the number of the server instead, 1 to 4.
 @main
 enum Main {
-  static func main() async throws {
-    let number = CommandLine.arguments.dropFirst().first ?? "1"
-    let (api, peers) = ("127.0.0.1:810\(number)", (1...4).map { "127.0.0.1:710\($0)" })
-    let host = try await RaftHost(at: "127.0.0.1:710\(number)", in: "data-\(number)", peers: peers)
-    {
+  static func main() async {
+    let argument = CommandLine.arguments.dropFirst().first ?? "1"
+    do {
+      guard let number = Int(argument) else {
+        return try await Self.run(ServerEnvironment(), api: SocketAddress(parsing: argument))
+      }
+      let trial = try ServerEnvironment(variables: [
+        "RAFT_ADDRESS": "127.0.0.1:710\(number)", "RAFT_DIRECTORY": "data-\(number)",
+        "RAFT_PEERS": (1...4).map { "127.0.0.1:710\($0)" }.joined(separator: ","),
+        "RAFT_ALLOW_OPERATORS": "true",
+      ])
+      try await Self.run(trial, api: SocketAddress(parsing: "127.0.0.1:810\(number)"))
+    } catch {
+      NodeLogger.standardError().log(.error, "server failed", ["reason": error])
+      exit(1)
+    }
+  }
+
+  static func run(_ settings: ServerEnvironment, api: SocketAddress) async throws {
+    let host = try await RaftHost(
+      id: settings.id, at: settings.address, in: settings.directory, peers: settings.peers
+    ) {
       Notes.Machine(in: $0.directory)
-    } configure: {
-      $0.server.metadata["api"] = api
-      $0.server.allowsOperators = true
+    } configure: { options in
+      settings.configure(&options)
+      // Other hosts redirect to this address, so it must not be a wildcard.
+      let own = try SocketAddress(parsing: options.server.advertisedAddress ?? settings.address)
+      let isWildcard = ["0.0.0.0", "::"].contains(api.host)
+      options.server.metadata["api"] = "\(isWildcard ? own.withPort(api.port) : api)"
     }
     host.runOnEachReplica { name, tenant in
       try await tenant.runOnOneServer("expiry", lease: .seconds(120)) { lock in
@@ -25,11 +54,11 @@ enum Main {
         }
       }
     }
+    if let probes = settings.probeAddress { try await host.serveProbesAndMetrics(at: probes) }
     try await host.runUntilTerminated {
-      var settings = HTTPServer.Configuration(handlerTimeout: nil)
-      settings.browserGuard = HTTPServer.BrowserGuard()
-      let (address, loop) = try (SocketAddress(parsing: api), EventLoop.start(named: "http"))
-      try await HTTPServer.bind(to: address, on: loop, settings) {
+      var http = HTTPServer.Configuration(handlerTimeout: nil)
+      http.browserGuard = HTTPServer.BrowserGuard()
+      try await HTTPServer.bind(to: api, on: EventLoop.start(named: "http"), http) {
         await Self.respond(to: $0, host)
       }.serveUntilCancelled()
     }
