@@ -113,6 +113,10 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
         ? self.gatherer.write(head, blocks, to: connection) : connection.write(head, blocks)
     case .append(let request):
       outcome = self.write(.heartbeat(request.header), query.contact, exchange, connection)
+    // The peer would end the connection, which the client's other calls share.
+    case .message(.call(_, let body))
+    where self.peer.user == .client && body.count + 1024 > self.peer.frameBytesMax:
+      return query.response(.failure(.failed(.tooLarge("raise the limit of the peer's raft port"))))
     case .message(let message):
       outcome = self.write(message, query.contact, exchange, connection)
     case .nothing:
