@@ -45,6 +45,11 @@ extension TestCluster {
     self.site.client(group: group)
   }
 
+  /// Creates such a client of the hosts, whose `group(_:)` returns the client of each group.
+  public func client<Machine>() -> RaftClient<Machine> where Server == RaftHost<Machine> {
+    self.site.client(group: nil)
+  }
+
   /// Stops a host if it runs, and starts it with another version of the machine from now on.
   ///
   /// The host's earlier options and work are replaced too.
