@@ -1,27 +1,24 @@
 package import Raft
 internal import RaftConcurrency
-
-/// The connection of a `RaftClient` to one server, which is closed when nothing refers to it any more.
-final class ClientConnection: Sendable {
-  let frames: FramePeerConnection
-
-  init(_ frames: FramePeerConnection) { self.frames = frames }
-
-  deinit { self.frames.close() }
-}
+internal import Synchronization
 
 extension TCPTransport {
-  /// Sends the call of a `RaftClient` over the one connection with frames that it has to this server.
+  /// Sends the call of a `RaftClient` over a connection with frames, which other calls share.
   ///
   /// It is sent over HTTP if the server takes no frames from this client.
-  package func callOverFrames(_ body: [UInt8], at address: String, within limit: Duration)
-    async throws(TransportError) -> [UInt8]
-  {
+  ///
+  /// - Parameter isPoll: Whether the call waits for events.
+  package func callOverFrames(
+    _ body: [UInt8], at address: String, by choice: ConnectionChoice, isPoll: Bool = false,
+    within limit: Duration
+  ) async throws(TransportError) -> [UInt8] {
     // In a task of its own, since a cancellation does not end the wait for a frame.
     let result = Promise<Result<[UInt8], TransportError>>()
     Task(executorPreference: self.executor) {
       do throws(TransportError) {
-        result.fulfill(.success(try await self.exchange(body, at: address, within: limit)))
+        let response: [UInt8] = try await self.exchange(
+          body, at: address, by: choice, isPoll: isPoll, within: limit)
+        result.fulfill(.success(response))
       } catch {
         result.fulfill(.failure(error))
       }
@@ -29,39 +26,40 @@ extension TCPTransport {
     return try await (result.value() ?? .failure(.connectionLost("the call was cancelled"))).get()
   }
 
-  /// Lets further calls of a client use a new connection.
-  package func forgetConnection(to address: String) {
-    self.clientConnections.withLock { $0[address] = nil }
+  /// Makes a further connection, which connects with its first call; `nil` if the address is not valid.
+  func openClientConnection(to address: String) -> ClientConnection? {
+    self.frameConnection(to: Member(id: 0, address: address), as: .client).map { frames in
+      self.clientConnections.withLock { $0.add(frames, to: address) }
+    }
   }
 
-  private func exchange(_ body: [UInt8], at address: String, within limit: Duration)
-    async throws(TransportError) -> [UInt8]
-  {
-    let connection = self.clientConnections.withLock { connections in
-      if connections[address] == nil {
-        connections[address] = self.frameConnection(
-          to: Member(id: 0, address: address), as: .client
-        )
-        .map(ClientConnection.init)
+  private func exchange(
+    _ body: [UInt8], at address: String, by choice: ConnectionChoice, isPoll: Bool,
+    within limit: Duration
+  ) async throws(TransportError) -> [UInt8] {
+    let start: ContinuousClock.Instant = .now
+    if let connection = choice.connection(to: address, isPoll: isPoll, of: self) {
+      defer { if isPoll { connection.pollCount.subtract(1, ordering: .relaxed) } }
+      let responseCount: Int = connection.responseCount.load(ordering: .relaxed)
+      do throws(TransportError) {
+        let response: [UInt8] = try await connection.frames.call(
+          ServiceRequest.clientCall, body,
+          contact: Contact(group: 0, cluster: nil, sender: 0, receiver: 0), within: limit)
+        connection.responseCount.add(1, ordering: .relaxed)
+        return response
+      } catch .unsupported {
+      } catch {
+        guard case .timedOut = error, limit >= .seconds(1) else { throw error }
+        // A balancer may give another connection to a server that does not hang.
+        choice.leave(connection, to: address)
+        // If other calls have got responses meanwhile, only this group is slow.
+        if connection.responseCount.load(ordering: .relaxed) == responseCount {
+          connection.isSilent.store(true, ordering: .relaxed)
+        }
+        throw error
       }
-      return connections[address]
-    }
-    defer { extendLifetime(connection) }
-    let (name, start) = (ServiceRequest.clientCall, ContinuousClock.now)
-    do throws(TransportError) {
-      let contact = Contact(group: 0, cluster: nil, sender: 0, receiver: 0)
-      if let connection {
-        return try await connection.frames.call(name, body, contact: contact, within: limit)
-      }
-    } catch .unsupported {
-    } catch {
-      // Further calls get a new connection, which a balancer may give to a server that does not hang.
-      if case .timedOut = error, limit >= .seconds(1) {
-        self.clientConnections.withLock { if $0[address] === connection { $0[address] = nil } }
-      }
-      throw error
     }
     return try await self.call(
-      name, body, at: address, member: nil, within: limit - (.now - start))
+      ServiceRequest.clientCall, body, at: address, member: nil, within: limit - (.now - start))
   }
 }

@@ -65,8 +65,8 @@ public final class TCPTransport: Transport {
   private let pace: SnapshotRateLimiter
   /// The port that ``serve(_:at:)`` has opened.
   let port = Guarded<RaftPort?>(nil)
-  /// The connections of a `RaftClient`, by their addresses.
-  let clientConnections = Guarded<[String: ClientConnection]>([:])
+  /// The connections with frames that `RaftClient`s use.
+  let clientConnections = Guarded(ClientConnections())
 
   /// Creates a transport and starts its thread.
   ///

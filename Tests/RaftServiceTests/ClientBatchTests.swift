@@ -9,6 +9,7 @@ import Testing
 /// Notes where each batch goes, and cannot reach one address.
 private struct Recorder: ServiceCaller {
   let transport: TCPTransport
+  let connections = ConnectionChoice()
   var unreachable: String?
   var losesRests = false
   let longestReply = Guarded(0)
@@ -26,7 +27,8 @@ private struct Recorder: ServiceCaller {
       self.greeted.withLock { _ = $0.insert(address) }
     }
     guard address != self.unreachable else { throw .unreachable("no route") }
-    let reply = try await self.transport.callOverFrames(body, at: address, within: limit)
+    let reply = try await self.transport.callOverFrames(
+      body, at: address, by: self.connections, within: limit)
     self.longestReply.withLock { $0 = max($0, reply.count) }
     if self.losesRests, case .rest? = call?.header.action { throw .timedOut }
     return reply

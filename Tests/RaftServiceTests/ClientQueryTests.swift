@@ -69,6 +69,7 @@ private struct Tap: ServiceCaller {
   typealias Call = ClientMessage<ClientRequest>
 
   let transport: TCPTransport
+  let connections = ConnectionChoice()
   var changeReply: @Sendable (Call, [UInt8]) async -> [UInt8] = { $1 }
   let batchSizes = Guarded<[Int]>([])
   let longestBatchReply = Guarded<Int>(0)
@@ -79,7 +80,8 @@ private struct Tap: ServiceCaller {
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
   ) async throws(TransportError) -> [UInt8] {
     guard let call = try? Call(body) else { throw .malformed("it is no call of a client") }
-    let reply: [UInt8] = try await self.transport.callOverFrames(body, at: address, within: limit)
+    let reply: [UInt8] = try await self.transport.callOverFrames(
+      body, at: address, by: self.connections, within: limit)
     if case .queries = call.header.action {
       let count: Int = (try? ClientBatch(call.payload).parts.count) ?? 0
       self.batchSizes.withLock { $0.append(count) }

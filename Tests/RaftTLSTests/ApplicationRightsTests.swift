@@ -86,6 +86,12 @@ struct ApplicationRightsTests {
           1, within: Self.limit)
       }
       #expect(error?.message.contains("clientAccessFilter") == true)
+      // On a shared connection, each call is checked for its own group.
+      let hosts = try RaftClient<Sum>(peers, security: security)
+      await #expect(throws: ClusterError.self) {
+        try await hosts.group("other").write(1, within: Self.limit)
+      }
+      #expect(try await hosts.group("admin").write(3, within: Self.limit) == 5)
     }
   }
 

@@ -2,7 +2,6 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 import RaftTCPTransport
-import Synchronization
 
 // Finds out whether a server can be reached.
 extension ClientRouter {
@@ -13,13 +12,11 @@ extension ClientRouter {
   func reach(_ address: String, isForQuery: Bool, within limit: Duration) async throws(Failure)
     -> ServerList.Session
   {
-    let (session, isUnproven) = self.servers.withLock {
-      (
-        $0.session(with: address, isForQuery: isForQuery, at: self.clock.now()),
-        $0.isUnproven(address)
-      )
+    let session: ServerList.Session? = self.route.withLock {
+      $0.session(with: address, isForQuery: isForQuery, at: self.clock.now())
     }
     if let session { return session }
+    let isUnproven: Bool = self.servers.withLock { $0.isUnproven(address) }
     guard isUnproven else { return try await self.greetTogether(address, within: limit) }
     let (greets, waits) = self.servers.withLock { $0.plan(for: address, at: self.clock.now()) }
     // The greeting goes on, so that a later round finds a distant server.
@@ -61,10 +58,12 @@ extension ClientRouter {
     return result
   }
 
-  private func requestGreeting(_ address: String, within limit: Duration) async throws(Failure)
+  private func requestGreeting(_ address: String, within limit: Duration, asksHost: Bool = false)
+    async throws(Failure)
     -> ServerList.Session
   {
-    let bytes = try await self.send(.greet, [], to: address, within: limit, overFrames: true)
+    let bytes = try await self.send(
+      .greet, [], to: address, within: limit, overFrames: true, asksHost: asksHost)
     guard let greeting: ClientGreeting = try? bytes.decoded() else {
       throw Failure(.malformed("it is no greeting"), at: address)
     }
@@ -76,39 +75,41 @@ extension ClientRouter {
   {
     let session = try await self.requestGreeting(address, within: limit)
     guard self.servers.withLock({ $0.begin(session, with: address) }) else {
-      // A balancer may give a new connection to another server.
-      self.transport?.forgetConnection(to: address)
+      // A balancer may give another connection to another server.
+      self.connections.leaveConnection(to: address)
       throw Failure(.otherCluster, from: address)
     }
-    self.follower.withLock {
-      guard $0 == nil, !self.isClosed.load(ordering: .acquiring) else { return }
-      // It belongs to no request, whose task-local values would tell a test's clock to wait for it.
-      $0 = Task.detached(executorPreference: self.clock.taskExecutor) { await self.followMembers() }
-    }
+    self.followServers()
+    self.route.withLock { $0.begin(session, with: address) }
+    self.shared.followMembers(through: self)
     return session
   }
 
-  /// Learns the members while no request does, since all known servers may be replaced meanwhile.
-  private func followMembers() async {
-    // The clock of a caller's own test may end every sleep at once.
-    let pace: any NodeClock = self.clock.executing == nil ? SystemClock() : self.clock
-    while !Task.isCancelled {
-      await pace.sleep(for: ServerList.idleInterval)
-      for address in self.servers.withLock({ $0.addressesToAsk(at: self.clock.now()) }) {
-        guard !Task.isCancelled,
-          let session = try? await self.requestGreeting(address, within: Self.firstLimit)
-        else { continue }
-        if self.servers.withLock({ $0.noteMembers(in: session, of: address) }) { break }
-      }
+  /// Asks a server for the members, unless a request has just done so.
+  ///
+  /// The greeting begins no session. A request greets a server itself, so that one which has hung since puts no write in
+  /// doubt.
+  func askForMembers() async {
+    self.followServers()
+    let known: [String] = self.route.withLock { $0.addresses }
+    let addresses: [String] = self.servers.withLock {
+      $0.addressesToAsk(among: known, at: self.clock.now())
+    }
+    for address in addresses where !Task.isCancelled {
+      // The group may have been removed, and the client's other groups still need the hosts.
+      let session: ServerList.Session? = try? await self.requestGreeting(
+        address, within: Self.firstLimit, asksHost: self.target.group != nil)
+      guard let session else { continue }
+      if self.servers.withLock({ $0.noteMembers(in: session, of: address) }) { return }
     }
   }
 
   /// Greets the leader beside the writes, which go there only once it has responded.
   func probe(leader address: String) {
-    guard self.servers.withLock({ $0.shouldProbe(address, at: self.clock.now()) }) else { return }
+    guard self.route.withLock({ $0.shouldProbe(address, at: self.clock.now()) }) else { return }
     Task(executorPreference: self.clock.taskExecutor) {
       guard (try? await self.greet(address, within: Self.firstLimit)) != nil else { return }
-      self.servers.withLock { $0.noteReached(leader: address) }
+      self.route.withLock { $0.noteReached(leader: address) }
     }
   }
 }

@@ -1,7 +1,6 @@
 import Raft
 import RaftCluster
 import RaftConcurrency
-import Synchronization
 
 extension ClientRouter {
   /// Subscriptions that have caught up are at one position, and so share a request.
@@ -19,9 +18,11 @@ extension ClientRouter {
 
   /// Returns the bytes of the next events; none if there are none yet, or the task is cancelled.
   ///
-  /// - Parameter limit: After how long without a working server it throws.
-  func poll(after position: EventPosition, within limit: Duration?) async throws(ClusterError)
-    -> [UInt8]
+  /// - Parameters:
+  ///   - limit: After how long without a working server it throws.
+  ///   - closing: Ends this subscription, but not the request that others share.
+  func poll(after position: EventPosition, within limit: Duration?, until closing: Promise<Void>?)
+    async throws(ClusterError) -> [UInt8]
   {
     var poll = Poll(after: position, within: limit)
     let deadline = limit.map { self.clock.deadline(in: $0) }
@@ -35,13 +36,16 @@ extension ClientRouter {
           return .failure(error)
         }
       }
-      let result =
-        if let deadline { await call.value(within: deadline.remaining, on: self.clock) } else {
-          await call.value()
-        }
+      @Sendable func wait() async -> Result<[UInt8], ClusterError>? {
+        guard let deadline else { return await call.value() }
+        return await call.value(within: deadline.remaining, on: self.clock)
+      }
+      let result: Result<[UInt8], ClusterError>? =
+        if let closing { await closing.race(wait) ?? nil } else { await wait() }
       guard !Task.isCancelled else { return [] }
+      guard closing?.current == nil else { throw .clientClosed }
       do { if let result { return try result.get() } } catch {
-        guard error.isTransient, !self.isClosed.load(ordering: .acquiring) else { throw error }
+        guard error.isTransient, !self.shared.isClosed else { throw error }
         // A server that works must respond within the rest of the time.
         (failure, poll) = (error, Poll(after: position, within: deadline?.remaining))
       }

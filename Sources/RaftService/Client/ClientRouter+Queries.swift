@@ -87,7 +87,7 @@ extension ClientRouter {
     let timeout: Duration = deadline.remaining
     // Behind a balancer, only one connection keeps the query and the greetings at one server.
     let isDirect = session.greeting.servers.contains(address)
-    let isPinned = !isDirect && self.transport != nil
+    let isPinned = !isDirect && self.shared.transport != nil
     let run = isDirect || isPinned ? session.greeting.run : nil
     // A server that hangs then costs the time of one attempt.
     let pause = Self.firstLimit / 2

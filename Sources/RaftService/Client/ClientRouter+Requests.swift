@@ -38,6 +38,8 @@ extension ClientRouter {
     var permits: [Permits] = []
     /// The cluster of the write's attempts that are in doubt.
     var cluster: String?
+    /// Kept when the group's client that has made the request is closed.
+    var closing: Promise<Void>?
 
     init(_ job: Job, _ payload: [UInt8], until deadline: Deadline) {
       (self.job, self.payload, self.deadline) = (job, payload, deadline)
@@ -143,6 +145,8 @@ extension ClientRouter.Failure {
 }
 
 extension ClusterError {
+  static let clientClosed = ClusterError(.unavailable, "the client is closed")
+
   static let tooLate = ClusterError(
     .unavailable, "the request came too late, or the server has restarted", cause: .tooLate)
 

@@ -13,19 +13,26 @@ import RaftTCPTransport
 ///
 /// The servers need ``ServerOptions/allowsClients``. The client stays with one server, and moves to
 /// another when that fails. It sends concurrent writes and queries in batches, and writes to the leader
-/// if it can reach that. Create one for each cluster or group, and share it between tasks. See
-/// `docs/guide/clients.md`.
+/// if it can reach that. Create one for each cluster, and share it between tasks. On hosts, ``group(_:)`` returns the
+/// client of each tenant. See `docs/guide/clients.md`.
+///
+/// For a `SQLiteApplication`, name its machine: `RaftClient<Shop.Machine>`, not `RaftClient<Shop>`.
 public final class RaftClient<Machine: StateMachine>: Sendable {
-  private let router: ClientRouter
-  /// `nil` if the transport is the caller's.
-  private let transport: TCPTransport?
+  private enum Role {
+    /// The client that an initializer has made; the transport is `nil` if it is the caller's.
+    case owner(ClientRouter, GroupRouters, TCPTransport?)
+    /// A client from ``group(_:)``, which keeps its owner from closing itself.
+    case group(String, GroupRouters, owner: RaftClient, closing: Promise<Void>)
+  }
+
+  private let role: Role
   private let coder = Forwarding<Machine>.responseCoder
 
   /// Creates a client, which has a thread of its own and connects with its first request.
   ///
   /// - Parameters:
   ///   - peers: The `host:port` of the raft ports of some servers; the client learns the others.
-  ///   - group: The name of a group, if the servers are ``RaftHost``s.
+  ///   - group: The name of a group, if the servers are ``RaftHost``s; for several, call ``group(_:)`` instead.
   ///   - clusterName: The ``ServerOptions/clusterName`` that the servers must have.
   ///   - security: How connections are encrypted; `RaftTLS` creates it.
   /// - Throws: `TCPTransportError` if there are no peers, an address is not valid, or the system
@@ -68,12 +75,15 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     _ peers: [String], _ target: ClientRequest.Target, _ caller: any ServiceCaller,
     _ clock: any NodeClock, owning transport: TCPTransport? = nil
   ) {
-    self.router = ClientRouter(peers, target, caller: caller, clock: clock)
-    self.transport = transport
+    let shared = ClientResources(peers, caller: caller, clock: clock)
+    self.role = .owner(ClientRouter(target, shared), GroupRouters(target, shared), transport)
   }
 
+  private init(_ role: Role) { self.role = role }
+
   deinit {
-    self.router.close()
+    guard case .owner(let router, _, let transport) = self.role else { return }
+    router.shared.close()
     if let transport { Task(executorPreference: TaskThreads.library) { await transport.close() } }
   }
 
@@ -86,12 +96,56 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     return addresses
   }
 
-  /// Fails all requests and subscriptions, and ends the client's connections and its thread.
+  /// Returns the client of a group on ``RaftHost``s, which shares the thread and the connections of this one.
   ///
-  /// A client that is no longer referenced closes itself.
+  /// ```swift
+  /// let hosts = try RaftClient<Stock>(peers)
+  /// try await hosts.group("acme").write(AddItems(item: "tea", count: 1))
+  /// ```
+  ///
+  /// The call sends nothing, so make it for each request. All clients of one name share their batches, and what they
+  /// know about the group's servers. They need not be closed. Requests fail as `notFound` if there is no such group.
+  public func group(_ name: String) -> RaftClient {
+    switch self.role {
+    case .owner(_, let routers, _):
+      RaftClient(.group(name, routers, owner: self, closing: Promise()))
+    case .group(_, _, let owner, _): owner.group(name)
+    }
+  }
+
+  /// Fails all requests and subscriptions, also those of its groups, and ends the client's connections and its thread.
+  ///
+  /// A client from ``group(_:)`` fails only its own requests and subscriptions. A client closes itself when neither it
+  /// nor one of its groups is referenced.
   public func close() async {
-    self.router.close()
-    await self.transport?.close()
+    switch self.role {
+    case .owner(let router, _, let transport):
+      router.shared.close()
+      await transport?.close()
+    case .group(_, _, _, let closing): closing.fulfill(())
+    }
+  }
+
+  /// The router for the next request; the client of a group holds none, so that an idle one costs almost nothing.
+  private var router: ClientRouter {
+    switch self.role {
+    case .owner(let router, _, _): router
+    case .group(let name, let routers, _, _): routers.router(of: name)
+    }
+  }
+
+  private var closing: Promise<Void>? {
+    if case .group(_, _, _, let closing) = self.role { closing } else { nil }
+  }
+
+  private func perform(
+    _ job: ClientRouter.Job, _ payload: [UInt8] = [], within limit: Duration,
+    needsOwnCall: Bool = false
+  ) async throws(ClusterError) -> [UInt8] {
+    // In `hosts.group(name).write(…)`, nothing else may keep the owner open.
+    defer { extendLifetime(self) }
+    return try await self.router.perform(
+      job, payload, within: limit, needsOwnCall: needsOwnCall, until: self.closing)
   }
 
   // MARK: Writes
@@ -109,7 +163,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
   public func write(
     _ command: Machine.Command, key: String? = nil, within limit: Duration = .seconds(10)
   ) async throws(ClusterError) -> Machine.Response {
-    let bytes = try await self.router.perform(.write(key: key), Self.encode(command), within: limit)
+    let bytes = try await self.perform(.write(key: key), Self.encode(command), within: limit)
     guard let response = self.coder.value(in: bytes) else {
       guard bytes.first != type(of: self.coder).failureTag else { throw .unknownFailure }
       throw ClusterError(
@@ -174,11 +228,11 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     if let reason = writer.rejection { throw ClusterError(.invalid, reason) }
     let job = ClientRouter.Job.read(.query(name: entry.name, isLocal: consistency == .local))
     let deadline: Deadline = self.router.clock.deadline(in: limit)
-    var bytes: [UInt8] = try await self.router.perform(job, writer.bytes, within: limit)
+    var bytes: [UInt8] = try await self.perform(job, writer.bytes, within: limit)
     var result = entry.results.result(in: try unwrapResult(bytes))
     if result == nil, !deadline.isOver {
       // In a call of its own, the server reports if it cannot decode the result either.
-      bytes = try await self.router.perform(
+      bytes = try await self.perform(
         job, writer.bytes, within: deadline.remaining, needsOwnCall: true)
       result = entry.results.result(in: try unwrapResult(bytes))
     }
@@ -194,7 +248,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     async throws(ClusterError) -> [EncodedEvent]
   {
     while !Task.isCancelled {
-      let bytes = try await self.router.poll(after: position, within: limit)
+      let bytes = try await self.router.poll(after: position, within: limit, until: self.closing)
       guard !bytes.isEmpty else { continue }
       guard let events = try? EventBatch.events(in: bytes) else { throw .undecodable }
       return events
@@ -231,7 +285,7 @@ extension RaftClient where Machine: RaftApplication {
   public func eventPosition(within limit: Duration = .seconds(10)) async throws(ClusterError)
     -> EventPosition
   {
-    let bytes = try await self.router.perform(.read(.eventPosition), within: limit)
+    let bytes = try await self.perform(.read(.eventPosition), within: limit)
     guard let position: EventPosition = try? bytes.decoded() else { throw .undecodable }
     return position
   }

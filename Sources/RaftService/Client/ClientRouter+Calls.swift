@@ -1,0 +1,95 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftTCPTransport
+
+// Sends single calls. One over frames shares its connection; any other occupies a connection until its response.
+extension ClientRouter {
+  /// Sends a call, and returns the payload of the response.
+  ///
+  /// - Parameters:
+  ///   - attempt: That of a write or a batch; the limit then counts from its start.
+  ///   - timeout: How long to wait for the response, if longer than the limit.
+  ///   - asksHost: Whether a greeting is for the host itself, which then needs no replica of the group.
+  func send(
+    _ action: ClientRequest.Action, _ payload: [UInt8], to address: String, within limit: Duration,
+    overFrames: Bool = false, as attempt: ClientOutbox.Attempt? = nil, timeout: Duration? = nil,
+    asksHost: Bool = false
+  ) async throws(Failure) -> [UInt8] {
+    var target = self.target
+    // A greeting tells which cluster is there.
+    let known = self.servers.withLock { (id: $0.cluster?.id, generation: $0.cluster?.generation) }
+    if action != .greet {
+      target.cluster = attempt?.cluster ?? known.id
+      target.generation = known.generation
+    }
+    // A host responds itself to a client that knows another cluster, and no cluster has the empty ID.
+    let knownCluster: String? = asksHost ? "" : known.id
+    // The server gives up first, and so can say that a write had no effect.
+    let own = limit - min(limit / 4, .seconds(1))
+    let request = ClientRequest(
+      target: target, action: action, nanoseconds: own.nanoseconds, departure: attempt?.departure,
+      knownCluster: action == .greet ? knownCluster : nil)
+    let bytes: [UInt8] = ClientMessage(header: request, payload: payload).bytes
+    let rest = attempt.map { max(.zero, $0.start + limit - self.clock.now()) } ?? timeout ?? limit
+    let body: [UInt8]
+    if let transport = self.shared.transport, overFrames || self.needsFrames(action, to: address) {
+      do {
+        body = try await transport.callOverFrames(
+          bytes, at: address, by: self.connections, isPoll: action.isPoll, within: rest)
+      } catch {
+        throw Failure(error, at: address)
+      }
+    } else {
+      body = try await self.sendAlone(bytes, of: action, to: address, within: rest)
+    }
+    guard let reply = try? ClientMessage<ClientReply>(body) else {
+      throw Failure(.malformed("it is no reply to a client"), at: address)
+    }
+    if let error = reply.header.error { throw Failure(error, from: address) }
+    return reply.payload
+  }
+
+  /// Whether a group cannot take a connection of its own for a call.
+  ///
+  /// The subscriptions of many groups would occupy all of them, and a balancer may give them to hosts without the group.
+  private func needsFrames(_ action: ClientRequest.Action, to address: String) -> Bool {
+    self.target.group != nil
+      && (action.isPoll || self.servers.withLock { $0.mayBeBalancer(address) })
+  }
+
+  /// Sends a call over a connection of its own, within the group's share of these.
+  private func sendAlone(
+    _ bytes: [UInt8], of action: ClientRequest.Action, to address: String, within limit: Duration
+  ) async throws(Failure) -> [UInt8] {
+    var rest: Duration = limit
+    let shares: ConnectionShares? = self.shared.connectionShares
+    let holder = ConnectionShares.Holder(group: self.target.group, isLocal: action.isLocalQuery)
+    if let shares {
+      let deadline: Deadline = self.clock.deadline(in: limit)
+      let isGranted: Bool = await shares.acquire(at: address, for: holder) {
+        await $0.value(within: limit, on: self.clock)
+      }
+      guard isGranted else {
+        let error = ClusterError(
+          .unavailable, "the client's earlier calls occupy its connections to \(address)")
+        throw Failure(cause: .transient, error: error)
+      }
+      rest = max(.zero, deadline.remaining)
+    }
+    defer { shares?.release(at: address, for: holder) }
+    do {
+      return try await self.shared.caller.call(
+        Calls.client, bytes, at: address, member: nil, within: rest)
+    } catch {
+      throw Failure(error, at: address)
+    }
+  }
+}
+
+extension ClientRequest.Action {
+  fileprivate var isPoll: Bool { if case .events = self { true } else { false } }
+  fileprivate var isLocalQuery: Bool {
+    if case .query(_, isLocal: true) = self { true } else { false }
+  }
+}
