@@ -30,7 +30,7 @@ extension RaftServer {
   /// It is a member with contact to a leader, has its vote unless it is a learner for good, and is not
   /// shutting down. It has applied all that was committed when the leader first reached it, and is
   /// at most five seconds behind. A database that is in use has this build's migrations.
-  public var readiness: ProbeResult {
+  @concurrent public var readiness: ProbeResult {
     get async {
       if let host { return await host.readiness }
       return ProbeResult(failure: await self.notReadyReason())

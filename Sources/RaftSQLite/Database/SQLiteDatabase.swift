@@ -8,12 +8,17 @@ import RaftPlatform
 /// `StorageError` if the disk fails. If a command catches the error of a statement, the changes of
 /// its other statements remain, unless a limit is exceeded or the conflict resolution is `ROLLBACK`.
 public struct SQLiteDatabase {
+  /// Any error, so an operation or query that runs SQL is declared with plain `throws`, not `throws(Failure)`.
+  ///
+  /// The compiler shows this name where a function with a typed error calls the database.
+  public typealias NeedsPlainThrows = any Error
+
   let connection: Connection
   let rules: (any StatementRules)?
 
   /// Runs one or more statements, and returns the result of the last one.
   @discardableResult
-  public func execute(_ sql: SQL) throws -> SQLResult {
+  public func execute(_ sql: SQL) throws(NeedsPlainThrows) -> SQLResult {
     try sql.validate()
     var rows: [[SQLValue]] = []
     var result = try self.connection.run(sql, under: self.rules, keepsRows: true) { _ in
@@ -26,7 +31,9 @@ public struct SQLiteDatabase {
   }
 
   /// Runs a statement, and decodes its rows as ``SQLResult/decode(as:)`` does.
-  public func query<Row: Decodable>(_ sql: SQL, as type: Row.Type = Row.self) throws -> [Row] {
+  public func query<Row: Decodable>(_ sql: SQL, as type: Row.Type = Row.self)
+    throws(NeedsPlainThrows) -> [Row]
+  {
     try sql.validate()
     // One array for all rows saves an allocation for each.
     var values: [SQLValue] = []
@@ -44,7 +51,9 @@ public struct SQLiteDatabase {
   /// Runs a statement to its end, and decodes its first row; `nil` if there is none.
   ///
   /// The result is also `nil` for a lone `NULL` that is no `Row`, such as the `max` of no rows.
-  public func queryFirst<Row: Decodable>(_ sql: SQL, as type: Row.Type = Row.self) throws -> Row? {
+  public func queryFirst<Row: Decodable>(_ sql: SQL, as type: Row.Type = Row.self)
+    throws(NeedsPlainThrows) -> Row?
+  {
     try sql.validate()
     var first: RowDecoder?
     _ = try self.connection.run(sql, under: self.rules) { _ in
@@ -61,7 +70,7 @@ public struct SQLiteDatabase {
   /// Passes each row to the body, without keeping them in memory.
   public func forEach<Row: Decodable>(
     _ sql: SQL, as type: Row.Type = Row.self, _ body: (Row) throws -> Void
-  ) throws {
+  ) throws(NeedsPlainThrows) {
     try sql.validate()
     var table = RowTable(columns: [], values: [])
     _ = try self.connection.run(sql, under: self.rules) { names, values in
@@ -90,7 +99,7 @@ public struct SQLiteDatabase {
   /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place. The amount of white
   ///   space makes no difference, even within quotes, nor do comments where only the leader runs the command.
   @discardableResult
-  public func migrate(_ migrations: [String]) throws -> Int {
+  public func migrate(_ migrations: [String]) throws(NeedsPlainThrows) -> Int {
     guard let rules = self.rules as? any WritingRules else { throw SQLiteError.readOnly }
     let history = try MigrationHistory(of: self.connection)
     let differing: [Int] = history.indices(

@@ -58,7 +58,7 @@ extension RaftHost {
   }
 
   /// What this server knows; no group is woken.
-  public var status: HostStatus {
+  @concurrent public var status: HostStatus {
     get async { await self.clock.inBackground { await self.currentStatus } }
   }
 
@@ -99,7 +99,7 @@ extension RaftHost {
   }
 
   /// The registry's counters and gauges, and the numbers of ``status``, in the text format of Prometheus.
-  public var prometheusText: String {
+  @concurrent public var prometheusText: String {
     get async { await self.clock.inBackground { await self.currentPage } }
   }
 

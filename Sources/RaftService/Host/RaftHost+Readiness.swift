@@ -26,7 +26,7 @@ extension RaftHost {
   ///
   /// Problems of a whole group do not count: no leader, or a machine that fails on all servers. Nor
   /// does a registry without a majority. They show in ``status`` and ``canStop(_:within:)``.
-  public var readiness: ProbeResult {
+  @concurrent public var readiness: ProbeResult {
     get async { ProbeResult(failure: await self.notReadyReason()) }
   }
 

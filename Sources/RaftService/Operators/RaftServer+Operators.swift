@@ -5,7 +5,9 @@ import RaftPlatform
 
 extension RaftServer {
   /// What this server knows about itself and its cluster.
-  public var status: ServerStatus {
+  ///
+  /// Like the other asynchronous properties, it is `@concurrent`, so that the compiler names a missing `await`.
+  @concurrent public var status: ServerStatus {
     get async {
       let readiness = await self.readiness
       let lead = self.node.logLeadSeconds.map { ["the log's time is \($0) s ahead of the clocks"] }

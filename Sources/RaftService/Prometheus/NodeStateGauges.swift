@@ -119,7 +119,7 @@ extension PrometheusText {
 
 extension RaftServer {
   /// The server's counters and gauges in the text format of Prometheus, version 0.0.4.
-  public var prometheusText: String {
+  @concurrent public var prometheusText: String {
     get async { await self.prometheusText(groups: self.host?.problems ?? []) }
   }
 
