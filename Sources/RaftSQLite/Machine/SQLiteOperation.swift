@@ -12,15 +12,18 @@ import Synchronization
 /// }
 /// let machine = Shop.Machine(in: "data")
 /// ```
-public protocol SQLiteApplication: RaftApplication {
+///
+/// Servers, hosts and clients take the machine as their type, as in `RaftClient<Shop.Machine>`.
+public protocol SQLiteApplication: RaftApplication, MigrationsDeclaration {
   /// The newest version of the operations, as `StateMachine.version`; 1 by default.
   static var version: Int { get }
 
   /// The fields that earlier versions wrote, as `StateMachine.retiredFields`; none by default.
   static var retiredFields: Set<String> { get }
 
-  /// The steps of the schema; none by default. Declare the property with its type, or it has no effect.
+  /// The steps of the schema; none by default.
   ///
+  /// Declare the property with this type. One with another type has no effect, and causes a warning at each start.
   /// A `RaftServer` or `RaftHost` runs them before any operation, timer or query of this build meets the database.
   @_disfavoredOverload  // An application may have its own property with this name.
   static var migrations: SQLiteMigrations { get }
@@ -50,6 +53,8 @@ public protocol SQLiteOperation<State>: WriteOperation where State: SQLiteApplic
   var workLimit: Int { get }
 
   /// Reads and changes the database, as ``SQLiteCommand/apply(to:in:)`` does.
+  ///
+  /// Declare it with plain `throws`, not `throws(Failure)`, since each statement can fail too.
   ///
   /// - Throws: Any error; the operation then has no effect, and its timers, events and effects are
   ///   dropped. The caller gets an error of the type `Failure` as it is, and any other as a

@@ -128,6 +128,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       throw error
     }
     self.registry = registry
+    (Machine.self as? any CheckedMachine.Type)?.reportIneffectiveDeclarations(to: registry.logger)
     self.network = GroupNetwork(
       over: registry.transport, at: registry.shared.endpoint, as: registry.member, for: self.nodes)
     self.health = HostHealth(
