@@ -17,6 +17,93 @@ func mistakes(
   let _: [Int] = try await client.query("SELECT 1")  // expected-error {{list a SQLiteQuery}}
 }
 
+struct Count: SQLiteQuery {
+  typealias State = Shop
+
+  func run(on database: SQLiteDatabase) throws -> Int { 0 }
+}
+
+struct Order: SQLiteOperation {
+  enum Failure: Error, Codable { case soldOut }
+
+  func apply(to database: SQLiteDatabase, in step: Step<Shop>) throws(Failure) {
+    try database.execute("DELETE FROM t")  // expected-error {{NeedsPlainThrows}}
+    _ = try database.query("SELECT 1", as: Int.self)  // expected-error {{NeedsPlainThrows}}
+    _ = try database.queryFirst("SELECT 1", as: Int.self)  // expected-error {{NeedsPlainThrows}}
+    try database.forEach("SELECT 1") { (_: Int) in }  // expected-error {{NeedsPlainThrows}}
+  }
+}
+
+struct Mail: Codable { var text: String }
+
+struct Tags: ReplicatedState {
+  typealias Effect = Mail
+
+  struct Count: ReplicatedQuery {
+    func run(on tags: Tags) -> Int { 0 }
+  }
+}
+
+func typedQueries(
+  server: RaftServer<Shop.Machine>, client: RaftClient<Shop.Machine>, tags: RaftServer<Tags>
+) async throws {
+  _ = try await server.query(Count())  // expected-error {{renamed to 'read(}}
+  _ = try await client.query(Count(), consistency: .local)  // expected-error {{renamed to 'read(}}
+  _ = try await tags.query(Tags.Count())  // expected-error {{renamed to 'read(}}
+}
+
+func effects(host: RaftHost<Tags>, send: @Sendable (String, Mail) async throws -> Void) async throws
+{
+  // expected-error@+1 {{host.runOnEachReplica}}
+  try await host.performEffects { mail, id in try await send(id, mail) }
+  // expected-error@+1 {{host.runOnEachReplica}}
+  try await host.performEffects(concurrency: 4) { mail, id, attempt in try await send(id, mail) }
+  // expected-error@+1 {{host.runOnEachReplica}}
+  try await host.performEffects { group, mail, id in try await send(group, mail) }
+  // expected-error@+1 {{host.runOnEachReplica}}
+  try await host.performEffects(returning: Int.self) { mail, id in mail.text.count }
+  // expected-error@+1 {{host.runOnEachReplica}}
+  try await host.performEffects { mail, id in
+    guard !mail.text.isEmpty else { return }
+    try await send(id, mail)
+  }
+}
+
+// With text as the effect, a handler with three parameters fits two guesses.
+enum Texts: SQLiteApplication { typealias Effect = String }
+
+func effects(host: RaftHost<Texts.Machine>) async throws {
+  // expected-error@+1 {{host.runOnEachReplica}}
+  try await host.performEffects { group, text, id in print(text) }
+}
+
+func withoutAwait(server: RaftServer<Tags>, host: RaftHost<Tags>) async {
+  _ = server.status  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
+  _ = server.readiness  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
+  _ = server.prometheusText  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
+  _ = host.status  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
+  _ = host.readiness  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
+  _ = host.prometheusText  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
+}
+
+// The compiler checks a type's arguments before it looks at any member, so no declaration can add to this message. Without
+// the constraint, programs that extend `RaftClient` or are generic over it would no longer compile.
+typealias Wrong = RaftClient<Shop>  // expected-error {{does not conform to protocol 'StateMachine'}}
+
+// A function value keeps the type that it had before hosts got their own.
+func settings(environment: ServerEnvironment, options: inout ServerOptions) {
+  let configure = environment.configure
+  configure(&options)
+  let _: (inout RaftHostOptions) -> Void = environment.configure
+}
+
 // An application's own declarations with the library's names keep their meaning, without a warning.
 enum Former: SQLiteApplication { static let migrations = ["CREATE TABLE t (a)"] }
 let steps = Former.migrations + ["DROP TABLE t"]
+// Servers report them at the start, so the compiler must see their types, whatever their access or isolation.
+enum Private: SQLiteApplication { private static let migrations = ["CREATE TABLE t (a)"] }
+public enum Public: SQLiteApplication { static let migrations: [SQL] = ["CREATE TABLE t (a)"] }
+enum Isolated: SQLiteApplication { @MainActor static var migrations = ["CREATE TABLE t (a)"] }
+let types: ([String].Type, [SQL].Type, SQLiteMigrations.Type) = (
+  Private.DeclaredMigrations.self, Public.DeclaredMigrations.self, Shop.DeclaredMigrations.self
+)
