@@ -19,6 +19,8 @@ public final class Listener: Sendable {
 
   /// Opens a port; a name is resolved first, and its first usable address is taken.
   ///
+  /// `[::]` means all addresses of IPv6 and IPv4, also on a system without IPv6.
+  ///
   /// - Parameters:
   ///   - address: The address; with port 0 the system chooses one.
   ///   - loop: The loop that serves the port and its connections.

@@ -23,13 +23,29 @@ enum SystemSocket {
   }
 
   /// Opens a listening socket; returns its descriptor.
+  ///
+  /// At `[::]` it accepts IPv4 too, whatever the system's default is, and only IPv4 if the system has no IPv6.
+  ///
+  /// - Parameters:
+  ///   - address: An IP address and a port.
+  ///   - backlog: How many connections may wait to be accepted.
+  ///   - hasIPv6: Whether the system has IPv6; tests replace it.
   static func listen(
-    at address: SocketAddress, backlog: Int32
+    at address: SocketAddress, backlog: Int32, hasIPv6: () -> Bool = SystemSocket.hasIPv6
   ) throws(SocketError) -> Int32 {
+    let isForBothFamilies: Bool = address.family == AF_INET6 && address.isUnspecified
+    if isForBothFamilies, !hasIPv6() {
+      let ipv4 = SocketAddress(location: .ipv4(0), port: address.port)
+      return try SystemSocket.listen(at: ipv4, backlog: backlog)
+    }
     let descriptor = try SystemSocket.open(for: address)
+    let size = socklen_t(MemoryLayout<Int32>.size)
     var yes: Int32 = 1
-    setsockopt(
-      descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, size)
+    if isForBothFamilies {
+      var no: Int32 = 0
+      setsockopt(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, &no, size)
+    }
     let isBound = address.withSystemAddress { bind(descriptor, $0, $1) } == 0
     guard isBound, RaftPlatform.listen(descriptor, backlog) == 0 else {
       let code = errno
@@ -37,6 +53,14 @@ enum SystemSocket {
       throw .from(code, operation: "listen at \(address)", address: address)
     }
     return descriptor
+  }
+
+  /// Whether the system has sockets for IPv6, which a kernel can be built or started without.
+  static func hasIPv6() -> Bool {
+    let descriptor: Int32 = raft_open_socket(AF_INET6)
+    guard descriptor >= 0 else { return errno != EAFNOSUPPORT }
+    close(descriptor)
+    return true
   }
 
   /// Accepts a connection, or returns the errno.
