@@ -3,7 +3,7 @@
 FROM scratch AS swift-raft
 
 FROM docker.io/library/swift:6.3.1-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends libsqlite3-dev libssl-dev
+RUN apt-get update && apt-get install -y --no-install-recommends libcurl4-openssl-dev libsqlite3-dev libssl-dev
 COPY --from=swift-raft / /swift-raft
 WORKDIR /app
 COPY . .
@@ -16,17 +16,19 @@ RUN sed -i '/"swift-raft"/s|path: "[^"]*"|path: "/swift-raft"|' Package.swift \
     && strip --strip-debug -o /out/$product /build/release/$product || exit; done
 
 FROM docker.io/library/debian:bookworm-slim
+# URLSession needs libcurl4 even in a static build, and ca-certificates for HTTPS.
 RUN apt-get update \
-  && apt-get install -y --no-install-recommends ca-certificates curl libsqlite3-0 libssl3 rclone tini \
+  && apt-get install -y --no-install-recommends ca-certificates curl libcurl4 libsqlite3-0 libssl3 rclone tini \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o 10001 -g 10001 /var/lib/webhooks /backups /backups/files /tls /tls/members /tls/client-admin
 COPY --from=build /out/ /usr/local/bin/
 USER 10001:10001
 # The data lies below the mount point, so that a corrupt directory can be renamed.
 VOLUME /var/lib/webhooks
+# [::] means all addresses of IPv6 and IPv4, also on a machine without IPv6.
 ENV RAFT_DIRECTORY=/var/lib/webhooks/data \
-  RAFT_ADDRESS=0.0.0.0:7200 \
-  RAFT_PROBE_ADDRESS=0.0.0.0:9200 \
+  RAFT_ADDRESS=[::]:7200 \
+  RAFT_PROBE_ADDRESS=[::]:9200 \
   RAFT_TLS=/tls/members \
   RAFT_ALLOW_OPERATORS=true \
   RAFTCTL_ADDR=127.0.0.1:7200 \
@@ -34,4 +36,4 @@ ENV RAFT_DIRECTORY=/var/lib/webhooks/data \
 EXPOSE 7200 8200 9200
 # The kernel drops the signals that process 1 does not handle, such as a SIGTERM during the start.
 ENTRYPOINT ["tini", "--"]
-CMD ["webhooks", "0.0.0.0:8200"]
+CMD ["webhooks", "[::]:8200"]

@@ -4,6 +4,8 @@ name: webhooks
 x-image: &image ${IMAGE:-webhooks:1}
 
 x-options: &options
+  # The only receivers of messages, as HOST or HOST:PORT with commas. Without this line, clients can choose any.
+  ALLOWED_RECEIVERS: 127.0.0.1:9000
   RAFT_PEERS: server1:7200,server2:7200,server3:7200
   RAFT_CLUSTER_NAME: ${COMPOSE_PROJECT_NAME}
   RAFT_TLS_MEMBERS: server1,server2,server3

@@ -82,6 +82,8 @@ spec:
           image: registry.example/webhooks:1
           envFrom: [{ secretRef: { name: webhooks-bucket } }]
           env:
+            # The only receivers of messages, as HOST or HOST:PORT with commas. Without this line, clients can choose any.
+            - { name: ALLOWED_RECEIVERS, value: "127.0.0.1:9000" }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: DOMAIN, value: "webhooks-peers.$(NAMESPACE).svc" }

@@ -1,13 +1,25 @@
 import RaftSQLite
 
 /// Messages for HTTP receivers, and what has become of each.
+///
+/// Version 1 posts text to a `HOST:PORT`. Version 2 adds ``Request``, and keeps failed messages for a retry.
 enum Webhooks: SQLiteApplication {
-  /// A message on its way.
+  /// A message on its way, with the properties of its ``Send``.
   struct Effect: Codable {
     var receiver: String
-    var body: String
+    var body: String = ""
+    var request: Request?
   }
 
+  /// What is posted, and where.
+  struct Request: Codable {
+    var url: String
+    var body: [UInt8]
+    var contentType: String?
+    var contentEncoding: String?
+  }
+
+  static let version: Int = 2
   static let operations: Operations<Webhooks> = [
     "send": Send.self, "cancel": Cancel.self, "status": Status.self,
     "finish": InternalOperation<Finish>.self, "start": InternalOperation<Start>.self,
@@ -22,24 +34,31 @@ enum Webhooks: SQLiteApplication {
   ]
 }
 
-/// Sends a message to a receiver, `host:port`, after its earlier ones; returns its ID.
+/// Sends a message to a receiver after its earlier ones; returns its ID.
 struct Send: SQLiteOperation {
+  /// The `HOST:PORT`, which names the queue; a whole URL could bring a secret into the log.
   var receiver: String
-  var body: String
+  /// The text of a message without a `request`.
+  var body: String = ""
+  var request: Webhooks.Request?
+
+  var requiredVersion: Int { self.request == nil ? 1 : 2 }
 
   func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws -> Int64 {
     let id = try database.execute("INSERT INTO messages (receiver) VALUES (\(self.receiver))")
       .lastInsertedRowID
+    // These attempts last about a day.
+    let retries = EffectRetries(
+      attempts: 32, pauseMax: .seconds(3600), keepsGivenUp: step.context.version >= 2)
     step.perform(
-      Webhooks.Effect(receiver: self.receiver, body: self.body), name: "\(id)",
-      queue: EffectQueue(self.receiver, concurrency: 1, capacity: 10_000),
-      // These attempts last about a day.
-      retries: EffectRetries(attempts: 32, pauseMax: .seconds(3600)), then: Finish(id: id))
+      Webhooks.Effect(receiver: self.receiver, body: self.body, request: self.request),
+      name: "\(id)", queue: EffectQueue(self.receiver, concurrency: 1, capacity: 10_000),
+      retries: retries, then: Finish(id: id))
     return id
   }
 }
 
-/// Records how a message has ended.
+/// Records how a message has ended, and again after each retry of a failed one.
 struct Finish: SQLiteOperation {
   var id: Int64
 
@@ -59,10 +78,12 @@ struct Cancel: SQLiteOperation {
   var id: Int64
 
   func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws -> Bool {
-    step.cancelEffect("\(self.id)", keepingCompletion: true)
-    return try database.execute(
+    let result = try database.execute(
       "UPDATE messages SET status = 'cancelled', ended = datetime('now') WHERE id = \(self.id) AND ended IS NULL"
-    ).changes == 1
+    )
+    guard result.changes == 1 else { return false }
+    step.cancelEffect("\(self.id)", keepingCompletion: step.context.version >= 2)
+    return true
   }
 }
 
@@ -74,9 +95,12 @@ struct Start: SQLiteOperation {
   }
 }
 
-/// Forgets the messages that ended more than 30 days ago.
+/// Forgets the messages that ended more than 30 days ago, and drops the effects of the failed ones.
 struct CleanUp: SQLiteOperation {
   func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws {
+    let failed: [Int64] = try database.query(
+      "SELECT id FROM messages WHERE ended < datetime('now', '-30 days') AND status LIKE 'failed%'")
+    for id in failed { step.cancelEffect("\(id)") }
     try database.execute("DELETE FROM messages WHERE ended < datetime('now', '-30 days')")
   }
 }
