@@ -39,14 +39,15 @@ tests:
             exp_annotations: {summary: "The leader a rejects writes."}
   - interval: 15s
     input_series:
-      - {series: "raft_api_refused_total{job='kv',instance='a'}", values: 0x20 1+1x40}
+      - {series: "raft_writes_failed_total{job='kv',instance='a',reason='overloaded'}", values: 0x20 1+1x40}
+      - {series: "raft_writes_failed_total{job='kv',instance='b',reason='unavailable'}", values: 0+1x60}
     alert_rule_test:
       - {eval_time: 5m, alertname: RaftOverloaded}
       - eval_time: 12m
         alertname: RaftOverloaded
         exp_alerts:
-          - exp_labels: {severity: page, job: kv, instance: a}
-            exp_annotations: {summary: "a rejects requests for overload."}
+          - exp_labels: {severity: page, job: kv, instance: a, reason: overloaded}
+            exp_annotations: {summary: "a rejects writes for overload: run raftctl top."}
   - interval: 15s
     input_series:
       - {series: "raft_failures_tolerated{job='kv',instance='a'}", values: 1x20 0x40}
@@ -219,6 +220,25 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: kv, instance: a}
             exp_annotations: {summary: "The state machine of a is slow, or far behind."}
+  - interval: 15s
+    input_series:
+      - {series: "raft_slow_calls_total{job='kv',instance='a',kind='query',name='report'}", values: 0x20 4x40}
+      - {series: "raft_slow_calls_total{job='kv',instance='b',kind='query',name='report'}", values: 0x30 4x30}
+      - {series: "raft_slow_calls_total{job='kv',instance='a',kind='operation',name='order'}", values: 0x20 1x40}
+      - {series: "raft_call_running_seconds{job='kv',instance='a',kind='operation',name='order'}", values: 5x20 15+15x40}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: RaftCallsSlow}
+      - eval_time: 12m
+        alertname: RaftCallsSlow
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, kind: query, name: report}
+            exp_annotations: {summary: "The query report of kv is often slow: run raftctl top."}
+      - {eval_time: 5m, alertname: RaftCallStuck}
+      - eval_time: 12m
+        alertname: RaftCallStuck
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, instance: a, kind: operation, name: order}
+            exp_annotations: {summary: "The operation order has run for over a minute at a."}
   - interval: 15s
     input_series:
       - {series: "raft_repairs_waiting{job='kv',instance='a'}", values: 1x20 0x400}

@@ -33,10 +33,10 @@ groups:
         labels: {severity: page}
         annotations: {summary: "Commits at {{ $labels.instance }} are slow: run raftctl status."}
       - alert: RaftOverloaded
-        expr: rate(raft_api_refused_total[1m]) > 0
+        expr: rate(raft_writes_failed_total{reason="overloaded"}[1m]) > 0
         for: 5m
         labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }} rejects requests for overload."}
+        annotations: {summary: "{{ $labels.instance }} rejects writes for overload: run raftctl top."}
       # This always fires for a cluster or group with fewer than three voters; remove it for those.
       - alert: RaftNoFaultTolerance
         expr: min by (job) (raft_failures_tolerated) == 0
@@ -142,6 +142,14 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations: {summary: "The state machine of {{ $labels.instance }} is slow, or far behind."}
+      - alert: RaftCallsSlow
+        expr: sum by (job, kind, name) (increase(raft_slow_calls_total[15m])) > 5
+        labels: {severity: ticket}
+        annotations: {summary: "The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.job }} is often slow: run raftctl top."}
+      - alert: RaftCallStuck
+        expr: raft_call_running_seconds > 60
+        labels: {severity: ticket}
+        annotations: {summary: "The {{ $labels.kind }} {{ $labels.name }} has run for over a minute at {{ $labels.instance }}."}
       # Most repairs precede the first scrape, so the rule also takes counters that are new.
       - alert: RaftDataRepaired
         expr: raft_repairs_total > 0 unless raft_repairs_total == raft_repairs_total offset 1h

@@ -2,33 +2,35 @@ package import Raft
 
 extension RaftNode {
   /// Reads the machine, and retries while there is no leader, or this node is behind or being filled.
+  ///
+  /// - Parameter name: The name under which the body is measured; `nil` if it is not, or measures itself.
   package func read<Value: Sendable>(
-    _ consistency: ReadConsistency, retryingFor limit: Duration,
+    _ consistency: ReadConsistency, retryingFor limit: Duration, named name: CallName? = nil,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     guard let clock = self.clock.executing else {
-      return try await self.retry(consistency, limit, body)
+      return try await self.retry(consistency, limit, name, body)
     }
-    return try await clock.attend { await self.result(consistency, limit, body) }.get()
+    return try await clock.attend { await self.result(consistency, limit, name, body) }.get()
   }
 
   private func result<Value: Sendable>(
-    _ consistency: ReadConsistency, _ limit: Duration,
+    _ consistency: ReadConsistency, _ limit: Duration, _ name: CallName?,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async -> Result<Value, ClusterError> {
-    do { return .success(try await self.retry(consistency, limit, body)) } catch {
+    do { return .success(try await self.retry(consistency, limit, name, body)) } catch {
       return .failure(error)
     }
   }
 
   private func retry<Value: Sendable>(
-    _ consistency: ReadConsistency, _ limit: Duration,
+    _ consistency: ReadConsistency, _ limit: Duration, _ name: CallName?,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     let deadline = self.clock.deadline(in: limit)
     let value = try await self.retry(consistency, until: deadline) { () throws(ReadError) in
       // A short limit is meant for the leader, and not for the batch that is being applied.
-      try await self.read(waitingAtMost: max(deadline.remaining, .seconds(1)), body)
+      try await self.read(waitingAtMost: max(deadline.remaining, .seconds(1)), named: name, body)
     }
     if let value { return value }
     guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }

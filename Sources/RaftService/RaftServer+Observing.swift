@@ -17,11 +17,19 @@ extension RaftServer {
   public func observe<Value: Equatable & Sendable>(
     within limit: Duration = .seconds(10), _ body: @escaping @Sendable (Machine) throws -> Value
   ) -> ObservedValues<Value> {
+    self.observe(named: .closure, within: limit, body)
+  }
+
+  /// Observes the machine, and measures each evaluation as a call with this name.
+  func observe<Value: Equatable & Sendable>(
+    named name: CallName, within limit: Duration,
+    _ body: @escaping @Sendable (Machine) throws -> Value
+  ) -> ObservedValues<Value> {
     ObservedValues(
       at: self, overhead: .microseconds(250), dispatch: .microseconds(50),
       turns: self.replica.observerTurns
     ) { consistency, meter in
-      try await self.read(consistency, within: limit) { machine in
+      try await self.read(throwingAs: name, consistency, within: limit) { machine in
         try meter.measure { try body(machine) }
       }
     }

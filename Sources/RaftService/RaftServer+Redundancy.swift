@@ -140,7 +140,7 @@ extension RaftServer {
     guard self.member.role == .replica, self.node.metrics.pause == nil,
       self.node.problems[.diverged] == nil
     else { return }
-    try await self.read(within: limit) { _ in }
+    try await self.read(named: nil, .linearizable, within: limit) { _ in }
   }
 
   /// Asks these members at once; one that does not respond is left out, and an older release has

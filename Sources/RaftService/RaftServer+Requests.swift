@@ -62,8 +62,18 @@ extension RaftServer {
     _ consistency: ReadConsistency, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
+    try await self.read(named: .closure, consistency, within: limit, body)
+  }
+
+  /// Reads the machine, and measures the body under a name; without one, the body may measure itself.
+  @inline(__always)
+  func read<Value: Sendable>(
+    named name: CallName?, _ consistency: ReadConsistency, within limit: Duration,
+    _ body: @escaping @Sendable (Machine) -> Value
+  ) async throws(ClusterError) -> Value {
     await self.node.yieldAfterManyReads()
-    do { return try await self.node.read(consistency, retryingFor: limit, body) } catch {
+    do { return try await self.node.read(consistency, retryingFor: limit, named: name, body) } catch
+    {
       throw self.replica.explained(error)
     }
   }
@@ -75,8 +85,18 @@ extension RaftServer {
     _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) throws -> Value
   ) async throws -> Value {
-    try await self.read(consistency, within: limit) { machine in Result { try body(machine) } }
-      .get()
+    try await self.read(throwingAs: .closure, consistency, within: limit, body)
+  }
+
+  /// Reads the machine, and measures the body as a call that fails if it throws.
+  func read<Value: Sendable>(
+    throwingAs name: CallName, _ consistency: ReadConsistency, within limit: Duration,
+    _ body: @escaping @Sendable (Machine) throws -> Value
+  ) async throws -> Value {
+    let meter: CallMeter? = self.node.callMeter
+    return try await self.read(named: nil, consistency, within: limit) { machine in
+      Result { try meter.measure(name) { try body(machine) } }
+    }.get()
   }
 
   /// Waits until the machine is as current as wanted.

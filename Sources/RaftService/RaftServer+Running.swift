@@ -228,6 +228,7 @@ extension RaftServer {
         var watch = LossWatch()
         while !Task.isCancelled {
           self.checkCertificate()
+          self.shared.calls.reportRunningCalls()
           self.shared.logThrottle.writeSummaries()
           if let error = await watch.check(self.node.checkFiles(), at: self) { return fail(error) }
           await self.node.clock.sleep(for: .seconds(1))

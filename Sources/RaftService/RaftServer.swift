@@ -137,6 +137,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     var opened: (any ServerTransport)?
     do {
       try options.checkClusterName()
+      try options.checkSlowCallThreshold()
       let metadata = try options.memberMetadata()
       self.backups = try options.backups.map {
         try BackupScheduler($0, clock: options.clock, listingFile: ListingFile(beside: logStore))
@@ -153,7 +154,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
         try await lifecycle.respond(to: $0, allowsOperators: options.allowsOperators)
       }
       let listening = try await options.serve(endpoint, over: transport, logger)
-      (self.node, self.shared) = (node, SharedResources(options, transport, endpoint, listening))
+      self.node = node
+      self.shared = SharedResources(options, transport, endpoint, listening, logger: logger)
       let port = address.port == 0 ? try SocketAddress(parsing: listening).port : address.port
       self.member = Member(
         id: id, address: "\(address.withPort(port))",
@@ -184,6 +186,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       forwarding, formation: formation, on: self.shared.transport.executor)
     self.node.setServerRecorder(lifecycle.measures)
     self.node.setMonitor(self.shared.monitor)
+    if !self.isRegistry { self.measureCalls(in: nil) }
     if options.isRebuilding { self.shared.repairs.note("its directory", by: "by a rebuild") }
     self.allowRepairs(of: logStore)
     self.backups?.archiver?.attach(self.node)

@@ -93,6 +93,10 @@ public struct ServerOptions: Sendable {
   /// Timers are in memory, also if the state is in SQLite, and take about 300 bytes each. A long timer
   /// counts once more for each KiB of its operation and ID.
   public var timerCountMax: Int = 5_000_000
+  /// How long an operation or query may run before it is logged and reported as slow; more than zero.
+  ///
+  /// Only its own time counts, and not the wait for a thread, a leader or a commit. See ``CallReport``.
+  public var slowCallThreshold: Duration = .seconds(1)
   /// Declares that the machine stores nothing itself although it implements `recover()`.
   ///
   /// Locks and idempotency keys need a machine in memory, or a `DurableStateMachine`.
@@ -221,6 +225,11 @@ public struct ServerOptions: Sendable {
       throw ClusterError(
         .invalid, "a cluster name has 1 to 128 bytes, and no spaces or control characters")
     }
+  }
+
+  func checkSlowCallThreshold() throws(ClusterError) {
+    guard self.slowCallThreshold <= .zero else { return }
+    throw ClusterError(.invalid, "ServerOptions.slowCallThreshold must be more than zero")
   }
 
   /// The metadata with what the library records about the server.

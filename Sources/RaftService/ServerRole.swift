@@ -45,6 +45,7 @@ final class SharedResources: Sendable {
   /// Kept when the shutdown of the server or host begins.
   let stopping = Promise<Void>()
   let logThrottle: LogThrottle
+  let calls: CallMonitor
   /// The time of all observers; `nil` under the clock of a test, where time may stand still.
   let observerShare: SharedTime?
   /// The same for all subscribers of events.
@@ -52,11 +53,12 @@ final class SharedResources: Sendable {
 
   init(
     _ options: ServerOptions, _ transport: any ServerTransport, _ endpoint: ServerEndpoint,
-    _ listeningAddress: String
+    _ listeningAddress: String, logger: NodeLogger
   ) {
     (self.options, self.transport) = (options, transport)
     (self.endpoint, self.listeningAddress) = (endpoint, listeningAddress)
     self.logThrottle = LogThrottle(clock: options.clock)
+    self.calls = CallMonitor(options, logger: logger, throttle: self.logThrottle)
     self.observerShare = options.clock is SystemClock ? SharedTime() : nil
     self.subscriberShare = options.clock is SystemClock ? SharedTime() : nil
   }

@@ -99,7 +99,7 @@ struct InvocationTests {
         "drain": "ID ADDR", "resume": "ID ADDR", "completion": "SHELL", "transfer": "ADDR",
         "remove": "ID ADDR",
         "backup": ["replay": "DIR OUTPUT", "writes": "DIR"][words.last ?? ""] ?? "FILE",
-        "can-stop": "ID ADDR",
+        "can-stop": "ID ADDR", "top": "ADDRS",
         "recover": "[GROUP] [ADDR]", "promote": "ID ADDR",
         "demote": "ID ADDR", "rebalance": "ADDR", "state": "SOURCE", "skip": "ITEM ADDR",
         "timers": words.count == 1 ? "ADDR" : "ID ADDR", "query": "SQL ADDR",

@@ -19,11 +19,12 @@ struct RemedyTests {
     case .certificate: CertificateWays.rejected
     case .notReady: ClusterWays.notReady
     case .certificateExpiring: CertificateWays.expiring
-    case .writesFailing: WriteWays.failing
+    case .writesFailing: WriteWays.failing + CallWays.failingWrites
     case .diskFilling: SpaceWays.filling
     case .slowDisk: WriteWays.slowDisk
     case .slowCommits: WriteWays.slowCommits
     case .slowMachine: WriteWays.slowMachine
+    case .slowCalls: CallWays.slow
     case .statesDiffer: MachineWays.statesDiffer
     case .timersFailing: DatabaseWays.timersFailing
     case .effectsFailing: WriteWays.effectsFailing

@@ -29,7 +29,7 @@ enum WriteWays {
         try await drill.expectRecovery(of: cluster, with: [1, 2])
       }
     },
-    WayOut("the load is too high", following: "reduce the load") { drill in
+    WayOut("the load is too high", following: "send fewer") { drill in
       try await RegisterServers.withOne {
         $1.effectCountMax = 4
       } alongside: { server in
@@ -42,6 +42,9 @@ enum WriteWays {
         }
         try await drill.expectProblem(at: cluster[1], in: cluster)
         #expect(try await cluster.problems.count == 1)
+        let advice: String = try await #require(drill.problem(at: cluster[1])).remedy
+        let isLeader: Bool = try cluster[1].node.isLeader
+        #expect(advice.contains(isLeader ? "goes to the operation 'send'" : "'raftctl top'"))
         for number in 1...8 {
           try await cluster.advance(by: .seconds(3))
           try await cluster[1].write(Register.Send(number: number))

@@ -24,6 +24,7 @@ struct ServerEnvironmentTests {
       "RAFT_BACKUP_DIRECTORY": "/b", "RAFT_BACKUP_INTERVAL": "2H", "RAFT_BACKUPS_KEPT": "3",
       "RAFT_BACKUP_LOG_INTERVAL": "10s", "RAFT_ALLOW_OPERATORS": "True", "RAFT_ALLOW_CLIENTS": "1",
       "RAFT_SHUTDOWN_DELAY": "500ms", "RAFT_LOG_LEVEL": "ERROR", "RAFT_LOG_FORMAT": "json",
+      "RAFT_SLOW_CALL_THRESHOLD": "250ms",
     ])
     var options = ServerOptions(address: environment.address)
     environment.configure(&options)
@@ -35,6 +36,7 @@ struct ServerEnvironmentTests {
       options.backups
         == BackupSchedule(in: "/b", every: .seconds(7200), keeping: 3, logEvery: .seconds(10)))
     #expect(options.allowsOperators && options.allowsClients)
+    #expect(options.slowCallThreshold == .milliseconds(250))
     #expect(options.shutdownDelay == .milliseconds(500) && options.logger.level == .error)
   }
 

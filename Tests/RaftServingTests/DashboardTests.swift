@@ -54,6 +54,9 @@ struct DashboardTests {
         self.routes.withLock { $0[address] }
         ?? cluster.running.compactMap { try? cluster[$0] }.first { $0.member.address == address }
       guard let server else { throw .unreachable("\(address) is down") }
+      if name == OperatorCall.top.name, !self.former.withLock({ $0.contains(server.node.id) }) {
+        return [UInt8](encoding: server.callReport())
+      }
       guard name == OperatorCall.status.name else { throw .unsupported(name) }
       var status = await server.status
       if self.former.withLock({ $0.contains(server.node.id) }) { status.health = nil }
@@ -217,7 +220,23 @@ struct DashboardTests {
         #expect(Set(calls) == [OperatorCall.status.name] && calls.count <= 301)
         #expect(try Self.column("age", of: state()["samples"]).count == ClusterPicture.samplesMax)
         try await cluster.advance(by: .seconds(2))
-        #expect(observer.calls.withLock { Set($0).count } == 2)
+        #expect(observer.calls.withLock { Set($0).count } == 3)
+      }
+    }
+  }
+
+  @Test("The calls of all servers are added, and those of an older release are named as missing")
+  func calls() async throws {
+    try await Cluster.run(Sum()) { cluster in
+      let observer = Observer()
+      observer.former.withLock { $0 = [3] }
+      for id in cluster.ids { _ = try await cluster[id].read { $0.value } }
+      try await observer.watch(cluster, from: [cluster[1].member.address]) { state in
+        try await cluster.advance(by: .seconds(2))
+        let calls: JSON? = try state()["calls"]
+        #expect(Self.column("name", of: calls?["names"]) == ["(closure)"])
+        #expect(Self.column("calls", of: calls?["names"]) == [2])
+        #expect(calls?["older_nodes"] == ["3"] && calls?["slow"] == [])
       }
     }
   }

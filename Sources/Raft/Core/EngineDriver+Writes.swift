@@ -34,6 +34,9 @@ extension EngineDriver {
     if self.engine.leadershipNow() != nil { self.rejectWritesWithoutRoom(of: core) }
     guard !self.batch.writes.ends.isEmpty, self.failure == nil else { return }
     if self.isMeasuring { self.note(self.batch.writes.ends.count, in: .writeBatch) }
+    if let meter = core.worker.callMeter, self.engine.isLeader {
+      meter.noteProposal(at: self.engine.log.last.nextIndex)
+    }
     for peer in self.batch.writes.forwarders {
       self.step(.commitAwaited(at: peer, byWriters: true))
     }

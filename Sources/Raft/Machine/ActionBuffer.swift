@@ -75,6 +75,8 @@ package final class ActionBuffer: Sendable {
   private let reserveSize: Int
   /// Why such a command must not use an action; set before the node runs.
   package let obstacle = GuardedClosure<@Sendable (Action) -> String?>({ _ in nil })
+  /// Measures the operations of a state in memory; set before the node runs.
+  @exclusivity(unchecked) package internal(set) nonisolated(unsafe) var callMeter: CallMeter?
   private let keepsUnlisted = Atomic(false)
   private let evaluates = Atomic(false)
   private let decodeName: @Sendable (PayloadReader) throws -> String
@@ -141,6 +143,9 @@ package final class ActionBuffer: Sendable {
       return fits
     }
   }
+
+  /// Whether the command has thrown.
+  package var hasFailure: Bool { !self.isEmpty && self.content.withLock { $0.failure != nil } }
 
   package var hasUndeclaredFailure: Bool { self.content.withLock { $0.isFailureUndeclared } }
 

@@ -140,6 +140,8 @@ extension MachineWorker {
   private func applySlice(
     _ slice: EntrySlice, _ writers: [Writer], _ next: inout Int
   ) throws(NodeFailure) {
+    let call: CallMeter.Call? = self.batchMeter?.begin(slice)
+    defer { call?.end(at: slice.lastLogID, count: slice.count, hasFailed: false) }
     do {
       try self.applying.inline?(slice, writers, &next)
     } catch {

@@ -79,6 +79,10 @@ final class MachineWorker: Sendable {
   @exclusivity(unchecked) nonisolated(unsafe) var comparison: StateComparison?
   /// Set before the node runs.
   @exclusivity(unchecked) nonisolated(unsafe) var hosting: HostedNode?
+  /// Set before the node runs, by a server.
+  @exclusivity(unchecked) nonisolated(unsafe) var callMeter: CallMeter?
+  /// The same, unless the machine measures each operation.
+  @exclusivity(unchecked) nonisolated(unsafe) var batchMeter: BatchMeter?
   /// Used by the worker from taking a job until it asks for the next, and by guests between
   /// ``JobQueue/enter()`` and ``JobQueue/leave()``: never by both.
   @exclusivity(unchecked) nonisolated(unsafe) var workerState = WorkerState(
@@ -381,7 +385,11 @@ final class MachineWorker: Sendable {
     let news = try position.unappliedEntries(in: slice)
     do {
       if let kept = position.persisted { try self.durability?.replay(slice, through: kept.index) }
-      if let news { try await self.applying.waiting(news) }
+      if let news {
+        let call: CallMeter.Call? = self.batchMeter?.begin(news)
+        defer { call?.end(at: news.lastLogID, count: news.count, hasFailed: false) }
+        try await self.applying.waiting(news)
+      }
     } catch {
       throw self.failure(applying: news ?? slice, error)
     }

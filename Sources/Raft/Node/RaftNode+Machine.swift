@@ -34,20 +34,27 @@ extension RaftNode {
   }
 
   /// Reads the machine of a replica; `nil`, without a call of the body, if it stays busy for so long.
+  ///
+  /// - Parameter name: The name under which the body is measured; `nil` if it is not, or measures itself.
   package func read<Value: Sendable>(
-    waitingAtMost limit: Duration, _ body: @escaping @Sendable (Machine) -> Value
+    waitingAtMost limit: Duration, named name: CallName? = nil,
+    _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ReadError) -> Value? {
     let box = self.box
+    let meter: CallMeter? = name == nil ? nil : self.callMeter
     if self.core.worker.enterForReading() {
       defer { self.core.worker.leave() }
-      return body(box.machine)
+      return meter.measure(name) { body(box.machine) }
     }
     guard !self.isRepairingAtStart else { throw .noQuorum(heard: []) }
     // Whoever takes the body decides whether it runs.
     let waiting = GuardedClosure(Optional(body))
     let result = Promise<Value?>()
     let loan = MachineWorker.MachineAccess(
-      lend: { if let body = waiting.replace(with: nil) { result.fulfill(body(box.machine)) } },
+      lend: {
+        guard let body = waiting.replace(with: nil) else { return }
+        result.fulfill(meter.measure(name) { body(box.machine) })
+      },
       reject: { result.fulfill(nil) })
     if !self.core.worker.add(.lend(loan)) { loan.reject() }
     _ = await result.value(within: limit, on: self.core.clock)

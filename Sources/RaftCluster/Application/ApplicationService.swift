@@ -36,7 +36,7 @@ package final class ApplicationService: Sendable {
   /// Whether this task is performing a side effect.
   static let isInHandler = TaskLocal(wrappedValue: false)
 
-  let buffer: ActionBuffer
+  package let buffer: ActionBuffer
   let limits: ApplicationLimits
   let admission = Guarded(Admission())
   private let writeLog: LogThrottle.Destination

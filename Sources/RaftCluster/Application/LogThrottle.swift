@@ -21,6 +21,7 @@ package final class LogThrottle: Sendable {
     let queue: String?
     let reason: String?
     let item: String?
+    let topic: String?
   }
 
   /// The last of the lines that were left out.
@@ -74,14 +75,17 @@ package final class LogThrottle: Sendable {
   package init(clock: any NodeClock) { self.clock = clock }
 
   /// Writes a line or counts it; its item, or else its fields `queue` and `reason`, say whether it repeats one of its group.
+  ///
+  /// - Parameter topic: What else tells lines apart, within the same limits as their reasons.
   package func log(
     _ level: NodeLogger.Level, _ message: String, _ fields: [String: Any], of group: String?,
-    item: String?, to destination: @escaping Destination
+    item: String?, topic: String? = nil, to destination: @escaping Destination
   ) {
     self.writeSummaries()
     let texts: [String: String] = fields.mapValues { "\($0)" }
     let subject = Subject(
-      group: group, queue: texts["queue"], reason: item == nil ? texts["reason"] : nil, item: item)
+      group: group, queue: texts["queue"], reason: item == nil ? texts["reason"] : nil, item: item,
+      topic: topic)
     let end: Instant = self.clock.now() + Self.windowDuration
     let isWritten: Bool = self.windows.withLock { windows in
       var window: Window = windows.removeValue(forKey: message) ?? Window(end: end)

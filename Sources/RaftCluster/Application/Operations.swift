@@ -1,4 +1,4 @@
-import Raft
+package import Raft
 package import Synchronization
 
 /// The operations of an application, by their names in the log.
@@ -8,6 +8,7 @@ package import Synchronization
 public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryLiteral, Sendable {
   package let byName: [String: ListedOperation]
   package let byType: [ObjectIdentifier: ListedOperation]
+  package let callNames: CallNames
 
   /// Creates the list.
   ///
@@ -17,10 +18,15 @@ public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryL
     for (_, type) in elements {
       if let listing = type as? any InternalListing.Type { internals.append(listing.operation) }
     }
+    var callNames = CallNames()
     for (name, listed) in elements {
       let type: any RaftOperation.Type = (listed as? any InternalListing.Type)?.operation ?? listed
-      entries.append(ListedOperation(name, type, isInternal: internals.contains { $0 == type }))
+      let callName: CallName =
+        entries.first { $0.type == type }?.callName ?? callNames.add(type, listedAs: name)
+      entries.append(
+        ListedOperation(name, type, callName, isInternal: internals.contains { $0 == type }))
     }
+    self.callNames = callNames
     self.byName = Dictionary(entries.map { ($0.name, $0) }) { entry, _ in
       preconditionFailure("\(Application.self).operations has the name '\(entry.name)' twice")
     }
@@ -56,6 +62,8 @@ extension InternalOperation: InternalListing {
 package final class ListedOperation: Sendable {
   package let name: String
   package let type: any RaftOperation.Type
+  /// The name under which its calls are measured.
+  package let callName: CallName
   /// An ``OperationApplier``; `nil` unless it is a ``ReplicatedOperation``.
   let applier: (any AnyObject & Sendable)?
   /// The same for a `SQLiteOperation`, which its module sets at the first use.
@@ -65,7 +73,8 @@ package final class ListedOperation: Sendable {
   let writeType: (any WriteOperation.Type)?
   private let isInternal: Bool
 
-  init(_ name: String, _ type: any RaftOperation.Type, isInternal: Bool) {
+  init(_ name: String, _ type: any RaftOperation.Type, _ callName: CallName, isInternal: Bool) {
+    self.callName = callName
     self.isInternal = isInternal
     (self.name, self.type, self.results) = (name, type, ResultCoder(of: type))
     self.writeType = type as? any WriteOperation.Type
@@ -104,10 +113,11 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
   }
 
   /// Wraps an operation of the library, which no application lists, and which this type does not decode.
-  package init<Operation: WriteOperation<Application>>(_ operation: Operation, named name: String) {
-    (self.operation, self.entry) = (
-      operation, ListedOperation(name, Operation.self, isInternal: true)
-    )
+  package init<Operation: WriteOperation<Application> & LibraryCall>(
+    _ operation: Operation, named name: String
+  ) {
+    self.operation = operation
+    self.entry = ListedOperation(name, Operation.self, Operation.callName, isInternal: true)
   }
 
   /// Decodes an operation of the type that is listed under its name.

@@ -31,14 +31,17 @@ extension ReplicatedState {
   public mutating func apply(_ command: AnyOperation<Self>, in context: ApplyContext)
     -> OperationResult
   {
-    guard let applier = command.entry?.applier else {
+    guard let entry = command.entry, let applier = entry.applier else {
       return OperationResult(
         fault: "\(type(of: command.operation)) is no listed ReplicatedOperation")
     }
     // The list has only operations of this application.
     let apply = unsafeDowncast(applier, to: OperationApplier<Self>.self).apply
-    let result = apply(command.operation, &self, context)
-    return context.actions?.fault.map { OperationResult(fault: $0) } ?? result
+    let call: CallMeter.Call? = context.actions?.callMeter?.begin(entry.callName)
+    let result: OperationResult = apply(command.operation, &self, context)
+    let fault: String? = context.actions?.fault
+    call?.end(at: context.logID, hasFailed: fault != nil || context.actions?.hasFailure == true)
+    return fault.map { OperationResult(fault: $0) } ?? result
   }
 }
 

@@ -6,8 +6,12 @@ import RaftConcurrency
 /// The changes of a ``SQLiteMachine``: the pages that its commands change on the leader.
 final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
   private let store: SQLiteStore
+  private let callName: @Sendable (Command) -> CallName
 
-  init(_ store: SQLiteStore) { self.store = store }
+  init(_ store: SQLiteStore, callName: @escaping @Sendable (Command) -> CallName) {
+    self.store = store
+    self.callName = callName
+  }
 
   var status: ChangeStatus { self.store.changes.status.withLock { $0 } }
 
@@ -40,11 +44,13 @@ final class SQLiteChanges<Command: SQLiteCommand>: ChangeStore {
       if let error = try self.store.migrate(before: command, in: context, on: evaluator) {
         return .failure(error)
       }
-      let result = try evaluator.run(
-        context, workLimit: command.workLimit, within: self.store.changes.room,
-        reserveSize: self.store.changes.reserveSize, isText: Command.self == SQLCommand.self,
-        under: loan
-      ) { try command.applyWhole(to: $0, in: context) }
+      let result = try self.store.measure(self.callName(command)) { () throws(StorageError) in
+        try evaluator.run(
+          context, workLimit: command.workLimit, within: self.store.changes.room,
+          reserveSize: self.store.changes.reserveSize, isText: Command.self == SQLCommand.self,
+          under: loan
+        ) { try command.applyWhole(to: $0, in: context) }
+      }
       guard loan?.isCancelled != true, self.store.changes.evaluator === evaluator else {
         throw .discarded
       }

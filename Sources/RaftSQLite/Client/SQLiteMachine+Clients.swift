@@ -48,9 +48,11 @@ extension SQLiteMachine: DatabaseMachine {
       preconditionFailure("the server has another machine")
     }
     let limit = QueryLimit(limit, at: server)
+    let meter: CallMeter? = server.node.callMeter
     do {
-      let last: QueryBatch.Outcome? = try await server.query(.local, within: limit.time) {
-        try Self.run(batch, on: $0, limit)
+      let last: QueryBatch.Outcome? = try await server.query(named: nil, .local, within: limit.time)
+      {
+        try Self.run(batch, on: $0, limit, meter)
       }
       if let last { batch.end(with: last) }
     } catch {
@@ -61,7 +63,9 @@ extension SQLiteMachine: DatabaseMachine {
   /// Runs queries in one transaction, each with its own limits of rows and memory.
   ///
   /// An outcome that must pass the checks at the end of the transaction ends the batch: this returns it, or throws.
-  private static func run(_ batch: QueryBatch, on database: SQLiteDatabase, _ limit: QueryLimit)
+  private static func run(
+    _ batch: QueryBatch, on database: SQLiteDatabase, _ limit: QueryLimit, _ meter: CallMeter?
+  )
     throws -> QueryBatch.Outcome?
   {
     var next: ListedQuery? = batch.begin()
@@ -72,7 +76,7 @@ extension SQLiteMachine: DatabaseMachine {
         guard let operation = query.operation as? any SQLiteQuery else {
           throw query.unknown(to: Self.self)
         }
-        outcome = .success(try operation.response(to: query, on: database))
+        outcome = .success(try operation.response(to: query, on: database, meter))
       } catch  where !(error is StorageError) {
         outcome = limit.outcome(after: error)
       }
@@ -127,8 +131,11 @@ extension SQLiteQuery {
       with: try query.bytes(of: await self.result(at: server, consistency, limit)))
   }
 
-  fileprivate func response(to query: ListedQuery, on database: SQLiteDatabase) throws -> [UInt8] {
-    DirectCoding.success(with: try query.bytes(of: self.result(on: database)))
+  fileprivate func response(to query: ListedQuery, on database: SQLiteDatabase, _ meter: CallMeter?)
+    throws -> [UInt8]
+  {
+    DirectCoding.success(
+      with: try query.bytes(of: self.result(on: database, named: query.callName, meter)))
   }
 }
 #endif

@@ -24,11 +24,20 @@ extension SQLiteQuery {
   func result<Command>(
     at server: RaftServer<SQLiteMachine<Command>>, _ consistency: ReadConsistency, _ limit: Duration
   ) async throws -> Result<Response, Failure> {
-    try await server.query(consistency, within: limit) { try self.result(on: $0) }
+    let meter: CallMeter? = server.node.callMeter
+    let name: CallName? = meter?.name(ofQuery: Self.self)
+    return try await server.query(named: nil, consistency, within: limit) {
+      try self.result(on: $0, named: name, meter)
+    }
   }
 
-  func result(on database: SQLiteDatabase) throws -> Result<Response, Failure> {
-    do { return .success(try self.run(on: database)) } catch let failure as Failure {
+  /// Runs the query, and measures it if there are a name and a meter.
+  func result(on database: SQLiteDatabase, named name: CallName? = nil, _ meter: CallMeter? = nil)
+    throws -> Result<Response, Failure>
+  {
+    do {
+      return .success(try meter.measure(name) { try self.run(on: database) })
+    } catch let failure as Failure {
       return .failure(failure)
     } catch  where !(error is SQLiteError || error is StorageError) {
       throw SQLiteError(undeclared: error)
@@ -58,10 +67,11 @@ extension RaftServer {
 }
 
 /// The only query of a ``SQLMachine``, whose clients can run any SQL as a command anyway.
-struct StatementQuery: SQLiteQuery, RaftApplication {
+struct StatementQuery: SQLiteQuery, RaftApplication, LibraryCall {
   typealias State = Self
 
   static let operations: Operations<Self> = ["sql": Self.self]
+  static var callName: CallName { .sqlQuery }
 
   let sql: SQL
 

@@ -9,7 +9,9 @@ extension SQLiteStore: QueriedStore {
     of sql: String, rowsMax: Int, bytesMax: Int, within limit: Duration, workLimit: Int
   ) async throws(ClusterError) -> QueryRows {
     let limit = min(max(limit, .seconds(1)), .seconds(EvaluationRules.seconds(for: workLimit)))
-    return try await self.readForOperator(within: limit) { try $0.rows(of: sql, rowsMax, bytesMax) }
+    return try await self.readForOperator(within: limit, named: .sqlQuery) {
+      try $0.rows(of: sql, rowsMax, bytesMax)
+    }
   }
 
   package func compareMigrations(within limit: Duration) async throws(ClusterError)
@@ -27,7 +29,8 @@ extension SQLiteStore: QueriedStore {
   }
 
   private func readForOperator<Value: Sendable>(
-    within limit: Duration, _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
+    within limit: Duration, named name: CallName? = nil,
+    _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws(ClusterError) -> Value {
     guard self.holdsState else {
       throw ClusterError(.unsupported, "the state has not been converted to SQLite yet")
@@ -36,7 +39,7 @@ extension SQLiteStore: QueriedStore {
       throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
     }
     do {
-      return try await self.inspect(within: limit, body)
+      return try await self.inspect(within: limit, named: name, body)
     } catch let error as SQLiteError {
       throw ClusterError(error.isTimeout ? .unavailable : .invalid, "\(error)")
     } catch {

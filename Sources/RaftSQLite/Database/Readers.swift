@@ -87,6 +87,9 @@ final class Readers: Sendable {
   /// The applied pages that the files may lack; `nil` while the database is closed, or in format 1.
   let buffer = Guarded<PageBuffer?>(nil)
 
+  /// The meter of the replica, for its commands too; `nil` without a server.
+  let callMeter = Guarded<CallMeter?>(nil)
+
   /// Creates readers that are paused.
   init(of path: String, _ layer: ChecksumVFS, _ extensions: SQLExtensions) {
     (self.path, self.layer, self.extensions) = (path, layer, extensions)
@@ -96,12 +99,18 @@ final class Readers: Sendable {
   var waitingCount: Int { self.state.withLock { $0.waiting.count } }
 
   /// Runs the body in a read transaction; again, if the writer interrupts it before it delivers a row.
+  ///
+  /// - Parameter name: The name under which the body is measured; `nil` if it is not, or measures itself.
   func query<Value: Sendable>(
-    within limit: Duration, _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
+    within limit: Duration, named name: CallName? = nil,
+    _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value {
     let promise = Promise<Result<Value, any Error>>()
+    let meter: CallMeter? = name == nil ? nil : self.callMeter.withLock { $0 }
     let job = Job(seconds: Int(min(limit, .seconds(1 << 40)).components.seconds)) { database in
-      let result = Result { try body(database.get()) }
+      let result: Result<Value, any Error> = database.flatMap { database in
+        Result { try meter.measure(name) { try body(database) } }
+      }
       return { promise.fulfill(result) }
     }
     let isInHost = try self.state.withLock { state in

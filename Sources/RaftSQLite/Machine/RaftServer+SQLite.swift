@@ -51,6 +51,10 @@ public struct SQLCommand: SQLiteCommand, Hashable {
   }
 }
 
+extension SQLCommand: LibraryCall {
+  package static var callName: CallName { .sqlCommand }
+}
+
 /// The machine for SQL statements.
 public typealias SQLMachine = SQLiteMachine<SQLCommand>
 
@@ -75,6 +79,14 @@ extension RaftServer {
     _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value where Machine == SQLiteMachine<Command> {
+    try await self.query(named: .closure, consistency, within: limit, body)
+  }
+
+  /// Runs a query, and measures its body under a name; without one, the body may measure itself.
+  func query<Command, Value: Sendable>(
+    named name: CallName?, _ consistency: ReadConsistency, within limit: Duration,
+    _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
+  ) async throws -> Value where Machine == SQLiteMachine<Command> {
     let deadline = self.node.clock.deadline(in: limit)
     let store = try await self.durableStore(consistency, within: limit) as SQLiteStore
     while true {
@@ -82,7 +94,8 @@ extension RaftServer {
         try Task.checkCancellation()
         throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
       }
-      do { return try await store.query(within: limit, body) } catch let error as StorageError
+      do { return try await store.query(named: name, within: limit, body) } catch let error
+        as StorageError
         where error == .storeClosed || store.hasFailed
       {
         // Another server can respond.
@@ -102,7 +115,9 @@ extension RaftServer {
     _ sql: SQL, as type: Row.Type = Row.self, consistency: ReadConsistency = .linearizable,
     within limit: Duration = .seconds(10)
   ) async throws -> [Row] where Machine == SQLiteMachine<Command> {
-    try await self.query(consistency, within: limit) { try $0.query(sql, as: type) }
+    try await self.query(named: .sqlQuery, consistency, within: limit) {
+      try $0.query(sql, as: type)
+    }
   }
 
   /// Runs a statement in that way, and decodes its first row as ``SQLiteDatabase/queryFirst(_:as:)`` does.
@@ -110,7 +125,9 @@ extension RaftServer {
     _ sql: SQL, as type: Row.Type = Row.self, consistency: ReadConsistency = .linearizable,
     within limit: Duration = .seconds(10)
   ) async throws -> Row? where Machine == SQLiteMachine<Command> {
-    try await self.query(consistency, within: limit) { try $0.queryFirst(sql, as: type) }
+    try await self.query(named: .sqlQuery, consistency, within: limit) {
+      try $0.queryFirst(sql, as: type)
+    }
   }
 }
 
@@ -134,7 +151,8 @@ extension RaftServer where Machine == SQLMachine {
   ) async throws {
     // Otherwise each start of a host would wake all its groups, and need their majorities.
     if self.node.hosting != nil,
-      (try? await self.query(.local, within: .seconds(1)) { try $0.hasRun(migrations) }) == true
+      (try? await self.query(named: nil, .local, within: .seconds(1)) { try $0.hasRun(migrations) })
+        == true
     {
       return
     }

@@ -111,6 +111,7 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   /// The database, for queries.
   public let store: SQLiteStore
   private let reportedVersions = Guarded(0)
+  private let callName: @Sendable (Command) -> CallName = CallName.naming(Command.self)
 
   /// Creates a machine; its node opens the database.
   ///
@@ -196,11 +197,13 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
         "declared migrations need a RaftServer or RaftHost, and a machine without a wrapper")
     }
     self.reportedVersions.withLock { SQLiteVersions.report(after: &$0, to: self.store.logger) }
-    let result = try self.store.perform(context, workLimit: command.workLimit) {
-      if context.version >= Command.sqlCorrectionsVersion ?? .max {
-        try ($0.rules as? CommandRules)?.useCorrections()
+    let result = try self.store.measure(self.callName(command), at: context.logID) {
+      try self.store.perform(context, workLimit: command.workLimit) {
+        if context.version >= Command.sqlCorrectionsVersion ?? .max {
+          try ($0.rules as? CommandRules)?.useCorrections()
+        }
+        return try command.applyWhole(to: $0, in: context)
       }
-      return try command.applyWhole(to: $0, in: context)
     }
     if case .failure(let error) = result {
       context.actions?.discard(because: error, isDeclared: command.declares(error))
@@ -242,7 +245,7 @@ extension SQLiteMachine: ChangeMachine {
     if Command.conversionVersion != nil, self.store.conversion == nil {
       self.store.conversion = Conversion()
     }
-    return SQLiteChanges<Command>(self.store)
+    return SQLiteChanges<Command>(self.store, callName: self.callName)
   }
 }
 

@@ -48,13 +48,15 @@ extension RaftServer {
 }
 
 /// The operation with which a server has the leader run its migrations; FORMATS.md has the layout.
-struct Migration<State: SQLiteApplication>: SQLiteOperation {
+struct Migration<State: SQLiteApplication>: SQLiteOperation, LibraryCall {
   /// The form in which an ``AnyOperation`` encodes it.
   fileprivate struct Named: Decodable {
     enum CodingKeys: String, CodingKey { case migration = "raft.migrate" }
 
     let migration: Migration
   }
+
+  static var callName: CallName { .migration }
 
   let steps: [String]
   let workLimit: Int
@@ -200,9 +202,11 @@ extension SQLiteStore {
     var schema = self.changes.status.withLock { $0.schema }
     if schema.obstacle == nil || schema == .outdated {
       let loan = self.changes.loan
-      let result = try evaluator.run(
-        context, workLimit: migrations.workLimit, within: self.changes.room, under: loan
-      ) { try $0.migrate(declared: migrations.steps) }
+      let result = try self.measure(.migration) { () throws(StorageError) in
+        try evaluator.run(
+          context, workLimit: migrations.workLimit, within: self.changes.room, under: loan
+        ) { try $0.migrate(declared: migrations.steps) }
+      }
       guard loan?.isCancelled != true, self.changes.evaluator === evaluator else {
         throw .discarded
       }

@@ -15,11 +15,19 @@ extension RaftServer {
     within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) -> ObservedValues<Value> where Machine == SQLiteMachine<Command> {
+    self.observeDatabase(named: .closure, within: limit, body)
+  }
+
+  /// Observes the database, and measures each evaluation as a call with this name.
+  private func observeDatabase<Command, Value: Equatable & Sendable>(
+    named name: CallName?, within limit: Duration,
+    _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
+  ) -> ObservedValues<Value> where Machine == SQLiteMachine<Command> {
     // A query makes the writer commit the pages that it has collected in memory.
     ObservedValues(at: self, overhead: .milliseconds(2), dispatch: .microseconds(200)) {
       consistency, meter in
       try await Readers.isPaced.withValue(true) {
-        try await self.query(consistency, within: limit) { database in
+        try await self.query(named: name, consistency, within: limit) { database in
           try meter.measure { try body(database) }
         }
       }
@@ -30,14 +38,15 @@ extension RaftServer {
   public func observe<Command, Row: Decodable & Equatable & Sendable>(
     _ sql: SQL, as type: Row.Type = Row.self, within limit: Duration = .seconds(10)
   ) -> ObservedValues<[Row]> where Machine == SQLiteMachine<Command> {
-    self.observe(within: limit) { (database: SQLiteDatabase) in try database.query(sql, as: type) }
+    self.observeDatabase(named: .sqlQuery, within: limit) { try $0.query(sql, as: type) }
   }
 
   /// The response of a query: now, and whenever it differs.
   public func observe<Query: SQLiteQuery>(_ query: Query, within limit: Duration = .seconds(10))
     -> ObservedValues<Query.Response>
   where Machine == SQLiteMachine<AnyOperation<Query.State>>, Query.Response: Equatable {
-    self.observe(within: limit) { (database: SQLiteDatabase) in try query.result(on: database).get()
+    self.observeDatabase(named: self.node.callMeter?.name(ofQuery: Query.self), within: limit) {
+      try query.result(on: $0).get()
     }
   }
 
@@ -45,7 +54,8 @@ extension RaftServer {
   public func observe<Query: SQLiteQuery>(_ query: Query, within limit: Duration = .seconds(10))
     -> ObservedValues<Query.Response>
   where Machine == SQLiteMachine<Query.State>, Query.Response: Equatable {
-    self.observe(within: limit) { (database: SQLiteDatabase) in try query.result(on: database).get()
+    self.observeDatabase(named: self.node.callMeter?.name(ofQuery: Query.self), within: limit) {
+      try query.result(on: $0).get()
     }
   }
 }

@@ -79,7 +79,9 @@ extension RaftHost {
       throw ClusterError(.outcomeUnknown, "the group '\(name)' may be left unrestored: \(error)")
     }
     // From here on the group may take writes, so it stays.
-    do { try await server.read(within: deadline.remaining) { _ in } } catch {
+    do {
+      try await server.read(named: nil, .linearizable, within: deadline.remaining) { _ in }
+    } catch {
       throw ClusterError(
         .outcomeUnknown, "the group '\(name)' is restored, but does not respond: \(error.message)")
     }

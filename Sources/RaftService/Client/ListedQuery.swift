@@ -1,3 +1,4 @@
+package import Raft
 package import RaftCluster
 
 /// A query that a client has sent, with its entry in the application's `operations`.
@@ -9,6 +10,9 @@ package struct ListedQuery: Sendable {
   /// That takes as long as encoding it. A batch leaves it out, since a client repeats a query in a call of its own
   /// if it cannot decode the result.
   let readsResultBack: Bool
+
+  /// The name under which it is measured.
+  package var callName: CallName { self.entry.callName }
 
   /// The result as the client gets it; the types must be those of the operation.
   package func bytes<Response: Sendable>(of result: Result<Response, some Error>)

@@ -24,9 +24,14 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
     } else {
       self.operation = { $0 }
     }
-    self.application =
-      command?.application ?? database?.queryApplication ?? Machine.self
-      as? any RaftApplication.Type
+    self.application = Self.application
+  }
+
+  /// The application that lists the machine's operations and queries.
+  static var application: (any RaftApplication.Type)? {
+    (Machine.Command.self as? any OperationCommand.Type)?.application
+      ?? (Machine.self as? any DatabaseMachine.Type)?.queryApplication
+      ?? Machine.self as? any RaftApplication.Type
   }
 
   /// Waits until the replica can bound what a client's command costs, and throws if it cannot respond.

@@ -24,10 +24,14 @@ extension RaftServer {
     _ query: Query, consistency: ReadConsistency = .linearizable,
     within limit: Duration = .seconds(10)
   ) async throws -> Query.Response {
-    try await self.node.clock.attending { () throws(ClusterError) in
+    let meter: CallMeter? = self.node.callMeter
+    let name: CallName? = meter?.name(ofQuery: Query.self)
+    return try await self.node.clock.attending { () throws(ClusterError) in
       // An idle machine is read on the caller's thread.
       try await self.node.clock.inBackground { () throws(ClusterError) in
-        try await self.read(consistency, within: limit) { query.result(on: $0) }
+        try await self.read(named: nil, consistency, within: limit) {
+          query.result(on: $0, named: name, meter)
+        }
       }
     }.get()
   }
@@ -36,7 +40,8 @@ extension RaftServer {
   public func observe<Query: ReplicatedQuery<Machine>>(
     _ query: Query, within limit: Duration = .seconds(10)
   ) -> ObservedValues<Query.Response> where Query.Response: Equatable {
-    self.observe(within: limit) { (state: Machine) in try query.run(on: state) }
+    let name: CallName = self.node.callMeter?.name(ofQuery: Query.self) ?? .unlistedQuery
+    return self.observe(named: name, within: limit) { try query.run(on: $0) }
   }
 }
 
@@ -67,8 +72,12 @@ extension RaftServer {
 }
 
 extension ReplicatedQuery {
-  fileprivate func result(on state: State) -> Result<Response, Failure> {
-    Result { () throws(Failure) in try self.run(on: state) }
+  fileprivate func result(on state: State, named name: CallName?, _ meter: CallMeter?)
+    -> Result<Response, Failure>
+  {
+    Result { () throws(Failure) in
+      try meter.measure(name) { () throws(Failure) in try self.run(on: state) }
+    }
   }
 
   fileprivate func respond<Machine>(
@@ -77,9 +86,13 @@ extension ReplicatedQuery {
   ) async throws(ClusterError) -> [UInt8] {
     guard Machine.self == State.self else { throw query.unknown(to: Machine.self) }
     let server: RaftServer<State> = unwrap(server, as: RaftServer<State>.self)
+    let meter: CallMeter? = server.node.callMeter
+    let name: CallName = query.callName
     let result: Result<Response, Failure>
     do {
-      result = try await server.node.read(consistency, retryingFor: limit) { self.result(on: $0) }
+      result = try await server.node.read(consistency, retryingFor: limit) {
+        self.result(on: $0, named: name, meter)
+      }
     } catch {
       throw server.replica.explained(error)
     }

@@ -7,7 +7,8 @@ extension RaftServer {
   /// Opens a port with `/livez`, `/readyz` and `/metrics`, which stays open until the server has stopped.
   ///
   /// Call it before ``run()``. The port has its own thread, so the probes respond while the application is
-  /// busy. It speaks plain HTTP and asks for no credentials.
+  /// busy. If a slow call in memory keeps the node from responding, `/readyz` fails with its name, and `/metrics`
+  /// has only the figures of calls. The port speaks plain HTTP and asks for no credentials.
   ///
   /// - Parameter address: The `host:port` to listen at; port 0 lets the system choose.
   /// - Returns: The address of the port.
@@ -20,7 +21,7 @@ extension RaftServer {
     }
     return try await MonitoringPort(
       liveness: { self.liveness }, readiness: { await self.readiness },
-      metrics: { await self.prometheusText }
+      metrics: { await self.prometheusText }, calls: self.shared.calls
     ).open(at: address, until: self.replica.stopped)
   }
 }
@@ -31,7 +32,7 @@ extension RaftHost {
   public func serveProbesAndMetrics(at address: String) async throws -> String {
     try await MonitoringPort(
       liveness: { self.liveness }, readiness: { await self.readiness },
-      metrics: { await self.prometheusText }
+      metrics: { await self.prometheusText }, calls: self.registry.shared.calls
     ).open(at: address, until: self.registry.replica.stopped)
   }
 }
@@ -41,6 +42,10 @@ private struct MonitoringPort: Sendable {
   let liveness: @Sendable () -> ProbeResult
   let readiness: @Sendable () async -> ProbeResult
   let metrics: @Sendable () async -> String
+  let calls: CallMonitor
+
+  /// How long a response may take before a slow call counts as its obstacle; less than a probe's usual timeout.
+  private static let waitMax: Duration = .milliseconds(800)
 
   func open(at text: String, until stopped: Promise<Void>) async throws -> String {
     let address = try SocketAddress(parsing: text)
@@ -52,7 +57,7 @@ private struct MonitoringPort: Sendable {
     let port: HTTPServer
     do {
       port = try await HTTPServer.bind(to: address, on: loop, settings) {
-        await self.respond(to: $0)
+        await self.respond(to: $0, on: loop)
       }
     } catch {
       await loop.shutdown()
@@ -66,17 +71,44 @@ private struct MonitoringPort: Sendable {
     return "\(port.address)"
   }
 
-  private func respond(to request: HTTPRequest) async -> HTTPResponse {
+  private func respond(to request: HTTPRequest, on loop: EventLoop) async -> HTTPResponse {
     let result: ProbeResult
     switch (request.method, request.path) {
     case (.get, "/livez"): result = self.liveness()
-    case (.get, "/readyz"): result = await self.readiness()
+    case (.get, "/readyz"):
+      result = await self.value(of: self.readiness, on: loop) {
+        ProbeResult(failure: "\($0.subject) \($0.predicate)")
+      }
     case (.get, "/metrics"):
-      var response = await HTTPResponse.text(self.metrics())
+      let text: String = await self.value(of: self.metrics, on: loop) { _ in
+        var page = PrometheusText()
+        page.addReadiness(false)
+        return page.text + self.calls.prometheusText
+      }
+      var response = HTTPResponse.text(text)
       response.headers["Content-Type"] = PrometheusText.contentType
       return response
     default: return .text("use GET /livez, /readyz or /metrics\n", .notFound)
     }
     return .text("\(result)\n", HTTPStatus(result.httpStatus))
+  }
+
+  /// Returns what needs the node's core, or else a substitute while a slow call may occupy the thread of that core.
+  private func value<Value: Sendable>(
+    of work: @escaping @Sendable () async -> Value, on loop: EventLoop,
+    ifBlocked substitute: (CallMonitor.SlowCall) -> Value
+  ) async -> Value {
+    // A request to the core cannot be cancelled, so it gets a task that can be left behind.
+    let result = Promise<Value>()
+    let task = Task(executorPreference: loop) { result.fulfill(await work()) }
+    defer { task.cancel() }
+    while !Task.isCancelled {
+      if let value = await result.value(within: Self.waitMax) { return value }
+      if let call = self.calls.slowCalls.first(where: { $0.end == nil && $0.canBlockCore }) {
+        return substitute(call)
+      }
+    }
+    task.cancel()
+    return await result.wait()
   }
 }

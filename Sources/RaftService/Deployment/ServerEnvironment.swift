@@ -58,6 +58,7 @@ public struct ServerEnvironment: Sendable {
     let operators = try reader.value("ALLOW_OPERATORS", VariableReader.flag)
     let clients = try reader.value("ALLOW_CLIENTS", VariableReader.flag)
     let delay = try reader.value("SHUTDOWN_DELAY", VariableReader.duration)
+    let threshold: Duration? = try reader.value("SLOW_CALL_THRESHOLD", VariableReader.duration)
     let level: NodeLogger.Level? = try reader.choice("LOG_LEVEL")
     let format: NodeLogger.Format? = try reader.choice("LOG_FORMAT")
     self.host = try HostVariables(&reader)
@@ -71,6 +72,7 @@ public struct ServerEnvironment: Sendable {
       options.allowsOperators = operators ?? options.allowsOperators
       options.allowsClients = clients ?? options.allowsClients
       options.shutdownDelay = delay ?? options.shutdownDelay
+      options.slowCallThreshold = threshold ?? options.slowCallThreshold
       options.logger.level = level ?? options.logger.level
       if let format { options.logger = .standardError(level: options.logger.level, format: format) }
       for name in unknown { options.logger.log(.warning, "variable is unknown", ["name": name]) }

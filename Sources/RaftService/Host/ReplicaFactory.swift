@@ -52,6 +52,7 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
       eventBudget: self.eventBudget, logger: logger)
     self.allowRepairs(of: node, on: log, by: view)
     server.forwarding.application?.name = name
+    server.measureCalls(in: name)
     return server
   }
 

@@ -3,7 +3,7 @@ package import RaftCluster
 
 /// The service calls of operators, after `ServiceRequest.operatorPrefix`.
 enum OperatorCall: String {
-  case status, transfer, remove, backup, groups, recover, promote, demote, rebalance, skip
+  case status, transfer, remove, backup, groups, recover, promote, demote, rebalance, skip, top
   case canStop = "can-stop"
   case hostBackup = "host-backup"
   case drain, resume
@@ -67,6 +67,7 @@ enum OperatorCall: String {
 
 extension Calls {
   static let groups = ServiceCall<Int, HostStatus?>(OperatorCall.groups.name)
+  static let top = ServiceCall<CallReport.Request, CallReport>(OperatorCall.top.name)
   static let hostBackup = ServiceCall<HostBackupCall, HostBackupCall.Response>(
     OperatorCall.hostBackup.name)
   static let replaceGroup = ServiceCall<GroupReplacement.Call, GroupReplacement.Response>(
@@ -100,6 +101,14 @@ package struct OperatorClient: Sendable {
   /// What a host knows about its groups, problems first; `nil` if the server is no host.
   package func groups(limit: Int) async throws(ClusterError) -> HostStatus? {
     try await self.response(to: .groups, [UInt8](encoding: limit), within: self.timeout)
+  }
+
+  /// Which operations, queries and groups take the server's time.
+  package func callReport(of period: CallReport.Period, groupCountMax: Int)
+    async throws(ClusterError) -> CallReport
+  {
+    let request = CallReport.Request(period: period, groupCountMax: groupCountMax)
+    return try await self.response(to: .top, [UInt8](encoding: request), within: self.timeout)
   }
 
   /// Whether the server is a host that raftctl can operate.
@@ -314,6 +323,10 @@ package struct OperatorClient: Sendable {
           .unsupported,
           "\(self.address) is too old to select effects, or is not the raft port of a RaftServer: "
             + "upgrade it, or retry and remove effects by their IDs")
+      } catch .unsupported where call == .top {
+        throw ClusterError(
+          .unsupported,
+          "\(self.address) runs release 0.6.0 or earlier, which measures no calls: upgrade it")
       } catch .unsupported {
         throw ClusterError(
           .unsupported,

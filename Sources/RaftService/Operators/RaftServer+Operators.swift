@@ -33,6 +33,12 @@ extension RaftServer {
     table.handle(OperatorCall.status.name) { _ in
       await self.node.clock.inBackground { [UInt8](encoding: await self.status) }
     }
+    table.handle(Calls.top) { request, _ in
+      let count: Int = min(request.groupCountMax, CallReport.groupCountMax)
+      return await self.node.clock.inBackground {
+        self.callReport(of: request.period, groupCountMax: count)
+      }
+    }
     table.handle(OperatorCall.backup.name) { try await self.respondToBackup($0.body) }
     self.handle(.canStop, in: &table) {
       .checked(try await self.canStop($0.node ?? self.node.id, within: $0.limit))

@@ -15,7 +15,7 @@ extension RaftServer {
     let times = WriteMonitor.Stage.allCases.map { monitor.times(of: $0, at: now) }
     let backup = self.backups?.summary(at: self.node.clock.timestamp())
     var problems = self.replicaProblems() + groups + self.failedWrites(at: now)
-    problems += self.slowStages(times) + self.placementRisks
+    problems += self.slowStages(times) + self.shared.calls.problems + self.placementRisks
     problems += [self.forwarding.application].compactMap(\.self).problems
     let space = self.disk.measurements
     if self.disk.isFilling, !self.disk.isLow, let free = space.leastFree {
@@ -96,18 +96,27 @@ extension RaftServer {
     // Each reason is named once, with the group where it is worst.
     return (all.filter(isPresent) + all).filter { reasons.insert($0.0.reason).inserted }.map {
       cause, failures in
-      var location = ""
-      if case .node(let group?) = cause.scope, let name = self.host?.name(of: group) {
-        location = " in the group '\(name)'"
-      }
+      var group: String?
+      if case .node(let number?) = cause.scope { group = self.host?.name(of: number) }
+      let location: String = group.map { " in the group '\($0)'" } ?? ""
       let isPresent = isPresent(cause, failures)
       let text =
         "writes \(isPresent ? "fail" : "have failed")\(location): \(failures.message)"
-      guard cause.reason == .unsupported else {
-        return .init(
-          cause.reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent)
-      }
-      return .init(.writesFailing, text, affectsWrites: isPresent, remedy: Remedies.unsupported)
+      return .init(
+        cause.reason == .quota ? .quota : .writesFailing, text, affectsWrites: isPresent,
+        remedy: self.remedy(for: cause.reason, in: group))
+    }
+  }
+
+  /// What to do about writes that fail for this reason; `nil` if no more is known than usual.
+  private func remedy(for reason: WriteMonitor.Reason, in group: String?) -> String? {
+    switch reason {
+    case .quota, .storageFull: nil
+    case .unsupported: Remedies.unsupported
+    case .unavailable, .outcomeUnknown: self.shared.calls.culprit(in: group).map(Remedies.shorten)
+    case .overloaded:
+      self.shared.calls.culprit(in: group).map(Remedies.shorten)
+        ?? self.shared.calls.busiest.map(Remedies.sendFewerWrites)
     }
   }
 
@@ -126,7 +135,10 @@ extension RaftServer {
         let median = times.recent.quantile(0.5), median > stage.limit
       else { return nil }
       let mean = Int(times.recent.seconds * 1000) / times.recent.count
-      return .init(stage.kind, "\(stage.subject) takes \(mean) ms on average")
+      let busiest: String? = stage.kind == .slowMachine ? self.shared.calls.busiest : nil
+      return .init(
+        stage.kind, "\(stage.subject) takes \(mean) ms on average",
+        remedy: busiest.map(Remedies.shortenCommands))
     }
   }
 
@@ -195,6 +207,7 @@ extension ServerHealth {
     case slowDisk = "slow_disk"
     case slowCommits = "slow_commits"
     case slowMachine = "slow_machine"
+    case slowCalls = "slow_calls"
     case statesDiffer = "states_differ"
     case timersFailing = "timers_failing"
     case effectsFailing = "effects_failing"

@@ -22,6 +22,22 @@ enum Remedies {
     + "start them. Keep that directory: it has writes that the cluster lacks. The status can then report "
     + "its backups as vanished, for one interval or until a restart."
 
+  /// For `writes_failing` beside a slow call for which writes wait.
+  static func shorten(_ culprit: CallMonitor.SlowCall) -> String {
+    "Writes wait for \(culprit.subject), which \(culprit.predicate): make it shorter. Mend the other "
+      + "problems too."
+  }
+
+  /// For `writes_failing` by overload, if the server knows what causes its load.
+  static func sendFewerWrites(busiest: String) -> String {
+    "Mend the other problems first. If there are none, send fewer writes; most time goes to \(busiest)."
+  }
+
+  /// For `slow_machine`, if the server knows what takes its time.
+  static func shortenCommands(busiest: String) -> String {
+    "\(Self.usual(for: .slowMachine)) Most time goes to \(busiest)."
+  }
+
   /// For backups that a server no longer has.
   static func remedy(for loss: BackupLoss) -> String {
     let end: String = "This report ends after one interval of the backups, or at a restart."
@@ -49,13 +65,18 @@ enum Remedies {
     case .notReady:
       "Start the servers that are down, and read this one's log. If a majority is lost for good, "
         + "see 'raftctl recover --help'."
-    case .writesFailing: "Mend the other problems first; if there are none, reduce the load."
+    case .writesFailing:
+      "Mend the other problems first. If there are none, send fewer of the writes that 'raftctl top' "
+        + "lists first."
     case .diskFilling:
       "Enlarge the disk or delete data, before writes fail. Deleted data frees space at a VACUUM on "
         + "SQLite, and otherwise at a snapshot: for each server, run \(Self.localBackup)."
     case .slowDisk: "Find what else uses the disk, or move the data to a faster one."
     case .slowCommits: "Check the disks of the voters, and the network between them."
     case .slowMachine: "Make the commands shorter, or give the server more processor time."
+    case .slowCalls:
+      "Make it shorter, with an index or in smaller steps; 'raftctl top' has its figures. If it may "
+        + "take so long, raise ServerOptions.slowCallThreshold."
     case .statesDiffer:
       "Make the state machine deterministic, and restart the servers. If states still differ, "
         + "transfer the leadership to a server with the right one. Then, for one wrong server after the "

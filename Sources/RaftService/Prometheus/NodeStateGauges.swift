@@ -23,7 +23,7 @@ struct NodeStateGauges {
   /// All values, one a line; values that this server cannot know are left out.
   var text: String {
     var page = PrometheusText()
-    page.gauge("raft_ready", self.isReady ? 1 : 0, "Whether the server passes its readiness probe.")
+    page.addReadiness(self.isReady)
     page.gauge(
       "raft_problem", counting: self.problems.map(\.kind), "Whether the replica has this problem.")
     page.gauge(
@@ -136,7 +136,8 @@ extension RaftServer {
     let parts: [String?] = [
       measures?.text, gauges.text, self.shared.monitor.prometheusText(at: self.node.clock.now()),
       await self.health(readiness: readiness, groups: groups).prometheusText,
-      self.shared.repairs.prometheusText, self.forwarding.keys?.prometheusText,
+      self.shared.calls.prometheusText, self.shared.repairs.prometheusText,
+      self.forwarding.keys?.prometheusText,
       [self.forwarding.application].compactMap(\.self).prometheusText,
       self.backups?.prometheusText(at: self.node.clock.timestamp()),
       self.options.transport.security?.prometheusText,

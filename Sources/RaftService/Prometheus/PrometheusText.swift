@@ -30,6 +30,11 @@ package struct PrometheusText {
     if let value { self.family(name, "gauge", help, [("", value)]) }
   }
 
+  /// Adds the gauge that every running server has, by which alerts know that it is up.
+  mutating func addReadiness(_ isReady: Bool) {
+    self.gauge("raft_ready", isReady ? 1 : 0, "Whether the server passes its readiness probe.")
+  }
+
   /// Adds a histogram; each count is without those before it, and the last one has no bound.
   mutating func histogram(
     _ name: String, _ help: String, bounds: [String], counts: some Sequence<Int>, sum: String
@@ -44,7 +49,7 @@ package struct PrometheusText {
   }
 
   /// Adds a metric, if it has samples; a sample's suffix follows the name, and includes its labels.
-  mutating func family<Value: BinaryInteger>(
+  mutating func family<Value: Numeric>(
     _ name: String, _ type: String, _ help: String, _ samples: [(suffix: String, value: Value)]
   ) {
     guard !samples.isEmpty else { return }

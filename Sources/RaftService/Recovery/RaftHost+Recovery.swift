@@ -239,7 +239,8 @@ extension RaftHost {
       throw ClusterError(.unavailable, "the replica has stopped")
     }
     if await server.node.hasLeaderContact || server.node.hosting?.isQuiescent == true {
-      report.hasMajority = (try? await server.read(within: .seconds(1)) { _ in }) != nil
+      report.hasMajority =
+        (try? await server.read(named: nil, .linearizable, within: .seconds(1)) { _ in }) != nil
     }
     let metrics = try await server.node.withState { $0 }
     let membership = metrics.effectiveMembership.membership

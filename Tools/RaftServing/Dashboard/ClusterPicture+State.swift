@@ -21,7 +21,7 @@ extension ClusterPicture {
       "failures_tolerated": tolerated.min(), "problems": problems,
       "members": self.members.map(self.row), "samples": self.samples.map(self.row),
       "groups": groups, "effects": self.effects(at: time), "timers": self.timers(at: time),
-      "backup": self.backup(at: time),
+      "backup": self.backup(at: time), "calls": self.calls,
     ]
   }
 

@@ -15,6 +15,15 @@ struct ClusterPicture: Sendable {
     var flow: Flow?
     var details: Details?
     var detailsDue: Instant
+    var calls: Calls = .unknown
+  }
+
+  /// What a server has last said about its operations and queries.
+  enum Calls: Sendable {
+    case unknown
+    case reported(CallReport)
+    /// It runs a release that does not measure them.
+    case unsupported
   }
 
   /// What costs a server more than its status.
@@ -104,6 +113,7 @@ struct ClusterPicture: Sendable {
       detailsDue: self.now)
     if let old = self.servers[status.id], !old.hasFailed, self.now - old.time < Self.lifetime {
       (server.details, server.detailsDue, server.since) = (old.details, old.detailsDue, old.since)
+      server.calls = old.calls
       let seconds = (self.now - old.base.time) / .seconds(1)
       // A server that is asked at two addresses responds twice in quick succession.
       if seconds < 0.5 {
@@ -141,6 +151,8 @@ struct ClusterPicture: Sendable {
     self.servers[id]?.details = details
     self.servers[id]?.detailsDue = self.now + min(pause, .seconds(60))
   }
+
+  mutating func record(_ calls: Calls, of id: NodeID) { self.servers[id]?.calls = calls }
 
   mutating func takeSample() {
     let flows = self.responding.compactMap(\.flow)

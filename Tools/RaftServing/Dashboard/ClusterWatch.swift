@@ -6,10 +6,11 @@ final class ClusterWatch: Sendable {
   private enum Call: Hashable {
     case status(String)
     case details(NodeID)
+    case calls(NodeID)
   }
 
   private static let interval = Duration.seconds(1)
-  /// Groups and effects are asked for until so long after the page's last request.
+  /// Groups, effects and calls are asked for until so long after the page's last request.
   private static let attention = Duration.seconds(10)
 
   /// Is kept at the page's first request for data.
@@ -54,6 +55,9 @@ final class ClusterWatch: Sendable {
         for server in due where self.begin(.details(server.status.id)) {
           tasks.addTask { await self.askForDetails(of: server) }
         }
+        for server in picture.responding where isWatched && self.begin(.calls(server.status.id)) {
+          tasks.addTask { await self.askForCalls(of: server) }
+        }
         var groups = self.groups.withLock { $0 }
         groups.merge(picture.responding.compactMap(\.details))
         self.groups.withLock { [groups] in $0 = groups }
@@ -82,6 +86,21 @@ final class ClusterWatch: Sendable {
     } catch {
       self.update { $0.record(failure: error.message, from: address) }
     }
+  }
+
+  private func askForCalls(of server: ClusterPicture.Server) async {
+    let id: NodeID = server.status.id
+    defer { self.running.withLock { _ = $0.remove(.calls(id)) } }
+    let groupCount: Int = CallSummary.requestedGroupCount(toShow: ClusterPicture.callRowsMax)
+    let calls: ClusterPicture.Calls
+    do {
+      calls = .reported(
+        try await self.client(server.address).callReport(of: .recent, groupCountMax: groupCount))
+    } catch {
+      // Why a server does not respond is known from its status.
+      calls = error.kind == .unsupported ? .unsupported : .unknown
+    }
+    self.update { $0.record(calls, of: id) }
   }
 
   private func askForDetails(of server: ClusterPicture.Server) async {

@@ -32,6 +32,26 @@ extension Help {
       """,
     examples: ["raftctl status 10.0.0.1:7000", "raftctl status a:7000,b:7000 --format json"])
 
+  static let top = Help(
+    summary: "Shows slow calls, and the operations, queries and groups with the most time.",
+    operands: ["ADDRS"],
+    options: [
+      Option("total", nil, "The figures since each server's start. Default: the last 30 to 60 s."),
+      Option("limit", "N", "How many rows each table has. Default: 20."),
+    ] + connecting,
+    text: """
+      Asks the servers in ADDRS, separated by commas, and the members that they know, and adds up their
+      figures; no group is woken. A call is slow from ServerOptions.slowCallThreshold on. TIME is how
+      long the calls ran, without waiting for a thread or a commit. A name in parentheses stands for
+      calls that have no listed name. The exit status is 0 if all servers report their calls.
+
+      A server does not respond while an operation in memory blocks its thread. Its log and its /readyz
+      then name that operation.
+
+      \(access)
+      """,
+    examples: ["raftctl top 10.0.0.1:7000", "raftctl top a:7000 --total --format json"])
+
   static let dashboard = Help(
     summary: "Serves a live, read-only page about a cluster on this machine.",
     operands: ["ADDRS"],

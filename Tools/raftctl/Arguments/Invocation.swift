@@ -12,6 +12,7 @@ enum Invocation: Command, Equatable {
   case inspectSnapshots(DirectoryOptions, content: ContentCheck)
   case makeCertificates(CertificatesSubcommand)
   case status(OperatorOptions)
+  case top(TopSubcommand)
   case groups(GroupsSubcommand)
   case state(StateSubcommand)
   case application(ApplicationSubcommand)
@@ -44,6 +45,7 @@ enum Invocation: Command, Equatable {
   static let addressOperands = ["ADDR", "ADDRS", "[ADDR]", "SOURCE"]
   static let subcommands: [Subcommand<Self>] = [
     .init("status", .status) { try .status(OperatorOptions($0, takesList: true)) },
+    .init("top", .top) { try .top(TopSubcommand($0)) },
     .init("dashboard", .dashboard) { try .dashboard(DashboardSubcommand($0)) },
     .init("groups remove", .removeGroup) { arguments throws(UsageError) in
       guard arguments.has("delete-data") else {
@@ -157,6 +159,7 @@ enum Invocation: Command, Equatable {
       }
     case .makeCertificates(let subcommand): try subcommand.make()
     case .status(let options): try await StatusSubcommand(options: options).status()
+    case .top(let subcommand): try await subcommand.show()
     case .groups(let subcommand): try await subcommand.show()
     case .state(let subcommand): try await subcommand.show(until: stop)
     case .application(let subcommand): try await subcommand.perform()

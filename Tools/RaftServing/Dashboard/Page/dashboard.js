@@ -201,6 +201,51 @@ function showPlots({ samples }) {
   }
 }
 
+function showSlowCalls({ calls, host }) {
+  const rows = calls?.slow ?? [];
+  $("slow-section").hidden = rows.length === 0;
+  const state = ({ age }) =>
+    age == null ? h("span.state.critical", "Still running") : h(`span.state.${age < 60 ? "warning" : ""}`, `Ended ${duration(age)} ago`);
+  const columns = [
+    ["Call", "text", (call) => [h("code", call.name), h("span.soft", ` ${call.kind}`), host && h("small.compact", call.group)]],
+    ...(host ? [["Group", "text.medium", (call) => call.group]] : []),
+    ["Nodes", "text.medium", (call) => call.nodes.join(", ")],
+    ["State", "", state],
+    ["Duration", "number", (call) => latency(call.seconds)],
+  ];
+  show("slow", table(columns, rows, ""));
+  show("slow-note", calls?.slow_count > rows.length && `${rows.length} of ${number(calls.slow_count)}`);
+}
+
+function showLoad({ calls, host }) {
+  $("load").hidden = !calls;
+  if (!calls) return;
+  const { seconds, names, name_count: count, groups, older_nodes: older } = calls;
+  const brief = (value) => (value != null && value < 0.001 ? `${rough(value * 1e6)} µs` : latency(value));
+  const toned = (tone, isNotable, text) => h(`span.toned.${isNotable ? tone : ""}`, text);
+  const columns = (title, rows, name) => {
+    const most = Math.max(...rows.map((row) => row.seconds), 1e-9);
+    const time = (row) => [h("meter", { value: row.seconds / most, "aria-hidden": true }), h("span", brief(row.seconds))];
+    return [
+      [title, "text", (row) => [name(row.name), h("span.soft", ` ${row.note}`)]],
+      ["Calls", "number", (row) => number(row.calls)],
+      ["Errors", "number.medium", (row) => toned("critical", row.errors > 0, number(row.errors))],
+      ["Time", "number", (row) => (row.calls ? time(row) : null), "How long the calls ran, without waiting for a thread or a commit"],
+      ["Mean", "number.medium", (row) => brief(row.mean)],
+      ["Longest", "number", (row) => toned("warning", row.slow > 0, brief(row.longest))],
+    ];
+  };
+  show("calls", table(columns("Name", names, (name) => h("code", name)), names, "Nothing was measured."));
+  $("busiest-section").hidden = !host;
+  show("busiest", table(columns("Group", groups, (name) => name), groups, "No group has had a call."));
+  const notes = [
+    seconds > 0 && `in the last ${duration(seconds)}`,
+    count > names.length && `${names.length} of ${number(count)}`,
+    older.length > 0 && `without the older release of node${older.length > 1 ? "s" : ""} ${older.join(", ")}`,
+  ];
+  show("calls-note", notes.filter(Boolean).join("; "));
+}
+
 function showGroups({ groups }) {
   $("groups-section").hidden = !groups;
   if (!groups) return;
@@ -293,7 +338,7 @@ async function refresh() {
     document.querySelector("main").hidden = false;
     show("name", state.name ?? "Raft cluster");
     show("cluster", state.cluster);
-    for (const section of [showProblems, showSummary, showMembers, showPlots, showGroups, showEffects, showQueues, showTimers]) section(state);
+    for (const section of [showProblems, showSummary, showMembers, showPlots, showSlowCalls, showLoad, showGroups, showEffects, showQueues, showTimers]) section(state);
   }
   showFreshness();
 }

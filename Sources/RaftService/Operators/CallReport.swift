@@ -1,0 +1,143 @@
+import Raft
+
+/// Which operations and queries take the time of a server or host, without their arguments.
+///
+/// A call counts at one server, so the figures of all servers can be added up. A query counts where it runs, and an
+/// operation at the leader. A slow call is listed by every server on which it was slow.
+public struct CallReport: Hashable, Sendable, Codable {
+  /// The time that the figures cover.
+  public enum Period: String, Hashable, Sendable, Codable {
+    /// The last 30 to 60 seconds.
+    case recent
+    /// The time since the server's start; for a group, since that of its replica.
+    case sinceStart
+  }
+
+  /// An operation or a query.
+  public struct Call: Hashable, Sendable, Codable {
+    /// `operation` or `query`.
+    public let kind: String
+    /// Its name in the application's `operations`; otherwise a word in parentheses, such as `(closure)`.
+    public let name: String
+  }
+
+  /// The number and the time of calls that have ended.
+  public struct Figures: Hashable, Sendable, Codable {
+    /// How many calls have ended.
+    public package(set) var count: Int
+    /// How many of them have thrown or failed.
+    public package(set) var errorCount: Int
+    /// How many of them took at least ``ServerOptions/slowCallThreshold``.
+    public package(set) var slowCount: Int
+    /// How long they ran in total; waiting for a thread, a leader or a commit does not count.
+    public package(set) var seconds: Double
+    /// How long the longest one ran.
+    public package(set) var secondsMax: Double
+    /// The longest one; `nil` without any.
+    public package(set) var longest: Call?
+  }
+
+  /// The figures of an operation or query, in all groups.
+  public struct CallRow: Hashable, Sendable, Codable {
+    /// The operation or query.
+    public let call: Call
+    /// Its figures.
+    public let figures: Figures
+  }
+
+  /// The figures of all operations and queries of a group.
+  public struct GroupRow: Hashable, Sendable, Codable {
+    /// The name of the group.
+    public let group: String
+    /// Its figures.
+    public let figures: Figures
+  }
+
+  /// A call that has taken at least ``ServerOptions/slowCallThreshold``.
+  public struct SlowCall: Hashable, Sendable, Codable {
+    /// The operation or query.
+    public let call: Call
+    /// Its group; `nil` on a server without groups.
+    public let group: String?
+    /// How long it ran, or has run so far.
+    public let seconds: Double
+    /// How many seconds ago it has ended; `nil` while it runs.
+    public let age: Double?
+  }
+
+  /// How many seconds the figures cover.
+  public let seconds: Double
+  /// Each listed operation and query, and the others that were called; those with the most time first.
+  public let calls: [CallRow]
+  /// The groups with the most time, in that order; none on a server without groups.
+  public let groups: [GroupRow]
+  /// The slow calls that are running, and the last one of up to 100 names and groups, whatever the period.
+  public let slowCalls: [SlowCall]
+}
+
+extension CallReport {
+  /// The body of an operator's request.
+  struct Request: Hashable, Codable {
+    let period: Period
+    let groupCountMax: Int
+  }
+
+  /// The most groups that an operator gets.
+  package static var groupCountMax: Int { 10_000 }
+
+  fileprivate init(of monitor: CallMonitor, _ period: Period, groupCountMax: Int, at now: Instant) {
+    let figures: CallMonitor.Figures = monitor.figures(
+      of: period == .recent ? .recent : .sinceStart, groupsMax: max(groupCountMax, 0))
+    self.seconds = figures.duration / .seconds(1)
+    self.calls = figures.names.map { CallRow(call: Call($0.name), figures: Figures($0.figures)) }
+    self.groups = figures.groups.map { GroupRow(group: $0.name, figures: Figures($0.figures)) }
+    self.slowCalls = monitor.slowCalls.map { slow in
+      SlowCall(
+        call: Call(slow.name), group: slow.group, seconds: slow.duration / .seconds(1),
+        age: slow.end.map { max((now - $0) / .seconds(1), 0) })
+    }
+  }
+}
+
+extension CallReport.Call {
+  fileprivate init(_ name: CallName) { self.init(kind: name.kind.rawValue, name: name.text) }
+}
+
+extension CallReport.Figures {
+  fileprivate init(_ figures: CallFigures) {
+    self.init(
+      count: figures.count, errorCount: figures.errorCount, slowCount: figures.slowCount,
+      seconds: Double(figures.nanoseconds) / 1e9,
+      secondsMax: Double(max(figures.nanosecondsMax, 0)) / 1e9,
+      longest: figures.count > 0 ? CallReport.Call(figures.longest) : nil)
+  }
+}
+
+extension RaftServer {
+  /// Which operations and queries take this server's time; it waits for nothing, not even for a call that is stuck.
+  ///
+  /// The replica of a group returns the report of its host.
+  ///
+  /// - Parameters:
+  ///   - period: The time that the figures cover.
+  ///   - groupCountMax: How many of the busiest groups of a host are listed.
+  public func callReport(of period: CallReport.Period = .recent, groupCountMax: Int = 20)
+    -> CallReport
+  {
+    CallReport(
+      of: self.shared.calls, period, groupCountMax: groupCountMax, at: self.node.clock.now())
+  }
+}
+
+extension RaftHost {
+  /// Which operations, queries and groups take this host's time; it waits for nothing, and wakes no group.
+  ///
+  /// - Parameters:
+  ///   - period: The time that the figures cover.
+  ///   - groupCountMax: How many of the busiest groups are listed.
+  public func callReport(of period: CallReport.Period = .recent, groupCountMax: Int = 20)
+    -> CallReport
+  {
+    self.registry.callReport(of: period, groupCountMax: groupCountMax)
+  }
+}
