@@ -213,14 +213,17 @@ final class Readers: Sendable {
   }
 
   /// Runs a query, and in its transaction those that were already waiting when that began.
-  private func run(_ first: Job, on reader: Reader, isSpare: Bool) -> Turn {
+  ///
+  /// - Returns: The last of the queries, with its response, which must wait until the transaction has ended.
+  private func runTransaction(from first: Job, on reader: Reader, isSpare: Bool)
+    -> (job: Job, respond: () -> Void)
+  {
     var job: Job = first
     var database: Result<Connection, any Error> = Result { try self.begin(job, on: reader) }
-    var respond: () -> Void
     while true {
       job.reset()
       reader.connection?.resetMemory()
-      respond = job.run(database.map { SQLiteDatabase(connection: $0, rules: job) })
+      var respond: () -> Void = job.run(database.map { SQLiteDatabase(connection: $0, rules: job) })
       _ = job.reserve(0)
       do {
         try self.layer.index.check()
@@ -233,10 +236,17 @@ final class Readers: Sendable {
       guard case .success(let connection) = database,
         SQLiteDatabase(connection: connection, rules: job).admitsFurtherQueries,
         let next = self.state.withLock({ $0.takeSuccessor(of: job, on: reader, isSpare: isSpare) })
-      else { break }
+      else { return (job, respond) }
       respond()
       job = next
     }
+  }
+
+  /// Runs a transaction, and makes the reader idle. A connection that is not kept is closed before that.
+  private func run(_ first: Job, on reader: Reader, isSpare: Bool) -> Turn {
+    let last = self.runTransaction(from: first, on: reader, isSpare: isSpare)
+    let job: Job = last.job
+    var respond: () -> Void = last.respond
     if reader.connection?.isInDoubt == true || job.isOverdue
       || (try? reader.connection?.run(.rollback)) == nil
     {
