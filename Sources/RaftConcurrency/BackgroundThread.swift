@@ -17,6 +17,8 @@ package final class BackgroundThread: TaskExecutor {
 
   package func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
-    _ = self.worker.submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    self.keepingAlive {
+      _ = self.worker.submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    }
   }
 }

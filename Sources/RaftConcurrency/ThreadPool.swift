@@ -68,7 +68,7 @@ package final class ThreadPool: TaskExecutor {
 
   package func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
-    self.submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    self.keepingAlive { self.submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) } }
   }
 
   /// Takes a job, or else notes that the thread is idle, or ends.

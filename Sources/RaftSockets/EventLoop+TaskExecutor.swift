@@ -11,8 +11,10 @@ extension EventLoop: TaskExecutor {
     let job = UnownedJob(job)
     if self.isCurrent {
       self.core.add(job)
-    } else if case .stopped = self.post(job) {
-      TaskThreads.library.enqueue(ExecutorJob(job))
+      return
+    }
+    self.keepingAlive {
+      if case .stopped = self.post(job) { TaskThreads.library.enqueue(ExecutorJob(job)) }
     }
   }
 }

@@ -149,6 +149,10 @@ final class VirtualClock: ExecutingClock, TestTime, TaskExecutor {
 
   func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
+    self.keepingAlive { self.schedule(job) }
+  }
+
+  private func schedule(_ job: UnownedJob) {
     let hasEnded = self.change { state in
       if !state.hasEnded { state.jobs.append(job) }
       return state.hasEnded

@@ -18,6 +18,29 @@ struct TaskThreadsTests {
     }
   }
 
+  @Test("An executor outlives the handing over of a job whose task has its last reference")
+  func lifetime() {
+    final class Executor: TaskExecutor {
+      let isReleased: Monitor<Bool>
+
+      init(isReleased: Monitor<Bool>) { self.isReleased = isReleased }
+
+      deinit { self.isReleased.withLock { $0 = true } }
+
+      func enqueue(_ job: consuming ExecutorJob) { Issue.record("no task prefers this executor") }
+    }
+    let isReleased = Monitor(false)
+    let reference: Unmanaged<Executor> = .passRetained(Executor(isReleased: isReleased))
+    // As the runtime does, this makes the call without a reference of its own.
+    reference._withUnsafeGuaranteedRef { executor in
+      executor.keepingAlive {
+        reference.release()
+        #expect(isReleased.withLock { !$0 })
+      }
+    }
+    #expect(isReleased.withLock { $0 })
+  }
+
   @Test("A sleep lasts its time beside longer ones, which end when they are cancelled")
   func sleeps() async {
     await withDiscardingTaskGroup { group in

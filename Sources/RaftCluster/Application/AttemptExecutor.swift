@@ -41,8 +41,9 @@ final class AttemptExecutor: TaskExecutor {
   }
 
   func enqueue(_ job: consuming ExecutorJob) {
+    let job = UnownedJob(job)
     self.count(waiting: 1, running: 0)
-    self.threads.submit(UnownedJob(job), of: self)
+    self.keepingAlive { self.threads.submit(job, of: self) }
   }
 
   /// Runs a job that has got a thread.

@@ -31,11 +31,9 @@ final class HeldResponses: Sendable {
 
   /// The most bytes of responses in a reply, unless it has only one.
   static let replyBytesMax = 512 << 10
-  /// How long the results of writes are kept for their client, which after that retries under the same keys.
+  /// How long a rest is kept for its client, which after that retries under the same key.
   private static let lifetime = Duration.seconds(10)
   /// A client that still wants a rest asks for it within this time.
-  ///
-  /// The result of a query is kept no longer: its caller may have given up, and otherwise runs the query again.
   private static let fetchTime = Duration.seconds(1)
 
   private let bytesMax: Int
@@ -55,14 +53,13 @@ final class HeldResponses: Sendable {
     guard count < sizes.count else { return ClientBatch.Reply(results: Array(results)) }
     // A copy, since a slice would keep the responses that are sent.
     let rest = Results(Array(results.dropFirst(count)))
-    let token: UInt64 = self.hold(
-      .writes(rest, byteCount: sizes.reduce(-size, +)), for: Self.lifetime, on: clock)
+    let token: UInt64 = self.hold(.writes(rest, byteCount: sizes.reduce(-size, +)), on: clock)
     return ClientBatch.Reply(rest: token, results: Array(results.prefix(count)))
   }
 
   /// Holds the outcome of a query, and returns its token.
   func hold(_ outcome: Promise<QueryBatch.Outcome>, on clock: any NodeClock) -> UInt64 {
-    self.hold(.query(outcome), for: Self.fetchTime, on: clock)
+    self.hold(.query(outcome), on: clock)
   }
 
   /// Removes and returns the rest of a batch of writes; `nil` if it is no longer held.
@@ -77,7 +74,7 @@ final class HeldResponses: Sendable {
     return outcome
   }
 
-  private func hold(_ content: Content, for lifetime: Duration, on clock: any NodeClock) -> UInt64 {
+  private func hold(_ content: Content, on clock: any NodeClock) -> UInt64 {
     let rest = Rest(content: content, since: clock.now())
     self.rests.withLock { rests in
       var total = rests.reduce(rest.byteCount) { $0 + $1.byteCount }
@@ -87,7 +84,7 @@ final class HeldResponses: Sendable {
       rests.append(rest)
     }
     Task(executorPreference: clock.taskExecutor) { [weak self, token = rest.token] in
-      await clock.sleep(for: lifetime)
+      await clock.sleep(for: Self.lifetime)
       _ = self?.remove(token)
     }
     return rest.token
