@@ -120,6 +120,21 @@ struct ClientBatchTests {
     #expect(sent == [[300, 200], [600], [0, 400], [400]])
   }
 
+  @Test("The results of queries that nobody fetches give way to new ones")
+  func heldQueryResults() {
+    let held = HeldResponses(bytesMax: 2 << 20)
+    let clock = ManualClock(ending: .whenDue)
+    let tokens: [UInt64] = (0..<3).map { _ in
+      let outcome = Promise<QueryBatch.Outcome>()
+      let token: UInt64 = held.hold(outcome, on: clock)
+      // A query can end after its reply has left.
+      outcome.fulfill(.success(Array(repeating: 1, count: 3 << 19)))
+      clock.advance(by: .seconds(1))
+      return token
+    }
+    #expect(tokens.map { held.takeResult($0) != nil } == [false, true, true])
+  }
+
   @Test("The batches for a group reach its leader among the hosts")
   func hosts() async throws {
     try await LoopbackCluster<RaftHost<Entries>>.run(addresses: 3) { cluster in

@@ -29,6 +29,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
   let owner: RaftServer<Owner>
   let machine = MachineCapabilities<Machine>()
   let heldResponses = HeldResponses()
+  /// Callers often give up on queries, and a result that is dropped is only read again; so little is kept.
+  let heldQueryResults = HeldResponses(bytesMax: 32 << 20)
   /// How many requests are being handled, by whether they wait for events.
   let callCounts = Guarded<[Bool: Int]>([:])
   private let replicas: Replicas
