@@ -60,6 +60,17 @@ struct CallMonitorTests {
     #expect(monitor.problems == [] && monitor.slowCalls.count == 2)
   }
 
+  @Test("Only a call in memory is blamed for the writes of another group")
+  func culprit() {
+    let monitor: CallMonitor = self.bench.makeMonitor()
+    self.bench.run(self.order, for: .seconds(9), at: Self.meter(of: "database", at: monitor))
+    #expect(monitor.culprit(in: "database")?.group == "database")
+    #expect(monitor.culprit(in: "other") == nil)
+    let meter = CallMeter(monitor, node: 1, group: "memory", queries: [], queriesBlockWrites: true)
+    self.bench.run(self.order, for: .seconds(2), at: meter)
+    #expect(monitor.culprit(in: "other")?.group == "memory")
+  }
+
   @Test("A running call is logged once a minute, and is a problem until a minute after its end")
   func running() {
     let monitor: CallMonitor = self.bench.makeMonitor()

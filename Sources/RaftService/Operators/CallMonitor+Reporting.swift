@@ -28,9 +28,11 @@ extension CallMonitor {
   }
 
   /// The recent slow call for which writes have most likely waited, preferably one of this group.
+  ///
+  /// A call on SQLite holds up only its own group, whereas one in memory can block the thread of all.
   func culprit(in group: String?) -> SlowCall? {
     let blocking: [SlowCall] = self.recentSlowCalls.filter(\.blocksWrites)
-    return blocking.first { $0.group == group } ?? blocking.first
+    return blocking.first { $0.group == group } ?? blocking.first { group == nil || $0.canBlockCore }
   }
 
   /// Names the listed operation and the group that have recently taken the most time here, if there are any.
