@@ -157,6 +157,19 @@ struct TopTests {
     }
   }
 
+  @Test("A server that is silent may be blocked, unlike one that is down")
+  func silentServer() {
+    func tables(_ errors: String...) -> String {
+      CallSummaryText(
+        summary: CallSummary([]), nodes: [1], errors: errors, period: .recent, limit: 1
+      ).tables
+    }
+    let silent: String = tables("b:1: \(TransportError.timedOut)")
+    #expect(silent.contains("from node 1; no call was slow there\n"))
+    #expect(silent.hasSuffix("look for 'is still running' in its log\n"))
+    #expect(!tables("b:1 is unreachable").contains("is still running"))
+  }
+
   @Test("A server without the call is named as an older release")
   func olderRelease() async {
     let client = OperatorClient(of: "a:1", timeout: .seconds(1)) {

@@ -120,12 +120,14 @@ struct DashboardTests {
         try await cluster.advance(by: .seconds(7))
         #expect(try Self.problems(state()).contains("node \(follower.id) does not respond"))
         #expect(try #require(Double(state()["age"]?.text() ?? "")) <= 1)
+        #expect(try state()["problems"]?[0]?["remedy"]?.text().contains("still running") == true)
 
         let all = try cluster.running.map { try cluster[$0].member.address }
         observer.hanging.withLock { $0 = Set(all) }
         try await cluster.advance(by: .seconds(7))
         #expect(try state()["live"] == false && state()["leader"] == .null)
         #expect(try Self.problems(state()).contains("no server responds"))
+        #expect(try state()["problems"]?[0]?["remedy"]?.text().contains("still running") == true)
         #expect(try Self.column("silent", of: state()["members"]) == [true, true, true])
 
         observer.hanging.withLock { $0 = [] }

@@ -42,6 +42,14 @@ package struct CallSummary: Sendable {
     min(max(count, 20), CallReport.groupCountMax / 5) * 5
   }
 
+  /// Where to find the call that blocks a server; `nil` if the reason for its silence rules one out.
+  ///
+  /// Such a server cannot report that call, and would otherwise be taken for one that is down.
+  package static func hint(forSilence reason: String) -> String? {
+    guard reason.contains("no response") else { return nil }
+    return "if a server runs but does not respond, look for 'is still running' in its log"
+  }
+
   private static func sums<Key: Hashable>(
     _ rows: [(Key, CallReport.Figures)], text: (Key) -> String
   ) -> [(Key, CallReport.Figures)] {

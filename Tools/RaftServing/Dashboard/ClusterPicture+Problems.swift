@@ -61,12 +61,14 @@ extension ClusterPicture {
     guard !self.responding.isEmpty else {
       let reason = silent.first?.reason ?? self.seeds.compactMap { self.failures[$0] }.first
       guard reason != nil || self.now - self.start >= Self.lifetime else { return [] }
+      let remedy: String =
+        "check that the servers run, that this machine reaches their raft ports, and "
+        + "that the credentials are an operator's"
       return [
         Problem(
           rank: .cause, isCritical: true,
           text: "no server responds" + (reason.map { ": \($0)" } ?? ""),
-          remedy: "check that the servers run, that this machine reaches their raft ports, and "
-            + "that the credentials are an operator's")
+          remedy: Self.extend(remedy, forSilence: reason ?? ""))
       ]
     }
     var problems: [Problem] = []
@@ -94,7 +96,7 @@ extension ClusterPicture {
         }
       return Problem(
         rank: .cause, isCritical: isLeaderless, text: "node \(id) does not respond: \(reason)",
-        remedy: remedy)
+        remedy: unreached == nil ? Self.extend(remedy, forSilence: reason) : remedy)
     }
     for peer in self.leader?.members ?? [] where self.silence(of: peer.member) == nil {
       guard let fault = peer.trouble else { continue }
@@ -113,6 +115,11 @@ extension ClusterPicture {
           remedy: "check the addresses on the command line"))
     }
     return problems
+  }
+
+  /// Puts the hint at a blocking call first, since the other steps can remove a server that is alive.
+  private static func extend(_ remedy: String, forSilence reason: String) -> String {
+    CallSummary.hint(forSilence: reason).map { "\($0); otherwise \(remedy)" } ?? remedy
   }
 
   private static func problems(of server: Server) -> [Problem] {

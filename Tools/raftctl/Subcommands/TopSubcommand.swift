@@ -35,12 +35,12 @@ struct TopSubcommand: Equatable, Sendable {
       guard Set(rows.compactMap { $0.status?.cluster }).count <= 1 else {
         throw Failure(.failed, "the servers belong to different clusters")
       }
-      guard !reports.isEmpty || self.options.format == .json else {
-        throw Failure(.failed, errors.joined(separator: "; ").printable)
-      }
       let text = CallSummaryText(
         summary: CallSummary(reports), nodes: reports.map(\.node), errors: errors,
         period: self.period, limit: self.limit)
+      guard !reports.isEmpty || self.options.format == .json else {
+        throw Failure(.failed, text.notes.joined(separator: "; ").printable)
+      }
       return Report(
         output: self.options.format == .json ? text.json : text.tables,
         code: errors.isEmpty ? .done : .failed)

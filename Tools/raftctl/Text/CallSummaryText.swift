@@ -30,10 +30,17 @@ struct CallSummaryText {
     ]
     var closing: String =
       "figures \(span), from \(self.nodes.count == 1 ? "node" : "nodes") \(servers)"
-    if self.summary.slowCalls.isEmpty { closing += "; no call was slow" }
+    if self.summary.slowCalls.isEmpty {
+      closing += self.errors.isEmpty ? "; no call was slow" : "; no call was slow there"
+    }
     if counts.contains(where: { $0 > self.limit }) { closing += "; --limit shows more rows" }
     return tables.compactMap(\.self).joined(separator: "\n")
-      + ([closing] + self.errors).map { "\($0.printable)\n" }.joined()
+      + ([closing] + self.notes).map { "\($0.printable)\n" }.joined()
+  }
+
+  /// The errors, and a hint if a call may block one of those servers.
+  var notes: [String] {
+    self.errors + self.errors.compactMap(CallSummary.hint(forSilence:)).prefix(1)
   }
 
   private var slowTable: String? {
