@@ -59,6 +59,10 @@ function duration(seconds) {
   return `${Math.max(0, Math.floor(seconds / size))}\u00a0${unit}`;
 }
 
+/** Escapes what sets the direction of text, as raftctl does; a name would otherwise reverse the rest of its line. */
+const withoutDirections = (_, value) =>
+  typeof value === "string" ? value.replace(/[\u202A-\u202E\u2066-\u2069]/g, (mark) => `\\u{${mark.charCodeAt(0).toString(16).toUpperCase()}}`) : value;
+
 /** Sets the commands in a remedy apart. */
 const withCommands = (text) =>
   text.split(/['`](raftctl [^'`]*)['`]/).map((part, index) => (index % 2 ? h("code", part) : part));
@@ -326,7 +330,7 @@ async function refresh() {
   try {
     const query = new URLSearchParams({ search: $("search").value.trim(), offset });
     const response = await fetch(`state?${query}`, { signal: AbortSignal.timeout(10000) });
-    if (response.ok) received = await response.json();
+    if (response.ok) received = JSON.parse(await response.text(), withoutDirections);
   } catch {
     // The notice says so, and the next attempt follows.
   }
