@@ -47,7 +47,7 @@ tests:
         alertname: RaftOverloaded
         exp_alerts:
           - exp_labels: {severity: page, job: kv, instance: a, reason: overloaded}
-            exp_annotations: {summary: "a rejects writes for overload: run raftctl top."}
+            exp_annotations: {summary: "a rejects writes for overload: run raftctl status."}
   - interval: 15s
     input_series:
       - {series: "raft_failures_tolerated{job='kv',instance='a'}", values: 1x20 0x40}

@@ -36,7 +36,7 @@ groups:
         expr: rate(raft_writes_failed_total{reason="overloaded"}[1m]) > 0
         for: 5m
         labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }} rejects writes for overload: run raftctl top."}
+        annotations: {summary: "{{ $labels.instance }} rejects writes for overload: run raftctl status."}
       # This always fires for a cluster or group with fewer than three voters; remove it for those.
       - alert: RaftNoFaultTolerance
         expr: min by (job) (raft_failures_tolerated) == 0
