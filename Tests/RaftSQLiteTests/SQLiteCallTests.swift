@@ -35,6 +35,9 @@ private enum Notes: SQLiteApplication {
 
 @Suite("Calls to SQLite count once in a cluster", .timeLimit(.minutes(30)))
 struct SQLiteCallTests {
+  private static func notes(in directory: String) -> Notes.Machine { Notes.Machine(in: directory) }
+  private static func statements(in directory: String) -> SQLMachine { SQLMachine(in: directory) }
+
   /// The calls and errors of each kind and name, on all servers together.
   private static func counts(in cluster: TestCluster<RaftServer<some StateMachine>>) throws
     -> [String: [Int]]
@@ -50,7 +53,7 @@ struct SQLiteCallTests {
 
   @Test("Operations, timers, migrations and each way to read count under their names")
   func application() async throws {
-    try await TestCluster.run(machine: { Notes.Machine(in: $0) }) { _, options in
+    try await TestCluster.run(machine: Self.notes) { _, options in
       options.allowsClients = true
     } body: { cluster in
       let server: RaftServer<Notes.Machine> = try await cluster.follower
@@ -82,8 +85,8 @@ struct SQLiteCallTests {
   }
 
   @Test("Statements count together, whoever sends them")
-  func statements() async throws {
-    try await TestCluster.run(machine: { SQLMachine(in: $0) }) { _, options in
+  func plainStatements() async throws {
+    try await TestCluster.run(machine: Self.statements) { _, options in
       options.allowsClients = true
     } body: { cluster in
       try await cluster.follower.execute("CREATE TABLE t (x)")

@@ -134,7 +134,8 @@ struct CallReportTests {
 
   @Test("A host lists its busiest groups, wakes none, and forgets one that is removed")
   func groups() async throws {
-    try await TestCluster.runHosts(machine: { _ in Stock() }, servers: 1) { hosts in
+    let machine: @Sendable (HostedReplica) -> Stock = { _ in Stock() }
+    try await TestCluster.runHosts(machine: machine, servers: 1) { hosts in
       let host: RaftHost<Stock> = try hosts[1]
       for (name, count) in [("idle", 0), ("calm", 1), ("busy", 3)] {
         try await host.createGroup(name)

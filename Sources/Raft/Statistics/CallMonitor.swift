@@ -176,7 +176,7 @@ package final class CallMonitor: Sendable {
 
   // MARK: For the server
 
-  /// Reports the slow calls that are still running: each at first, and then once a minute. Call it regularly.
+  /// Reports the slow calls that are still running: each at first, and then once a minute; call it regularly.
   package func reportRunningCalls() {
     let now: Int64 = self.now
     let due: [SlowCall] = self.state.withLock { state in

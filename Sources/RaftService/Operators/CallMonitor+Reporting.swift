@@ -32,7 +32,8 @@ extension CallMonitor {
   /// A call on SQLite holds up only its own group, whereas one in memory can block the thread of all.
   func culprit(in group: String?) -> SlowCall? {
     let blocking: [SlowCall] = self.recentSlowCalls.filter(\.blocksWrites)
-    return blocking.first { $0.group == group } ?? blocking.first { group == nil || $0.canBlockCore }
+    return blocking.first { $0.group == group }
+      ?? blocking.first { group == nil || $0.canBlockCore }
   }
 
   /// Names the listed operation and the group that have recently taken the most time here, if there are any.
