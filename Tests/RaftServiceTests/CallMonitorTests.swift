@@ -60,6 +60,16 @@ struct CallMonitorTests {
     #expect(monitor.problems == [] && monitor.slowCalls.count == 2)
   }
 
+  @Test(
+    "The status rounds a duration, so that the dashboard lists the replicas in one problem",
+    arguments: [(7, "7 ms"), (46, "50 ms"), (407, "400 ms"), (960, "1 s"), (12_500, "13 s")])
+  func rounding(milliseconds: Int, text: String) {
+    let monitor: CallMonitor = self.bench.makeMonitor(threshold: .milliseconds(1))
+    self.bench.run(
+      self.order, for: .milliseconds(milliseconds), at: Self.meter(of: "a", at: monitor))
+    #expect(monitor.slowCalls.map(\.predicate) == ["took \(text)"])
+  }
+
   @Test("Only a call in memory is blamed for the writes of another group")
   func culprit() {
     let monitor: CallMonitor = self.bench.makeMonitor()

@@ -53,8 +53,9 @@ extension CallMonitor.SlowCall {
   /// Such as "took 3 s"; it is rounded, so that the replicas of an operation mostly say the same.
   var predicate: String {
     let milliseconds: Int64 = self.duration.nanoseconds / 1_000_000
-    let time: String =
-      milliseconds < 1000 ? "\(milliseconds) ms" : "\((milliseconds + 500) / 1000) s"
+    let step: Int64 = [1000, 100, 10].first { $0 <= milliseconds } ?? 1
+    let rounded: Int64 = (milliseconds + step / 2) / step * step
+    let time: String = rounded < 1000 ? "\(rounded) ms" : "\(rounded / 1000) s"
     return self.end == nil ? "has been running for \(time)" : "took \(time)"
   }
 }
