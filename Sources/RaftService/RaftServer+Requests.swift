@@ -67,7 +67,7 @@ extension RaftServer {
 
   /// Reads the machine, and measures the body under a name; without one, the body may measure itself.
   @inline(__always)
-  func read<Value: Sendable>(
+  package func read<Value: Sendable>(
     named name: CallName?, _ consistency: ReadConsistency, within limit: Duration,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {

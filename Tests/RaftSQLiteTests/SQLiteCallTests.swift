@@ -33,6 +33,17 @@ private enum Notes: SQLiteApplication {
   static let migrations: SQLiteMigrations = ["CREATE TABLE notes (id INTEGER PRIMARY KEY)"]
 }
 
+private struct Tick: SQLiteCommand {
+  static let version: Int = 2
+  static let conversionVersion: Int? = 2
+
+  func apply(to database: SQLiteDatabase, in context: ApplyContext) -> Int { 0 }
+}
+
+private struct Ticks: StateMachine, Codable {
+  func apply(_ command: Tick, in context: ApplyContext) -> Int { 0 }
+}
+
 @Suite("Calls to SQLite count once in a cluster", .timeLimit(.minutes(30)))
 struct SQLiteCallTests {
   private static func notes(in directory: String) -> Notes.Machine { Notes.Machine(in: directory) }
@@ -81,6 +92,20 @@ struct SQLiteCallTests {
           "operation add": [4, 1], "query find": [24, 11], "query (sql)": [1, 0],
           "query (closure)": [1, 1],
         ])
+    }
+  }
+
+  @Test("A query counts once before and after a conversion")
+  func conversion() async throws {
+    let machine: @Sendable (String) -> ConvertingMachine<Ticks> = { directory in
+      ConvertingMachine(Ticks(), in: directory) { try $1.execute("CREATE TABLE t (x)") }
+    }
+    try await TestCluster.run(machine: machine, servers: 1) { cluster in
+      let server: RaftServer<ConvertingMachine<Ticks>> = try await cluster.leader
+      #expect(try await server.query(former: { _ in 1 }, database: { _ in 2 }) == 1)
+      try await server.convertToSQLite()
+      #expect(try await server.query(former: { _ in 1 }, database: { _ in 2 }) == 2)
+      #expect(try Self.counts(in: cluster)["query (closure)"] == [2, 0])
     }
   }
 

@@ -132,6 +132,15 @@ struct CallReportTests {
     }
   }
 
+  @Test("A backup is no call of the application")
+  func backup() async throws {
+    try await TestCluster.run(Sum(), servers: 1) { cluster in
+      try await cluster[1].write(1)
+      try await cluster[1].backUp(to: cluster.directory + "/backup")
+      #expect(try Self.counts(in: cluster) == ["(command)": [1, 0]])
+    }
+  }
+
   @Test("A host lists its busiest groups, wakes none, and forgets one that is removed")
   func groups() async throws {
     let machine: @Sendable (HostedReplica) -> Stock = { _ in Stock() }

@@ -153,7 +153,7 @@ extension RaftServer {
     let (version, clock) = (Former.Command.conversionVersion ?? .max, self.node.clock)
     let deadline = clock.deadline(in: limit)
     var writeCount = 0
-    while try await self.read(within: limit, { $0.holder != nil }) {
+    while try await self.read(named: nil, .linearizable, within: limit, { $0.holder != nil }) {
       // The leader would reject the writes that share a batch with this one, too.
       let lacking = (self.node.metrics.effectiveMembership.membership?.members ?? [])
         .filter { $0.role == .replica && $0.machineVersion < version }.map(\.id)
@@ -181,8 +181,12 @@ extension RaftServer {
     former: @escaping @Sendable (Former) -> Value,
     database: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value where Machine == ConvertingMachine<Former> {
-    let (value, store) = try await self.read(consistency, within: limit) {
-      ($0.holder.map { former($0.machine) }, $0.sqlite.store)
+    let meter: CallMeter? = self.node.callMeter
+    let (value, store) = try await self.read(named: nil, consistency, within: limit) { machine in
+      let value: Value? = machine.holder.map { holder in
+        meter.measure(.closure) { former(holder.machine) }
+      }
+      return (value, machine.sqlite.store)
     }
     if let value { return value }
     return try await store.query(within: limit, database)

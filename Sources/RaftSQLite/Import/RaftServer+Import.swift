@@ -55,7 +55,7 @@ extension RaftServer {
     _ progress: @escaping @Sendable (Double) -> Void
   ) async throws -> Bool where Machine == SQLiteMachine<Command> {
     guard !Preparation.isRepeated.get() else { return false }
-    let store = try await self.read(within: .seconds(60)) { $0.store }
+    let store = try await self.read(named: nil, .linearizable, within: .seconds(60)) { $0.store }
     if !replacing, try await store.inspect({ try $0.connection.hasTables() }) { return false }
     let (thread, time) = (try BackgroundThread(named: "raft-import"), TestThread.time)
     let copy: DatabaseImport

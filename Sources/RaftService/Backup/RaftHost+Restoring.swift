@@ -264,7 +264,7 @@ extension RaftHost {
         throw isSuccessor ? Self.rejection(of: error) : error
       }
     }
-    try await server.read { _ in }
+    try await server.read(named: nil, .linearizable, within: .seconds(10)) { _ in }
   }
 
   /// Makes the error of a backup that this build cannot use final, so that the file is not sent again.

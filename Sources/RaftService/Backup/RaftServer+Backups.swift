@@ -84,7 +84,8 @@ extension RaftServer {
   func backupSource(_ consistency: ReadConsistency, within limit: Duration? = nil)
     async throws(ClusterError) -> BackupSource
   {
-    let byteCount = try await self.read(consistency) { [node] _ in node.durableStore?.byteCount ?? 0
+    let byteCount: UInt64 = try await self.read(named: nil, consistency, within: .seconds(10)) {
+      [node] _ in node.durableStore?.byteCount ?? 0
     }
     let limit =
       limit
