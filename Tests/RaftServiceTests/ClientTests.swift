@@ -270,7 +270,7 @@ struct ClientTests {
           let frontend = lifecycle.clients.withLock {
             $0 as? ClientFrontend<Noticeboard, Noticeboard>
           }
-          return frontend?.callCounts.withLock { $0[true] } == 1
+          return frontend?.callCounts.withLock { $0.pollCount } == 1
         }
         #expect(try await client.write(Pin(name: "a"), within: Self.limit) == 1)
         for try await event in group { #expect(event == "a") }

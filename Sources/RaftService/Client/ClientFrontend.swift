@@ -31,8 +31,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
   let heldResponses = HeldResponses()
   /// Callers often give up on queries, and a result that is dropped is only read again; so little is kept.
   let heldQueryResults = HeldResponses(bytesMax: 32 << 20)
-  /// How many requests are being handled, by whether they wait for events.
-  let callCounts = Guarded<[Bool: Int]>([:])
+  let callCounts: Guarded<CallCounts> = Guarded(CallCounts())
   private let replicas: Replicas
 
   init(at owner: RaftServer<Owner>, for replicas: Replicas) {
@@ -83,20 +82,12 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     }
     guard self.owner.replica.stopping.current == nil else { throw .stopping }
     let cluster = try self.check(call.header.target)
-    // Each waiting request holds a connection, and the members need some of the port's, too.
-    let isPoll = if case .events = call.header.action { true } else { false }
-    let countMax = max(self.options.transport.connectionsMax / (isPoll ? 2 : 4), 1)
-    let count = self.callCounts.withLock { counts in
-      counts[isPoll, default: 0] += 1
-      return counts[isPoll, default: 0]
+    let connectionsMax: Int? =
+      self.options.makeTransport == nil ? self.options.transport.connectionsMax : nil
+    try self.callCounts.withLock { counts throws(ClusterError) in
+      try counts.begin(header, connectionsMax: connectionsMax)
     }
-    defer { self.callCounts.withLock { $0[isPoll, default: 0] -= 1 } }
-    guard count <= countMax || self.options.makeTransport != nil else {
-      throw ClusterError(
-        .overloaded,
-        "\(countMax) \(isPoll ? "subscriptions" : "requests") of clients are waiting: raise "
-          + "ServerOptions.transport.connectionsMax")
-    }
+    defer { self.callCounts.withLock { $0.end(header) } }
     return try await self.route(call, in: cluster)
   }
 
