@@ -43,6 +43,25 @@ private struct GreetingCounter: ServiceCaller {
   }
 }
 
+/// Lets the calls to one address wait for their whole time, and counts them.
+private struct HangingCaller: ServiceCaller {
+  let base: any ServiceCaller
+  let clock: any NodeClock
+  let hanging: Guarded<String?> = Guarded(nil)
+  let count: Guarded<Int> = Guarded(0)
+
+  func call(
+    _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
+  ) async throws(TransportError) -> [UInt8] {
+    guard address == self.hanging.withLock({ $0 }) else {
+      return try await self.base.call(name, body, at: address, member: member, within: limit)
+    }
+    self.count.withLock { $0 += 1 }
+    await self.clock.sleep(for: limit)
+    throw .timedOut
+  }
+}
+
 @Suite("The clients of groups share one client of the hosts", .timeLimit(.minutes(30)))
 struct GroupClientTests {
   private typealias Cluster = TestCluster<RaftHost<Tally>>
@@ -129,6 +148,32 @@ struct GroupClientTests {
       #expect(counter.count.withLock { exchange(&$0, with: 0) } < 40)
       await cluster.clock.sleep(for: ServerList.idleInterval * 6)
       #expect((4...7).contains(counter.count.withLock { $0 }))
+      await hosts.close()
+    }
+  }
+
+  @Test(
+    "Only one group waits for a host that hangs, and a group that needs the host finds it again")
+  func hangingHost() async throws {
+    try await Self.withHosts { cluster in
+      let caller = HangingCaller(
+        base: cluster.network.makeTransport(
+          on: cluster.clock.taskExecutor ?? globalConcurrentExecutor), clock: cluster.clock)
+      let hosts = RaftClient<Tally>(
+        ofAnyMachineAt: [cluster.address(1)], group: nil, over: caller, clock: cluster.clock)
+      try await cluster[1].createGroup("alone", on: [1])
+      let names: [String] = (1...20).map { "\($0)" }
+      for name in names {
+        try await cluster[1].createGroup(name)
+        #expect(try await hosts.group(name).read(Tally.Total()) == 0)
+      }
+      await cluster.clock.sleep(for: .seconds(4))
+      caller.hanging.withLock { $0 = cluster.address(1) }
+      for name in names { #expect(try await hosts.group(name).read(Tally.Total()) == 0) }
+      // The question for the members may have met the host too.
+      #expect((1...2).contains(caller.count.withLock { $0 }))
+      caller.hanging.withLock { $0 = nil }
+      #expect(try await hosts.group("alone").write(Tally.Add(amount: 1)) == 1)
       await hosts.close()
     }
   }

@@ -62,12 +62,28 @@ extension ClientRouter {
     async throws(Failure)
     -> ServerList.Session
   {
-    let bytes = try await self.send(
-      .greet, [], to: address, within: limit, overFrames: true, asksHost: asksHost)
+    let bytes: [UInt8]
+    do {
+      bytes = try await self.send(
+        .greet, [], to: address, within: limit, overFrames: true, asksHost: asksHost)
+    } catch {
+      self.noteGreeting(of: address, isSilent: error.cause == .silence, within: limit)
+      throw error
+    }
+    self.noteGreeting(of: address, isSilent: false, within: limit)
     guard let greeting: ClientGreeting = try? bytes.decoded() else {
       throw Failure(.malformed("it is no greeting"), at: address)
     }
     return ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
+  }
+
+  /// Tells the other groups whether a host responds, which it does in time even for a group that is stuck.
+  private func noteGreeting(of address: String, isSilent: Bool, within limit: Duration) {
+    guard self.target.group != nil else { return }
+    guard isSilent else { return self.servers.withLock { $0.noteResponse(of: address) } }
+    // A caller that gives up early shows nothing about the host.
+    guard limit >= Self.firstLimit, !Task.isCancelled else { return }
+    self.servers.withLock { $0.noteSilence(of: address) }
   }
 
   func greet(_ address: String, within limit: Duration) async throws(Failure)

@@ -3,8 +3,8 @@ import RaftCluster
 
 /// The order in which a client tries the servers for one group, or for a cluster without groups.
 ///
-/// It has what differs between groups, so that the failures and redirects of one change nothing for another. The
-/// servers themselves come from the ``ServerList`` that all groups of the client share.
+/// It has what differs between groups, so that the errors and redirects of one change nothing for another. The
+/// servers themselves, and which of them are silent, come from the ``ServerList`` that all groups of the client share.
 struct GroupRoute {
   /// After this time a server is greeted again, since clocks drift and members change.
   private static let sessionLifetime = Duration.seconds(30)
@@ -80,6 +80,16 @@ struct GroupRoute {
     let since = self.abandoned[address] ?? start
     self.abandoned[address] = now < since + ClientRouter.firstLimit ? since : nil
     return self.abandoned[address] == nil
+  }
+
+  /// Moves the hosts that another group has found silent to the end, as if they had failed this one.
+  ///
+  /// The group thus stays with its next server when they return, and its local queries do not go back in time.
+  mutating func leave(_ silent: Set<String>) {
+    guard !silent.isEmpty else { return }
+    for address in self.addresses where silent.contains(address) {
+      self.note(failureOf: address, preferring: [])
+    }
   }
 
   /// Moves a server that has failed to the end, and those that it has named to the front.

@@ -54,6 +54,10 @@ struct ServerList {
   private var reached: Set<String> = []
   /// When each unproven address that is slow or silent was last greeted.
   private var slow: [String: Instant] = [:]
+  /// The hosts that have not responded to their last greeting, which all groups try last.
+  ///
+  /// Otherwise each of thousands of groups would wait for the same host that hangs.
+  private(set) var silent: Set<String> = []
 
   init(_ peers: [String]) {
     self.peers = peers
@@ -108,6 +112,7 @@ struct ServerList {
     self.greetedAt = session.receivedAt
     self.reached = self.reached.union([address]).intersection(addresses)
     self.slow = self.slow.filter { addresses.contains($0.key) }
+    self.silent.formIntersection(addresses)
     return true
   }
 
@@ -130,9 +135,10 @@ struct ServerList {
     return self.begin(session, with: address)
   }
 
-  /// Moves a server that has not responded to the end, so that a group which is new to the client tries it last.
+  /// Notes that a server has not responded to a greeting; behind a balancer, the next one may reach another.
   mutating func noteSilence(of address: String) {
-    guard let index = self.members.addresses.firstIndex(of: address) else { return }
-    self.members.addresses.append(self.members.addresses.remove(at: index))
+    if !self.mayBeBalancer(address) { self.silent.insert(address) }
   }
+
+  mutating func noteResponse(of address: String) { self.silent.remove(address) }
 }
