@@ -93,7 +93,7 @@ public struct ServerEnvironment: Sendable {
   }
 
   /// Sets the options of a host that have a variable, including its `server` options, and leaves the others.
-  @_disfavoredOverload  // Without a type to go by, `environment.configure` is the function for a server.
+  @_disfavoredOverload  // So that `environment.configure` alone is the function for a server.
   public func configure(_ options: inout RaftHostOptions) {
     self.change(&options.server)
     self.host.apply(to: &options)
