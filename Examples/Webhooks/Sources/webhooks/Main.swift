@@ -36,7 +36,8 @@ enum Main {
       while (try? await server.write(Start())) == nil { try await Task.sleep(for: .seconds(5)) }
     }()
     let courier = Courier(allowed: allowed)
-    async let deliveries: Void = server.performEffects { message, id in
+    // Each attempt has a child process, so this also limits their number and their memory.
+    async let deliveries: Void = server.performEffects(concurrency: 16) { message, id in
       try await courier.deliver(message, as: id)
     }
     let api = API(server: server, allowed: allowed)

@@ -47,6 +47,10 @@ struct Post: Codable {
     }
     defer {
       if child.isRunning { kill(child.processIdentifier, SIGKILL) }
+      #if os(Linux)
+      // Without this call, Foundation never frees the `Process`.
+      child.waitUntilExit()
+      #endif
       try? pipes.input.fileHandleForWriting.close()
       try? pipes.output.fileHandleForReading.close()
     }
