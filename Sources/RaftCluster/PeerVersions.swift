@@ -89,6 +89,14 @@ package final class PeerVersions: Sendable {
     self.state.withLock { (1..<feature.rawValue).contains($0.lowestKnown) }
   }
 
+  /// Whether a replica has responded with a lower version than that of this build.
+  var hasOlderMember: Bool {
+    self.state.withLock { (1..<ServiceState.version).contains($0.lowestKnown) }
+  }
+
+  /// Asks those replicas again, however recent their last response is.
+  func askOlderMembers() async { _ = await self.survey(below: ServiceState.version) }
+
   /// Whether a new state may use the feature: half of the replicas have it, and none is known to lack it.
   ///
   /// An older member that is down pauses at its return, which is better than old rules for a new state.

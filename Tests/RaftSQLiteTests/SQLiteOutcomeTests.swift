@@ -1,4 +1,5 @@
 #if SQLite
+import Raft
 import RaftCommandLine
 import RaftConcurrency
 import RaftSQLite
@@ -17,6 +18,23 @@ struct SQLiteOutcomeTests {
 
     static let operations: Operations<Orders> = ["act": Act.self]
     static let migrations: SQLiteMigrations = ["CREATE TABLE log (line)"]
+  }
+
+  /// The next version of ``Orders``.
+  private enum KeptOrders: SQLiteApplication {
+    typealias Effect = String
+
+    struct Keep: SQLiteOperation {
+      static let requiredVersion: Int = 2
+
+      func apply(to database: SQLiteDatabase, in step: Step<KeptOrders>) {
+        step.perform("charge", retries: EffectRetries(attempts: 1, keepsGivenUp: true))
+      }
+    }
+
+    static let version: Int = 2
+    static let operations: Operations<KeptOrders> = ["keep": Keep.self]
+    static let migrations: SQLiteMigrations = Orders.migrations
   }
 
   private enum Act: SQLiteOperation {
@@ -129,6 +147,32 @@ struct SQLiteOutcomeTests {
         // The ID of an effect has the time of its source.
         let times: [Substring] = ids.withLock { $0.suffix(2).map { $0.prefix { $0 != "-" } } }
         #expect(times.count == 2 && times[0] != times[1])
+      })
+  }
+
+  @Test(
+    "The first write of a new version may use the new options as soon as release 0.6.0 has left",
+    arguments: [false, true])
+  func endOfUpgrade(isRaisedFirst: Bool) async throws {
+    try await TestCluster.run(
+      machine: Self.machine,
+      body: { former in
+        try former[3].forwarding.versions[3] = 7
+        try await former.upgrade(2, machine: { KeptOrders.Machine(in: $0) })
+        let cluster = try await former.upgrade(1, machine: { KeptOrders.Machine(in: $0) })
+        try await cluster[1].transferLeadership(to: 1)
+        // The surveys in the background are now a minute apart.
+        try await cluster.advance(by: .seconds(200))
+        let early = await #expect(throws: ClusterError.self) {
+          try await cluster[1].write(KeptOrders.Keep(), key: "first")
+        }
+        #expect(early?.kind == .unsupported)
+        try await former.upgrade(3, machine: { KeptOrders.Machine(in: $0) })
+        try await cluster.advance(by: .seconds(1))
+        try #require(try cluster[1].forwarding.versions.hasOlderMember)
+        if isRaisedFirst { try await cluster[1].node.raiseMachineVersion() }
+        try await cluster[1].write(KeptOrders.Keep(), key: "first")
+        #expect(try await cluster[1].pendingEffects().count == 1)
       })
   }
 }

@@ -60,6 +60,21 @@ extension Forwarding {
     return "it needs this release of the library on all members: finish the upgrade"
   }
 
+  /// Asks the older members again before the first commands under a version of the machine run.
+  ///
+  /// An application may use newer actions under that version, and ``obstacle(to:)`` cannot wait for a survey. A response
+  /// from before the upgrade would fail such a command, and its idempotency key would keep that failure.
+  func askOlderMembers(beforeCommandsOf required: Int) async {
+    guard self.application != nil, self.versions.hasOlderMember else { return }
+    let current: Int = self.node.metrics.machineVersion
+    let version: Int = max(required, current)
+    guard version > self.surveyedVersion.load(ordering: .relaxed) else { return }
+    // While the upgrade is under way, the commands fail anyway, and need not wait for members that are down.
+    if version > current, (try? await self.node.raiseMachineVersion(to: version)) == nil { return }
+    await self.versions.askOlderMembers()
+    self.surveyedVersion.max(version, ordering: .relaxed)
+  }
+
   /// Notices raises until confirmations have begun; every turn of the node wakes this task.
   func watchVersion() async {
     for await _ in self.node.metricsUpdates {

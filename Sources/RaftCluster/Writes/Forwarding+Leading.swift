@@ -62,6 +62,7 @@ extension Forwarding {
         guard lacking.isEmpty else { return .olderRelease(lacking) }
       }
       if let pipeline {
+        await self.askOlderMembers(beforeCommandsOf: batch.version)
         try await pipeline.perform(
           .envelopes(batch.envelopes), version: batch.version, as: batch.leadership,
           forwarders: forwarders, mayCopyBase: await self.mayCopyBase(pipeline))

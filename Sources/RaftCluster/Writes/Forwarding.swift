@@ -19,6 +19,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   package let coder = ResponseCoder<Machine.Response>.make(for: Machine.self)
   let hasWarned = Atomic(false)
   let versionMin = Atomic(1)
+  /// The newest version of the machine under which this server has asked the older members again.
+  let surveyedVersion: Atomic<Int> = Atomic(1)
   /// The task that removes expired keys; there is none without keys.
   let sweeper = Guarded<(task: Task<Void, Never>?, isClosed: Bool)>((nil, false))
   let outbox: Outbox
