@@ -80,15 +80,18 @@ func effects(host: RaftHost<Texts.Machine>) async throws {
 func withoutAwait(server: RaftServer<Tags>, host: RaftHost<Tags>) async {
   _ = server.status  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
   _ = server.readiness  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
-  _ = server.prometheusText  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
+  // expected-error@+1 {{not marked with 'await'}} expected-note@+1 {{is 'async'}}
+  _ = server.prometheusText
   _ = host.status  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
   _ = host.readiness  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
-  _ = host.prometheusText  // expected-error {{not marked with 'await'}} expected-note {{is 'async'}}
+  // expected-error@+1 {{not marked with 'await'}} expected-note@+1 {{is 'async'}}
+  _ = host.prometheusText
 }
 
 // The compiler checks a type's arguments before it looks at any member, so no declaration can add to this message. Without
 // the constraint, programs that extend `RaftClient` or are generic over it would no longer compile.
-typealias Wrong = RaftClient<Shop>  // expected-error {{does not conform to protocol 'StateMachine'}}
+// expected-error@+1 {{does not conform to protocol 'StateMachine'}}
+typealias Wrong = RaftClient<Shop>
 
 // A function value keeps the type that it had before hosts got their own.
 func settings(environment: ServerEnvironment, options: inout ServerOptions) {
@@ -102,6 +105,7 @@ enum Former: SQLiteApplication { static let migrations = ["CREATE TABLE t (a)"] 
 let steps = Former.migrations + ["DROP TABLE t"]
 // Servers report them at the start, so the compiler must see their types, whatever their access or isolation.
 enum Private: SQLiteApplication { private static let migrations = ["CREATE TABLE t (a)"] }
+/// An application that is more visible than its migrations.
 public enum Public: SQLiteApplication { static let migrations: [SQL] = ["CREATE TABLE t (a)"] }
 enum Isolated: SQLiteApplication { @MainActor static var migrations = ["CREATE TABLE t (a)"] }
 let types: ([String].Type, [SQL].Type, SQLiteMigrations.Type) = (

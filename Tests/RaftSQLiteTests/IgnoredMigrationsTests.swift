@@ -34,7 +34,8 @@ struct IgnoredMigrationsTests {
 
   @Test("A server names the property, and the program can still run the steps itself")
   func server() async throws {
-    try await TestCluster.run(machine: { Untyped.Machine(in: $0) }, servers: 1) {
+    let machine: @Sendable (String) -> Untyped.Machine = { Untyped.Machine(in: $0) }
+    try await TestCluster.run(machine: machine, servers: 1) {
       $1.logger = self.logger
     } body: { cluster in
       let fields: [[String: String]] = self.warnings.withLock { $0.map(\.fields) }
@@ -47,14 +48,15 @@ struct IgnoredMigrationsTests {
 
   @Test("A host warns once, before it has any group")
   func host() async throws {
-    try await TestCluster.runHosts(machine: { Untyped.Machine(in: $0.directory) }, servers: 1) {
-      $1.server.logger = self.logger
-    } body: { cluster in
-      #expect(self.warnings.withLock { $0.count } == 1)
-      try await cluster[1].createGroup("a")
-      #expect(try await cluster[1].group("a").write(Untyped.Migrate()) == 1)
-      #expect(self.warnings.withLock { $0.count } == 1)
-    }
+    try await TestCluster.runHosts(
+      machine: { Untyped.Machine(in: $0.directory) }, servers: 1,
+      configure: { $1.server.logger = self.logger },
+      body: { cluster in
+        #expect(self.warnings.withLock { $0.count } == 1)
+        try await cluster[1].createGroup("a")
+        #expect(try await cluster[1].group("a").write(Untyped.Migrate()) == 1)
+        #expect(self.warnings.withLock { $0.count } == 1)
+      })
   }
 
   @Test("Migrations of the right type, or none, cause no warning")

@@ -191,7 +191,7 @@ final class Readers: Sendable {
     }
   }
 
-  /// Runs a transaction, and makes the reader idle. A connection that is not kept is closed before that.
+  /// Runs a transaction, closes the connection if it is not kept, and then makes the reader idle.
   private func run(_ first: Job, on reader: Reader, isSpare: Bool) -> Turn {
     let last = self.runTransaction(from: first, on: reader, isSpare: isSpare)
     let job: Job = last.job
