@@ -21,7 +21,7 @@ enum OperatorCall: String {
 
   var name: String { ServiceRequest.operatorPrefix + self.rawValue }
   /// Whether it is one of the calls for selections of effects, which release 0.6.0 lacks.
-  var selectsEffects: Bool { [.selectEffects, .changeGivenUp, .groupNames].contains(self) }
+  var selectsEffects: Bool { [.selectEffects, .changeGivenUp].contains(self) }
   var changesState: Bool {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
       || [.cancelTimer, .retryEffect, .removeEffect, .changeGivenUp, .migrate].contains(self)
@@ -315,6 +315,11 @@ package struct OperatorClient: Sendable {
         return try await self.send(call.name, body, limit)
       } catch .connectionLost where retries > 0 {
         retries -= 1
+      } catch .unsupported where call == .groupNames {
+        throw ClusterError(
+          .unsupported,
+          "\(self.address) is too old for --all-groups, or is not the raft port of a host: "
+            + "upgrade it, or name each group with --group")
       } catch .unsupported where call.selectsEffects,
         // An older server rejects a long name before it looks at the call.
         .tooLarge where call.selectsEffects && body.count <= 256 << 10

@@ -219,6 +219,8 @@ struct GivenUpEffectTests {
       await #expect(throws: ClusterError.self) { try await client.groupNames() },
     ]
     #expect(errors.allSatisfy { $0?.message.hasPrefix("old:7000 is too old") == true })
+    // Queries ask for the names too.
+    #expect(errors[2]?.message.contains("too old for --all-groups") == true)
     #expect(
       calls.withLock { $0 }
         == ["admin/change-given-up", "admin/select-effects", "admin/group-names"])
