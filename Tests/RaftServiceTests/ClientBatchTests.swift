@@ -121,18 +121,37 @@ struct ClientBatchTests {
   }
 
   @Test("The results of queries that nobody fetches give way to new ones")
-  func heldQueryResults() {
+  func heldQueryResults() async {
     let held = HeldResponses(bytesMax: 2 << 20)
     let clock = ManualClock(ending: .whenDue)
     let tokens: [UInt64] = (0..<3).map { _ in
       let outcome = Promise<QueryBatch.Outcome>()
-      let token: UInt64 = held.hold(outcome, on: clock)
+      let token: UInt64 = held.hold(outcome, of: nil, on: clock)
       // A query can end after its reply has left.
       outcome.fulfill(.success(Array(repeating: 1, count: 3 << 19)))
       clock.advance(by: .seconds(1))
       return token
     }
-    #expect(tokens.map { held.takeResult($0) != nil } == [false, true, true])
+    for (token, isHeld) in zip(tokens, [false, true, true]) {
+      #expect((await held.takeResult(token) != nil) == isHeld)
+    }
+  }
+
+  @Test(
+    "A running query is stopped if nobody asks for it, or its caller gives up",
+    arguments: [false, true])
+  func abandonedQuery(isFetched: Bool) async {
+    let held = HeldResponses()
+    let clock: any NodeClock = isFetched ? ManualClock(ending: .whenDue) : ManualClock()
+    let query = Task<Void, Never> { _ = await Promise<Void>().value() }
+    let token: UInt64 = held.hold(Promise(), of: query, on: clock)
+    if isFetched {
+      let fetch = Task { await held.takeResult(token) }
+      fetch.cancel()
+      #expect(await fetch.value == nil)
+    }
+    await query.value
+    #expect(await held.takeResult(token) == nil)
   }
 
   @Test("The batches for a group reach its leader among the hosts")

@@ -36,7 +36,9 @@ extension ClientFrontend {
         break
       }
     }
-    if let held = results.held { reply.rest = self.heldQueryResults.hold(held, on: self.clock) }
+    if let held = results.held {
+      reply.rest = self.heldQueryResults.hold(held, of: results.task, on: self.clock)
+    }
     return reply
   }
 
@@ -44,7 +46,7 @@ extension ClientFrontend {
   ///
   /// That is no failure of the server: a balancer may have given the call to another one.
   func heldResult(under token: UInt64) async throws(ClusterError) -> [UInt8] {
-    guard let outcome = await self.heldQueryResults.takeResult(token)?.value() else { return [] }
+    guard let outcome = await self.heldQueryResults.takeResult(token) else { return [] }
     return try self.checked(outcome.get())
   }
 

@@ -5,14 +5,15 @@ import RaftConcurrency
 /// Cuts the results of a batch into replies, and holds the rest until the client fetches it.
 ///
 /// One long reply would stop the thread of the sockets, and could not arrive within one attempt. It also
-/// holds the result of a query that the reply to its ``QueryBatch`` has left out.
+/// holds the result of a query that the reply to its ``QueryBatch`` has left out. On SQLite, that
+/// query is stopped if its caller gives up, or does not ask for it, since it may occupy one of the few threads for queries.
 final class HeldResponses: Sendable {
   typealias Results = ArraySlice<Result<[UInt8], ClusterError>>
 
   private enum Content {
     case writes(Results, byteCount: Int)
-    /// The query may still be running.
-    case query(Promise<QueryBatch.Outcome>)
+    /// The query may still be running in the task.
+    case query(Promise<QueryBatch.Outcome>, Task<Void, Never>?)
   }
 
   private struct Rest {
@@ -24,8 +25,18 @@ final class HeldResponses: Sendable {
     var byteCount: Int {
       switch self.content {
       case .writes(_, let byteCount): byteCount
-      case .query(let outcome): outcome.current?.byteCount ?? 0
+      case .query(let outcome, _): outcome.current?.byteCount ?? 0
       }
+    }
+
+    /// Whether it is a query that runs, and can be stopped.
+    var isStoppable: Bool {
+      guard case .query(let outcome, .some) = self.content else { return false }
+      return outcome.current == nil
+    }
+
+    func stopQuery() {
+      if case .query(_, let task) = self.content { task?.cancel() }
     }
   }
 
@@ -57,9 +68,11 @@ final class HeldResponses: Sendable {
     return ClientBatch.Reply(rest: token, results: Array(results.prefix(count)))
   }
 
-  /// Holds the outcome of a query, and returns its token.
-  func hold(_ outcome: Promise<QueryBatch.Outcome>, on clock: any NodeClock) -> UInt64 {
-    self.hold(.query(outcome), on: clock)
+  /// Holds the outcome of a query that runs in this task, and returns its token.
+  func hold(
+    _ outcome: Promise<QueryBatch.Outcome>, of task: Task<Void, Never>?, on clock: any NodeClock
+  ) -> UInt64 {
+    self.hold(.query(outcome, task), on: clock)
   }
 
   /// Removes and returns the rest of a batch of writes; `nil` if it is no longer held.
@@ -68,10 +81,11 @@ final class HeldResponses: Sendable {
     return results
   }
 
-  /// Removes and returns the outcome of a query; `nil` if it is no longer held.
-  func takeResult(_ token: UInt64) -> Promise<QueryBatch.Outcome>? {
-    guard case .query(let outcome)? = self.remove(token) else { return nil }
-    return outcome
+  /// Removes the outcome of a query, and waits for it; `nil` if it is no longer held, or the wait is cancelled.
+  func takeResult(_ token: UInt64) async -> QueryBatch.Outcome? {
+    guard case .query(let outcome, let task)? = self.remove(token) else { return nil }
+    defer { task?.cancel() }
+    return await outcome.value()
   }
 
   private func hold(_ content: Content, on clock: any NodeClock) -> UInt64 {
@@ -80,14 +94,27 @@ final class HeldResponses: Sendable {
       var total = rests.reduce(rest.byteCount) { $0 + $1.byteCount }
       while total > self.bytesMax, let oldest = rests.first,
         oldest.since + Self.fetchTime <= rest.since
-      { total -= rests.removeFirst().byteCount }
+      {
+        oldest.stopQuery()
+        total -= rests.removeFirst().byteCount
+      }
       rests.append(rest)
     }
     Task(executorPreference: clock.taskExecutor) { [weak self, token = rest.token] in
-      await clock.sleep(for: Self.lifetime)
+      await clock.sleep(for: Self.fetchTime)
+      self?.stopIfRunning(token)
+      await clock.sleep(for: Self.lifetime - Self.fetchTime)
       _ = self?.remove(token)
     }
     return rest.token
+  }
+
+  /// Stops a query that nobody has asked for; a caller that comes later runs it again.
+  private func stopIfRunning(_ token: UInt64) {
+    let running: Rest? = self.rests.withLock { rests in
+      rests.firstIndex { $0.token == token && $0.isStoppable }.map { rests.remove(at: $0) }
+    }
+    running?.stopQuery()
   }
 
   private func remove(_ token: UInt64) -> Content? {

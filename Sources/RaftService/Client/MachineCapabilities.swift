@@ -81,8 +81,9 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
     let isTimed: Bool = self.database != nil || clock.executing == nil
     let batch = QueryBatch(queries, timeSlice: isTimed ? QueryBatch.timeSlice : nil)
     // The last query may outlast this call.
+    var stoppable: Task<Void, Never>?
     if let database {
-      Task(executorPreference: clock.taskExecutor) {
+      stoppable = Task(executorPreference: clock.taskExecutor) {
         await database.run(batch, at: replica, within: deadline.remaining)
       }
     } else {
@@ -90,7 +91,8 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
         await replica.run(batch, within: deadline.remaining)
       }
     }
-    let results: QueryBatch.Results = try await batch.results.wait().get()
+    var results: QueryBatch.Results = try await batch.results.wait().get()
+    results.task = stoppable
     // In calls of their own, the queries report what is wrong with the database.
     return self.database?.isIntact(at: replica) == false ? QueryBatch.Results() : results
   }

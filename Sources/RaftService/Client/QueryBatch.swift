@@ -9,7 +9,7 @@ import RaftConcurrency
 /// ``timeSlice`` at the latest, with the results so far. The query that is running goes on, and its caller fetches the
 /// result. The client sends the queries that have not begun in calls of their own.
 ///
-/// A batch therefore delays a query by at most one time slice and a round trip, and drops no work that has begun.
+/// A batch therefore delays a query by at most one time slice and a round trip, and drops no work that a caller waits for.
 package final class QueryBatch: Sendable {
   /// The bytes of a query's result, or the error of its call.
   package typealias Outcome = Result<[UInt8], ClusterError>
@@ -20,6 +20,8 @@ package final class QueryBatch: Sendable {
     var first: [Outcome] = []
     /// That of the next one, if it has begun, but is too slow or too long for the reply.
     var held: Promise<Outcome>?
+    /// The task whose cancellation stops that query; `nil` in memory, where nothing can stop it.
+    var task: Task<Void, Never>?
   }
 
   private enum Phase {
