@@ -95,7 +95,7 @@ package final class PeerVersions: Sendable {
   }
 
   /// Asks those replicas again, however recent their last response is.
-  func askOlderMembers() async { _ = await self.survey(below: ServiceState.version) }
+  func askOlderMembers() async { _ = await self.survey(from: 1, below: ServiceState.version) }
 
   /// Whether a new state may use the feature: half of the replicas have it, and none is known to lack it.
   ///
@@ -168,10 +168,14 @@ package final class PeerVersions: Sendable {
   }
 
   /// Asks the replicas that are not known to have this version, and returns the lowest of all.
-  private func survey(below version: UInt8) async -> UInt8 {
+  ///
+  /// - Parameter lowest: 1 leaves out those that have never responded.
+  private func survey(from lowest: UInt8 = 0, below version: UInt8) async -> UInt8 {
     guard let peers else { return .max }
     await withDiscardingTaskGroup { group in
-      for peer in peers where self[peer.id] < version { group.addTask { await self.ask(peer) } }
+      for peer in peers where (lowest..<version).contains(self[peer.id]) {
+        group.addTask { await self.ask(peer) }
+      }
     }
     let ids = (self.peers ?? peers).map(\.id) + [self.id]
     return self.state.withLock { state in

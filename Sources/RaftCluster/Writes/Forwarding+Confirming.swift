@@ -72,6 +72,7 @@ extension Forwarding {
     // While the upgrade is under way, the commands fail anyway, and need not wait for members that are down.
     if version > current, (try? await self.node.raiseMachineVersion(to: version)) == nil { return }
     await self.versions.askOlderMembers()
+    guard !Task.isCancelled else { return }
     self.surveyedVersion.max(version, ordering: .relaxed)
   }
 

@@ -77,7 +77,7 @@ extension ClientRouter {
     return ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
   }
 
-  /// Tells the other groups whether a host responds, which it does in time even for a group that is stuck.
+  /// Tells the other groups whether a host responds, which it does in time unless the group's replica is still starting.
   private func noteGreeting(of address: String, isSilent: Bool, within limit: Duration) {
     guard self.target.group != nil else { return }
     guard isSilent else { return self.servers.withLock { $0.noteResponse(of: address) } }

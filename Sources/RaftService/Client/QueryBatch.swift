@@ -9,7 +9,8 @@ import RaftConcurrency
 /// ``timeSlice`` at the latest, with the results so far. The query that is running goes on, and its caller fetches the
 /// result. The client sends the queries that have not begun in calls of their own.
 ///
-/// A batch therefore delays a query by at most one time slice and a round trip, and drops no work that a caller waits for.
+/// A batch therefore delays a query by at most one time slice and a round trip. Only a query whose result is not
+/// asked for in time runs again.
 package final class QueryBatch: Sendable {
   /// The bytes of a query's result, or the error of its call.
   package typealias Outcome = Result<[UInt8], ClusterError>

@@ -135,9 +135,16 @@ struct ServerList {
     return self.begin(session, with: address)
   }
 
-  /// Notes that a server has not responded to a greeting; behind a balancer, the next one may reach another.
+  /// Notes that a server has not responded to a greeting.
+  ///
+  /// Behind a balancer, the next greeting may reach another server, so only groups that are new try that address last.
   mutating func noteSilence(of address: String) {
-    if !self.mayBeBalancer(address) { self.silent.insert(address) }
+    guard self.mayBeBalancer(address) else {
+      self.silent.insert(address)
+      return
+    }
+    guard let index = self.members.addresses.firstIndex(of: address) else { return }
+    self.members.addresses.append(self.members.addresses.remove(at: index))
   }
 
   mutating func noteResponse(of address: String) { self.silent.remove(address) }
