@@ -178,6 +178,14 @@ struct GroupClientTests {
     }
   }
 
+  @Test("A silent peer that may be a balancer is tried last only by new groups")
+  func silentBalancer() {
+    var list = ServerList(["a:1", "b:1"])
+    list.noteSilence(of: "a:1")
+    #expect(list.members.addresses == ["b:1", "a:1"])
+    #expect(list.silent.isEmpty)
+  }
+
   @Test("A new group finds hosts that have replaced all peers, although the used one is removed")
   func replacedHosts() async throws {
     try await Self.withHosts { cluster in
