@@ -80,11 +80,14 @@ private struct Tap: ServiceCaller {
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
   ) async throws(TransportError) -> [UInt8] {
     guard let call = try? Call(body) else { throw .malformed("it is no call of a client") }
-    let reply: [UInt8] = try await self.transport.callOverFrames(
-      body, at: address, by: self.connections, within: limit)
+    // A batch counts even if a busy machine lets its call time out.
     if case .queries = call.header.action {
       let count: Int = (try? ClientBatch(call.payload).parts.count) ?? 0
       self.batchSizes.withLock { $0.append(count) }
+    }
+    let reply: [UInt8] = try await self.transport.callOverFrames(
+      body, at: address, by: self.connections, within: limit)
+    if case .queries = call.header.action {
       self.longestBatchReply.withLock { $0 = max($0, reply.count) }
     }
     if case .result = call.header.action,
