@@ -386,8 +386,9 @@ let package = Package(
       of: "RaftTransportTesting",
       with: [
         "Raft", "RaftConcurrency", "RaftHTTP", "RaftHTTPTransport", "RaftMemoryStore",
-        "RaftSockets", "RaftTCPTransport", "RaftTLS", "RaftCommandLine",
-      ]),
+        "RaftSockets", "RaftTCPTransport", "RaftTLS", "RaftCommandLine", "TestNetwork",
+      ],
+      besides: ["Fixtures"]),
     tests(
       of: "RaftService",
       with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore", "RaftServing", "TestServers"]

@@ -157,11 +157,6 @@ final class InProcessConnection: AppendStreaming {
     guard self.network.isOpen(from: self.to, to: self.from) else {
       return .failure(.connectionLost("the link from node \(self.to) is cut"))
     }
-    return result.mapError { error in
-      switch error {
-      case .refused(let rejection): .refused(rejection)
-      default: .remote(String(describing: error))
-      }
-    }
+    return result.mapError(TransportError.init)
   }
 }

@@ -31,7 +31,7 @@ public final class MemorySnapshotStore: SnapshotStore {
 }
 
 /// A complete snapshot in memory.
-struct MemorySnapshot: StoredSnapshot {
+struct MemorySnapshot: HashedSnapshot {
   let meta: SnapshotMeta
   let pieces: [[UInt8]]
 

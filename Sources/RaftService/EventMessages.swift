@@ -11,6 +11,8 @@ struct EventMessages {
   private var membership = LoggedMembership.none
   /// The peers that this leader fails to reach.
   private var failing: Set<NodeID> = []
+  /// The peer whose rejection was the last event; the fault that follows it needs no warning of its own.
+  private var justRejectedBy: NodeID?
   /// The warnings about each peer in its present minute; one with a full disk fails after each heartbeat.
   private var warnings: [NodeID: (since: Timestamp, count: Int)] = [:]
 
@@ -20,6 +22,7 @@ struct EventMessages {
   }
 
   mutating func take(_ change: NodeEvent.Change, at time: Timestamp) {
+    let explained: NodeID? = self.justRejectedBy.take()
     guard var message = Self.message(for: change) else { return }
     switch change {
     case .began(let now), .missed(_, let now):
@@ -35,13 +38,18 @@ struct EventMessages {
         }
       }
       self.leader = next?.node
+    case .replicationRejected(let peer, _):
+      self.justRejectedBy = peer
+      self.limitWarnings(about: peer, at: time, &message)
+    case .messageRejected(let peer, _):
+      self.limitWarnings(about: peer, at: time, &message)
     case .trouble(let peer, .failing):
       // One warning for each server that is gone, although the way in which it fails may change.
-      self.warnings = self.warnings.filter { time < $1.since + .seconds(60) }
-      let isNew = self.failing.insert(peer).inserted
-      if isNew { self.warnings[peer, default: (time, 0)].count += 1 }
-      if !isNew || self.warnings[peer]?.count ?? 0 > 5 { message.level = .debug }
-      if self.warnings[peer]?.count == 5 { message.fields["muted"] = "for up to a minute" }
+      if self.failing.insert(peer).inserted, peer != explained {
+        self.limitWarnings(about: peer, at: time, &message)
+      } else {
+        message.level = .debug
+      }
     case .trouble(let peer, nil):
       self.failing.remove(peer)
       // The last visible message is a warning, since the next failure would be hidden.
@@ -57,6 +65,17 @@ struct EventMessages {
     default: break
     }
     self.logger.log(message.level, message.text, message.fields)
+  }
+
+  /// Lets five warnings about one peer pass in a minute, and turns further ones into debug messages.
+  private mutating func limitWarnings(
+    about peer: NodeID, at time: Timestamp, _ message: inout Message
+  ) {
+    self.warnings = self.warnings.filter { time < $1.since + .seconds(60) }
+    self.warnings[peer, default: (time, 0)].count += 1
+    let count: Int = self.warnings[peer]?.count ?? 0
+    if count > 5 { message.level = .debug }
+    if count == 5 { message.fields["muted"] = "for up to a minute" }
   }
 
   /// The message; `nil` for what the node has logged by itself.
@@ -80,6 +99,10 @@ struct EventMessages {
     case .trouble(let peer, let reason?):
       (reason.level, "replication to peer failed", ["peer": peer, "reason": reason])
     case .trouble(let peer, nil): (.notice, "replication to peer resumed", ["peer": peer])
+    case .replicationRejected(let peer, let reason):
+      (.warning, "replication to peer failed", ["peer": peer, "reason": reason])
+    case .messageRejected(let peer, let reason):
+      (.warning, "message from peer rejected", ["peer": peer, "reason": reason])
     case .stateDiverged(let how): (.error, "replica diverged", ["peer": how.node, "reason": how])
     case .stateAgrees(let peer, let entry):
       (.notice, "replica agrees again", ["peer": peer, "entry": entry])

@@ -15,7 +15,7 @@ struct ConformanceTests {
 
   @Test(
     "With small segments and nothing in memory, over power cuts and failures, the rule is kept",
-    arguments: StoreTestSuite.cases(for: Self.onDisk))
+    arguments: StoreTestSuite.cases(for: Self.onDisk) + HashingSuite.cases)
   func conformsOnTheDisk(_ rule: StoreCase) async throws {
     try await rule.examining(oneIn: TestDepth.count(1, sample: 29)).run(
       against: Self.onDisk, waitingAtMost: .generous)

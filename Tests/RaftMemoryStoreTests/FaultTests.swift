@@ -24,9 +24,23 @@ struct FaultTests {
     #expect(finding?.caseName == fault.finder)
   }
 
+  @Test("Real nodes find a fault, and say which step failed", arguments: ClusterSuite.cases)
+  func realNodesFind(_ rule: StoreCase) async {
+    let finding = await #expect(throws: StoreFinding.self) {
+      try await rule.run(
+        against: NaiveStores(snapshotFault: .forgetsWhenReopened), waitingAtMost: .generous)
+    }
+    #expect(finding?.expected.contains("has started again") == true)
+    #expect(finding?.found.contains(" stopped: ") == true)
+  }
+
+  /// Without the cases that a naive store passes vacuously, and those whose real nodes a fault could trap.
+  private static let singleRules: [StoreCase] = (StoreTestSuite.rules + StoreTestSuite.trials)
+    .filter { !$0.name.contains("record of problems") }
+
   @Test(
     "The case finds some fault",
-    arguments: StoreTestSuite.cases(for: NaiveStores()).sampled(oneIn: 5))
+    arguments: Self.singleRules.sampled(oneIn: 5))
   func findsSomething(_ rule: StoreCase) async {
     for stores in self.faultyStores(for: rule)
     where await stores.finding(of: rule.name) != nil {

@@ -29,6 +29,7 @@ struct NaiveSnapshotDisk: Sendable {
     case .piecesInReverse: pieces.reverse()
     case .contentOfAtMostOneMegabyte: pieces = [Array(written.reduce([], +).prefix(1 << 20))]
     case .forgetsForm: meta.form = .data
+    case .forgetsThatContentIsWithheld where meta.form == .withheld: meta.form = .data
     case .forgetsTimestamp: meta.timestamp = .epoch
     case .forgetsMembership: meta.membership = .none
     case .inventsMembership where meta.membership.logID == nil:
@@ -36,10 +37,7 @@ struct NaiveSnapshotDisk: Sendable {
     default: break
     }
     var hasher = ContentSum()
-    if self.fault != .hashIsConstant {
-      for piece in pieces { hasher.add(piece) }
-    }
-    if self.fault == .hashesPieces { for _ in pieces { hasher.add([1]) } }
+    for piece in pieces { hasher.add(piece) }
     meta.contentHash = hasher.value
     meta.byteCount = UInt64(pieces.reduce(0) { $0 + $1.count })
     return NaiveSnapshot(meta: meta, pieces: pieces)
@@ -47,6 +45,10 @@ struct NaiveSnapshotDisk: Sendable {
 
   mutating func commit(_ snapshot: NaiveSnapshot) {
     if self.fault == .emptyIsNone, snapshot.meta.byteCount == 0 { return }
+    if self.fault == .firstAtAPositionStays, self.newest?.meta.lastLogID == snapshot.meta.lastLogID
+    {
+      return
+    }
     if let newest, self.fault != .olderReplaces {
       guard self.fault != .firstStays, newest.meta.lastLogID <= snapshot.meta.lastLogID else {
         return
@@ -102,7 +104,7 @@ struct NaiveSnapshotDisk: Sendable {
   }()
 }
 
-/// A sum that depends on every byte and its offset.
+/// The store's own hash, which is not that of the nodes: a sum that depends on every byte and its offset.
 private struct ContentSum {
   var value: UInt64 = 1
 
@@ -202,9 +204,7 @@ final class NaiveSnapshotWriter: SnapshotWriter {
         }
         return self.store.faulty(snapshot, disk.fault)
       }
-      if disk.fault != .takesAnyContent {
-        try snapshot.meta.requireContent(announcedBy: self.meta)
-      }
+      try snapshot.meta.requireContent(announcedBy: self.meta)
       if disk.fault != .writersShareADraft { disk.drafts[self.number] = nil }
       disk.commit(snapshot)
       guard disk.fault == .commitReturnsAnother else {
@@ -220,6 +220,8 @@ final class NaiveSnapshotWriter: SnapshotWriter {
       case .abandonCommits:
         disk.commit(disk.snapshot(self.meta, disk.drafts[self.number]?.pieces ?? []))
       case .abandonDropsLatest: disk.newest = nil
+      case .draftsAreNamedByPosition:
+        disk.drafts = disk.drafts.filter { $0.value.meta.lastLogID != self.meta.lastLogID }
       default: break
       }
       disk.drafts[self.number] = nil

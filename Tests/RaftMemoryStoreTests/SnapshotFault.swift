@@ -12,9 +12,9 @@ enum SnapshotFault: String, CaseIterable, Sendable {
   case forgetsForm
   case forgetsMembership
   case inventsMembership
-  case hashesPieces
-  case hashIsConstant
-  case takesAnyContent
+  case firstAtAPositionStays
+  case draftsAreNamedByPosition
+  case forgetsThatContentIsWithheld
   case firstStays
   case olderReplaces
   case heldFollowsNewest
@@ -43,10 +43,13 @@ enum SnapshotFault: String, CaseIterable, Sendable {
     case .readsOnlyOnce: "A snapshot can be read again and again"
     case .forgetsForm, .forgetsMembership: "A snapshot keeps its membership and its form"
     case .inventsMembership: "A snapshot may stand for a log without a membership"
-    case .hashesPieces, .hashIsConstant:
-      "The hash of a snapshot depends on its content, not on its pieces"
+    case .firstAtAPositionStays:
+      "Of two snapshots at one position, the one that is committed later is the newest"
+    case .draftsAreNamedByPosition:
+      "An abandoned snapshot does not harm another one at its position"
+    case .forgetsThatContentIsWithheld:
+      "A snapshot of each form replaces one at its position, also after reopening"
     case .firstStays: "A later snapshot takes the place of an earlier one"
-    case .takesAnyContent: "A snapshot with other content than was announced is refused"
     case .olderReplaces: "A snapshot that reaches further stays the newest"
     case .heldFollowsNewest: "A snapshot stays readable while a newer one takes its place"
     case .writersShareADraft: "Two snapshots written at the same time do not mix"

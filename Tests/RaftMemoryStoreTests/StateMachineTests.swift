@@ -1,3 +1,4 @@
+import Raft
 import RaftStoreTesting
 import Testing
 
@@ -10,9 +11,14 @@ struct StateMachineTests {
       observing: { $0.commands })
   }
 
+  /// The names of the cases that fail, without that of real nodes.
   private static func findings(_ fault: MachineFault) async -> Set<String> {
+    await self.findings(among: self.suite(fault).cases.dropLast())
+  }
+
+  static func findings(among rules: some Sequence<StateMachineCase>) async -> Set<String> {
     var names: Set<String> = []
-    for rule in self.suite(fault).cases {
+    for rule in rules {
       do {
         try await rule.run()
       } catch {
@@ -35,8 +41,42 @@ struct StateMachineTests {
 
   @Test("Every case finds some fault")
   func everyCaseFinds() async {
-    var names = Set(Self.suite(nil).cases.map(\.id))
+    var names = Set(Self.suite(nil).cases.dropLast().map(\.id))
     for fault in MachineFault.allCases { names.subtract(await Self.findings(fault)) }
+    names.subtract(await Self.findingsOfLossyEncoding())
     #expect(names.sorted() == [])
+  }
+
+  @Test("Real nodes find a replica whose state differs")
+  func realNodesFind() async throws {
+    let rule = try #require(Self.suite(.forgetsHalfInSnapshots).cases.last)
+    let finding = await #expect(throws: StoreFinding.self) { try await rule.run() }
+    #expect(finding?.expected.hasPrefix("state of node 2 after node 2 has joined") == true)
+  }
+
+  @Test("A command that loses a field in its encoding is found")
+  func findsLossyEncoding() async {
+    #expect(
+      await Self.findingsOfLossyEncoding()
+        == ["Commands have the same effect after they were encoded and decoded"])
+  }
+
+  private static func findingsOfLossyEncoding() async -> Set<String> {
+    let suite = StateMachineSuite(
+      makingMachine: { LossyMachine() }, makingCommand: { LossyMachine.Command(amount: $0) },
+      observing: \.sum)
+    return await self.findings(among: suite.cases.dropLast())
+  }
+
+  private struct LossyMachine: StateMachine, Codable {
+    struct Command: Codable {
+      var amount: Int = 0
+
+      enum CodingKeys: CodingKey {}
+    }
+
+    var sum: Int = 0
+
+    mutating func apply(_ command: Command, in context: ApplyContext) { self.sum += command.amount }
   }
 }

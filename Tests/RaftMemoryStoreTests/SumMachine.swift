@@ -16,6 +16,8 @@ enum MachineFault: String, CaseIterable, Sendable {
   case readsOnePieceOnly
   case missesReadErrors
   case missesWriteErrors
+  case trustsTheLength
+  case restoreForgetsDigest
 
   /// A case that must find the fault.
   var finder: String {
@@ -30,6 +32,8 @@ enum MachineFault: String, CaseIterable, Sendable {
     case .restoreOfNothingFails: "A snapshot of the first state restores that state"
     case .restoreForgetsCount: "A restored machine goes on like the one that was frozen"
     case .readsOnePieceOnly: "Content is understood in pieces of any size"
+    case .trustsTheLength: "Content is understood if it is only a part of its snapshot"
+    case .restoreForgetsDigest: "A snapshot restores the state on another machine"
     case .missesReadErrors: "Restoring from content that breaks off fails"
     case .missesWriteErrors: "Writing to a sink that refuses fails"
     }
@@ -53,6 +57,8 @@ struct SumMachine: StateMachine {
   }
 
   var commands: [UInt8] { self.storage.commands.withLock { $0 } }
+
+  var digest: UInt64? { self.fault == .restoreForgetsDigest ? UInt64(self.count) : nil }
 
   mutating func apply(_ command: [UInt8], in context: ApplyContext) async throws -> Int {
     guard self.fault != .ignoresCommands else { return 0 }
@@ -93,6 +99,9 @@ struct SumMachine: StateMachine {
     }
     if self.fault == .restoreOfNothingFails, commands.isEmpty {
       throw StorageError(.application, "there is nothing in this snapshot")
+    }
+    if self.fault == .trustsTheLength, snapshot.byteCount != commands.count {
+      throw StorageError(.application, "the snapshot is incomplete")
     }
     self.storage = Storage(commands)
   }

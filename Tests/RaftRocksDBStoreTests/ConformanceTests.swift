@@ -13,7 +13,7 @@ struct ConformanceTests {
 
   @Test(
     "With nothing in memory the rule is kept",
-    arguments: StoreTestSuite.cases(for: Self.withoutMemory))
+    arguments: StoreTestSuite.cases(for: Self.withoutMemory) + HashingSuite.cases)
   func conformsOnTheDisk(_ rule: StoreCase) async throws {
     try await rule.examining(oneIn: TestDepth.count(1, sample: 29)).run(
       against: Self.withoutMemory, waitingAtMost: .generous)

@@ -203,6 +203,22 @@ struct OpeningTests {
     try SystemFileSystem().removeAll(early)
   }
 
+  @Test("The snapshot before one that is set aside is the newest")
+  func settingAside() async throws {
+    let store = try await self.open()
+    var stored: [any StoredSnapshot] = []
+    for index in [10, 20] as [LogIndex] {
+      let meta = SnapshotMeta(lastLogID: LogID(term: 3, node: 1, index: index), membership: .none)
+      stored.append(try await store.snapshots.begin(meta).commit())
+    }
+    await store.snapshots.setAside(stored[1])
+    #expect(try await store.snapshots.latest()?.meta == stored[0].meta)
+    await store.snapshots.setAside(stored[0])
+    let error = await #expect(throws: StorageError.self) { try await store.snapshots.latest() }
+    #expect(error?.kind == .corrupted)
+    await store.close()
+  }
+
   @Test("Corruption of any file, SST files too, is reported when the store is opened or read")
   func corruptFiles() async throws {
     let store = try await self.open()

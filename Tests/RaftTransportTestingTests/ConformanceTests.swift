@@ -22,6 +22,11 @@ struct ConformanceTests {
     try await rule.run(against: TCPTransports(usesFrames: usesFrames), waitingAtMost: Self.limit)
   }
 
+  @Test("The transport of Codable messages keeps the rule", arguments: TransportSuite.cases)
+  func messages(_ rule: TransportCase) async throws {
+    try await rule.run(against: MessageTransports(), waitingAtMost: Self.limit)
+  }
+
   /// The cases that need no server to start again: a relay has one server behind it.
   private static let relayed = TransportSuite.cases.filter { !$0.name.contains("started again") }
     .sampled(oneIn: 4)

@@ -35,17 +35,13 @@ extension EngineDriver {
       if case .request(let offer as SnapshotOffer)? = self.takePendingRequest(requestID) {
         let isNews = offer.request.snapshot.lastLogID.index >= self.engine.log.last.nextIndex
         if error.kind == .full, isNews, offer.request.vote == self.engine.vote { self.noteStuck() }
-        offer.reply.resume(returning: .failure(.interrupted(error)))
+        offer.reject(with: .interrupted(error), in: &self)
       }
       self.step(.snapshotReceptionFailed(requestID))
     case .stop(let failure):
       self.stop(failure)
-    case .rejected(let peer, let rejection):
-      self.rejections[peer] = rejection
-      // The engine must learn that the peer's data was replaced.
-      if case .wrongIncarnation(_, let reached) = rejection {
-        self.step(.contactRejected(by: peer, reached: reached))
-      }
+    case .requestFailed(let error, let sent):
+      self.requestFailed(error, sent)
     case .appendResponded(let response, let sent):
       if !self.rejections.isEmpty { self.rejections[sent.peer] = nil }
       self.noteStatus(response.status, sent, by: response.incarnation)
@@ -74,19 +70,16 @@ extension EngineDriver {
     _ request: consuming AppendRequest, _ reply: consuming @escaping AppendReplyTo
   ) {
     if let rejection = self.rejection(of: request.contact) {
-      reply(.failure(rejection))
-      return
+      return self.reject(reply, from: request.contact.sender, with: rejection)
     }
     guard self.hasRoom(for: request, of: self.core) else {
-      reply(.failure(.busy))
-      return
+      return self.reject(reply, from: request.contact.sender, with: self.noRoom)
     }
     swap(&self.incoming, &request.entries)
     self.noteIncomingRuns()
     let sender = Sender(node: request.contact.sender, cluster: request.contact.cluster)
-    self.step(
-      .appendReceived(
-        request.header, self.incomingRuns, from: sender, self.register(for: .append(reply))))
+    let requestID: RequestID = self.register(for: .append(reply, from: sender.node))
+    self.step(.appendReceived(request.header, self.incomingRuns, from: sender, requestID))
   }
 
   /// Fills `incomingRuns`; its memory can be reused since the engine keeps none of it after a step.
@@ -120,7 +113,9 @@ extension EngineDriver {
     if let rejection = self.engine.rejectionNow(of: contact) {
       return .refused(rejection)
     }
-    if self.problems.withheld.contains(.consensus) { return .busy }
+    if self.problems.withheld.contains(.consensus) {
+      return self.problems.reported.withholding(.consensus).map { .unavailable("\($0)") } ?? .busy
+    }
     return self.pendingRequests.count < Self.pendingRequestsMax ? nil : .busy
   }
 
@@ -132,16 +127,17 @@ extension EngineDriver {
   /// Passes the engine's response on to the sender of the request.
   mutating func respond(_ requestID: RequestID, _ response: Response) {
     switch self.takePendingRequest(requestID) {
-    case .append(let reply): self.respondLater(reply, response)
+    case .append(let reply, let sender): self.respondLater(reply, response, to: sender)
     case .request(let request): request.respond(response, in: &self)
     case nil: break
     }
   }
 
-  private mutating func respondLater(_ reply: AppendReplyTo, _ response: Response) {
+  private mutating func respondLater(
+    _ reply: AppendReplyTo, _ response: Response, to sender: NodeID
+  ) {
     guard case .append(let outcome) = response else {
-      reply(.failure(RequestError(response)))
-      return
+      return self.reject(reply, from: sender, with: RequestError(response))
     }
     var respond = AppendResponse(
       outcome: outcome, incarnation: self.incarnation, digest: self.states.newest)

@@ -19,7 +19,7 @@ extension EngineDriver {
         by: clock)
       Metrics.put(self.catchUp.dueIndex, &metrics.dueIndex, .committed, &changed)
       Metrics.put(self.catchUp.hasCaughtUp, &metrics.hasCaughtUp, .applied, &changed)
-      if !self.rejections.isEmpty || !metrics.refusals.isEmpty {
+      if !self.rejections.isEmpty || !metrics.rejectionReasons.isEmpty {
         changed.formUnion(metrics.show(self.rejections))
       }
       if self.engine.isPaused {
@@ -128,12 +128,16 @@ extension Metrics {
   }
 
   /// Publishes the rejections of peers that still reject messages; returns the changed part.
-  fileprivate mutating func show(_ rejections: [NodeID: ContactRefusal]) -> MetricsParts {
+  fileprivate mutating func show(_ rejections: [NodeID: PeerRejection]) -> MetricsParts {
     let present = rejections.filter { id, _ in
-      self.replication.contains { $0.id == id && $0.trouble == .failing(.refused) }
+      guard case .failing? = self.replication.first(where: { $0.id == id })?.trouble else {
+        return false
+      }
+      return true
     }
     var changed: MetricsParts = []
-    Self.put(present, &self.refusals, .peers, &changed)
+    Self.put(present.compactMapValues(\.ofContact), &self.refusals, .peers, &changed)
+    Self.put(present.mapValues(\.reason), &self.rejectionReasons, .peers, &changed)
     return changed
   }
 

@@ -178,6 +178,7 @@ extension EngineDriver {
     let role = self.role(of: link)
     let core = self.core
     let isResponsive = self.engine.isResponsive(id)
+    let isSilent: Bool = !isResponsive && self.engine.isFailing(id)
     self.spawn {
       var frozen: FrozenSnapshot?
       do {
@@ -187,27 +188,30 @@ extension EngineDriver {
         guard let stored = try await core.snapshotStore.latest() else {
           throw StorageError(.missing, "there is no snapshot to send")
         }
-        if role == .replica, core.worker.isMark(stored.meta) {
-          // Freezing reads the whole database, which is wasted on a peer that does not respond.
-          guard isResponsive else { return core.post(.input(.peerFailed(.unreachable, sent))) }
-          frozen = try await core.sharedSnapshot()
+        let isMark: Bool = core.worker.isMark(stored.meta)
+        // Freezing and hashing read the whole state, which is wasted on a peer that does not respond.
+        let isWasted: Bool = isMark ? !isResponsive : isSilent && !(stored is any HashedSnapshot)
+        if role == .replica, isWasted {
+          return core.post(.input(.peerFailed(.unreachable, sent)))
         }
+        if role == .replica, isMark { frozen = try await core.sharedSnapshot() }
         let snapshot = frozen ?? stored
         var request =
           switch role {
           case .replica:
             SnapshotRequest(
-              contact: contact, vote: vote, snapshot: snapshot.meta,
+              contact: contact, vote: vote,
+              snapshot: core.storeHashes.announcesStoreHash(to: id)
+                && snapshot.meta.contentHash != 0
+                ? snapshot.meta : try await core.announcement(of: snapshot),
               content: try await core.read(snapshot))
           case .witness:
             SnapshotRequest(contact: contact, vote: vote, withheld: snapshot.meta)
           }
-        var limit = core.configuration.snapshotTimeout
-        if frozen != nil {
-          // A database can be of any size, so the timeouts of the single pieces bound the transfer.
-          request.installTimeout = limit * (1 + snapshot.meta.byteCount >> 30)
-          limit = max(limit, .seconds(30 * 86_400))
-        }
+        // A database can be of any size, so it gets the timeout once for each GiB.
+        request.isOfDatabase = frozen != nil
+        let limit: Duration =
+          core.configuration.snapshotTimeout * (1 + (frozen?.meta.byteCount ?? 0) >> 30)
         let response = try await link.connection.installSnapshot(request, within: limit)
         core.post(
           .input(
@@ -215,9 +219,8 @@ extension EngineDriver {
               response.vote, through: snapshot.meta.lastLogID, sent, by: response.incarnation)))
       } catch {
         // After a backoff, the engine sends the peer the newest snapshot again.
-        core.note(error, of: id)
-        let failure = (error as? TransportError)?.peerFailure ?? .unreadable
-        core.post(.input(.peerFailed(failure, sent)))
+        core.storeHashes.noteFailure(error, of: id)
+        core.post(.requestFailed(error, sent))
         // Keeps the frozen state for a while, so that the next attempt can resume the transfer.
         guard let frozen else { return }
         await core.clock.sleep(for: core.configuration.snapshotPauseMax)

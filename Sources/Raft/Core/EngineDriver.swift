@@ -54,7 +54,9 @@ struct EngineDriver {
   /// The writer that waits for the blank entry that is being proposed.
   var barrier: [Writer] = []
   /// Why peers rejected the last message.
-  var rejections: [NodeID: ContactRefusal] = [:]
+  var rejections: [NodeID: PeerRejection] = [:]
+  /// The reasons for which this node has lately rejected messages, and when each was reported.
+  var reportedRejections: [NodeID: (reason: String, at: Instant)] = [:]
   /// Responses that are deferred to the end of the turn, so that the metrics agree with them.
   var deferredResponses: [@Sendable () -> Void] = []
   /// Whether the node stops as soon as its leadership is transferred.

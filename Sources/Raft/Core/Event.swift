@@ -23,8 +23,8 @@ enum Event: Sendable {
   case paused(ApplyPause)
   /// The application knows the version of a member that announces none.
   case versionAssumed(UInt16, of: NodeID)
-  /// A peer rejected a message of this node.
-  case rejected(by: NodeID, ContactRefusal)
+  /// An append, a heartbeat or a snapshot failed, with a `TransportError` or because it could not be read.
+  case requestFailed(any Error, SentRequest)
   /// A peer responded to an append or a heartbeat.
   case appendResponded(AppendResponse, SentRequest)
   /// The digest of the machine's state after an entry at which replicas are compared.
@@ -41,13 +41,13 @@ typealias AppendReplyTo = @Sendable (Result<AppendResponse, RequestError>) -> Vo
 /// A request that waits for the engine's response.
 enum PendingRequest: Sendable {
   /// An append; it has a case of its own because it comes as often as entries.
-  case append(AppendReplyTo)
+  case append(AppendReplyTo, from: NodeID)
   case request(any Request)
 
   /// Notifies the sender that the node stopped before the engine responded.
   func stop(_ failure: NodeFailure) {
     switch self {
-    case .append(let reply): reply(.failure(.stopped(failure)))
+    case .append(let reply, _): reply(.failure(.stopped(failure)))
     case .request(let request): request.stop(failure, isBegun: true)
     }
   }
@@ -61,7 +61,7 @@ extension Event {
     case .request(let request, _): request.stop(failure, isBegun: false)
     case .input, .workerReport, .snapshotReceived, .receptionFailed, .stop, .watched,
       .appendResponded, .commitAwaited,
-      .rejected, .marked, .digested, .paused, .versionAssumed, .snapshotFailed:
+      .requestFailed, .marked, .digested, .paused, .versionAssumed, .snapshotFailed:
       break
     }
   }

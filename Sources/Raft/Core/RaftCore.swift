@@ -20,6 +20,7 @@ final class RaftCore: Sendable {
   let isMeasuringMachine = Atomic(false)
   /// The frozen state that is being sent to peers.
   let shared = Guarded(FrozenSnapshot.Shared())
+  let storeHashes = StoreHashes()
   let transport: any Transport
   let clock: any NodeClock
   let seed: UInt64
@@ -194,15 +195,8 @@ final class RaftCore: Sendable {
     case .success(let response):
       self.post(.appendResponded(response, sent))
     case .failure(let error):
-      self.note(error, of: sent.peer)
-      self.post(.input(.peerFailed(error.peerFailure, sent)))
+      self.post(.requestFailed(error, sent))
     }
-  }
-
-  /// Sends the core the reason if a peer rejected a message.
-  func note(_ error: any Error, of peer: NodeID) {
-    guard case TransportError.refused(let rejection) = error else { return }
-    self.post(.rejected(by: peer, rejection))
   }
 
   /// The completion for a write, which reports to the core.

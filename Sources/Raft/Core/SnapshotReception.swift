@@ -69,7 +69,7 @@ final class SnapshotReception: Sendable {
 
   private func receive() async -> Result<any StoredSnapshot, StorageError> {
     do throws(StorageError) {
-      let writer = try await self.core.snapshotStore.begin(self.offer.snapshot)
+      let writer = try await self.core.beginSnapshot(announcedAs: self.offer.snapshot)
       do throws(StorageError) {
         try await self.copyContent(to: writer)
         return .success(try await writer.commit())

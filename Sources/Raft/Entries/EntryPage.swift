@@ -1,20 +1,23 @@
 /// Collects the entries that a log store has read for one request, as many as fit into a number of
 /// bytes, but at least one.
-package struct EntryPage {
+///
+/// A store that reads from a disk or a database passes each slice to ``take(_:)`` until that returns `false`,
+/// and returns ``slices`` from ``LogStore/entries(from:through:byteLimit:)``.
+public struct EntryPage: Sendable {
   /// The entries, in order.
-  package private(set) var slices: [EntrySlice] = []
+  public private(set) var slices: [EntrySlice] = []
   private var room: Int
 
   /// Creates an empty result with room for this many bytes of payload.
-  package init(room: Int) {
+  public init(room: Int) {
     self.room = room
   }
 
   /// Whether no further entry fits.
-  package var isFull: Bool { self.room <= 0 && !self.slices.isEmpty }
+  public var isFull: Bool { self.room <= 0 && !self.slices.isEmpty }
 
-  /// Adds as many entries as fit, and always the very first; `false` if some did not fit.
-  package mutating func take(_ slice: EntrySlice) -> Bool {
+  /// Adds as many entries as fit, and always the very first; `false` if no more will fit.
+  public mutating func take(_ slice: EntrySlice) -> Bool {
     guard slice.byteCount > self.room else {
       self.slices.append(slice)
       self.room -= slice.byteCount

@@ -163,6 +163,7 @@ extension RequestError: CustomStringConvertible {
     case .refused(let rejection): String(describing: rejection)
     case .malformed: "no correct peer sends such a message"
     case .busy: "the node is starting, or busy with other requests of this kind: try again later"
+    case .unavailable(let reason): reason
     case .interrupted(let error): "the snapshot could not be received: \(error)"
     case .stopped(let failure): "the node does not run: \(failure)"
     }

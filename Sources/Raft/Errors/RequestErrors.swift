@@ -180,6 +180,8 @@ public enum RequestError: Error, Hashable, Sendable {
   case malformed
   /// The node is starting, or busy with other requests of this kind. Retry later.
   case busy
+  /// The node takes no such message until a fault is over, such as a full disk; the text names it.
+  case unavailable(String)
   /// The snapshot could not be received.
   case interrupted(StorageError)
   /// The node does not run.

@@ -48,6 +48,10 @@ public struct NodeEvent: Hashable, Sendable {
     case removed(at: LogID)
     /// On a leader: why replication to a peer fails; `nil` once it has recovered.
     case trouble(of: NodeID, PeerTrouble?)
+    /// On a leader: a peer has rejected an append or a snapshot, or the snapshot could not be read.
+    case replicationRejected(by: NodeID, reason: String)
+    /// This node has rejected an append or a snapshot; the same reason is reported once a minute.
+    case messageRejected(from: NodeID, reason: String)
 
     // About the replicas' states.
 
@@ -121,6 +125,8 @@ extension NodeEvent.Change: CustomStringConvertible {
     case .removed(let logID): "removed from the cluster at \(logID)"
     case .trouble(let peer, let fault?): "node \(peer): \(fault)"
     case .trouble(let peer, nil): "node \(peer): replication recovered"
+    case .replicationRejected(let peer, let reason): "node \(peer): \(reason)"
+    case .messageRejected(let peer, let reason): "message of node \(peer) rejected: \(reason)"
     case .stateDiverged(let divergence): "\(divergence)"
     case .stateAgrees(let peer, let index): "node \(peer): the state agrees at \(index)"
     case .applyingPaused(let pause): "\(pause)"

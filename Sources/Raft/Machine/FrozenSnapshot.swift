@@ -3,7 +3,7 @@ import RaftConcurrency
 
 /// A snapshot of a durable machine that is not stored: each reader serializes the frozen state
 /// again.
-final class FrozenSnapshot: StoredSnapshot {
+final class FrozenSnapshot: HashedSnapshot {
   /// The newest one that is still in use.
   struct Shared {
     weak var snapshot: FrozenSnapshot?

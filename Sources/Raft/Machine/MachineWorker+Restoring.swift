@@ -39,7 +39,11 @@ extension MachineWorker {
       guard !self.isMark(meta) else {
         throw .storage(Inconsistency.machineBehind(position.persisted, mark: meta.lastLogID).error)
       }
-      try await self.restore(snapshot, by: self.machine.restore)
+      try await self.restore(snapshot) { meta, content in
+        try await self.machine.restore(from: meta, reading: content)
+        // A machine may stop at its last byte, and a store may report corruption only at the end.
+        while try await content.next() != nil {}
+      }
       return Position(
         applied: meta.lastLogID, membership: meta.membership, timestamp: meta.timestamp)
     }

@@ -109,6 +109,9 @@ public protocol StateMachine: Sendable {
 
   /// Replaces the state by a snapshot.
   ///
+  /// The content can be shorter than the description's `byteCount`, since a server stores its locks and
+  /// idempotency keys in the same snapshot.
+  ///
   /// - Throws: Any error; it stops the node. After a `DecodingError` the node pauses applying
   ///   instead.
   mutating func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader)

@@ -87,6 +87,8 @@ public struct Metrics: Hashable, Sendable {
   /// On a leader: why peers reject its messages, for peers with the fault
   /// `PeerTrouble.failing(.refused)`; empty on other nodes.
   public var refusals: [NodeID: ContactRefusal] = [:]
+  /// On a leader: why failing peers reject its messages, in words, whatever the kind of the rejection.
+  package var rejectionReasons: [NodeID: String] = [:]
 
   /// On a leader: the replicas whose states differ from those of others after the same entry,
   /// sorted by id; empty on other nodes.

@@ -57,7 +57,8 @@ struct MetricsParts: OptionSet, Sendable {
     if old.hasQuorumContact != new.hasQuorumContact
       || old.quorumAcknowledgedAt != new.quorumAcknowledgedAt
       || old.replication != new.replication || old.divergences != new.divergences
-      || old.clockSkews != new.clockSkews
+      || old.clockSkews != new.clockSkews || old.refusals != new.refusals
+      || old.rejectionReasons != new.rejectionReasons
     {
       parts.insert(.peers)
     }

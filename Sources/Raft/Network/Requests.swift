@@ -25,8 +25,10 @@ public struct SnapshotRequest: Sendable {
   public var snapshot: SnapshotMeta
   /// The content.
   public var content: any SnapshotReader
-  /// How long the response to the last piece may take, if less than the whole transfer.
-  package var installTimeout: Duration?
+  /// Whether it is the state of a durable machine.
+  ///
+  /// A transport that limits the time of each piece then counts the call's timeout from the last one sent.
+  package var isOfDatabase: Bool = false
 
   /// Makes a request with a snapshot's content.
   public init(

@@ -76,6 +76,7 @@ package struct SnapshotSender: Sendable {
   ) async throws(TransportError) -> SnapshotResponse {
     var content = SnapshotContent(request.content)
     var size = PieceSize(atMost: bytesMax)
+    let timeout: Duration = ContinuousClock.now.duration(to: deadline)
     while true {
       let offset = content.offset
       let piece = PieceBody(
@@ -87,10 +88,11 @@ package struct SnapshotSender: Sendable {
         throw .remote(
           "the snapshot does not have the stated \(request.snapshot.byteCount) bytes")
       }
-      try await self.pace.wait(for: piece.content.count, until: deadline)
+      // A database may take any time as long as its pieces arrive, so each of them renews the timeout.
+      let end: ContinuousClock.Instant = request.isOfDatabase ? .now + timeout : deadline
+      try await self.pace.wait(for: piece.content.count, until: end)
       let start = ContinuousClock.now
       defer { size.took(.now - start) }
-      let end = request.installTimeout.map { min(deadline, start + $0) } ?? deadline
       switch try await self.deliver(piece, end, exchange) {
       case .done(let response):
         return response

@@ -26,7 +26,8 @@ extension Transport {
 public protocol PeerConnection: Sendable {
   /// Sends an append and waits for the response.
   ///
-  /// One append with entries is in flight at a time; heartbeats are sent beside it.
+  /// Each node has one append with entries in flight at a time, and sends heartbeats beside it. The nodes
+  /// of a host share a connection.
   ///
   /// - Throws: ``TransportError``.
   func append(

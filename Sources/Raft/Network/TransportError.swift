@@ -23,6 +23,15 @@ public enum TransportError: Error, Hashable, Sendable {
 }
 
 extension TransportError {
+  /// The error for the sender of a message that the receiving node has rejected.
+  public init(_ rejection: RequestError) {
+    if case .refused(let reason) = rejection {
+      self = .refused(reason)
+    } else {
+      self = .remote(rejection.description)
+    }
+  }
+
   /// The failure as the protocol treats it.
   var peerFailure: PeerFailure {
     switch self {

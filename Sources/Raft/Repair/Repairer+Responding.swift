@@ -135,6 +135,8 @@ extension Repairer {
       snapshot = try await self.core.sharedSnapshot()
     }
     guard snapshot.meta.form != .withheld else { return nil }
-    return SnapshotTransfer(meta: snapshot.meta, reader: try await self.core.read(snapshot))
+    return SnapshotTransfer(
+      meta: try await self.core.announcement(of: snapshot),
+      reader: try await self.core.read(snapshot))
   }
 }

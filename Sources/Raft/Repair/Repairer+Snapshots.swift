@@ -46,7 +46,7 @@ extension Repairer {
       let rule = meta.membership.membership?.terms.leadershipRule ?? .manyPerTerm
       try await self.adopt(Vote(leader: meta.lastLogID.leader, isCommitted: true), by: rule)
       try await self.adopt(response.vote, by: rule)
-      let writer = try await self.core.snapshotStore.begin(meta)
+      let writer = try await self.core.beginSnapshot(announcedAs: meta)
       do throws(StorageError) {
         try await self.copy(meta, beginningWith: piece, from: peer, to: writer)
         _ = try await writer.commit()

@@ -16,8 +16,7 @@ protocol PeerRequest: Request {
 extension PeerRequest {
   func begin(in driver: inout EngineDriver) {
     if let rejection = driver.rejection(of: self.contact) {
-      self.reply.resume(returning: .failure(rejection))
-      return
+      return self.reject(with: rejection, in: &driver)
     }
     let sender = Sender(
       node: self.contact.sender, cluster: self.contact.cluster,
@@ -27,10 +26,14 @@ extension PeerRequest {
 
   func respond(_ response: Response, in driver: inout EngineDriver) {
     guard let respond = self.response(in: response, of: &driver) else {
-      self.reply.resume(returning: .failure(RequestError(response)))
-      return
+      return self.reject(with: RequestError(response), in: &driver)
     }
     self.reply.resume(returning: .success(respond))
+  }
+
+  func reject(with error: RequestError, in driver: inout EngineDriver) {
+    if self is SnapshotOffer { driver.noteRejection(error, of: self.contact.sender) }
+    self.reply.resume(returning: .failure(error))
   }
 
   func stop(_ failure: NodeFailure, isBegun: Bool) {
@@ -44,6 +47,7 @@ extension RequestError {
     switch response {
     case .rejected(.malformed): self = .malformed
     case .rejected(.busy): self = .busy
+    case .rejected(.stopping(let reason)): self = .stopped(.protocolViolated(reason))
     default: preconditionFailure("\(response) is not a response to a message")
     }
   }

@@ -21,7 +21,7 @@
 ///
 /// `RaftStoreTesting` checks an implementation against this contract.
 public protocol LogStore: AnyObject, Sendable {
-  /// Reads what the store holds; called once, before any other method.
+  /// Reads what the store holds; called once, before any other method except ``close()``.
   ///
   /// - Throws: ``StorageError``, and the node does not start. The kind is
   ///   ``StorageError/Kind/corrupted`` if anything that was durable has changed.
@@ -68,7 +68,7 @@ public protocol LogStore: AnyObject, Sendable {
   /// Reads entries from the first index on.
   ///
   /// May return fewer than requested, but at least one; stops after about `byteLimit` bytes of
-  /// payload. An empty range gives no entries.
+  /// payload. An empty range gives no entries. ``LogEntries`` and ``EntryPage`` implement this.
   ///
   /// - Throws: ``StorageError`` with kind ``StorageError/Kind/missing`` if the first entry is
   ///   purged or does not exist.
@@ -87,6 +87,8 @@ public protocol LogStore: AnyObject, Sendable {
   ) async throws(StorageError) -> LogOutline
 
   /// Finishes all writes and releases the store's resources; called once, after all other calls.
+  ///
+  /// A node that fails to start may call it without ``load()``.
   func close() async
 }
 

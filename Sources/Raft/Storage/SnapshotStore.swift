@@ -11,9 +11,8 @@ public protocol SnapshotStore: AnyObject, Sendable {
 
   /// Begins to write a snapshot, which becomes visible when the writer commits it.
   ///
-  /// Length and hash in `meta` are 0 if they are not known yet, or those that the sender announced.
-  /// The committed snapshot has those of the written content. The hash depends on the content
-  /// alone.
+  /// The committed snapshot has this description, with the length of the written content as its
+  /// `byteCount`. Several writers may exist at once, also for the same position.
   ///
   /// - Throws: ``StorageError``; the node continues without the snapshot.
   func begin(_ meta: SnapshotMeta) async throws(StorageError) -> any SnapshotWriter
@@ -34,7 +33,7 @@ extension SnapshotStore {
 ///
 /// It stays readable while it is referenced, even if a newer one has replaced it.
 public protocol StoredSnapshot: Sendable {
-  /// The snapshot's description, with its length and hash.
+  /// The snapshot's description, with the length of its content.
   var meta: SnapshotMeta { get }
 
   /// Opens the content for reading from the start; readers are independent of each other.
@@ -52,11 +51,11 @@ public protocol SnapshotWriter: AnyObject, Sendable {
 
   /// Makes the snapshot durable and the newest one of its store, atomically.
   ///
-  /// If the store has a snapshot that reaches further, that one stays the newest. If a sender
-  /// announced length and hash, the content must match them: see
-  /// `SnapshotMeta.requireContent(announcedBy:)`.
+  /// If the store has a snapshot that reaches further, that one stays the newest. Of two at the same
+  /// position, the one that is committed later is the newer.
   ///
-  /// - Throws: `StorageError`, of the kind `corrupted` if the content is not the announced one.
+  /// - Returns: The snapshot that was written, also if it is not the newest.
+  /// - Throws: ``StorageError``; the node then calls ``abandon()``.
   func commit() async throws(StorageError) -> any StoredSnapshot
 
   /// Discards what was written.
@@ -75,7 +74,7 @@ public protocol SnapshotReader: AnyObject, Sendable {
 extension SnapshotMeta {
   /// Checks that this content has the length and hash that a sender announced, if it announced any.
   ///
-  /// Snapshot stores call it when a writer commits.
+  /// No store needs to call it, since the node checks each snapshot that it receives.
   ///
   /// - Throws: `StorageError` of the kind `corrupted`.
   public func requireContent(announcedBy announced: SnapshotMeta) throws(StorageError) {

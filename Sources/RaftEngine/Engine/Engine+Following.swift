@@ -158,7 +158,7 @@ extension Engine {
   /// Stops the node without overwriting anything: a leader contradicts a committed entry, so some
   /// node has lost entries that it had acknowledged.
   mutating func diverged(at logID: LogID, _ requestID: RequestID) {
-    self.respond(requestID, .rejected(.malformed))
+    self.respond(requestID, .rejected(.stopping(.diverged(at: logID))))
     self.instructions.append(.stop(.diverged(at: logID)))
   }
 }

@@ -334,6 +334,11 @@ extension Engine {
     self.lead?.progress.contains { $0.id == id && self.isResponsive($0) } ?? false
   }
 
+  /// Whether the replication to this peer has a fault.
+  package func isFailing(_ id: NodeID) -> Bool {
+    self.lead?.progress.contains { $0.id == id && $0.fault != nil } ?? false
+  }
+
   /// Begins to send snapshots to the waiting peers, in their order, up to
   /// ``EngineConfiguration/snapshotsSentMax`` at once.
   mutating func sendSnapshots(_ lead: inout Leadership) {

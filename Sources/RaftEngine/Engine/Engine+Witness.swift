@@ -68,8 +68,9 @@ extension Engine {
   /// Stops the node because the leader assumes that it has the other role; it would otherwise
   /// acknowledge data that it does not store.
   mutating func stopForRole(_ requestID: RequestID) {
-    self.respond(requestID, .rejected(.malformed))
-    self.instructions.append(.stop(.otherRole(than: self.configuration.role)))
+    let reason = StopReason.otherRole(than: self.configuration.role)
+    self.respond(requestID, .rejected(.stopping(reason)))
+    self.instructions.append(.stop(reason))
   }
 
   /// Stops if the membership gives this node another role.

@@ -104,6 +104,8 @@ package enum MessageRejection: Hashable, Sendable {
   case malformed
   /// Another snapshot is being received, or this node is too unhealthy to take over the leadership.
   case busy
+  /// The message makes this node stop.
+  case stopping(StopReason)
 }
 
 /// Why a bootstrap was rejected.

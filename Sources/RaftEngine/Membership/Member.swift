@@ -11,6 +11,9 @@ public struct Member: Hashable, Sendable, Codable {
     case witness = 1
   }
 
+  /// The type of ``metadata``.
+  typealias Metadata = [String: String]
+
   /// The server's node ID.
   public let id: NodeID
   /// The address for the other members, in the transport's own form, such as `127.0.0.1:22001`.

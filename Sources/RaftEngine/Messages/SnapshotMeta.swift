@@ -21,8 +21,9 @@ public struct SnapshotMeta: Hashable, Sendable {
   public var form: Form
   /// The length of the content in bytes; 0 while it is being written.
   public var byteCount: UInt64
-  /// A hash of the content, by which an interrupted transfer finds the same snapshot again; 0 while
-  /// the content is being written.
+  /// In a message: the hash with which the receiving node checks the content; 0 for none.
+  ///
+  /// The nodes compute it, so a store may leave it as it is.
   public var contentHash: UInt64
 
   /// Describes a snapshot.

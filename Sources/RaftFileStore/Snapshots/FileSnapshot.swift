@@ -3,7 +3,7 @@ internal import RaftConcurrency
 internal import RaftFiles
 
 /// A complete snapshot; its file stays open, so it can be read even after it was removed.
-struct FileSnapshot: StoredSnapshot {
+struct FileSnapshot: HashedSnapshot {
   let meta: SnapshotMeta
   /// The path of the file, which may have been removed.
   let path: String

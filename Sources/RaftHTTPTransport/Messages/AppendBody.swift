@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftCodec
 internal import RaftJSON
 
 /// The body of an append:

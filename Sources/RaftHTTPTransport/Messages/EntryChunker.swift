@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftCodec
 internal import RaftJSON
 
 /// Combines entries that are read one by one into as few chunks as possible.

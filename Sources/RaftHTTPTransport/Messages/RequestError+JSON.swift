@@ -67,13 +67,14 @@ extension ContactRefusal {
 
 extension RequestError: JSONShape {
   /// Writes `{"Rejected":…}` with the shape of a `ContactRefusal`, `{"Malformed":{"message":…}}`,
-  /// `{"Busy":{"message":…}}`, `{"Interrupted":…}` with the shape of a `StorageError`, or
-  /// `{"Fatal":…}`.
+  /// `{"Busy":{"message":…}}`, `{"Unavailable":{"message":…}}`, `{"Interrupted":…}` with the shape of a
+  /// `StorageError`, or `{"Fatal":…}`.
   public func write(to writer: inout JSONWriter) {
     switch self {
     case .refused(let rejection): writer.variant("Refused", rejection)
     case .malformed: writer.variant("Malformed", message: self)
     case .busy: writer.variant("Busy", message: self)
+    case .unavailable: writer.variant("Unavailable", message: self)
     case .interrupted(let error): writer.variant("Interrupted", error)
     case .stopped(let failure): writer.variant(NodeFailure.name, failure)
     }
@@ -87,6 +88,7 @@ extension RequestError: JSONShape {
     case "Refused": self = .refused(try ContactRefusal(json: content))
     case "Malformed": self = .malformed
     case "Busy": self = .busy
+    case "Unavailable": self = .unavailable(try content["message"].string())
     case "Interrupted": self = .interrupted(try StorageError(json: content))
     case NodeFailure.name: self = .stopped(try NodeFailure(json: content))
     default: throw variant.unknown("the reason why a message was not handled")

@@ -106,7 +106,7 @@ extension HTTPResponse {
       switch error {
       case .refused: .misdirectedRequest
       case .malformed: .badRequest
-      case .busy, .stopped: .serviceUnavailable
+      case .busy, .unavailable, .stopped: .serviceUnavailable
       case .interrupted: .internalServerError
       }
     var writer = JSONWriter()

@@ -146,7 +146,9 @@ public struct MetricsReport: Hashable, Sendable {
         Peer(
           id: peer.id, matched: peer.matched, acknowledgedAt: peer.acknowledgedAt,
           trouble: peer.trouble.map { fault in
-            metrics.refusals[peer.id].map { "\(fault); it says: \($0)" } ?? "\(fault)"
+            let reason: String? =
+              metrics.refusals[peer.id]?.description ?? metrics.rejectionReasons[peer.id]
+            return reason.map { "\(fault); it says: \($0)" } ?? "\(fault)"
           },
           replacedBy: peer.replacedBy)
       }

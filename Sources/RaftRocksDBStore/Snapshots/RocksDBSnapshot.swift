@@ -6,7 +6,7 @@ internal import RaftConcurrency
 /// A complete snapshot in the database.
 ///
 /// Its rows are removed when it is superseded and the last reference to it is released.
-final class RocksDBSnapshot: StoredSnapshot {
+final class RocksDBSnapshot: HashedSnapshot {
   let meta: SnapshotMeta
   let number: UInt64
   private let pieceCount: UInt64

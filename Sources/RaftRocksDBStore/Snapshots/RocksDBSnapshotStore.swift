@@ -39,6 +39,16 @@ public final class RocksDBSnapshotStore: SnapshotStore {
     }
   }
 
+  /// Takes a corrupt snapshot out of use until the store is opened again; its rows stay.
+  public func setAside(_ snapshot: any StoredSnapshot) async {
+    guard let snapshot = snapshot as? RocksDBSnapshot else { return }
+    self.list.withLock { list in
+      list.snapshots.removeAll { $0 === snapshot }
+      list.corruption = .corrupt(
+        self.database.directory, "the snapshot at \(snapshot.meta.lastLogID) cannot be read")
+    }
+  }
+
   /// Finds the snapshots, and removes unfinished and superseded ones.
   func prepare() async throws(StorageError) {
     try await self.thread.run { () throws(StorageError) in

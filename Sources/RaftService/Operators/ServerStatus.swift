@@ -92,7 +92,7 @@ extension ServerStatus.MemberState {
       if peer?.replacedBy != nil {
         "its data was replaced, so it does not count until it has joined again"
       } else if let fault = peer?.trouble {
-        metrics.refusals[member.id].map { "\($0)" } ?? "\(fault)"
+        metrics.rejectionReasons[member.id] ?? "\(fault)"
       } else {
         peer?.isPaused == true ? "it has paused applying or is out of service" : nil
       }

@@ -20,6 +20,7 @@ extension EngineTranscriptCluster {
     switch response {
     case .append(let outcome): self.onResponse(call, CallText.append(outcome))
     case .vote(let reply): self.onResponse(call, CallText.vote(reply))
+    case .rejected(.stopping): self.onResponse(call, "refused: stopping")
     case .rejected(let rejection): self.onResponse(call, "refused: \(rejection)")
     case .bootstrapped: self.onResponse(call, "done")
     case .bootstrapRejected(.notAllowed): self.onResponse(call, "refused: it has a history")

@@ -195,6 +195,7 @@ extension NodeTranscriptCluster {
     switch error {
     case .malformed: "refused: malformed"
     case .busy: "refused: busy"
+    case .stopped(.protocolViolated): "refused: stopping"
     case .refused(let rejection): "refused: \(rejection)"
     default: "refused: \(error)"
     }

@@ -19,7 +19,14 @@ public struct StoreCase: Sendable, Identifiable {
   /// What the case does to the stores besides using them.
   public let trial: StoreTrial
 
-  private let body: @Sendable (StoreFixture) async throws -> Void
+  private enum Body: Sendable {
+    /// Uses the stores of one node, which are opened for it.
+    case stores(@Sendable (StoreFixture) async throws -> Void)
+    /// Opens the stores of several nodes by itself.
+    case cluster(@Sendable (any StoreFactory, _ limit: Duration?) async throws -> Void)
+  }
+
+  private let body: Body
   private var examinedOneIn = 1
 
   /// The name.
@@ -33,13 +40,24 @@ public struct StoreCase: Sendable, Identifiable {
     self.contract = contract
     self.retention = retention
     self.trial = trial
-    self.body = body
+    self.body = .stores(body)
+  }
+
+  init(
+    _ name: String, contract: String,
+    cluster: @escaping @Sendable (any StoreFactory, _ limit: Duration?) async throws -> Void
+  ) {
+    self.name = name
+    self.contract = contract
+    self.retention = .untilClosed
+    self.trial = .use
+    self.body = .cluster(cluster)
   }
 
   /// Tests stores of this factory at a new location.
   ///
   /// `limit` is the longest wait for a store to report that a write is durable. With `nil` the case
-  /// waits without a limit and uses no clock.
+  /// waits without a limit, and uses no clock unless it runs the real nodes of ``ClusterSuite``.
   ///
   /// - Throws: ``StoreFinding`` if the stores, or the factory, break the rule.
   public func run(
@@ -47,16 +65,10 @@ public struct StoreCase: Sendable, Identifiable {
   ) async throws(StoreFinding) {
     do {
       try self.requireSuited(factory)
-      let location = try await factory.makePlace()
-      let outcome = await self.examine(location, of: factory, waitingAtMost: limit)
-      do {
-        try await factory.removePlace(location)
-      } catch {
-        // The finding of the case is more important than this error.
-        try outcome.get()
-        throw error
+      switch self.body {
+      case .stores(let body): try await self.run(body, against: factory, waitingAtMost: limit)
+      case .cluster(let body): try await body(factory, limit)
       }
-      try outcome.get()
     } catch {
       throw StoreFinding(
         caseName: self.name, contract: self.contract, deviation: ExpectationFailure(error))
@@ -91,8 +103,25 @@ public struct StoreCase: Sendable, Identifiable {
         + " stores are not made for", found: found)
   }
 
+  private func run(
+    _ body: (StoreFixture) async throws -> Void, against factory: some StoreFactory,
+    waitingAtMost limit: Duration?
+  ) async throws {
+    let location = try await factory.makePlace()
+    let outcome = await self.examine(location, of: factory, waitingAtMost: limit, body)
+    do {
+      try await factory.removePlace(location)
+    } catch {
+      // The finding of the case is more important than this error.
+      try outcome.get()
+      throw error
+    }
+    try outcome.get()
+  }
+
   private func examine<Factory: StoreFactory>(
-    _ location: Factory.Place, of factory: Factory, waitingAtMost limit: Duration?
+    _ location: Factory.Place, of factory: Factory, waitingAtMost limit: Duration?,
+    _ body: (StoreFixture) async throws -> Void
   ) async -> Result<Void, any Error> {
     do {
       let fixture = try await StoreFixture(
@@ -108,7 +137,7 @@ public struct StoreCase: Sendable, Identifiable {
         })
       fixture.examinedOneIn = self.examinedOneIn
       do {
-        try await self.body(fixture)
+        try await body(fixture)
         await fixture.close()
         return .success(())
       } catch {

@@ -8,11 +8,17 @@ extension StoreFixture {
   ) async throws -> any StoredSnapshot {
     self.past?.began(meta, content: pieces.flatMap(\.self))
     let writer = try await self.snapshots.begin(meta)
-    for piece in pieces {
-      try await writer.write(piece)
-      self.past?.cut("after a piece of the snapshot at \(meta.lastLogID)")
+    let stored: any StoredSnapshot
+    do {
+      for piece in pieces {
+        try await writer.write(piece)
+        self.past?.cut("after a piece of the snapshot at \(meta.lastLogID)")
+      }
+      stored = try await writer.commit()
+    } catch {
+      await writer.abandon()
+      throw error
     }
-    let stored = try await writer.commit()
     self.past?.committed(meta.lastLogID)
     self.past?.cut("after the commit of the snapshot at \(meta.lastLogID)")
     return stored

@@ -86,7 +86,7 @@ final class StoreFixture {
   }
 
   /// Closes the stores and opens them again, without loading the log.
-  private func openAgain() async throws {
+  func openAgain() async throws {
     await self.close()
     try await self.settle()
     try await self.openAnew()

@@ -7,6 +7,7 @@ struct MachineFixture<Machine: StateMachine, State: Equatable & Sendable>: Senda
   let makingMachine: @Sendable () async throws -> Machine
   let makingCommand: @Sendable (Int) -> Machine.Command
   let observing: @Sendable (Machine) async throws -> State
+  var reopening: (@Sendable (Machine) async throws -> Machine)?
   /// The version in force until a command needs a higher one.
   var firstVersion = 1
 
@@ -43,10 +44,17 @@ struct MachineFixture<Machine: StateMachine, State: Equatable & Sendable>: Senda
   }
 
   /// Applies the commands with these numbers.
-  func apply(_ numbers: Range<Int>, to machine: inout Machine) async throws {
+  func apply(_ numbers: Range<Int>, to machine: inout Machine, throughEncoding: Bool = false)
+    async throws
+  {
     var version = self.version(after: numbers.lowerBound)
     for number in numbers {
-      guard let command = self.command(number, raising: &version) else { continue }
+      guard var command = self.command(number, raising: &version) else { continue }
+      if throughEncoding {
+        var writer = PayloadWriter()
+        Machine.encode(command, into: &writer)
+        command = try Machine.decode(PayloadReader(writer.bytes))
+      }
       let logID = Self.logID(number)
       let context = ApplyContext(
         logID: logID, timestamp: EntryFactory.timestamp(at: logID.index), version: version)
@@ -80,15 +88,20 @@ struct MachineFixture<Machine: StateMachine, State: Equatable & Sendable>: Senda
   }
 
   /// Expects that a snapshot after `count` commands restores its state on another machine, with the
-  /// content in pieces of `size` bytes.
-  func expectRestored(after count: Int, by size: Int = 1 << 16) async throws {
+  /// content in pieces of `size` bytes, and with so many other bytes in the snapshot.
+  func expectRestored(after count: Int, by size: Int = 1 << 16, besideByteCount: UInt64 = 0)
+    async throws
+  {
     var source = try await self.machine(after: count)
-    let content = try await self.content(of: source.freeze(), after: count)
+    var content = try await self.content(of: source.freeze(), after: count)
+    content.meta.byteCount += besideByteCount
+    content.meta.contentHash &+= besideByteCount
     var machine = try await self.makingMachine()
     try await machine.restore(
       from: content.meta, reading: PieceReader(content.bytes, size: size))
     try expect(
       try await self.observe(machine), is: try await self.observe(source), "restored state")
+    try expect(machine.digest, is: source.digest, "digest of the restored state")
   }
 
   static func terms(version: Int) -> Membership.Terms {

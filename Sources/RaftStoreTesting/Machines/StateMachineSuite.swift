@@ -30,7 +30,26 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
       makingMachine: makingMachine, makingCommand: makingCommand, observing: observing)
   }
 
-  /// The cases.
+  /// Creates a suite for a machine that keeps its state on disk, with further cases for that.
+  ///
+  /// - Parameters:
+  ///   - makingMachine: Creates a machine in its initial state, with a database of its own.
+  ///   - makingCommand: Creates the command with this number, from 0 on. The first fifty should
+  ///     change every part of the state.
+  ///   - observing: Returns the complete state of a machine in a comparable form.
+  ///   - reopening: Creates a machine on the database of one that is no longer used. The store of a
+  ///     `DurableStateMachine` is closed by then.
+  public init(
+    makingMachine: @escaping @Sendable () async throws -> Machine,
+    makingCommand: @escaping @Sendable (Int) -> Machine.Command,
+    observing: @escaping @Sendable (Machine) async throws -> State,
+    reopening: @escaping @Sendable (Machine) async throws -> Machine
+  ) {
+    self.init(makingMachine: makingMachine, makingCommand: makingCommand, observing: observing)
+    self.fixture.reopening = reopening
+  }
+
+  /// The cases; the last one runs real nodes with the machine.
   ///
   /// They begin under version 1, which commands raise as in a cluster; commands that a leader would
   /// reject are left out. For a machine of a higher version they are repeated from that version and
@@ -42,7 +61,7 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
       let cases = suite.applying + suite.freezing + suite.restoring + suite.failing
       return fixture.firstVersion == 1
         ? cases : cases.map { $0.from(version: fixture.firstVersion) }
-    }
+    } + self.durability + [self.cluster]
   }
 
   /// A fixture for each version that histories begin under.
@@ -80,6 +99,16 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
         let one = try await fixture.observe(fixture.machine(after: 50))
         let other = try await fixture.observe(fixture.machine(after: 50))
         try expect(other, is: one, "state after fifty commands")
+      },
+      StateMachineCase(
+        "Commands have the same effect after they were encoded and decoded",
+        contract: "decode returns what encode wrote; nodes apply only decoded commands"
+      ) {
+        var decoded = try await fixture.makingMachine()
+        try await fixture.apply(0..<50, to: &decoded, throughEncoding: true)
+        try expect(
+          try await fixture.observe(decoded),
+          is: try await fixture.observe(fixture.machine(after: 50)), "state after fifty commands")
       },
     ]
   }
@@ -149,6 +178,10 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
       ) {
         for size in [1, 7, 1 << 30] { try await fixture.expectRestored(after: 50, by: size) }
       },
+      StateMachineCase(
+        "Content is understood if it is only a part of its snapshot",
+        contract: "a server stores its locks and idempotency keys in the same snapshot"
+      ) { try await fixture.expectRestored(after: 50, besideByteCount: 1000) },
     ]
   }
 

@@ -23,6 +23,29 @@ public enum ReopenedStoreSuite {
       try await fixture.reopen()
       try await fixture.reopen()
     },
+    rule(
+      "A store that is closed without being loaded keeps its content",
+      contract: "a node that fails to start may call close without load"
+    ) { fixture in
+      fixture.save(Vote(leader: fixture.leader, isCommitted: true))
+      fixture.append(count: 2)
+      try await fixture.openAgain()
+      try await fixture.reopen()
+    },
+    rule(
+      "The record of problems is there after reopening, if the store keeps one",
+      contract: "loadProblems returns the bytes that were saved last, or none"
+    ) { fixture in
+      guard let fresh = fixture.log as? any ProblemStore else { return }
+      try expect(try await fresh.loadProblems(), is: [], "problems of a fresh store")
+      for byteCount in [300, 20, 0] {
+        let bytes = StoreFixture.content(byteCount, seed: 1)
+        try await (fixture.log as? any ProblemStore)?.saveProblems(bytes)
+        try await fixture.reopen()
+        try expect(
+          try await (fixture.log as? any ProblemStore)?.loadProblems(), is: bytes, "saved problems")
+      }
+    },
     rule("A saved vote is there after reopening", contract: loading) { fixture in
       fixture.save(Vote(leader: LeaderID(term: 3, node: 2), isCommitted: false))
       try await fixture.reopen()
@@ -120,10 +143,22 @@ public enum ReopenedStoreSuite {
         membership: LoggedMembership(
           logID: LogID(term: 6, node: 2, index: 66), membership: Memberships.joint),
         timestamp: Timestamp(nanoseconds: .max), form: .handle)
-      let stored = try await fixture.store(meta, pieces: StoreFixture.pieces(content, [65_536, 3]))
+      try await fixture.store(meta, pieces: StoreFixture.pieces(content, [65_536, 3]))
       try await fixture.reopen()
-      let latest = try await fixture.expectLatest(meta, content: content)
-      try expect(latest.meta.contentHash, is: stored.meta.contentHash, "hash of the snapshot")
+      try await fixture.expectLatest(meta, content: content)
+    },
+    rule(
+      "A snapshot of each form replaces one at its position, also after reopening",
+      contract: "commit makes the snapshot durable"
+    ) { fixture in
+      for form in SnapshotMeta.Form.allCases {
+        // A restored cluster begins at such an index.
+        let meta = StoreFixture.meta(at: LogIndex(1 << 52), form: form)
+        let content: [UInt8] = form == .withheld ? [] : [form.rawValue]
+        try await fixture.store(meta, pieces: [content])
+        try await fixture.reopen()
+        try await fixture.expectLatest(meta, content: content)
+      }
     },
     rule(
       "An empty snapshot is there after reopening", contract: "commit makes the snapshot durable"

@@ -3,7 +3,7 @@ internal import Raft
 /// The rules for a snapshot store.
 public enum SnapshotStoreSuite {
   /// The cases.
-  public static let cases: [StoreCase] = visibility + content + announcements + replacement
+  public static let cases: [StoreCase] = visibility + content + replacement + positions
 
   private static let whole = "a snapshot becomes visible as a whole or not at all"
 
@@ -124,55 +124,6 @@ public enum SnapshotStoreSuite {
       try await fixture.store(meta, pieces: [[9]])
       try await fixture.expectLatest(meta, content: [9])
     },
-    StoreCase(
-      "The hash of a snapshot depends on its content, not on its pieces",
-      contract: "the content hash is that of the content, and finds the same snapshot again"
-    ) { fixture in
-      let content = StoreFixture.content(100_000, seed: 8)
-      var other = content
-      other[50_000] ^= 1
-      let whole = try await fixture.store(StoreFixture.meta(at: 1), pieces: [content])
-      let cut = try await fixture.store(
-        StoreFixture.meta(at: 2), pieces: StoreFixture.pieces(content, [1, 3, 70_001]))
-      let changed = try await fixture.store(StoreFixture.meta(at: 3), pieces: [other])
-      try expect(cut.meta.contentHash, is: whole.meta.contentHash, "hash of the same content")
-      guard changed.meta.contentHash == whole.meta.contentHash else { return }
-      throw ExpectationFailure(
-        expected: "another hash for content that differs in one bit",
-        found: "\(changed.meta.contentHash) for both")
-    },
-  ]
-
-  /// Snapshots with an announced length and hash.
-  private static let announcements: [StoreCase] = [
-    StoreCase(
-      "A snapshot with other content than was announced is refused",
-      contract: "commit makes nothing visible unless length and hash are the announced ones"
-    ) { fixture in
-      let content = StoreFixture.content(100_000, seed: 9)
-      var announced = try await fixture.store(StoreFixture.meta(at: 5), pieces: [content]).meta
-      announced.lastLogID = StoreFixture.meta(at: 10).lastLogID
-      announced.timestamp = StoreFixture.meta(at: 10).timestamp
-      var other = content
-      other[70_000] ^= 1
-      for pieces in [[other], [content, [0]], []] {
-        let writer = try await fixture.snapshots.begin(announced)
-        for piece in pieces { try await writer.write(piece) }
-        do throws(StorageError) {
-          _ = try await writer.commit()
-        } catch {
-          try expect(error.kind, is: .corrupted, "kind of the rejection")
-          try await fixture.expectLatest(StoreFixture.meta(at: 5), content: content)
-          continue
-        }
-        throw ExpectationFailure(
-          expected: "content that was not announced to be rejected", found: "a snapshot")
-      }
-      let writer = try await fixture.snapshots.begin(announced)
-      try await writer.write(content)
-      _ = try await writer.commit()
-      try await fixture.expectLatest(StoreFixture.meta(at: 10), content: content)
-    }
   ]
 
   /// The effect of new snapshots on earlier ones.
@@ -197,7 +148,9 @@ public enum SnapshotStoreSuite {
       let content = StoreFixture.content(2000, seed: 2)
       try await fixture.store(StoreFixture.meta(at: 20), pieces: [content])
       try await older.write(StoreFixture.content(1000, seed: 3))
-      _ = try await older.commit()
+      try await StoreFixture.expectSnapshot(
+        older.commit(), is: StoreFixture.meta(at: 10),
+        content: StoreFixture.content(1000, seed: 1) + StoreFixture.content(1000, seed: 3))
       try await fixture.expectLatest(StoreFixture.meta(at: 20), content: content)
     },
     StoreCase(
@@ -242,6 +195,33 @@ public enum SnapshotStoreSuite {
       try await fixture.expectLatest(StoreFixture.meta(at: 10), content: contents[0])
       _ = try await second.commit()
       try await fixture.expectLatest(StoreFixture.meta(at: 20), content: contents[1])
+    },
+  ]
+
+  /// Snapshots at one position, such as a received database and the mark that replaces it.
+  private static let positions: [StoreCase] = [
+    StoreCase(
+      "Of two snapshots at one position, the one that is committed later is the newest",
+      contract: "commit makes the snapshot the newest one of its store"
+    ) { fixture in
+      let content = StoreFixture.content(2000, seed: 1)
+      let held = try await fixture.store(StoreFixture.meta(at: 10), pieces: [content])
+      try await fixture.store(StoreFixture.meta(at: 10, form: .handle), pieces: [[1, 2]])
+      try await fixture.expectLatest(StoreFixture.meta(at: 10, form: .handle), content: [1, 2])
+      try await StoreFixture.expectSnapshot(held, is: StoreFixture.meta(at: 10), content: content)
+    },
+    StoreCase(
+      "An abandoned snapshot does not harm another one at its position",
+      contract: "several writers may exist at once, also for the same position"
+    ) { fixture in
+      let content = StoreFixture.content(100_000, seed: 1)
+      let first = try await fixture.snapshots.begin(StoreFixture.meta(at: 10))
+      let second = try await fixture.snapshots.begin(StoreFixture.meta(at: 10))
+      try await first.write(StoreFixture.content(70_000, seed: 2))
+      try await second.write(content)
+      await first.abandon()
+      _ = try await second.commit()
+      try await fixture.expectLatest(StoreFixture.meta(at: 10), content: content)
     },
   ]
 }

@@ -7,7 +7,7 @@ extension RequestError {
     switch self {
     case .refused(let reason): .contact(reason)
     case .busy: .overloaded
-    case .malformed, .interrupted, .stopped: .failed(String(describing: self))
+    case .malformed, .unavailable, .interrupted, .stopped: .failed(String(describing: self))
     }
   }
 }

@@ -54,7 +54,7 @@ public protocol TransportFactory: Sendable {
 
   /// Opens a server's transport, and makes the node reachable.
   ///
-  /// Pass messages to the node as usual, but do not run it: the test case responds in its place.
+  /// Pass messages to the node as usual, but do not run it: the case does, or responds in its place.
   ///
   /// - Parameters:
   ///   - node: The node that gets the messages.

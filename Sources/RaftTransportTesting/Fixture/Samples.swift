@@ -19,11 +19,11 @@ enum Samples {
     LogID(leader: self.leader, index: LogIndex(index))
   }
 
-  /// A joint membership with all kinds of members.
+  /// A joint membership with all kinds of members, in which no field has its default.
   static let membership: Membership = {
     do {
       return try Membership(
-        configurations: [[1, 2, 3], [2, 3]],
+        configurations: [[1, 2, 3], [2, 3, 4]],
         members: [
           Member(id: 1, address: "[2001:db8::1]:22001", name: "north"),
           Member(
@@ -31,11 +31,13 @@ enum Samples {
             metadata: ["api": "https://storage-2.example", "note": "\"\\\n"],
             incarnation: Incarnation(1)),
           Member(id: 3, address: "storage-3.example:22003"),
+          Member(id: 4, address: "storage-4.example:22004", role: .witness),
           Member(id: 5, address: "storage-5.example:22005", isPromotedWhenCaughtUp: true),
         ],
+        leavingRule: .drop(except: [1]),
         terms: Membership.Terms(
-          cluster: contact.cluster, leadershipRule: .manyPerTerm, largestPromise: 1_500_000_000
-        ))
+          cluster: contact.cluster, leadershipRule: .onePerTerm, largestPromise: 1_500_000_000,
+          featureLevel: 0x0002_0303))
     } catch {
       preconditionFailure("the membership of the cases is none: \(error)")
     }

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftConcurrency
+internal import RaftStoreTesting
 
 /// What a case works with: servers in a network, and calls between them.
 final class TransportFixture: Sendable {
@@ -25,6 +26,8 @@ final class TransportFixture: Sendable {
   let setCut: (@Sendable (Bool) async throws -> Void)?
   /// `nil` if the transports are not those of servers.
   let services: Services?
+  /// Opens the transport of a node that the case runs.
+  let openRunning: @Sendable (RaftNode<TrialMachine>, String?) async throws -> TransportDoor
   private let open: Opening
   private let cleanups = Guarded<[@Sendable () async -> Void]>([])
   private let servers = Guarded<[TestServer]>([])
@@ -36,6 +39,7 @@ final class TransportFixture: Sendable {
     self.commandBytesMax = factory.commandBytesMax
     self.reportsEndedConnections = factory.reportsEndedConnections
     self.open = { try await factory.open($0, at: $1, in: network) }
+    self.openRunning = { try await factory.open($0, at: $1, in: network) }
     self.setCut = (factory as? any CuttingTransportFactory)?.cutter(of: network)
     self.services = (factory as? any ServerTransportFactory)?.services(in: network)
   }

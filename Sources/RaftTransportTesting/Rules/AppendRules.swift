@@ -1,9 +1,12 @@
 internal import Raft
+internal import RaftConcurrency
 internal import RaftStoreTesting
 
 /// Appends and heartbeats, one at a time.
 enum AppendRules {
-  static let cases = [Self.entries, Self.responses, Self.heartbeats, Self.large, Self.limit]
+  static let cases = [
+    Self.entries, Self.responses, Self.heartbeats, Self.large, Self.longest, Self.limit,
+  ]
 
   /// Entries of all kinds that clusters write.
   private static let mixed: [EntrySlice] = {
@@ -16,6 +19,7 @@ enum AppendRules {
       Samples.entries(from: 17, [[]], kind: .blank),
       Samples.membershipEntry(at: 18),
       Samples.entries(from: 19, [[1]]),
+      Samples.entries(from: 20, [[], []], kind: .withheld),
     ]
   }()
 
@@ -45,7 +49,13 @@ enum AppendRules {
     let previous = request.header.previous
     let higher = Vote(
       leader: LeaderID(term: 4_000_000_000_001, node: 3), isCommitted: false)
+    var withStatus = AppendResponse(outcome: .matched(through: end))
+    withStatus.status = MemberStatus(
+      time: Timestamp(nanoseconds: 1_700_000_003_000_000_001), machineVersion: 7, isPaused: true)
+    var withRoom: AppendResponse = withStatus
+    withRoom.status?.room = DiskRoom(forGrowth: 1 << 40, forDeletion: 1 << 59 + 1)
     let responses = [
+      withStatus, withRoom,
       AppendResponse(
         outcome: .matched(through: end), incarnation: Incarnation(5),
         digest: StateDigest(index: 20, value: .max), flushAge: 1_000_000),
@@ -84,6 +94,29 @@ enum AppendRules {
     try await Self.exchange(
       request, AppendResponse(outcome: .matched(through: request.entries.last?.lastLogID)),
       over: connection, to: peer, on: fixture)
+  }
+
+  private static let longest = TransportCase(
+    "The longest command that a node accepts for this transport arrives",
+    contract: "commandBytesMax: a longer command in the log would block replication"
+  ) { fixture in
+    let own = try await fixture.server(1)
+    let peer = try await fixture.server(2)
+    let byteCount: Int = min(
+      own.endpoint.transport.commandBytesMax ?? .max, Configuration().writeBytesMax)
+    let request = Samples.append([
+      Samples.entries(from: 1, [[UInt8](repeating: 0xFF, count: byteCount)])
+    ])
+    let connection = own.connection(to: peer)
+    let name: String = "a command of \(byteCount) bytes, which Transport.commandBytesMax allows,"
+    let call = fixture.call(name) { () async throws(TransportError) in
+      try await connection.append(request, within: fixture.timeout)
+    }
+    let arrival = try await peer.next(of: call)
+    guard case .append(let arrived, _) = arrival else { throw arrival.unexpected(insteadOf: name) }
+    try expect(arrived.entries.first?.byteCount, is: byteCount, "length of the command")
+    arrival.succeed()
+    _ = try await call.response()
   }
 
   private static let limit = TransportCase(
@@ -136,6 +169,22 @@ enum AppendRules {
     let call = fixture.call(name) { () async throws(TransportError) in
       try await connection.append(request, within: fixture.timeout)
     }
+    try await Self.expectUnchanged(request, response, in: call, at: peer)
+    // A node sends everything through the stream if there is one.
+    guard let streaming = connection as? any AppendStreaming else { return }
+    let streamed = fixture.call("\(name) in a stream") { () async throws(TransportError) in
+      let reply = Promise<Result<AppendResponse, TransportError>>()
+      streaming.stream(request, reply: AppendReply { reply.fulfill($0) })
+      return try await reply.wait().get()
+    }
+    try await Self.expectUnchanged(request, response, in: streamed, at: peer)
+  }
+
+  private static func expectUnchanged(
+    _ request: AppendRequest, _ response: AppendResponse, in call: Call<AppendResponse>,
+    at peer: TestServer
+  ) async throws {
+    let name: String = call.name
     let arrival = try await peer.next(of: call)
     guard case .append(let arrived, let reply) = arrival else {
       throw arrival.unexpected(insteadOf: name)

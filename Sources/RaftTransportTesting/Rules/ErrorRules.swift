@@ -36,17 +36,22 @@ enum ErrorRules {
     contract: "remote: the peer returned another RequestError"
   ) { fixture in
     let (connection, peer) = try await fixture.pair()
-    let errors: [RequestError] = [.busy, .malformed, .stopped(.shutdown)]
+    let reason: String = "the disk is full"
+    let errors: [RequestError] = [.busy, .malformed, .stopped(.shutdown), .unavailable(reason)]
     for kind in try await fixture.kinds(over: connection, to: peer) {
       for response in errors {
         let call = fixture.call(kind, over: connection)
         try await peer.next(of: call).fail(response)
         let error = try await call.failure(because: "the node responded with \(response)")
-        guard case .remote = error else {
+        guard case .remote(let text) = error else {
           throw ExpectationFailure(
             expected: "\(kind.name) rejected with \(response): the error remote",
             error: error)
         }
+        guard response == .unavailable(reason), !text.contains(reason) else { continue }
+        throw ExpectationFailure(
+          expected: "\(kind.name): an error with the peer's reason, for the sender's log",
+          error: error)
       }
     }
   }

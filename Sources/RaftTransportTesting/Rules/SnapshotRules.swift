@@ -3,15 +3,17 @@ internal import RaftStoreTesting
 
 /// Snapshots, whose content is larger than a message.
 enum SnapshotRules {
-  static let cases = [Self.whole, Self.broken]
+  static let cases = [Self.whole, Self.broken, Self.unread]
 
   private static let whole = TransportCase(
     "A snapshot arrives whole, with its description", contract: MessageRules.unchanged
   ) { fixture in
     let (connection, peer) = try await fixture.pair()
     let response = SnapshotResponse(vote: Samples.vote, incarnation: Incarnation(.max))
+    // It must not fit into one message of a transport with a limit.
+    let limit: Int = min(peer.endpoint.transport.commandBytesMax ?? 0, 4 << 20)
     let contents: [([UInt8], SnapshotMeta.Form)] = [
-      (Samples.content(3 << 20 | 1), .data), ([5], .handle), ([], .withheld),
+      (Samples.content(max(3 << 20, 2 * limit) | 1), .data), ([5], .handle), ([], .withheld),
     ]
     for (content, form) in contents {
       let request = Samples.snapshot(content, form: form)
@@ -32,6 +34,27 @@ enum SnapshotRules {
       }
       reply(.success(response))
       try expect(try await call.response(), is: response, "response to the snapshot")
+    }
+  }
+
+  private static let unread = TransportCase(
+    "A snapshot's call ends if the peer responds without reading the content",
+    contract: "A node that does not need a snapshot, or cannot take it, responds at once"
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
+    for isRejected in [false, true] {
+      let request = Samples.snapshot([UInt8](repeating: 1, count: isRejected ? 3 << 20 : 4 << 20))
+      let call = fixture.call("a snapshot") { () async throws(TransportError) in
+        try await connection.installSnapshot(request, within: fixture.longTimeout)
+      }
+      let arrival = try await peer.next(of: call)
+      if isRejected {
+        arrival.fail(.busy)
+        _ = try await call.failure(because: "the peer is busy")
+      } else {
+        arrival.succeed()
+        _ = try await call.response()
+      }
     }
   }
 

@@ -79,7 +79,8 @@ struct FollowingTests {
     var follower = self.follower(committed: 2)
     #expect(
       follower.append([Self.two.run(2...2)], after: Self.one.at(1), under: Self.two).suffix(2) == [
-        .respond(RequestID(1), .rejected(.malformed)), .stop(.diverged(at: Self.two.at(2))),
+        .respond(RequestID(1), .rejected(.stopping(.diverged(at: Self.two.at(2))))),
+        .stop(.diverged(at: Self.two.at(2))),
       ])
     #expect(follower.engine.log.last == Self.one.at(3))
     var other = self.follower(committed: 2)

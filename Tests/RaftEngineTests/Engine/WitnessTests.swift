@@ -145,7 +145,8 @@ struct WitnessTests {
       [LeaderID.led(1, by: 1).run(1...2, kind: .withheld)], after: last, under: .led(1, by: 1))
     #expect(
       commands.suffix(2) == [
-        .respond(RequestID(1), .rejected(.malformed)), .stop(.otherRole(than: .replica)),
+        .respond(RequestID(1), .rejected(.stopping(.otherRole(than: .replica)))),
+        .stop(.otherRole(than: .replica)),
       ])
     #expect(replica.engine.log.last == last)
   }
@@ -162,7 +163,8 @@ struct WitnessTests {
       under: .led(1, by: 1))
     #expect(
       commands == [
-        .respond(RequestID(2), .rejected(.malformed)), .stop(.otherRole(than: .witness)),
+        .respond(RequestID(2), .rejected(.stopping(.otherRole(than: .witness)))),
+        .stop(.otherRole(than: .witness)),
       ])
   }
 
@@ -189,7 +191,8 @@ struct WitnessTests {
         .snapshotOffered(leader.chosen, meta, from: Sender(node: 1, cluster: .test), requestID))
       #expect(
         commands.suffix(2) == [
-          .respond(requestID, .rejected(.malformed)), .stop(.otherRole(than: role)),
+          .respond(requestID, .rejected(.stopping(.otherRole(than: role)))),
+          .stop(.otherRole(than: role)),
         ])
     }
   }

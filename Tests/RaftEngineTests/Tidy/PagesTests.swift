@@ -82,6 +82,21 @@ struct PagesTests {
     #expect(try SourceTree.text(of: "README.md").contains("](docs/README.md)"))
   }
 
+  @Test(
+    "Each sample on the pages about stores and transports is an excerpt of an example that passes the suites",
+    arguments: ["advanced/stores", "advanced/transports"])
+  func excerpts(of page: String) throws {
+    let parts = try Self.text(ofPage: page).split(separator: " ```swift ")
+    #expect(parts.count > 1)
+    for (before, block) in zip(parts, parts.dropFirst()) {
+      let path = try #require(before.firstMatch(of: /<!-- from: (Examples\/KeyValue\/\S+) -->$/)?.1)
+      let source: String = try SourceTree.text(of: String(path))
+        .split { $0 == " " || $0 == "\n" }.joined(separator: " ")
+      let sample = try #require(block.split(separator: " ```").first)
+      #expect(source.contains(sample), "\(path) does not have: \(sample)")
+    }
+  }
+
   @Test("Every case of every error of a node is on the page about nodes")
   func errors() throws {
     let page = try Self.text(ofPage: "advanced/node")

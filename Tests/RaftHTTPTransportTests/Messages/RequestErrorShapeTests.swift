@@ -43,6 +43,7 @@ struct RequestErrorShapeTests {
       is: """
         {"Busy":{"message":"the node is starting, or busy with other requests of this kind: try again later"}}
         """)
+    try expect(RequestError.unavailable("x"), is: #"{"Unavailable":{"message":"x"}}"#)
     try expect(
       RequestError.interrupted(StorageError(.io, "x")),
       is: #"{"Interrupted":{"kind":"io","message":"x"}}"#)

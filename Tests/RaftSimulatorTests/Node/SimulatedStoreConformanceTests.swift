@@ -19,10 +19,10 @@ struct SimulatedStoreConformanceTests {
     }
   }
 
-  @Test("All cases but those that cut the power or corrupt data suit them")
+  @Test("All cases but those that cut the power, corrupt data or run in real time suit them")
   func suits() {
     let names = SimulatedStores.cases.map(\.name)
-    #expect(names == (StoreTestSuite.cases + FailureSuite.cases).map(\.name))
+    #expect(names == (StoreTestSuite.rules + FailureSuite.cases).map(\.name))
   }
 }
 
@@ -32,7 +32,7 @@ private struct SimulatedStores: FailingStoreFactory {
   let retention = StoreRetention.acrossReopening
 
   static var cases: [StoreCase] {
-    (StoreTestSuite.cases + StoreTestSuite.trials).filter { [.use, .failure].contains($0.trial) }
+    (StoreTestSuite.rules + StoreTestSuite.trials).filter { [.use, .failure].contains($0.trial) }
   }
 
   /// What is wrong with the stores, in a run of their own; `nil` if nothing is.

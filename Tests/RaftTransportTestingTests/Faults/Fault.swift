@@ -36,6 +36,11 @@ enum Fault: String, CaseIterable, Sendable {
   case streamsHeartbeatsBehindAppends
   case forgetsAppendsWhenItCloses
   case waitsWhileItStreams
+  case losesTheStatus
+  case declaresNoLimit
+  case sendsAllOfASnapshotFirst
+  case neverStreamsAgain
+  case hidesTheReasonOfThePeer
 
   /// The name of a case that finds it.
   var finder: String {
@@ -47,7 +52,7 @@ enum Fault: String, CaseIterable, Sendable {
     case .losesThePolicyOfReads:
       "The question for a read and its answer arrive unchanged, if the transport has it"
     case .cutsThePayload: "An append arrives unchanged"
-    case .losesTheDigest: "Each answer to an append arrives unchanged"
+    case .losesTheDigest, .losesTheStatus: "Each answer to an append arrives unchanged"
     case .losesThePromise: "A heartbeat arrives unchanged"
     case .changesAByteOfLargeAppends: "A large append arrives unchanged"
     case .sendsWhatIsTooLarge:
@@ -76,7 +81,7 @@ enum Fault: String, CaseIterable, Sendable {
     case .sendsAllToOneMember: "Each member gets its own messages"
     case .hidesWhyAMessageWasRejected:
       "The refusal of a message reaches the sender as the node gave it"
-    case .takesABusyNodeForUnreachable:
+    case .takesABusyNodeForUnreachable, .hidesTheReasonOfThePeer:
       "Another error of the node reaches the sender as one of the peer"
     case .takesADownPeerForAnOldOne:
       "A peer that is down is neither unknown to this kind of message nor answering it"
@@ -88,6 +93,11 @@ enum Fault: String, CaseIterable, Sendable {
       "A call ends within its time limit while the link is cut, and messages arrive again after it"
     case .saysThatAReceivedMessageWasNotSent, .endsNoCallsWhenItCloses:
       "Closing a connection ends its calls, and they are not said to be unsent"
+    case .declaresNoLimit: "The longest command that a node accepts for this transport arrives"
+    case .sendsAllOfASnapshotFirst:
+      "A snapshot's call ends if the peer responds without reading the content"
+    case .neverStreamsAgain:
+      "Real nodes form a cluster, fail over, and take back nodes that have started again"
     case .reusesAClosedConnection: "A closed connection takes no more calls"
     case .neverConnectsAgain:
       "Old and new connections work after the peer has started again at its address"

@@ -52,6 +52,14 @@ extension FaultyConnection {
         }
       }
       self.memory.withLock { $0.lastAppend = sending }
+    case .neverStreamsAgain:
+      guard !self.memory.withLock({ $0.hasFailed }) else {
+        return reply(.failure(.unreachable("it broke")))
+      }
+      send { result in
+        if case .failure = result { self.memory.withLock { $0.hasFailed = true } }
+        reply(result)
+      }
     case .waitsWhileItStreams:
       let responded = Monitor(false)
       send { result in

@@ -60,6 +60,7 @@ final class FaultyConnection: AppendStreaming {
     switch (self.fault, error) {
     case (.hidesWhyAMessageWasRejected, .refused(let rejection)): .remote("\(rejection)")
     case (.takesABusyNodeForUnreachable, .remote(let reason)): .unreachable(reason)
+    case (.hidesTheReasonOfThePeer, .remote): .remote("it failed")
     case (.takesADownPeerForAnOldOne, .unreachable(let reason)): .unsupported(reason)
     case (.saysThatAnPendingMessageWasNotSent, .timedOut): .unreachable("no response came")
     case (.saysThatAReceivedMessageWasNotSent, .connectionLost(let reason)): .unreachable(reason)
@@ -97,6 +98,7 @@ final class FaultyConnection: AppendStreaming {
       request.contact = contact
       var response = try await self.base.append(request, within: limit)
       if self.fault == .losesTheDigest { response.digest = nil }
+      if self.fault == .losesTheStatus { response.status = nil }
       return response
     }
   }
@@ -165,7 +167,11 @@ final class FaultyConnection: AppendStreaming {
         request.content = ShortReader(request.content)
       }
       do throws(TransportError) {
-        return try await self.base.installSnapshot(request, within: limit)
+        let response = try await self.base.installSnapshot(request, within: limit)
+        if self.fault == .sendsAllOfASnapshotFirst, (try? await request.content.next()) != nil {
+          try? await ContinuousClock().sleep(for: .seconds(30))
+        }
+        return response
       } catch {
         guard self.fault == .inventsTheResponseToASnapshot else { throw error }
         return SnapshotResponse(vote: request.vote)

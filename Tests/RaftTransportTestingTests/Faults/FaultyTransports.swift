@@ -66,6 +66,8 @@ private struct FaultyTransport: Transport {
   let first = Guarded<Member?>(nil)
   let slots = Guarded(50)
 
+  var commandBytesMax: Int? { self.fault == .declaresNoLimit ? nil : FaultyTransports.bytesMax }
+
   func connection(to member: Member) -> any PeerConnection {
     let first = self.first.withLock { first in
       first = first ?? member

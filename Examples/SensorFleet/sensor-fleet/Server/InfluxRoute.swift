@@ -1,5 +1,5 @@
+import RaftCodec
 import RaftHTTP
-import RaftHTTPTransport
 import RaftJSON
 
 /// A route of InfluxDB's HTTP API, which has its own conventions for tokens and responses.

@@ -49,7 +49,7 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
     if self.isClosed { throw StorageError(.closed, "injected: the power is gone") }
   }
 
-  private struct Stored: StoredSnapshot {
+  private struct Stored: HashedSnapshot {
     let meta: SnapshotMeta
     let base: any StoredSnapshot
     let store: SimulatedSnapshotStore

@@ -1,6 +1,5 @@
+import RaftCodec
 import Testing
-
-@testable import RaftHTTPTransport
 
 @Suite("Base64")
 struct Base64Tests {
@@ -22,6 +21,8 @@ struct Base64Tests {
       #expect(Base64.bytes(Base64.text(bytes[start...])) == Array(bytes[start...]))
     }
     #expect(Base64.text([0xFB, 0xFF]) == "+/8=")
+    #expect(Base64.text([0xFB, 0xFF], in: .forURLs) == "-_8=")
+    #expect(Base64.bytes("-_8=", in: .forURLs) == [0xFB, 0xFF])
   }
 
   @Test(
