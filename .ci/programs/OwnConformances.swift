@@ -4,12 +4,14 @@
 import Foundation
 import Raft
 
+// swift-format-ignore: AvoidRetroactiveConformances
 extension VoteRequest: @retroactive Codable {
   private enum Key: String, CodingKey {
     case ballot
     case last
   }
 
+  /// Decodes the program's own form.
   public init(from decoder: any Decoder) throws {
     let fields: KeyedDecodingContainer<Key> = try decoder.container(keyedBy: Key.self)
     self.init(
@@ -17,6 +19,7 @@ extension VoteRequest: @retroactive Codable {
       lastLogID: try fields.decodeIfPresent(LogID.self, forKey: .last))
   }
 
+  /// Encodes the program's own form.
   public func encode(to encoder: any Encoder) throws {
     var fields: KeyedEncodingContainer<Key> = encoder.container(keyedBy: Key.self)
     try fields.encode(self.vote, forKey: .ballot)
@@ -24,7 +27,9 @@ extension VoteRequest: @retroactive Codable {
   }
 }
 
+// swift-format-ignore: AvoidRetroactiveConformances
 extension ReadBarrierResponse: @retroactive Encodable {
+  /// Encodes the description.
   public func encode(to encoder: any Encoder) throws {
     var value: any SingleValueEncodingContainer = encoder.singleValueContainer()
     try value.encode("\(self)")
@@ -42,7 +47,6 @@ enum OwnConformances {
     let vote = Vote(leader: LeaderID(term: Term(7), node: NodeID(2)), isCommitted: false)
     let sent = Envelope(request: VoteRequest(vote: vote, lastLogID: nil))
     let bytes: Data = try JSONEncoder().encode(sent)
-    print(String(decoding: bytes, as: UTF8.self))
     let received: Envelope = try JSONDecoder().decode(Envelope.self, from: bytes)
     precondition(received == sent, "the message has changed on its way")
   }
