@@ -204,7 +204,9 @@ final class NaiveSnapshotWriter: SnapshotWriter {
         }
         return self.store.faulty(snapshot, disk.fault)
       }
-      try snapshot.meta.requireContent(announcedBy: self.meta)
+      if disk.fault != .takesAnyContent {
+        try snapshot.meta.requireContent(announcedBy: self.meta)
+      }
       if disk.fault != .writersShareADraft { disk.drafts[self.number] = nil }
       disk.commit(snapshot)
       guard disk.fault == .commitReturnsAnother else {

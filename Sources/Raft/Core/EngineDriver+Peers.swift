@@ -181,6 +181,7 @@ extension EngineDriver {
     let isSilent: Bool = !isResponsive && self.engine.isFailing(id)
     self.spawn {
       var frozen: FrozenSnapshot?
+      var hasStoreHash: Bool = false
       do {
         let permit = try await core.hosting?.host.permitToSendSnapshot(to: id)
         defer { permit?.release() }
@@ -196,14 +197,13 @@ extension EngineDriver {
         }
         if role == .replica, isMark { frozen = try await core.sharedSnapshot() }
         let snapshot = frozen ?? stored
+        hasStoreHash = core.storeHashes.announcesStoreHash(of: snapshot, to: id)
         var request =
           switch role {
           case .replica:
             SnapshotRequest(
               contact: contact, vote: vote,
-              snapshot: core.storeHashes.announcesStoreHash(to: id)
-                && snapshot.meta.contentHash != 0
-                ? snapshot.meta : try await core.announcement(of: snapshot),
+              snapshot: hasStoreHash ? snapshot.meta : try await core.announcement(of: snapshot),
               content: try await core.read(snapshot))
           case .witness:
             SnapshotRequest(contact: contact, vote: vote, withheld: snapshot.meta)
@@ -219,7 +219,7 @@ extension EngineDriver {
               response.vote, through: snapshot.meta.lastLogID, sent, by: response.incarnation)))
       } catch {
         // After a backoff, the engine sends the peer the newest snapshot again.
-        core.storeHashes.noteFailure(error, of: id)
+        if !hasStoreHash { core.storeHashes.noteFailure(error, of: id) }
         core.post(.requestFailed(error, sent))
         // Keeps the frozen state for a while, so that the next attempt can resume the transfer.
         guard let frozen else { return }

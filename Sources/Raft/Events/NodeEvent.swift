@@ -50,7 +50,7 @@ public struct NodeEvent: Hashable, Sendable {
     case trouble(of: NodeID, PeerTrouble?)
     /// On a leader: a peer has rejected an append or a snapshot, or the snapshot could not be read.
     case replicationRejected(by: NodeID, reason: String)
-    /// This node has rejected an append or a snapshot; the same reason is reported once a minute.
+    /// This node has rejected an append or a snapshot; a reason that repeats is reported once a minute.
     case messageRejected(from: NodeID, reason: String)
 
     // About the replicas' states.

@@ -21,7 +21,12 @@ extension RaftCore {
         hash.update(with: piece)
       }
       var meta: SnapshotMeta = snapshot.meta
-      meta.byteCount = hash.byteCount
+      guard hash.byteCount == meta.byteCount else {
+        throw StorageError(
+          .corrupted,
+          "the snapshot at \(meta.lastLogID) has \(hash.byteCount) bytes instead of \(meta.byteCount)"
+        )
+      }
       meta.contentHash = hash.value
       return meta
     }
@@ -31,17 +36,18 @@ extension RaftCore {
   func beginSnapshot(announcedAs announced: SnapshotMeta) async throws(StorageError)
     -> any SnapshotWriter
   {
-    let earlierHash: UInt64? = self.storeHashes.takeEarlierHash(announcedAs: announced.contentHash)
+    if await self.storeHashes.isChecked(by: self.snapshotStore, announcedAs: announced.contentHash)
+    {
+      return try await self.snapshotStore.begin(announced)
+    }
     var meta: SnapshotMeta = announced
     // A store with a hash of its own would compare the two.
-    if earlierHash == nil { meta.contentHash = 0 }
+    meta.contentHash = 0
     let writer: any SnapshotWriter = try await self.snapshotStore.begin(meta)
     return CheckingWriter(writer) { [storeHashes] (content) throws(StorageError) in
-      let isKnown: Bool = [0, content.value].contains(announced.contentHash)
-      if content.byteCount == announced.byteCount, isKnown || content.value == earlierHash {
-        return
-      }
-      storeHashes.noteMismatch(announced: announced.contentHash, computed: content.value)
+      let hasRightHash: Bool = announced.contentHash == 0 || announced.contentHash == content.value
+      if content.byteCount == announced.byteCount, hasRightHash { return }
+      storeHashes.noteMismatch(announced: announced.contentHash)
       throw StorageError(
         .corrupted,
         """

@@ -98,7 +98,8 @@ public struct Configuration: Hashable, Sendable {
   }
   /// The timeout of a whole snapshot, sent or received; default 5 minutes.
   ///
-  /// For a ``DurableStateMachine`` it limits only the restore after the transfer, for each GiB.
+  /// For a ``DurableStateMachine`` it limits the restore of each GiB after the transfer. Over an
+  /// application's own ``PeerConnection``, it also includes the transfer of that GiB.
   public var snapshotTimeout: Duration = .seconds(300)
   /// The longest pause between two pieces of a snapshot that is being received; default 10 s.
   ///

@@ -66,7 +66,7 @@ extension ContactRefusal {
 }
 
 extension RequestError: JSONShape {
-  /// Writes `{"Rejected":…}` with the shape of a `ContactRefusal`, `{"Malformed":{"message":…}}`,
+  /// Writes `{"Refused":…}` with the shape of a `ContactRefusal`, `{"Malformed":{"message":…}}`,
   /// `{"Busy":{"message":…}}`, `{"Unavailable":{"message":…}}`, `{"Interrupted":…}` with the shape of a
   /// `StorageError`, or `{"Fatal":…}`.
   public func write(to writer: inout JSONWriter) {

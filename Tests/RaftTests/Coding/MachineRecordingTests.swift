@@ -104,7 +104,8 @@ struct MachineRecordingTests {
 
   @Test("Commands raise the version, and the cases also run from the highest one")
   func versions() async throws {
-    #expect(Set(self.later.cases.map(\.id)).count == 2 * self.suite().cases.count)
+    // The case with real nodes runs only once.
+    #expect(Set(self.later.cases.map(\.id)).count == 2 * self.suite().cases.count - 1)
     #expect(await self.findings(self.later.cases) == "")
     let recording = try await self.later.record()
     #expect(await self.findings(self.later.cases(replaying: recording)) == "")

@@ -57,7 +57,8 @@ struct OverloadTests {
       solo.log.setShortage(StorageError(.full, "nearly"))
       _ = try await solo.node.respond(to: ScriptedLeader.append([], after: nil))
       let append = ScriptedLeader.append(from: 0, count: 2)
-      await #expect(throws: RequestError.busy) { try await solo.node.respond(to: append) }
+      let noRoom = RequestError.unavailable("the log store takes no commands: nearly")
+      await #expect(throws: noRoom) { try await solo.node.respond(to: append) }
       #expect(solo.node.metrics.lastLogID == nil)
       solo.log.setShortage(nil)
       _ = try await solo.node.respond(to: append)

@@ -56,17 +56,25 @@ struct OwnStoreTests {
     }
   }
 
+  private static func keepEarlierSnapshot(in store: PlainSnapshotStore) async throws {
+    let meta = SnapshotMeta(lastLogID: ScriptedLeader.logID(2), membership: .none)
+    _ = try await store.begin(meta).commit()
+  }
+
   private static let content: [UInt8] = Array("abc".utf8)
   private static let xxh64: UInt64 = 0x44BC_2CF5_AD77_0999
 
   @Test(
-    "Content that changes in transit is never committed",
-    arguments: PlainSnapshotStore.Hashing.allCases)
-  func changed(hashing: PlainSnapshotStore.Hashing) async throws {
+    "Content that changes in transit is never committed, even if it changes alike each time",
+    arguments: PlainSnapshotStore.Hashing.allCases, [false, true])
+  func changed(hashing: PlainSnapshotStore.Hashing, hasEarlierSnapshot: Bool) async throws {
     let store = PlainSnapshotStore(hashing: hashing)
     try await self.withFollower(on: store) { offer in
-      for last in [1, 2, 3, 4] as [UInt8] { #expect(await !offer([97, 98, last], Self.xxh64)) }
-      #expect(store.latest() == nil)
+      if hasEarlierSnapshot { try await Self.keepEarlierSnapshot(in: store) }
+      for last in [1, 2, 3, 3, 3, 3] as [UInt8] {
+        #expect(await !offer([97, 98, last], Self.xxh64))
+      }
+      #expect(store.latest()?.meta.lastLogID.index == (hasEarlierSnapshot ? 2 : nil))
       // The attempt after a failure may be checked with the store's own hash.
       var isTaken: Bool = await offer(Self.content, Self.xxh64)
       if !isTaken, hashing == .own { isTaken = await offer(Self.content, Self.xxh64) }
@@ -79,7 +87,9 @@ struct OwnStoreTests {
   )
   func olderSender() async throws {
     let hash: UInt64 = PlainSnapshotStore.ownHash(of: Self.content)
-    try await self.withFollower(on: PlainSnapshotStore(hashing: .own)) { offer in
+    let store = PlainSnapshotStore(hashing: .own)
+    try await self.withFollower(on: store) { offer in
+      try await Self.keepEarlierSnapshot(in: store)
       for _ in 0..<4 { #expect(await !offer([1, 2, 3], hash)) }
       #expect(await !offer(Self.content, hash))
       #expect(await offer(Self.content, hash))
@@ -126,6 +136,24 @@ struct OwnStoreTests {
       try await node.until(.purged(atLeast: end))
       _ = try await node.changeMembership(.addLearners([TestCluster.member(2)]))
       #expect(await accepted.value(within: .generous)?.lastLogID.index == end)
+    }.get()
+  }
+
+  @Test("A snapshot whose content has another length than its store has recorded is not announced")
+  func shortened() async throws {
+    struct Shortened: StoredSnapshot {
+      let meta = SnapshotMeta(lastLogID: ScriptedLeader.logID(6), membership: .none, byteCount: 3)
+
+      func read() -> any SnapshotReader { PieceReader([1, 2]) }
+    }
+    try await withLoneNode(
+      HastyMachine(), SoloNode.configuration, log: MemoryLogStore(),
+      snapshots: MemorySnapshotStore()
+    ) { node in
+      let error: StorageError? = await #expect(throws: StorageError.self) {
+        try await node.core.announcement(of: Shortened())
+      }
+      #expect(error?.kind == .corrupted)
     }.get()
   }
 
