@@ -204,9 +204,7 @@ final class NaiveSnapshotWriter: SnapshotWriter {
         }
         return self.store.faulty(snapshot, disk.fault)
       }
-      if disk.fault != .takesAnyContent {
-        try snapshot.meta.requireContent(announcedBy: self.meta)
-      }
+      try snapshot.meta.requireContent(announcedBy: self.meta)
       if disk.fault != .writersShareADraft { disk.drafts[self.number] = nil }
       disk.commit(snapshot)
       guard disk.fault == .commitReturnsAnother else {

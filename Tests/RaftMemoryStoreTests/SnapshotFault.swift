@@ -15,7 +15,6 @@ enum SnapshotFault: String, CaseIterable, Sendable {
   case firstAtAPositionStays
   case draftsAreNamedByPosition
   case forgetsThatContentIsWithheld
-  case takesAnyContent
   case firstStays
   case olderReplaces
   case heldFollowsNewest
@@ -50,7 +49,6 @@ enum SnapshotFault: String, CaseIterable, Sendable {
       "An abandoned snapshot does not harm another one at its position"
     case .forgetsThatContentIsWithheld:
       "A snapshot of each form replaces one at its position, also after reopening"
-    case .takesAnyContent: "A snapshot with other content than was announced is refused"
     case .firstStays: "A later snapshot takes the place of an earlier one"
     case .olderReplaces: "A snapshot that reaches further stays the newest"
     case .heldFollowsNewest: "A snapshot stays readable while a newer one takes its place"

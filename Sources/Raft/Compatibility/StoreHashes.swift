@@ -18,12 +18,34 @@ final class StoreHashes: Sendable {
   }
 
   /// Whether the store checks this transfer instead of the node; the next one tries XXH64 again.
-  ///
-  /// A store without a hash would take any content. The node begins each other snapshot with the hash 0, so
-  /// any other value in the newest one shows that the store computes a hash. Such a store also compares it.
   func isChecked(by store: any SnapshotStore, announcedAs hash: UInt64) async -> Bool {
-    guard hash != 0, self.mismatch.withLock({ $0.take() }) == hash else { return false }
-    return (try? await store.latest())?.hasHashOfItsStore ?? false
+    guard hash != 0, self.mismatch.withLock({ $0.take() }) == hash,
+      let newest = try? await store.latest(), newest.hasHashOfItsStore
+    else { return false }
+    return await Self.rejectsCopy(of: newest, in: store)
+  }
+
+  /// Whether a store compares hashes, which is tried with a copy of its snapshot under a wrong one.
+  ///
+  /// A store that compares nothing commits the copy, which has the same position and content.
+  private static func rejectsCopy(of snapshot: any StoredSnapshot, in store: any SnapshotStore)
+    async
+    -> Bool
+  {
+    var meta: SnapshotMeta = snapshot.meta
+    meta.contentHash = ~meta.contentHash | 1
+    guard let writer = try? await store.begin(meta) else { return false }
+    var isWritten: Bool = false
+    do throws(StorageError) {
+      let content: any SnapshotReader = try await snapshot.read()
+      while let piece = try await content.next() { try await writer.write(piece) }
+      isWritten = true
+      _ = try await writer.commit()
+      return false
+    } catch {
+      await writer.abandon()
+      return isWritten && error.kind == .corrupted
+    }
   }
 
   // MARK: Sending

@@ -3,7 +3,8 @@ import RaftConcurrency
 
 // A snapshot crosses two stores and a network, each of which may be the application's. So the nodes
 // themselves check that it arrives whole: the sender announces the XXH64 of the content, and the receiver
-// commits it only if its own XXH64 agrees. No store needs to know this hash.
+// commits it only if its own XXH64 agrees. No store needs to know this hash. `StoreHashes` has the
+// exception for older servers.
 
 /// A snapshot of one of the library's stores, whose description already has the XXH64 of its content.
 package protocol HashedSnapshot: StoredSnapshot {}
@@ -22,10 +23,12 @@ extension RaftCore {
       }
       var meta: SnapshotMeta = snapshot.meta
       guard hash.byteCount == meta.byteCount else {
-        throw StorageError(
+        let error = StorageError(
           .corrupted,
           "the snapshot at \(meta.lastLogID) has \(hash.byteCount) bytes instead of \(meta.byteCount)"
         )
+        self.repairer?.note(.snapshot(meta.lastLogID, error))
+        throw error
       }
       meta.contentHash = hash.value
       return meta

@@ -74,8 +74,7 @@ public protocol SnapshotReader: AnyObject, Sendable {
 extension SnapshotMeta {
   /// Checks that this content has the length and hash that a sender announced, if it announced any.
   ///
-  /// A store need not compute a hash, since the node checks each snapshot that it receives. A store that
-  /// does compute one calls this when a writer commits.
+  /// No store needs to call it, since the node checks each snapshot that it receives.
   ///
   /// - Throws: `StorageError` of the kind `corrupted`.
   public func requireContent(announcedBy announced: SnapshotMeta) throws(StorageError) {

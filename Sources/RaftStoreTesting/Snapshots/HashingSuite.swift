@@ -16,6 +16,34 @@ package enum HashingSuite {
       try expect(
         try await fixture.snapshots.latest()?.meta.contentHash, is: expected, "hash after reopening"
       )
-    }
+    },
+    StoreCase(
+      "A snapshot with other content than was announced is rejected",
+      contract: "commit makes nothing visible unless length and hash are the announced ones"
+    ) { fixture in
+      let content = StoreFixture.content(100_000, seed: 9)
+      var announced = try await fixture.store(StoreFixture.meta(at: 5), pieces: [content]).meta
+      announced.lastLogID = StoreFixture.meta(at: 10).lastLogID
+      announced.timestamp = StoreFixture.meta(at: 10).timestamp
+      var other = content
+      other[70_000] ^= 1
+      for pieces in [[other], [content, [0]], []] {
+        let writer = try await fixture.snapshots.begin(announced)
+        for piece in pieces { try await writer.write(piece) }
+        do throws(StorageError) {
+          _ = try await writer.commit()
+        } catch {
+          try expect(error.kind, is: .corrupted, "kind of the rejection")
+          try await fixture.expectLatest(StoreFixture.meta(at: 5), content: content)
+          continue
+        }
+        throw ExpectationFailure(
+          expected: "content that was not announced to be rejected", found: "a snapshot")
+      }
+      let writer = try await fixture.snapshots.begin(announced)
+      try await writer.write(content)
+      _ = try await writer.commit()
+      try await fixture.expectLatest(StoreFixture.meta(at: 10), content: content)
+    },
   ]
 }

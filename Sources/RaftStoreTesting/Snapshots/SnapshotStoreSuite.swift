@@ -3,8 +3,7 @@ internal import Raft
 /// The rules for a snapshot store.
 public enum SnapshotStoreSuite {
   /// The cases.
-  public static let cases: [StoreCase] =
-    visibility + content + announcements + replacement + positions
+  public static let cases: [StoreCase] = visibility + content + replacement + positions
 
   private static let whole = "a snapshot becomes visible as a whole or not at all"
 
@@ -125,39 +124,6 @@ public enum SnapshotStoreSuite {
       try await fixture.store(meta, pieces: [[9]])
       try await fixture.expectLatest(meta, content: [9])
     },
-  ]
-
-  /// Snapshots with an announced hash, for a store that computes one.
-  private static let announcements: [StoreCase] = [
-    StoreCase(
-      "A snapshot with other content than was announced is refused",
-      contract: "a store that computes a hash commits nothing unless that is the announced one"
-    ) { fixture in
-      let content = StoreFixture.content(100_000, seed: 9)
-      var announced = try await fixture.store(StoreFixture.meta(at: 5), pieces: [content]).meta
-      guard announced.contentHash != 0 else { return }
-      announced.lastLogID = StoreFixture.meta(at: 10).lastLogID
-      announced.timestamp = StoreFixture.meta(at: 10).timestamp
-      var other = content
-      other[70_000] ^= 1
-      for pieces in [[other], [content, [0]], []] {
-        let writer = try await fixture.snapshots.begin(announced)
-        for piece in pieces { try await writer.write(piece) }
-        do throws(StorageError) {
-          _ = try await writer.commit()
-        } catch {
-          try expect(error.kind, is: .corrupted, "kind of the rejection")
-          try await fixture.expectLatest(StoreFixture.meta(at: 5), content: content)
-          continue
-        }
-        throw ExpectationFailure(
-          expected: "content that was not announced to be rejected", found: "a snapshot")
-      }
-      let writer = try await fixture.snapshots.begin(announced)
-      try await writer.write(content)
-      _ = try await writer.commit()
-      try await fixture.expectLatest(StoreFixture.meta(at: 10), content: content)
-    }
   ]
 
   /// The effect of new snapshots on earlier ones.

@@ -57,7 +57,10 @@ struct OwnStoreTests {
   }
 
   private static func keepEarlierSnapshot(in store: PlainSnapshotStore) async throws {
-    let meta = SnapshotMeta(lastLogID: ScriptedLeader.logID(2), membership: .none)
+    // A store that has given up its hash still has the value that it once computed.
+    let meta = SnapshotMeta(
+      lastLogID: ScriptedLeader.logID(2), membership: .none,
+      contentHash: PlainSnapshotStore.ownHash(of: []))
     _ = try await store.begin(meta).commit()
   }
 
