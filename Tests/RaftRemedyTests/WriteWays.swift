@@ -101,19 +101,16 @@ enum WriteWays {
 
   static let slowMachine: [WayOut] = [
     WayOut("commands take long", following: "Make the commands shorter") { drill in
-      let clock = Guarded<(any NodeClock)?>(nil)
+      let command = SlowCommand()
       let worker = Worker(work: { number in
-        if number <= 5 { await clock.withLock { $0 }?.sleep(for: Self.delay) }
+        if number <= 5 { await command.run(for: Self.delay) }
       })
       try await TestCluster.run(worker, servers: 1) { cluster in
-        clock.withLock { $0 = cluster.clock }
         try await cluster.advance(by: .seconds(45))
         for number in 1...5 {
-          cluster.letTimePassDuringWork(true)
-          let write = cluster.task { try await cluster[1].write(number) }
-          await cluster.clock.sleep(for: Self.delay * 2)
-          try await cluster.wait(for: write)
-          cluster.letTimePassDuringWork(false)
+          try await command.write(number, in: cluster) {
+            await cluster.clock.sleep(for: Self.delay * 2)
+          }
         }
         try await drill.expectProblem(at: cluster[1], in: cluster)
         for number in 6...30 { try await cluster[1].write(number) }
