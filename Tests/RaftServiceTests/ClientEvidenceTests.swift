@@ -9,33 +9,6 @@ import Testing
 @testable import RaftCluster
 @testable import RaftService
 
-/// Passes calls to a function, which can send them on to the test's servers.
-private struct Network: ServiceCaller {
-  typealias Send = @Sendable (_ address: String) async throws(TransportError) -> [UInt8]
-
-  let base: any ServiceCaller
-  let handle: @Sendable (String, ClientRequest, Send) async throws(TransportError) -> [UInt8]
-
-  init<Server>(
-    in cluster: TestCluster<Server>,
-    _ handle:
-      @escaping @Sendable (String, ClientRequest, Send) async throws(TransportError) -> [UInt8]
-  ) {
-    self.base = cluster.network.makeTransport(
-      on: cluster.clock.taskExecutor ?? globalConcurrentExecutor)
-    self.handle = handle
-  }
-
-  func call(
-    _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
-  ) async throws(TransportError) -> [UInt8] {
-    guard let request = try? ClientMessage<ClientRequest>(body).header else { throw .timedOut }
-    return try await self.handle(address, request) { address throws(TransportError) in
-      try await self.base.call(name, body, at: address, member: member, within: limit)
-    }
-  }
-}
-
 /// The clock of a machine that can be paused.
 private final class PausingClock: ExecutingClock {
   private let base: any ExecutingClock
@@ -76,7 +49,7 @@ struct ClientEvidenceTests {
       }
       try await cluster[1].write(1)
       let (first, usual) = (Guarded([cluster.address(3)]), Guarded(cluster.address(1)))
-      let balancer = Network(in: cluster) { _, _, send throws(TransportError) in
+      let balancer = ScriptedCaller(in: cluster) { _, _, send throws(TransportError) in
         try await send(first.withLock { $0.popLast() } ?? usual.withLock { $0 })
       }
       let client = try RaftClient<Entries>(["balancer:1"], over: balancer, clock: cluster.clock)
@@ -110,7 +83,7 @@ struct ClientEvidenceTests {
   func copyBehindBalancer() async throws {
     let servers = Guarded(Greeting(1, ""))
     try await TestCluster.run(Entries(), servers: 1) { cluster in
-      let network = Network(in: cluster) { _, request, _ throws(TransportError) in
+      let network = ScriptedCaller(in: cluster) { _, request, _ throws(TransportError) in
         let greeting: Greeting = servers.withLock { $0 }
         let payload: [UInt8] =
           request.action == .greet ? [UInt8](encoding: greeting) : [UInt8](encoding: 0)
@@ -129,7 +102,7 @@ struct ClientEvidenceTests {
     try await TestCluster.stage(Entries(), peers: 2) { cluster in
       for id in 1...2 { try await cluster.start(id) { $0.clusterName = "drill" } }
       try await cluster.waitUntilReady()
-      let network = Network(in: cluster) { address, _, send throws(TransportError) in
+      let network = ScriptedCaller(in: cluster) { address, _, send throws(TransportError) in
         try await send(address)
       }
       let client = try RaftClient<Entries>(
@@ -147,7 +120,7 @@ struct ClientEvidenceTests {
       cluster.isCheckedAtEnd = false
       for id in 1...servers { try await cluster.start(id) { $0.clusterName = names.0 } }
       let (other, path) = (cluster.address(4), try cluster.directory + "/backup")
-      let network = Network(in: cluster) { address, _, send throws(TransportError) in
+      let network = ScriptedCaller(in: cluster) { address, _, send throws(TransportError) in
         try await send(address)
       }
       let client = try RaftClient<Entries>(
@@ -217,7 +190,7 @@ struct ClientEvidenceTests {
   private func writes(of peers: String, in layouts: Layout...) async throws -> String {
     try await TestCluster.run(Entries(), servers: 1) { cluster in
       let layout = Guarded<Layout>([:])
-      let network = Network(in: cluster) { address, request, _ throws(TransportError) in
+      let network = ScriptedCaller(in: cluster) { address, request, _ throws(TransportError) in
         let letter = address.prefix(1)
         guard let greeting = layout.withLock({ $0.first { $0.key.contains(letter) }?.value })
         else { throw .unreachable("down") }
@@ -305,7 +278,7 @@ struct ClientEvidenceTests {
   func slowQuery() async throws {
     try await TestCluster.run(Alarms()) { cluster in
       let turn = Guarded(0)
-      let network = Network(in: cluster) { _, request, send throws(TransportError) in
+      let network = ScriptedCaller(in: cluster) { _, request, send throws(TransportError) in
         let number = turn.withLock { turn in
           turn += 1
           return turn % 3
@@ -345,7 +318,7 @@ struct ClientEvidenceTests {
       try await cluster.waitUntilReady()
       let (clock, count) = (try PausingClock(cluster.clock), Guarded(0))
       // The calls are a greeting, the write, another greeting and the retry.
-      let network = Network(in: cluster) { address, _, send throws(TransportError) in
+      let network = ScriptedCaller(in: cluster) { address, _, send throws(TransportError) in
         let number = count.withLock { count in
           count += 1
           return count
@@ -371,7 +344,7 @@ struct ClientEvidenceTests {
   func wrongServer(seconds: Int) async throws {
     try await TestCluster.run(Entries()) { cluster in
       let peers = (1...3).map(cluster.address)
-      let network = Network(in: cluster) { address, request, send throws(TransportError) in
+      let network = ScriptedCaller(in: cluster) { address, request, send throws(TransportError) in
         let response = try await send(address)
         guard request.action == .greet else {
           guard address == peers[2] else { throw .connectionLost("reset") }

@@ -69,6 +69,9 @@ struct ServerList {
     self.peers.contains(address) && self.cluster?.servers.contains(address) != true
   }
 
+  /// Whether a server of the client's cluster has responded to a greeting at this address.
+  func hasReached(_ address: String) -> Bool { self.reached.contains(address) }
+
   /// Whether the client has been told the address, and has never reached it.
   func isUnproven(_ address: String) -> Bool {
     !self.peers.contains(address) && !self.reached.contains(address)

@@ -1,0 +1,47 @@
+import Raft
+import RaftConcurrency
+import RaftTesting
+import TestServers
+import Testing
+
+@testable import RaftCluster
+@testable import RaftService
+
+@Suite("A client does not wait longer because a balancer chooses badly")
+struct ClientBalancerTests {
+  private static let ofWitness = ClusterError(
+    .unsupported, "a witness serves no clients", cause: .witness)
+
+  @Test(
+    "A write succeeds after many attempts at a witness, or at a server with a wrong clock",
+    arguments: [Self.ofWitness, ClusterError.tooLate])
+  func badChoices(rejection: ClusterError) async throws {
+    try await TestCluster.run(Entries(), servers: 1) { cluster in
+      let rejectionsLeft = Guarded<Int>(40)
+      let balancer = ScriptedCaller(in: cluster) { _, request, send throws(TransportError) in
+        guard request.action != .greet, rejectionsLeft.withLock({ $0 > 0 }) else {
+          return try await send(cluster.address(1))
+        }
+        rejectionsLeft.withLock { $0 -= 1 }
+        return ClientMessage(header: ClientReply(error: rejection)).bytes
+      }
+      let client = try RaftClient<Entries>(["balancer:1"], over: balancer, clock: cluster.clock)
+      try await client.write(1, within: .seconds(10))
+      #expect(rejectionsLeft.withLock { $0 } == 0)
+    }
+  }
+
+  @Test("The retry delay still grows at the address of a witness itself")
+  func witnessItself() async throws {
+    try await TestCluster.run(Entries(), servers: 1) { cluster in
+      let callCount = Guarded<Int>(0)
+      let witness = ScriptedCaller(in: cluster) { _, _, _ throws(TransportError) in
+        callCount.withLock { $0 += 1 }
+        return ClientMessage(header: ClientReply(error: Self.ofWitness)).bytes
+      }
+      let client = try RaftClient<Entries>(["witness:1"], over: witness, clock: cluster.clock)
+      await expectError(.unavailable) { try await client.write(1, within: .seconds(10)) }
+      #expect(callCount.withLock { $0 } < 50)
+    }
+  }
+}
