@@ -87,11 +87,19 @@ extension Deployment {
     guard self.plan.uses(.keptLog), !self.plan.steps.contains(.fullDisk), !skipsEntry else {
       return
     }
-    let archive: LogArchive = try await LogArchive.verify(directory)[0]
-    // A recovery or a restore begins a history of its own.
-    for ranges in archive.rangesOfHistories where Server.groups.contains(ranges.first?.group ?? "")
-    {
-      guard ranges.count <= 1 else { throw Violation("gap in the archive: \(ranges)") }
+    try await self.wait {
+      let archive: LogArchive = try await LogArchive.verify(directory)[0]
+      // A recovery or a restore begins a history of its own.
+      for ranges in archive.rangesOfHistories
+      where ranges.count > 1 && Server.groups.contains(ranges[0].group ?? "") {
+        let gap: String = "gap in the archive: \(ranges)"
+        // The newest backup is a range of its own until the next round has archived the entries before it.
+        guard ranges.count == 2, ranges[1].entries.lowerBound == ranges[1].entries.upperBound else {
+          throw Violation(gap)
+        }
+        return gap
+      }
+      return nil
     }
   }
 
