@@ -18,7 +18,8 @@ struct ClientBalancerTests {
   func badChoices(rejection: ClusterError) async throws {
     try await TestCluster.run(Entries(), servers: 1) { cluster in
       let rejectionsLeft = Guarded<Int>(40)
-      let balancer = ScriptedCaller(in: cluster) { _, request, send throws(TransportError) in
+      let balancer = ScriptedCaller(in: cluster) { address, request, send throws(TransportError) in
+        guard address == "balancer:1" else { throw .unreachable("only the balancer has a route") }
         guard request.action != .greet, rejectionsLeft.withLock({ $0 > 0 }) else {
           return try await send(cluster.address(1))
         }

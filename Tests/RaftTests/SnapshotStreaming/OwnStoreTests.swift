@@ -162,28 +162,23 @@ struct OwnStoreTests {
 
   @Test("Corruption that a store reports at the end of the content stops a machine that reads less")
   func corruptEnd() async throws {
-    final class Store: SnapshotStore, StoredSnapshot {
-      let meta = SnapshotMeta(lastLogID: ScriptedLeader.logID(6), membership: .none, byteCount: 3)
+    final class Store: SnapshotStore, SnapshotWriter, StoredSnapshot {
+      let meta: SnapshotMeta = ScriptedLeader.snapshot(at: 6).snapshot
 
-      func latest() -> (any StoredSnapshot)? { self }
+      func latest() -> (any StoredSnapshot)? { nil }
+      func begin(_ meta: SnapshotMeta) -> any SnapshotWriter { self }
+      func write(_ bytes: [UInt8]) {}
+      func commit() -> any StoredSnapshot { self }
+      func abandon() {}
       func read() -> any SnapshotReader { BreakingReader([1, 2, 3]) }
-      func begin(_ meta: SnapshotMeta) throws(StorageError) -> any SnapshotWriter {
-        throw .storeClosed
-      }
     }
-    let log = MemoryLogStore()
-    let unread = IOCompletion(io: IOID(sequence: 0, vote: ScriptedLeader.vote, logID: nil)) {
-      _, _ in
-    }
-    _ = log.save(ScriptedLeader.vote, completion: unread)
     let end = try await withLoneNode(
-      HastyMachine(), SoloNode.configuration, log: log, snapshots: Store()
+      HastyMachine(), SoloNode.configuration, log: MemoryLogStore(), snapshots: Store()
     ) { node in
+      _ = try? await node.readBarrier()
+      _ = try? await node.respond(to: ScriptedLeader.snapshot(at: 6))
       _ = try? await node.wait(for: .applied(atLeast: 6), within: .generous)
     }
-    guard case .storage? = end.failure else {
-      Issue.record("the node ended with \(end)")
-      return
-    }
+    #expect(end.failure?.storageError?.message.contains("breaks off here") == true)
   }
 }
