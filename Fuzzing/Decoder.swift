@@ -67,7 +67,7 @@ struct Decoder {
   static var all: [Decoder] {
     Self.wire + Self.http + Self.json + Self.disk + [Self.directories, Self.stores] + Self.programs
       + Self.fleet + Self.service + Self.clients + Self.repairs + Self.sql + Self.calls + [
-        Self.messages
+        Self.codableMessages
       ]
   }
 }

@@ -3,7 +3,7 @@ import Raft
 
 extension Decoder {
   /// The `Codable` messages of an application's network, in JSON and in the library's own encoding.
-  static var messages: Decoder {
+  static var codableMessages: Decoder {
     var random = RandomVocabulary(seed: 1)
     let requests: [TransportRequest] = (0..<5).flatMap { _ in random.transportRequests() }
     let responses: [TransportResponse] = (0..<10).flatMap { _ in random.transportResponses() }
