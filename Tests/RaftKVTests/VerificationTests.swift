@@ -1,10 +1,11 @@
 import RaftCommandLine
 import RaftHTTP
+import TestPace
 import Testing
 
 @testable import raft_kv
 
-@Suite("The verdict of the demonstration")
+@Suite("The verdict of the demonstration", .realTime)
 struct VerificationTests {
   private static func value(_ text: String) -> HTTPResponse {
     .json(#"{"Ok":{"value":{"value":"\#(text)","version":7}}}"#)
