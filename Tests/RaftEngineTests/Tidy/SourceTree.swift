@@ -28,6 +28,12 @@ struct SourceFile: CustomStringConvertible {
 
   var description: String { self.path }
 
+  /// The number of lines that are not entirely a comment.
+  var lengthWithoutComments: Int {
+    // The text after the last line end is not a line.
+    self.lines.dropLast().count { line in !line.utf8.drop { $0 == 0x20 }.starts(with: "//".utf8) }
+  }
+
   private static func code(of line: String, isInText: inout Bool) -> String {
     guard strpbrk(line, "\"/") != nil else { return isInText ? "" : line }
     var code = ""

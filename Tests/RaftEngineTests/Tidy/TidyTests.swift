@@ -18,7 +18,7 @@ struct TidyTests {
       try SourceTree.files(in: "Sources/RaftPlatform").contains { $0.imports.contains("Glibc") })
   }
 
-  @Test("No source file is longer than 400 lines, or 600 if it is one type with private state")
+  @Test("No file has over 400 lines besides comments, or 600 if it is one type with private state")
   func fileLengths() throws {
     for file in try Self.everything() where !file.name.hasSuffix(".md") {
       // Extensions in other files could not reach that state.
@@ -26,9 +26,15 @@ struct TidyTests {
         file.lines.count { $0 == "}" } == 1
         && file.lines.contains { $0.hasPrefix("  private let state") }
       #expect(
-        file.lines.count <= (isOneType ? 601 : 401),
-        "\(file) has \(file.lines.count - 1) lines: split it")
+        file.lengthWithoutComments <= (isOneType ? 600 : 400),
+        "\(file) has \(file.lengthWithoutComments) lines besides comments: split it")
     }
+  }
+
+  @Test("Comments do not count towards the length of a file")
+  func commentsAreFree() {
+    let text: String = "/// A summary.\n///\nlet a = 1  // A reason.\n\n  // A note.\nlet b = 2\n"
+    #expect(SourceFile(path: "", text: text).lengthWithoutComments == 3)
   }
 
   @Test("No file has a name that says nothing")
