@@ -160,7 +160,7 @@ echo 'Make all three voters'
 rpc 1 /change-membership '[1, 2, 3]'
 expect "{\"Ok\":{\"log_id\":$log_id,\"data\":{\"value\":null},\"membership\":{\"configs\":\[\[1,2,3\]\],\"nodes\":*}}}"
 
-echo 'A server that is no member cannot vote'
+echo 'A server that is not a member cannot vote'
 rpc 1 /change-membership '[1, 2, 3, 4]'
 expect '{"Err":{"ChangeMembershipError":{"LearnerNotFound":{"node_id":4}}}}'
 

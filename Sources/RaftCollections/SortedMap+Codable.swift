@@ -36,7 +36,7 @@ extension SortedMap: Decodable where Key: Decodable, Value: Decodable {
     for name in container.allKeys {
       guard let key = type.init(codingKey: name) as? Key else {
         throw DecodingError.dataCorruptedError(
-          forKey: name, in: container, debugDescription: "the key is no \(Key.self)")
+          forKey: name, in: container, debugDescription: "the key is not of type \(Key.self)")
       }
       self.updateValue(try container.decode(Value.self, forKey: name), forKey: key)
     }

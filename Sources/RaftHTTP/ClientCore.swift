@@ -44,7 +44,7 @@ final class ClientCore: LoopShutdownObserver {
   private static func problem(with request: HTTPRequest) -> String? {
     guard !request.method.rawValue.isEmpty,
       request.method.rawValue.utf8.allSatisfy(ByteClass.isToken)
-    else { return "the method \"\(request.method)\" is no token" }
+    else { return "the method \"\(request.method)\" is not a token" }
     guard !request.target.isEmpty,
       request.target.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
     else { return "the target is empty or has a character that must be percent-encoded" }

@@ -5,7 +5,7 @@ public struct HTTPStatus: Hashable, Sendable {
 
   /// Creates a status; the number must be from 100 to 599.
   public init(_ code: Int) {
-    precondition((100...599).contains(code), "\(code) is no HTTP status")
+    precondition((100...599).contains(code), "\(code) is not an HTTP status")
     self.code = code
   }
 

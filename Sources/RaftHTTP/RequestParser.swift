@@ -138,7 +138,7 @@ package struct RequestParser {
     let method = UnsafeRawBufferPointer(rebasing: line[..<first])
     let target = UnsafeRawBufferPointer(rebasing: line[(first + 1)..<second])
     let version = UnsafeRawBufferPointer(rebasing: line[(second + 1)...])
-    guard ByteClass.isToken(method) else { throw .bad("the method is no token") }
+    guard ByteClass.isToken(method) else { throw .bad("the method is not a token") }
     guard ByteClass.isTarget(target) else {
       throw .bad("the target is empty or has a character that must be percent-encoded")
     }

@@ -32,7 +32,7 @@ public struct JSONNode: Sendable {
     case .string, .escapedString: .string
     case .array, .numbers, .sealedArray: .array
     case .object, .sealedObject: .object
-    case .name, .escapedName: preconditionFailure("a name is no value: \(self.entry)")
+    case .name, .escapedName: preconditionFailure("a name is not a value: \(self.entry)")
     }
   }
 
@@ -62,7 +62,7 @@ public struct JSONNode: Sendable {
     case .sealedArray, .sealedObject:
       return try JSONDocument(Array(self.fragment.bytes)).root.json()
     case .name, .escapedName:
-      preconditionFailure("a name is no value: \(self.entry)")
+      preconditionFailure("a name is not a value: \(self.entry)")
     }
   }
 }

@@ -139,7 +139,7 @@ public struct SocketAddressError: Error, Equatable, Sendable {
 extension SocketAddressError: CustomStringConvertible {
   /// The problem, and the expected form.
   public var description: String {
-    "\"\(self.text)\" is no socket address: \(self.problem); "
+    "\"\(self.text)\" is not a socket address: \(self.problem); "
       + "write host:port, such as 127.0.0.1:21001, [::1]:21001 or server.example:21001"
   }
 }

@@ -43,7 +43,7 @@ public final class CertificateAuthority {
     }
     guard isName, !cluster.isEmpty else {
       throw TLSError(
-        "'\(cluster)' is no name of a cluster: use letters, digits, '-', '.' and '_'")
+        "'\(cluster)' is not a valid cluster name: use letters, digits, '-', '.' and '_'")
     }
     guard mkdir(directory, 0o755) == 0 || errno == EEXIST else {
       throw TLSError(errnoAt: directory)

@@ -59,7 +59,7 @@ struct CertificateRules {
         identity.application = String(name)
       }
       identity.nonMemberReason =
-        "the certificate names \(names.owner), and is no server's for a host that is known here: "
+        "the certificate names \(names.owner), and is not that of a server at a known host: "
         + "list the hosts of new members in --tls-members, RAFT_TLS_MEMBERS or ConnectionSecurity.Names.dns"
     }
     return identity

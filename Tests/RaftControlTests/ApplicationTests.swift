@@ -242,7 +242,7 @@ struct ApplicationTests {
       Sum()
     } body: { _, raftctl in
       for command in ["timers", "effects"] {
-        try await raftctl.expect(.failed, "Sum is no RaftApplication", from: command)
+        try await raftctl.expect(.failed, "Sum is not a RaftApplication", from: command)
       }
     }
   }

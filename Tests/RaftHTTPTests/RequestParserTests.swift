@@ -35,7 +35,7 @@ struct RequestParserTests {
       "GET  / HTTP/1.1\r\n", 400,
       "the target is empty or has a character that must be percent-encoded"
     ),
-    ("G@T / HTTP/1.1\r\n", 400, "the method is no token"),
+    ("G@T / HTTP/1.1\r\n", 400, "the method is not a token"),
     (
       "GET /é HTTP/1.1\r\n", 400,
       "the target is empty or has a character that must be percent-encoded"

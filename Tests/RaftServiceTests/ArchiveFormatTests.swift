@@ -84,9 +84,10 @@ struct ArchiveFormatTests {
     arguments: [
       ("2027-01-02 09:30", "write '2027-01-02 09:30Z' for UTC"),
       ("2027-01-02", "'2027-01-02 00:00Z'"),
-      ("1234", "'entry 1234'"), ("10 ago", "'10m ago'"), ("2027-02-30T00:00Z", "no point"),
-      ("", "no point"),
-      ("2027-01-02 09:30 CET", "+01:00"), ("1e400 s ago", "no point"), ("-5m ago", "no point"),
+      ("1234", "'entry 1234'"), ("10 ago", "'10m ago'"), ("2027-02-30T00:00Z", "not a point"),
+      ("", "not a point"),
+      ("2027-01-02 09:30 CET", "+01:00"), ("1e400 s ago", "not a point"),
+      ("-5m ago", "not a point"),
     ])
   func rejections(text: String, advice: String) {
     let error = #expect(throws: ClusterError.self) { try RestorePoint(text) }

@@ -59,7 +59,7 @@ struct SocketAddressTests {
     let error = #expect(throws: SocketAddressError.self) { try SocketAddress(parsing: text) }
     #expect(error?.problem == problem)
     #expect(
-      error?.description == "\"\(text)\" is no socket address: \(problem); "
+      error?.description == "\"\(text)\" is not a socket address: \(problem); "
         + "write host:port, such as 127.0.0.1:21001, [::1]:21001 or server.example:21001")
   }
 }

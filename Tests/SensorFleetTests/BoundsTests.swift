@@ -28,7 +28,7 @@ struct BoundsTests {
     let long = String(repeating: "x", count: 10_000)
     let fields = (0...Reading.fieldsMax).map { #""f\#($0)":null"# }.joined(separator: ",")
     for (text, end) in [
-      ("d \(long)=\(long)", "is no number"),
+      ("d \(long)=\(long)", "is not a number"),
       (#"{"\#(long)":[{"ts":1700000000,"value":1}]}"#, "more than 255 bytes"),
       ("d v=1" + String(repeating: #",t="""#, count: Reading.fieldsMax), "4096 fields"),
       (#"{"values":{"v":1,\#(fields)}}"#, "4096 fields"),

@@ -56,8 +56,8 @@ struct ReadingsTests {
       ("a", "values", "they are missing; a line is DEVICE NAME=NUMBER,… [TIME]"),
       ("a t=1 2 3", "line", "it has more than three parts: '3'"),
       ("a t 5", "values", "'t' is not of the form NAME=NUMBER"),
-      ("a t=x 1700000000", "t", "'x' is no number"),
-      ("a t=nan 1700000000", "t", "nan is no finite number"),
+      ("a t=x 1700000000", "t", "'x' is not a number"),
+      ("a t=nan 1700000000", "t", "nan is not a finite number"),
       (
         "a t=1 5", "time",
         "'5' has no certain unit: the option time-unit says it (s, ms, us, ns, or excel)"
@@ -66,7 +66,7 @@ struct ReadingsTests {
         "a t=1 1800086400001", "time",
         "1800086400001 lies more than a day in the future; milliseconds since 1970 are expected"
       ),
-      ("a,b t=1 1700000000", "device", "'b' is no tag of the form NAME=TEXT"),
+      ("a,b t=1 1700000000", "device", "'b' is not a tag of the form NAME=TEXT"),
       ("a =1 1700000000", "values", "a name is empty"),
     ])
   func rejectedLines(line: String, field: String, problem: String) {

@@ -199,7 +199,7 @@ struct TableTests {
     #expect(outcome.readings == [Reading("a", at: Self.time, ["state": 1])])
     #expect(
       outcome.rejected == [
-        "row 3, state: 'about 7' is no number; the option skip leaves a column out",
+        "row 3, state: 'about 7' is not a number; the option skip leaves a column out",
         "row 5, state: '9007199254740993' has more digits than can be stored",
       ])
   }

@@ -50,9 +50,10 @@ struct TimestampReaderTests {
   @Test(
     "What is no time, or has several meanings, is rejected with the cause",
     arguments: [
-      ("soon", "is no time"), ("", "is no time"), ("07:30:00", "is no time"), ("nan", "is no time"),
+      ("soon", "is not a time"), ("", "is not a time"), ("07:30:00", "is not a time"),
+      ("nan", "is not a time"),
       ("2026-11-21 07:30 tomorrow", "several meanings, 'tomorrow'"),
-      ("2026-11-21-07-30-00", "is no time"), ("2026-11-21 07:3", "is no time"),
+      ("2026-11-21-07-30-00", "is not a time"), ("2026-11-21 07:3", "is not a time"),
       ("2026-13-01", "the calendar does not have"), ("2025-02-29", "the calendar does not have"),
       ("2025-04-31 10:00", "the calendar does not have"), ("31/02/2025", "the calendar does not"),
       ("2026-01-01T25:00:00Z", "the day does not have"), ("2026-01-01T24:00:01Z", "the day does"),

@@ -77,7 +77,7 @@ extension Arguments {
     }
     let advertised = try self.address(text, of: option)
     guard !advertised.isUnspecified else {
-      throw self.error("\(option) \(advertised) is no address that others can connect to")
+      throw self.error("\(option) \(advertised) is not an address that others can connect to")
     }
     return ServedAddress(listening, advertised: advertised)
   }

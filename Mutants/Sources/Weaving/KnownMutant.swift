@@ -73,7 +73,7 @@ private struct Reader {
       self.lines.removeFirst()
       guard line.contains(where: { !$0.isWhitespace }) else { continue }
       guard let colon = line.firstIndex(of: ":") else {
-        throw MutantError("\(self.name): '\(line)' is no line such as 'origin: ...'")
+        throw MutantError("\(self.name): '\(line)' is not a line such as 'origin: ...'")
       }
       let value = line[line.index(after: colon)...].drop(while: \.isWhitespace)
       fields[String(line[..<colon])] = String(value)

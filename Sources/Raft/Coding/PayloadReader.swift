@@ -75,7 +75,7 @@ public struct PayloadReader {
   public mutating func read(_ type: String.Type = String.self) throws(DecodingError) -> String {
     let index = try self.take(Int(try self.read(UInt32.self)))
     guard let text = self.batch.text(in: index) else {
-      throw .unreadable("the \(index.count) bytes from \(index.lowerBound) on are no UTF-8 text")
+      throw .unreadable("the \(index.count) bytes from \(index.lowerBound) on are not UTF-8 text")
     }
     return text
   }

@@ -48,7 +48,7 @@ enum FlightFile {
     } catch FlightRecordingError.notARecording {
       close(descriptor)
       throw StorageError(
-        .foreign, "\(path) is no flight recording and is left as it is: name another file")
+        .foreign, "\(path) is not a flight recording and is left as it is: name another file")
     } catch {
       // The header has another version or is corrupt: keep the file for a build that can read it.
     }
@@ -73,7 +73,7 @@ enum FlightFile {
     var status = stat()
     guard fstat(descriptor, &status) == 0 else { throw Self.failure("looked at", path) }
     guard status.st_mode & S_IFMT == S_IFREG else {
-      throw StorageError(.foreign, "\(path) is no file: name one for the flight recording")
+      throw StorageError(.foreign, "\(path) is not a file: name one for the flight recording")
     }
     var page = [UInt64](repeating: 0, count: FlightLayout.headerWords)
     let count = page.withUnsafeMutableBytes { pread(descriptor, $0.baseAddress, $0.count, 0) }

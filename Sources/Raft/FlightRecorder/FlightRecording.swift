@@ -96,7 +96,7 @@ extension FlightRecordingError: CustomStringConvertible {
   package var description: String {
     switch self {
     case .notARecording:
-      "this is no flight recording: it does not begin with RAFTFREC"
+      "this is not a flight recording: it does not begin with RAFTFREC"
     case .unknownVersion(let version, let known):
       "the recording has version \(version), this build reads version \(known): use the build "
         + "that wrote it"

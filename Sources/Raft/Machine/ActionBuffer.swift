@@ -94,7 +94,7 @@ package final class ActionBuffer: Sendable {
     }
     self.encodeCommand = { command, writer in
       guard let command = command as? Machine.Command else {
-        return writer.reject("\(type(of: command)) is no command of \(Machine.self)", from: 0)
+        return writer.reject("\(type(of: command)) is not a command of \(Machine.self)", from: 0)
       }
       writer.encode(command, of: Machine.self)
     }

@@ -135,7 +135,7 @@ final class DurablePart: @unchecked Sendable {
     guard meta.form == .handle else { return }
     guard try await rest.peek(MarkEnd.bytes.count + 1) == nil,
       try await rest.peek(MarkEnd.bytes.count) == MarkEnd.bytes
-    else { throw StorageError(.foreign, "the snapshot at \(meta.lastLogID) is no known mark") }
+    else { throw StorageError(.foreign, "the snapshot at \(meta.lastLogID) is not a known mark") }
   }
 }
 

@@ -78,7 +78,7 @@ extension UnsafeRecovery {
     do throws(MembershipError) {
       return try Membership(voters: [member], terms: terms)
     } catch {
-      preconditionFailure("\(member) alone is no membership: \(error)")
+      preconditionFailure("\(member) alone is not a membership: \(error)")
     }
   }
 }

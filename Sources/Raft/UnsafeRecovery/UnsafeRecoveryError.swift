@@ -29,7 +29,7 @@ extension UnsafeRecoveryError: CustomStringConvertible {
       "node \(id) has no data of a cluster: there is nothing to recover; try the other servers"
     case .notMember(let id, let membership):
       """
-      node \(id) is no member by its own log, which says \(membership): recover a server that is \
+      node \(id) is not a member by its own log, which says \(membership): recover a server that is \
       one
       """
     case .witness(let id):

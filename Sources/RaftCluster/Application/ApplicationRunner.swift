@@ -23,7 +23,7 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
 
   func requireApplication() throws(ClusterError) -> ApplicationService {
     guard let application = self.forwarding.application else {
-      throw ClusterError(.unsupported, "\(Machine.self) is no RaftApplication")
+      throw ClusterError(.unsupported, "\(Machine.self) is not a RaftApplication")
     }
     guard self.node.configuration.role == .replica else {
       throw ClusterError(.unsupported, "a witness has no state")

@@ -33,7 +33,7 @@ private protocol ListedCommand {
 
 extension AnyOperation: ListedCommand {
   fileprivate static func naming<Command>(_: Command.Type) -> @Sendable (Command) -> CallName {
-    precondition(Command.self == Self.self, "the command is no operation")
+    precondition(Command.self == Self.self, "the command is not an operation")
     return { unsafeBitCast($0, to: Self.self).entry?.callName ?? .command }
   }
 }

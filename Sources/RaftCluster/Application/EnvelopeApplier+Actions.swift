@@ -118,7 +118,7 @@ extension EnvelopeApplier {
 extension ClusterError {
   static let noApplication = ClusterError(
     .unsupported,
-    "the cluster has timers, events or effects, but this machine is no RaftApplication")
+    "the cluster has timers, events or effects, but this machine is not a RaftApplication")
 }
 
 extension ApplicationService {

@@ -186,7 +186,7 @@ extension OperationResult: OperationResponse {
   ) throws -> Operation.Response {
     if Response.self == Self.self { return try unwrap(response, as: Self.self).get(as: type) }
     guard let result = try (response as? any OperationResponse)?.operationResult() else {
-      throw ClusterError(.responseDiscarded, "the machine's response is no OperationResult")
+      throw ClusterError(.responseDiscarded, "the machine's response is not an OperationResult")
     }
     return try result.get(as: type)
   }

@@ -33,7 +33,7 @@ extension ReplicatedState {
   {
     guard let entry = command.entry, let applier = entry.applier else {
       return OperationResult(
-        fault: "\(type(of: command.operation)) is no listed ReplicatedOperation")
+        fault: "\(type(of: command.operation)) is not a listed ReplicatedOperation")
     }
     // The list has only operations of this application.
     let apply = unsafeDowncast(applier, to: OperationApplier<Self>.self).apply

@@ -71,7 +71,7 @@ extension Formation {
     if let spare {
       if let reason = await self.obstacle(toPromoting: spare) { return reason }
     } else if await !Administration(self.node, caller: self.caller).hasQuorum(without: id) {
-      return "the other voters are no working majority"
+      return "the other voters are not a working majority"
     }
     // The questions may have taken seconds.
     let metrics = self.node.metrics
@@ -149,7 +149,7 @@ extension Formation {
     let administration = Administration(self.node, caller: self.caller)
     guard (try? await self.node.wait(for: commits, within: DiscoveryMessage.timeout * 2)) != nil,
       await administration.mostRespond(of: self.node.voterIDs)
-    else { return "the voters are no working majority" }
+    else { return "the voters are not a working majority" }
     let responds = await administration.mostRespond(of: [spare.id]) { $0.isCurrent($1) }
     return responds ? nil : "the spare \(spare.id) does not respond"
   }

@@ -187,7 +187,7 @@ package final class Migrator<Machine: StateMachine>: Sendable {
     let (id, metrics) = (self.node.id, self.node.metrics)
     var reason = metrics.problems.filter { $0.kind != .migrationFailed }.withholding(.leading)?
       .description
-    if metrics.effectiveMembership.membership?.isVoter(id) != true { reason = "it is no voter" }
+    if metrics.effectiveMembership.membership?.isVoter(id) != true { reason = "it is not a voter" }
     do {
       guard reason != nil else {
         return try await self.administration.perform(

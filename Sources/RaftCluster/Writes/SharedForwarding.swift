@@ -86,7 +86,7 @@ package final class SharedForwarding: Sendable {
         within: self.timeout)
       guard let replies = try? SharedParts(bytes).parts,
         replies.elementsEqual(batches, by: { $0.group == $1.part.group })
-      else { throw .malformed("it is no reply to the batches") }
+      else { throw .malformed("it is not a reply to the batches") }
       for (batch, reply) in zip(batches, replies) {
         batch.finish(.success(ForwardedBatch.Reply(reply.bytes)))
       }

@@ -40,7 +40,7 @@ extension MembershipError: CustomStringConvertible {
     case .duplicateMember(let id):
       "node \(id) is named twice among the members: name each node once"
     case .unknownVoter(let id):
-      "node \(id) is no member: add it as a learner before it becomes a voter"
+      "node \(id) is not a member: add it as a learner before it becomes a voter"
     case .removedVoter(let id):
       "node \(id) has a vote: take the vote first, before its removal or earlier in the same batch"
     case .replacedMember(let id):

@@ -41,7 +41,7 @@ extension PieceBody {
     let rest = self.snapshot.byteCount.subtractingReportingOverflow(self.offset)
     guard !content.isEmpty, !rest.overflow, content.count <= rest.partialValue else {
       throw MessageFault(
-        "\(content.count) bytes at \(self.offset) are no piece of a snapshot of "
+        "\(content.count) bytes at \(self.offset) are not a piece of a snapshot of "
           + "\(self.snapshot.byteCount) bytes")
     }
   }

@@ -12,7 +12,7 @@ extension Contact {
     }
     let named =
       identity.member.map { "member \($0)" }
-      ?? identity.name.map { "'\($0)', which is no member of this cluster" } ?? "nobody"
+      ?? identity.name.map { "'\($0)', which is not a member of this cluster" } ?? "nobody"
     return "the message is from node \(self.sender), but the certificate names \(named)"
   }
 }

@@ -128,7 +128,7 @@ extension AnyOperation: SQLiteCommand where Application: SQLiteApplication {
   public func apply(to database: SQLiteDatabase, in context: ApplyContext) throws -> OperationResult
   {
     guard let runner = self.entry.flatMap(OperationRunner.of) else {
-      throw SQLiteError(.rejected, "\(type(of: self.operation)) is no listed SQLiteOperation")
+      throw SQLiteError(.rejected, "\(type(of: self.operation)) is not a listed SQLiteOperation")
     }
     return try runner.apply(self.operation, database, context)
   }

@@ -42,7 +42,7 @@ extension SQLiteStore {
     guard let head = try await reader.peek(100), head.starts(with: Self.magic),
       number(head[16..<18]) == Page.size, head[20] >= ChecksumVFS.reservedSize,
       number(head[68..<72]) == Writer.applicationID
-    else { throw StorageError(.foreign, "the snapshot is no database of RaftSQLite") }
+    else { throw StorageError(.foreign, "the snapshot is not a RaftSQLite database") }
     try self.removeDatabase()
     defer { try? self.remove("-new") }
     let rest = try await self.copy(number(head[28..<32]) * Page.size, from: reader, to: "-new")

@@ -160,7 +160,7 @@ extension DecodingError {
   static func mismatch(
     _ type: Any.Type, _ found: String, _ hint: String?, at path: [any CodingKey]
   ) -> Self {
-    let reason = "\(found), which is no \(type)" + (hint.map { ": \($0)" } ?? "")
+    let reason = "\(found), which is not of type \(type)" + (hint.map { ": \($0)" } ?? "")
     return .typeMismatch(type, .init(codingPath: path, debugDescription: reason))
   }
 }

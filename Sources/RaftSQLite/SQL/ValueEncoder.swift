@@ -48,7 +48,7 @@ final class ValueEncoder: Encoder, SingleValueEncodingContainer {
       self.scalar = try known.sqlValue(of: value)
       if known == .decimal { self.literal = self.scalar?.text }
     } else if type == SQL.self {
-      throw SQLiteError(.invalid, "SQL is no value: unwrap it, and interpolate each part")
+      throw SQLiteError(.invalid, "SQL is not a value: unwrap it, and interpolate each part")
     } else {
       self.unorderedWidth = (type as? any UnorderedMembers.Type)?.width
       try value.encode(to: self)

@@ -34,7 +34,7 @@ public enum RestorePoint: Hashable, Sendable, CustomStringConvertible {
       guard let stamp = DateText.timestamp(of: time + (zone.count == 3 ? ":00" : "")) else {
         throw ClusterError(
           .invalid,
-          "'\(text.prefix(64))' is no point in time: write it like '2027-01-02 09:30:00Z', "
+          "'\(text.prefix(64))' is not a point in time: write it like '2027-01-02 09:30:00Z', "
             + "'2027-01-02T10:30:00+01:00', '10m ago', 'entry 1234' or 'end'")
       }
       guard !zone.isEmpty else {

@@ -61,7 +61,8 @@ package struct BackupScan: Sendable {
         guard self.rest == 0, meta.form == .data, meta.lastLogID.index.rawValue <= 1 << 61,
           let terms = meta.membership.membership?.terms
         else {
-          throw StorageError(.corrupted, "the backup \(self.path) is corrupt: it is no valid state")
+          throw StorageError(
+            .corrupted, "the backup \(self.path) is corrupt: it is not a valid state")
         }
         let header = self.header
         let info = BackupInfo(

@@ -44,7 +44,7 @@ extension ClientRouter {
       body = try await self.sendAlone(bytes, of: action, to: address, within: rest)
     }
     guard let reply = try? ClientMessage<ClientReply>(body) else {
-      throw Failure(.malformed("it is no reply to a client"), at: address)
+      throw Failure(.malformed("it is not a reply to a client"), at: address)
     }
     if let error = reply.header.error { throw Failure(error, from: address) }
     return reply.payload

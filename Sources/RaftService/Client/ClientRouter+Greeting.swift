@@ -72,7 +72,7 @@ extension ClientRouter {
     }
     self.noteGreeting(of: address, isSilent: false, within: limit)
     guard let greeting: ClientGreeting = try? bytes.decoded() else {
-      throw Failure(.malformed("it is no greeting"), at: address)
+      throw Failure(.malformed("it is not a greeting"), at: address)
     }
     return ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
   }

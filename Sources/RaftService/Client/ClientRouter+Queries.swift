@@ -69,7 +69,7 @@ extension ClientRouter {
         .queries(isLocal: isLocal), batch.bytes, to: attempt.address, within: attempt.limit,
         overFrames: true, as: attempt)
       guard let reply = try? ClientBatch.Reply(bytes), reply.results.count <= batch.parts.count
-      else { throw Failure(.malformed("it is no reply to the queries"), at: attempt.address) }
+      else { throw Failure(.malformed("it is not a reply to the queries"), at: attempt.address) }
       let token: UInt64? = reply.rest == 0 ? nil : reply.rest
       return .success(ClientOutbox.Results(first: reply.results, token: token))
     } catch {

@@ -112,7 +112,7 @@ extension AnyOperation: OperationCommand {
   fileprivate static func unwrapping<Command>(_: Command.Type)
     -> @Sendable (Command) -> any Sendable
   {
-    precondition(Command.self == Self.self, "the command is no operation")
+    precondition(Command.self == Self.self, "the command is not an operation")
     return { unsafeBitCast($0, to: Self.self).operation }
   }
 }

@@ -168,7 +168,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
       guard bytes.first != type(of: self.coder).failureTag else { throw .unknownFailure }
       throw ClusterError(
         .responseDiscarded,
-        "the command took effect, but its response is no \(Machine.Response.self)"
+        "the command took effect, but its response is not of type \(Machine.Response.self)"
       )
     }
     return response

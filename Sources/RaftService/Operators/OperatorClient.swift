@@ -277,7 +277,7 @@ package struct OperatorClient: Sendable {
     // Otherwise each group would wait for a server that is down, or no host.
     guard try await self.groups(limit: 0) != nil else {
       throw ClusterError(
-        .invalid, "\(self.address) is no host: a single server restores a backup at its start")
+        .invalid, "\(self.address) is not a host: a single server restores a backup at its start")
     }
     var client = self.hostClient
     client.progress = progress

@@ -70,11 +70,14 @@ extension RaftServer {
       }
     }
     table.handle(Calls.groups) { _, _ in nil }
-    table.handle(Calls.hostBackup) { _, _ in .failed(ClusterError(.unsupported, "this is no host"))
+    table.handle(Calls.hostBackup) { _, _ in
+      .failed(ClusterError(.unsupported, "this is not a host"))
     }
-    table.handle(Calls.replaceGroup) { _, _ in .failed(ClusterError(.invalid, "this is no host")) }
+    table.handle(Calls.replaceGroup) { _, _ in .failed(ClusterError(.invalid, "this is not a host"))
+    }
     table.handle(Calls.recover) { _, _ in
-      .failed(ClusterError(.invalid, "this is no host: stop the server, and recover its directory"))
+      .failed(
+        ClusterError(.invalid, "this is not a host: stop the server, and recover its directory"))
     }
   }
 

@@ -141,7 +141,7 @@ struct TranscriptSetup {
 
   private func check(_ id: NodeID) throws(CommandError) {
     guard Self.index(id) < self.disks.count, !self.disks[Self.index(id)].isSpare else {
-      throw CommandError("node \(id) is no member of this cluster")
+      throw CommandError("node \(id) is not a member of this cluster")
     }
   }
 

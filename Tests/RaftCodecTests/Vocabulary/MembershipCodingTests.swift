@@ -112,7 +112,7 @@ struct MembershipCodingTests {
     #expect(
       self.changed(membership, at: 24, to: 6)
         == CodecError(
-          .invalid("node 6 is no member: add it as a learner before it becomes a voter"),
+          .invalid("node 6 is not a member: add it as a learner before it becomes a voter"),
           in: "a membership", at: 4))
   }
 

@@ -33,7 +33,7 @@ struct MembershipTests {
         "a configuration without voters could never decide anything: name at least one voter",
       .duplicateVoter(2): "node 2 is named twice among the voters: name each node once",
       .duplicateMember(2): "node 2 is named twice among the members: name each node once",
-      .unknownVoter(2): "node 2 is no member: add it as a learner before it becomes a voter",
+      .unknownVoter(2): "node 2 is not a member: add it as a learner before it becomes a voter",
       .removedVoter(2):
         "node 2 has a vote: take the vote first, before its removal or earlier in the same batch",
       .exchangedIncarnation(2): """

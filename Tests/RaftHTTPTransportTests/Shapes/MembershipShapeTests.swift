@@ -117,7 +117,7 @@ struct MembershipShapeTests {
     #expect(
       rejection(Membership.self, #"{"configs":[[1]],"nodes":{}}"#)
         == """
-        at $ (byte 0): expected a possible membership (node 1 is no member: add it as a learner \
+        at $ (byte 0): expected a possible membership (node 1 is not a member: add it as a learner \
         before it becomes a voter), found an object
         """)
   }

@@ -45,7 +45,7 @@ struct PieceBodyTests {
   func misplaced(offset: UInt64, byteCount: Int) {
     #expect(
       throws: MessageFault(
-        "\(byteCount) bytes at \(offset) are no piece of a snapshot of 10 bytes")
+        "\(byteCount) bytes at \(offset) are not a piece of a snapshot of 10 bytes")
     ) {
       try PieceBody(body: Self.piece(at: offset, [UInt8](repeating: 1, count: byteCount)).bytes())
     }

@@ -148,7 +148,7 @@ struct RecordedRunTests {
   func unreadable() {
     let error = #expect(throws: UnreadableRecording.self) { try Recording([1, 2, 3]) }
     #expect(
-      error?.description == "this is no flight recording: it does not begin with RAFTFREC")
+      error?.description == "this is not a flight recording: it does not begin with RAFTFREC")
   }
 
   @Test("What is corrupt or missing in a recording is reported")

@@ -84,7 +84,7 @@ struct TranscriptRunTests {
       ("cluster 2 voters\ncrash 1\nwrite 1 a=1", "f:3: node 1 is down; 'start 1' first"),
       ("cluster 1 voter\nelect 1\nwrite 1 a=1\nwrite 1 b=1", "f:4: 1 was written before"),
       ("cluster 1 voter\nlog 1: 2 1\nshow", "f:2: an entry of T1-N1 cannot follow one of a later"),
-      ("cluster 1 voter 1 spare\nlog 2: 1\nshow", "f:2: node 2 is no member of this cluster"),
+      ("cluster 1 voter 1 spare\nlog 2: 1\nshow", "f:2: node 2 is not a member of this cluster"),
       ("cluster 1 voter\nlog 1: 2\nvote 1: T1-N1\nshow", "f:3: node 1 holds an entry of a later"),
       ("cluster 1 voter\ncommitted 1: 3\nshow", "f:2: node 1 has no entry 3"),
     ])

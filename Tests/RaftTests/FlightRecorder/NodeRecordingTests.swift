@@ -139,7 +139,7 @@ struct NodeRecordingTests {
     }
     foreign.write(bytes)
     for (file, kind, part) in [
-      (text, StorageError.Kind.foreign, "is no flight recording and is left as it is"),
+      (text, StorageError.Kind.foreign, "is not a flight recording and is left as it is"),
       (foreign, .foreign, "is the flight recording of node 9, this is node 1"),
     ] {
       let solo = try SoloNode(Self.configuration(file: file))

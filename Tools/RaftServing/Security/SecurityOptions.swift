@@ -25,7 +25,7 @@ package struct SecurityOptions: Equatable, Sendable {
       ?? []
     {
       guard let address = try? SocketAddress(host: String(name), port: 0) else {
-        throw arguments.error("--browser-names: '\(name)' is no host name; omit scheme and port")
+        throw arguments.error("--browser-names: '\(name)' is not a host name; omit scheme and port")
       }
       self.browserNames.append(address.host)
     }

@@ -28,7 +28,7 @@ extension Help {
 
   private static let withoutID: String = """
     With --all, --queue or --name, leave out the ID. The command then takes only effects that are
-    given up, the oldest first, and prints their count; none is no failure. The timeout is for each
+    given up, the oldest first, and prints their count; 0 is not a failure. The timeout is for each
     step. With --all-groups, it names the groups that fail, does the others, and exits with 1, or
     with 4 if an outcome is unknown. JSON has "count", and with --all-groups also "groups", each
     with "name", "count" and "error".

@@ -96,7 +96,8 @@ struct BackupSubcommand: Equatable, Sendable {
       return try await ArchiveSubcommand.verify(self.path, ageMax: self.ageMax, format: self.format)
     }
     guard self.ageMax == nil else {
-      throw Failure(.unusable, "\(self.path) is no directory of a schedule with a backup or a log")
+      throw Failure(
+        .unusable, "\(self.path) is not a directory of a schedule with a backup or a log")
     }
     let isHost = await HostBackupInfo.isDirectory(self.path)
     guard !isHost || output == nil else {

@@ -24,7 +24,7 @@ package enum Departure {
     let names = silent.map(\.description).joined(separator: ", ")
     return .cannotLeave(
       "server \(id) cannot leave: of the \(rest.count) other servers with a vote, \(names) "
-        + "\(silent.count == 1 ? "does" : "do") not respond, and the rest is no majority; bring "
+        + "\(silent.count == 1 ? "does" : "do") not respond, and the rest is not a majority; bring "
         + "\(silent.count == 1 ? "it" : "them") back or let \(silent.count == 1 ? "it" : "them") "
         + "leave first")
   }

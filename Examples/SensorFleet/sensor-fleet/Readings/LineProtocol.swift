@@ -97,7 +97,7 @@ struct LineProtocol {
       let key = self.word(upTo: "=, ")
       let value = self.take("=") ? self.word(upTo: "=, ") : nil
       if value == nil || self.take("=") {
-        self.fail("device", "'\(key)' is no tag of the form NAME=TEXT")
+        self.fail("device", "'\(key)' is not a tag of the form NAME=TEXT")
         _ = self.word(upTo: ", ")
       }
       // More tags than this make the name too long anyway.
@@ -164,7 +164,7 @@ struct LineProtocol {
     if let whole, !self.isInflux || Double(exactly: whole) != nil { return Double(whole) }
     self.fail(
       name.isEmpty ? "values" : name,
-      "'\(text)' \(whole == nil ? "is no number" : "has more digits than can be stored")")
+      "'\(text)' \(whole == nil ? "is not a number" : "has more digits than can be stored")")
     return nil
   }
 

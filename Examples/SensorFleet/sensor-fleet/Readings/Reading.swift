@@ -48,7 +48,7 @@ struct Reading: Equatable, Sendable {
     for value in values {
       try Self.check(name: value.name, of: "values")
       guard value.value.isFinite else {
-        throw FieldError(value.name, "\(value.value) is no finite number")
+        throw FieldError(value.name, "\(value.value) is not a finite number")
       }
     }
     self.init(device: device, time: time, values: values)
@@ -137,7 +137,7 @@ struct ParsedRows: Equatable, Sendable {
 
     /// The field as an error, for a row that has nothing else.
     var error: FieldError {
-      let problem = Double(self.text) == nil ? "is no number" : "is not taken as a value"
+      let problem = Double(self.text) == nil ? "is not a number" : "is not taken as a value"
       return FieldError(self.field, "\(self.text) \(problem)")
     }
   }

@@ -35,7 +35,9 @@ struct ReadingOptions: Equatable, Sendable {
     self.timeColumn = value("time-column")
     self.nameColumn = value("name-column")
     for text in value("missing")?.split(separator: ",") ?? [] {
-      guard let number = Double(text) else { throw FieldError("missing", "'\(text)' is no number") }
+      guard let number = Double(text) else {
+        throw FieldError("missing", "'\(text)' is not a number")
+      }
       self.missing.insert(number)
     }
     if let names = value("skip") {

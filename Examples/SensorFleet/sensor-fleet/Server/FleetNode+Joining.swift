@@ -179,7 +179,7 @@ extension FleetNode {
   /// Gives a member its new addresses, if this server leads.
   func readdress(_ member: Member) async throws(LeaderError) {
     guard var known = self.node.member(member.id) else {
-      throw LeaderError("server \(member.id) is no member")
+      throw LeaderError("server \(member.id) is not a member")
     }
     guard !known.isReached(as: member) else { return }
     known.address = member.address

@@ -113,7 +113,7 @@ extension TimestampReader {
   init(_ request: HTTPRequest) throws(FieldError) {
     try self.init { request.option($0) }
     if case .named(let name) = self.zone {
-      throw FieldError("time-zone", "'\(name)' is no offset such as +01:00")
+      throw FieldError("time-zone", "'\(name)' is not an offset such as +01:00")
     }
   }
 }

@@ -116,7 +116,8 @@ struct JSONPieces {
     }
     if try self.byte(0) == nil { self.containers = [] }
     return .broken(
-      "it is no complete JSON object; \(counted(count, "byte")) up to the end of the line skipped")
+      "it is not a complete JSON object; \(counted(count, "byte")) up to the end of the line skipped"
+    )
   }
 
   /// The byte at this distance; `nil` at the end.

@@ -80,7 +80,7 @@ struct NumberReader: Equatable, Sendable {
   }
 
   private static func corrupt(_ cell: String, _ field: String) -> FieldError {
-    FieldError(field, "'\(cell)' is no number; the option skip leaves a column out")
+    FieldError(field, "'\(cell)' is not a number; the option skip leaves a column out")
   }
 
   /// Whether a text after a number can be its unit, such as `°C`, `%`, `m/s` or `m3`.

@@ -212,7 +212,7 @@ final class TableReader: ReadingsFile {
       // Spreadsheets write #DIV/0! where they have no value.
       case .text where !self.words.contains(index) && cell.first != "#":
         guard !cell.utf8.contains(where: { (48...57).contains($0) }) else {
-          throw FieldError(name, "'\(cell)' is no number; the option skip leaves a column out")
+          throw FieldError(name, "'\(cell)' is not a number; the option skip leaves a column out")
         }
       default: break
       }

@@ -17,7 +17,8 @@ struct TimestampReader: Equatable, Sendable {
     let problem: String
 
     static let unknown = Fault(
-      problem: "is no time; expected is one such as 2026-11-21T07:30:00Z, or a number since 1970")
+      problem: "is not a time; expected is one such as 2026-11-21T07:30:00Z, or a number since 1970"
+    )
     static let noDay = Fault(problem: "names a day that the calendar does not have")
     static let noTime = Fault(problem: "names a time that the day does not have")
     static let expired = Fault(problem: "is older than the fleet keeps readings")
@@ -88,7 +89,8 @@ struct TimestampReader: Equatable, Sendable {
     guard isPlain, parts.count == 2 else {
       guard let number = Double(text), number.isFinite else { return nil }
       throw Fault(
-        problem: number < 0 ? "lies before 1970" : "is no plain number: all its digits are needed")
+        problem: number < 0
+          ? "lies before 1970" : "is not a plain number: all its digits are needed")
     }
     guard let whole = Int64(parts[0]), let fraction = Double("0.\(parts[1])") else {
       throw Fault(problem: "is too large for a time")
