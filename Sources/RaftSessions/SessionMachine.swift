@@ -2,9 +2,14 @@ public import Raft
 
 /// Applies each command of a client session once, however often it arrives.
 ///
-/// It wraps a state machine in memory or a `DurableStateMachine`, with `Codable` responses. Commands
-/// without a session go on as before, and so do a log and snapshots that the machine wrote without
-/// sessions.
+/// Use it for exactly-once writes on a bare `RaftNode`, or if a response must be kept until its
+/// client acknowledges it or the session expires. Applications on a `RaftServer` or `RaftHost`
+/// usually pass an idempotency key with the write instead, which needs no wrapper and is remembered
+/// for a fixed time.
+///
+/// It wraps a state machine in memory or a `DurableStateMachine`, with `Codable` responses.
+/// Commands without a session are applied as they would be without the wrapper. It can also take
+/// over a log and snapshots that the machine wrote without sessions.
 public struct SessionMachine<Machine: StateMachine>: StateMachine
 where Machine.Response: Codable {
   /// The wrapped machine.

@@ -1,6 +1,11 @@
 /// The application's replicated state, and the commands that change it in the same way on every
 /// node.
 ///
+/// Most applications do not implement this protocol themselves. They declare a `ReplicatedState`
+/// for a state in memory, or a `SQLiteApplication` for one in SQLite, and write an operation for
+/// each change. Implement it if you run a bare ``RaftNode``, need your own encoding of commands or
+/// snapshots, or keep the state in another database.
+///
 /// Each node has one machine and applies the same commands in the same order to it. The effect of a
 /// command may depend only on the state, the command and its ``ApplyContext``: not on a clock,
 /// random numbers or the order of unordered collections.

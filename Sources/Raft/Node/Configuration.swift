@@ -1,16 +1,25 @@
 /// Timeouts, limits and policies of a node.
 ///
-/// The defaults suit servers in one data centre. A node does not start with an invalid value;
-/// ``validate()`` names the field and the rule. Unless a field says otherwise, a duration is longer
-/// than zero, a size or count at least 1, and a number of kept things at least 0.
+/// The defaults suit a bare `RaftNode` whose peers are in one data centre. A `RaftServer` or
+/// `RaftHost` starts with longer timeouts for elections, appends and reads, as those fields say. It
+/// also applies them to a `Configuration` that you assign to its options, unless you have set an
+/// election timeout in it. A timeout for appends or reads that you have set is always kept.
+///
+/// A node does not start with an invalid value; ``validate()`` names the field and the rule. Unless
+/// a field says otherwise, a duration is longer than zero, a size or count at least 1, and a number
+/// of kept things at least 0.
 public struct Configuration: Hashable, Sendable {
-  /// The shortest time without a leader after which a voter campaigns; default 150 ms.
+  /// The shortest time without a leader after which a voter campaigns.
   ///
-  /// It is more than twice ``heartbeatInterval`` and less than ``electionTimeoutMax``.
+  /// The default is 1 s on a `RaftServer` or `RaftHost`, and 150 ms on a bare node. It must be more
+  /// than twice ``heartbeatInterval``, and less than ``electionTimeoutMax``.
   public var electionTimeoutMin: Duration = .milliseconds(150) {
     didSet { self.choices.hasElectionTimeouts = true }
   }
-  /// The upper bound, exclusive, of the random election timeouts; default 300 ms, at most a minute.
+  /// The upper bound, exclusive, of the random election timeouts.
+  ///
+  /// The default is 2 s on a `RaftServer` or `RaftHost`, and 300 ms on a bare node. It must be at
+  /// most a minute.
   public var electionTimeoutMax: Duration = .milliseconds(300) {
     didSet { self.choices.hasElectionTimeouts = true }
   }
@@ -92,7 +101,9 @@ public struct Configuration: Hashable, Sendable {
   /// One append is always sent, whatever its size, so at most this many bytes and one append are
   /// kept for a peer.
   public var inflightBytesMax = 16 << 20
-  /// The timeout of an append or heartbeat; default 500 ms.
+  /// The timeout of an append or heartbeat.
+  ///
+  /// The default is 1 s on a `RaftServer` or `RaftHost`, and 500 ms on a bare node.
   public var appendTimeout: Duration = .milliseconds(500) {
     didSet { self.choices.hasAppendTimeout = true }
   }
@@ -129,7 +140,9 @@ public struct Configuration: Hashable, Sendable {
   /// own writes wait, and it cannot read older entries for its peers. It does not campaign until
   /// the disk works again. If no other member could lead, it continues to lead.
   public var diskStallLimit: Duration? = .seconds(3)
-  /// How long a linearizable read waits for a quorum; default 300 ms.
+  /// How long a linearizable read waits for a quorum.
+  ///
+  /// The default is 1 s on a `RaftServer` or `RaftHost`, and 300 ms on a bare node.
   public var readTimeout: Duration = .milliseconds(300) {
     didSet { self.choices.hasReadTimeout = true }
   }

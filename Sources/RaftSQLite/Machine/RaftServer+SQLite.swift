@@ -55,7 +55,11 @@ extension SQLCommand: LibraryCall {
   package static var callName: CallName { .sqlCommand }
 }
 
-/// The machine for SQL statements.
+/// A state machine whose commands are plain SQL statements.
+///
+/// Use it if the callers compose the SQL themselves, as in a general database service. Most
+/// applications declare a ``SQLiteApplication`` instead, whose typed operations can also set
+/// timers, emit events and request effects. See `docs/advanced/sqlite.md`.
 public typealias SQLMachine = SQLiteMachine<SQLCommand>
 
 extension RaftServer {
